@@ -203,6 +203,8 @@ static int load_entries(struct raft *r, const struct raft_start *start, bool *ov
             return err_set(err, ERR_DATA_CORRUPTED, "replica log does not reach its snapshot");
         adopt_term(r, entry->term);
         raft_log_append(&r->log, entry);
+        if (entry->kind == RAFT_ENTRY_CONF && !raft_change_take(r, entry))
+            return err_set(err, ERR_DATA_CORRUPTED, "replica log holds a malformed configuration");
     }
     *overtaken = before != 0 && before < r->log.start;
     return 0;
@@ -261,13 +263,15 @@ int raft_create(const struct raft_config *config, const struct raft_start *start
     r->active_us = start->now_us;
     if ((code = recover(r, start, first, err)) != 0) {
         raft_log_done(&r->log);
+        free(r->earlier);
         free(r);
         return code;
     }
     r->promised_read_limit = start->read_limit;
     if (start->boot_us != 0)
         r->silent_until_us = start->boot_us + ms_to_us(r->config.support_ms);
-    if (is_sole_voter(r)) {
+    /* A damaged log may have lost the entries that brought other voters. */
+    if (is_sole_voter(r) && r->hs.quarantine == RAFT_HEALTHY) {
         r->silent_until_us = 0;
         r->election_at_us = r->now_us;
     } else {
@@ -291,6 +295,7 @@ void raft_destroy(struct raft *r)
         return;
     raft_leader_stop(r);
     raft_log_done(&r->log);
+    free(r->earlier);
     free(r->writes);
     free(r->held);
     free(r->reads);
@@ -346,19 +351,43 @@ static void answer_old_term(struct raft *r, struct raft_effects *out,
     raft_send(r, out, &resp);
 }
 
+static bool is_stranger(const struct raft *r, raft_replica_id id)
+{
+    return r->conf.count > 0 && raft_conf_find(&r->conf, id) < 0;
+}
+
+/* A stranger may lead or campaign by a configuration that has not come here yet. Whatever else it
+ * says must not bring a removed replica's term into the group. */
+static bool is_for_members_only(const struct raft_message *msg)
+{
+    return msg->kind == RAFT_MSG_APPEND_RESP || msg->kind == RAFT_MSG_VOTE_RESP ||
+           msg->kind == RAFT_MSG_PREVOTE_RESP || msg->kind == RAFT_MSG_REFILL;
+}
+
+static bool is_waking(const struct raft *r, const struct raft_message *msg)
+{
+    switch (msg->kind) {
+    case RAFT_MSG_APPEND: return !(msg->flags & RAFT_FLAG_QUIESCE);
+    case RAFT_MSG_APPEND_RESP:
+        return (msg->flags & (RAFT_FLAG_WAKE | RAFT_FLAG_REJECT)) || msg->match != r->log.last;
+    case RAFT_MSG_PREVOTE: return !is_stranger(r, msg->from);
+    default: return true;
+    }
+}
+
 static void step_message(struct raft *r, struct raft_effects *out, const struct raft_message *msg)
 {
     bool from_leader = msg->kind == RAFT_MSG_APPEND || msg->kind == RAFT_MSG_SNAPSHOT;
 
-    if (!is_for_us(r, msg)) {
+    if (!is_for_us(r, msg) || !raft_change_is_readable(msg)) {
         out->dropped_messages++;
         out->snapshot_discard |= msg->kind == RAFT_MSG_SNAPSHOT;
         return;
     }
     raft_on_release(r, out, msg);
-    if (r->quiescent && !(msg->kind == RAFT_MSG_APPEND && (msg->flags & RAFT_FLAG_QUIESCE)) &&
-        !(msg->kind == RAFT_MSG_APPEND_RESP && !(msg->flags & RAFT_FLAG_WAKE) &&
-          !(msg->flags & RAFT_FLAG_REJECT) && msg->match == r->log.last))
+    if (is_for_members_only(msg) && is_stranger(r, msg->from))
+        return;
+    if (r->quiescent && is_waking(r, msg))
         raft_wake(r, out);
     if (msg->term < r->hs.term) {
         answer_old_term(r, out, msg);
@@ -383,9 +412,18 @@ static void step_message(struct raft *r, struct raft_effects *out, const struct 
 
 /* ---- events ---- */
 
+/* Not a voter yet, or no more: it only answers, unless it has members to ask for its refill. */
+static bool is_bystander(const struct raft *r)
+{
+    raft_replica_id self = r->config.replica_id;
+
+    return is_stranger(r, self) || (raft_has_changed(r) && !raft_conf_is_voter(&r->conf, self) &&
+                                    r->hs.quarantine != RAFT_HARD_STATE_LOST);
+}
+
 static void step_tick(struct raft *r, struct raft_effects *out)
 {
-    if (r->quiescent)
+    if (r->quiescent || is_bystander(r))
         return;
     if (r->role != RAFT_LEADER) {
         raft_election_tick(r, out);
@@ -451,7 +489,7 @@ static void dispatch(struct raft *r, const struct raft_event *event, struct raft
     case RAFT_EV_TICK: step_tick(r, out); break;
     case RAFT_EV_MESSAGE: step_message(r, out, event->message); break;
     case RAFT_EV_PROPOSE: raft_on_propose(r, out, event); break;
-    case RAFT_EV_PROPOSE_CONF: out->propose = RAFT_PROPOSE_NOT_SUPPORTED; break;
+    case RAFT_EV_PROPOSE_CONF: raft_on_propose_conf(r, out, event->new_conf); break;
     case RAFT_EV_PERSISTED: raft_on_persisted(r, out, event->seq); break;
     case RAFT_EV_APPLIED: step_applied(r, out, event->index); break;
     case RAFT_EV_INSTALLED: raft_on_installed(r, out, event); break;
@@ -496,7 +534,7 @@ uint64_t raft_deadline_us(const struct raft *r)
 {
     uint64_t at;
 
-    if (r->quiescent)
+    if (r->quiescent || is_bystander(r))
         return RAFT_NEVER;
     if (r->role == RAFT_LEADER) {
         at = r->heartbeat_at_us;

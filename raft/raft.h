@@ -33,6 +33,13 @@
  *  6. A leader that sent TIMEOUT_NOW has no lease for the rest of its term.
  *  7. A quarantined replica neither votes, campaigns nor acknowledges before it was refilled. One
  *     that knows where its log ended votes: by that end, not by what is left (raft_refill.c).
+ *  8. The configuration in force is the last one in the log, committed or not, else the snapshot's.
+ *     A replica follows and votes whether or not that names the sender, or itself.
+ *  9. One change at a time, by a leader that has committed an entry of its term, is not handing
+ *     over, and stays a voter. Newcomers are learners; voters change by entering a joint
+ *     configuration and leaving it to one of its sides (raft_change.c).
+ * 10. Lease and read limit are those of the configuration in force: a change may lower them, and
+ *     ends a sole voter's endless lease. New voters are told the read floor before they decide.
  *
  * Memory: the core holds a reference on each cached log entry; effects hold one on each entry in
  * them, until reset. A struct raft and its effects belong to one core.
@@ -119,7 +126,7 @@ enum raft_event_kind {
     RAFT_EV_TICK = 1,
     RAFT_EV_MESSAGE,
     RAFT_EV_PROPOSE,
-    RAFT_EV_PROPOSE_CONF, /* answered RAFT_PROPOSE_NOT_SUPPORTED for now */
+    RAFT_EV_PROPOSE_CONF, /* `new_conf` as one RAFT_ENTRY_CONF: ACCEPTED or REFUSED */
     RAFT_EV_PERSISTED,
     RAFT_EV_APPLIED,
     RAFT_EV_INSTALLED,       /* `ok` false: could not; the leader will offer another */
@@ -155,7 +162,7 @@ struct raft_event {
     struct raft_message *message;     /* MESSAGE; entries are shared, the struct stays yours */
     struct raft_entry **entries;      /* PROPOSE (index and term are set here), LOADED; borrowed */
     size_t entries_count;             /* LOADED entries start at the load's first index */
-    const struct raft_conf *new_conf; /* PROPOSE_CONF */
+    const struct raft_conf *new_conf; /* PROPOSE_CONF; its index is not looked at */
 };
 
 enum raft_propose_result {
@@ -164,7 +171,7 @@ enum raft_propose_result {
     RAFT_PROPOSE_NOT_LEADER,
     RAFT_PROPOSE_TRANSFERRING, /* leadership is moving: wait for role_changed */
     RAFT_PROPOSE_OVERLOADED,
-    RAFT_PROPOSE_NOT_SUPPORTED,
+    RAFT_PROPOSE_REFUSED, /* a configuration: not here, not now, or no legal step (invariant 9) */
 };
 
 struct raft_read_state {
@@ -253,7 +260,7 @@ void raft_destroy(struct raft *r);
 void raft_step(struct raft *r, const struct raft_event *event, struct raft_effects *effects);
 
 /* When the next tick is due: TICK at or after it; earlier ticks do no harm. RAFT_NEVER when
- * quiescent. */
+ * quiescent, and at a replica that is still to become a voter or is one no more. */
 uint64_t raft_deadline_us(const struct raft *r);
 /* May a read be served here at `now_us`, at the state applied so far? Leader, lease in force, an
  * entry of its own term applied. Ask again after the read was evaluated. */
@@ -265,11 +272,29 @@ uint64_t raft_read_limit(const struct raft *r);
 /* Largest limit returned by the votes that made this leader: where its read cache starts. */
 uint64_t raft_read_floor(const struct raft *r);
 /* Head of a snapshot stream: what the receiving driver steps as RAFT_EV_MESSAGE once all of the
- * state arrived. False when r no longer leads. `meta` must outlive `msg`. */
+ * state arrived. False when r no longer leads or `to` is no member any more. `meta` must outlive
+ * `msg`. */
 bool raft_snapshot_message(const struct raft *r, raft_replica_id to,
                            const struct raft_snapshot_meta *meta, struct raft_message *msg);
 /* Lets go of cached entries (durable, applied) until at most this many bytes are held. */
 void raft_trim_cache(struct raft *r, size_t bytes_max);
+
+/* The configuration in force (invariant 8); good until the next step. */
+const struct raft_conf *raft_conf_of(const struct raft *r);
+
+enum raft_change {
+    RAFT_CHANGE_DONE,      /* the configuration is the goal, and committed */
+    RAFT_CHANGE_WAIT,      /* not the leader, a step is under way, or somebody is not fit yet */
+    RAFT_CHANGE_PROPOSE,   /* step RAFT_EV_PROPOSE_CONF with `next` */
+    RAFT_CHANGE_HAND_OVER, /* step RAFT_EV_TRANSFER to next->members[0].replica_id */
+};
+
+/* The leader's next step towards `goal`: the voters wanted (roles and index are not looked at),
+ * which may be others at every call. Voters change once every learner of the goal and a majority
+ * of the incoming voters are fit: heard within 4 heartbeats, not quarantined, and holding what was
+ * committed support_ms ago. A quiescent leader hears nobody: step RAFT_EV_WAKE unless DONE. */
+enum raft_change raft_change_next(const struct raft *r, const struct raft_conf *goal,
+                                  uint64_t now_us, struct raft_conf *next);
 
 struct raft_peer_status {
     raft_replica_id replica_id;

@@ -6,7 +6,8 @@
  * neither are learners: they receive the log and are not counted.
  *
  * Invariants
- * 1. Members are sorted by replica_id, which is unique in the group for ever (never reused).
+ * 1. Members are sorted by replica_id, which names one log and hard state for ever: a replica that
+ *    was dropped may be added again with them, never without.
  * 2. `generation` rises when a replica is re-created under the same id; messages of an older one
  *    are dropped.
  * 3. An empty configuration (count == 0) belongs to an uninitialised replica: it may vote, and

@@ -3,7 +3,8 @@
  * raft.c dispatches; one file each owns a part of the state: raft_election.c (terms, votes, roles),
  * raft_support.c (support given, lease, read limits, quiescence), raft_replication.c (log,
  * progress, commit), raft_persist.c (writes under way, what must wait for them, applying),
- * raft_read.c, raft_snapshot.c, raft_transfer.c, raft_refill.c (quarantine).
+ * raft_read.c, raft_snapshot.c, raft_transfer.c, raft_refill.c (quarantine), raft_change.c (the
+ * configuration).
  *
  * A step runs to its end without re-entering raft_step. Persisting is collected (hs_dirty, entries
  * in out->persist) and numbered once, in raft_persist_finish, at the end of the step.
@@ -59,7 +60,11 @@ struct raft_progress {
     uint64_t acked_epoch;      /* boot in which it acknowledged an entry of our term */
     uint64_t acked_sent_us;    /* newest append of ours that such an answer had heard */
     uint64_t support_until_us; /* internal liveness: sending time + support */
-    uint64_t last_heard_us;
+    uint64_t last_heard_us; /* an election and the end of quiescence count as hearing it */
+    uint64_t answered_us;   /* here they do not */
+    uint64_t level_us;      /* it holds all that was committed then; 0 = not known */
+    uint64_t mark_us;
+    raft_index mark_index; /* the commit index at mark_us */
     uint64_t acked_round;
     uint64_t acked_read_limit;
     struct raft_inflight *inflight; /* ring */
@@ -94,6 +99,8 @@ struct raft {
     uint64_t now_us;
     uint64_t random;
     struct raft_conf conf;
+    struct raft_conf *earlier; /* what a cut of the log may bring back, oldest first */
+    size_t earlier_count, earlier_cap;
     struct raft_log log;
     const char *broken; /* an invariant failed under planted bugs: the simulator looks here */
 
@@ -190,6 +197,12 @@ static inline uint64_t ms_to_us(uint32_t ms)
     return (uint64_t)ms * 1000;
 }
 
+/* The configuration is not the group's first. */
+static inline bool raft_has_changed(const struct raft *r)
+{
+    return r->conf.index != 0;
+}
+
 /* raft.c */
 uint64_t raft_random(struct raft *r, uint64_t below); /* 0 when below is 0 */
 /* Fills the addresses, epoch and term. The receiver must be sent with raft_send. */
@@ -227,6 +240,8 @@ void raft_try_quiesce(struct raft *r, struct raft_effects *out);
 /* raft_replication.c */
 void raft_leader_start(struct raft *r); /* progress of every member */
 void raft_leader_stop(struct raft *r);
+/* Makes the progress parallel to `next`, which is about to replace r->conf. */
+void raft_progress_lay_out(struct raft *r, const struct raft_conf *next);
 struct raft_progress *raft_progress_of(const struct raft *r, raft_replica_id id);
 void raft_progress_probe(struct raft *r, struct raft_progress *pr);
 void raft_progress_quarantine(struct raft *r, struct raft_progress *pr, uint64_t epoch);
@@ -272,6 +287,17 @@ void raft_transfer_try(struct raft *r, struct raft_effects *out);
 void raft_transfer_tick(struct raft *r, struct raft_effects *out);
 void raft_on_timeout_now(struct raft *r, struct raft_effects *out, const struct raft_message *msg);
 void raft_step_down(struct raft *r, struct raft_effects *out);
+
+/* raft_change.c */
+bool raft_change_is_readable(const struct raft_message *msg); /* its configuration entries are */
+/* A RAFT_ENTRY_CONF came into the log. False when its bytes are no configuration. */
+bool raft_change_take(struct raft *r, const struct raft_entry *entry);
+void raft_change_cut(struct raft *r, raft_index from);
+void raft_change_restart(struct raft *r, const struct raft_conf *conf); /* a snapshot's */
+/* Leader: its configuration and an entry of its term are committed. */
+bool raft_change_is_settled(const struct raft *r);
+void raft_change_note_answer(struct raft *r, struct raft_progress *pr);
+void raft_on_propose_conf(struct raft *r, struct raft_effects *out, const struct raft_conf *next);
 
 /* raft_refill.c */
 /* Lost entries, but knows up to where it had acknowledged some. */

@@ -49,11 +49,14 @@ void raft_log_push(struct raft *r, struct raft_effects *out, struct raft_entry *
                                      out->persist.count, sizeof(*out->persist.entries));
     out->persist.entries[out->persist.count++] = raft_entry_ref(entry);
     r->entries_dirty = true;
+    if (entry->kind == RAFT_ENTRY_CONF && !raft_change_take(r, entry))
+        raft_broken(r, "a configuration entry is malformed");
 }
 
 void raft_log_cut(struct raft *r, raft_index from)
 {
     raft_log_truncate(&r->log, from);
+    raft_change_cut(r, from);
     if (r->durable >= from)
         r->durable = from - 1;
     if (has_bug(r, RAFT_BUG_APPEND_ABA))

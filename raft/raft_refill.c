@@ -6,7 +6,8 @@
  *     to there, and know it committed.
  *   - hard state lost: every other member answered in this boot. Whoever once got a forgotten vote
  *     was in that vote's term then, so the term taken over from the answers is at least as high;
- *     in that term itself no vote is given.
+ *     in that term itself no vote is given. Members are those of the refilled log, and their
+ *     configuration must be committed: only then can nobody whom it removed be elected.
  *
  * A replica whose log lost entries but still says where it ended (the header of a damaged entry, or
  * a later one) goes on as a voter: it gives votes only to logs that reach that end, as if it held
@@ -93,7 +94,7 @@ void raft_refill_check(struct raft *r, struct raft_effects *out)
         r->hs.commit < target)
         return;
     if (r->hs.quarantine == RAFT_HARD_STATE_LOST) {
-        if (!has_heard_all(r))
+        if (!has_heard_all(r) || r->conf.index > r->hs.commit)
             return;
         if (r->hs.vote == 0)
             r->hs.vote = r->config.replica_id; /* so nobody else gets it in this term */

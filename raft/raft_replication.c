@@ -44,6 +44,26 @@ void raft_leader_stop(struct raft *r)
     r->transfer_to = 0;
 }
 
+void raft_progress_lay_out(struct raft *r, const struct raft_conf *next)
+{
+    struct raft_progress *progress = mem_zalloc(next->count, sizeof(*progress));
+
+    for (int i = 0; i < next->count; i++) {
+        progress[i].id = next->members[i].replica_id;
+        progress[i].next = next->index;
+    }
+    for (int i = 0; i < r->conf.count; i++) {
+        int at = raft_conf_find(next, r->progress[i].id);
+
+        if (at >= 0)
+            progress[at] = r->progress[i];
+        else
+            free(r->progress[i].inflight);
+    }
+    free(r->progress);
+    r->progress = progress;
+}
+
 struct raft_progress *raft_progress_of(const struct raft *r, raft_replica_id id)
 {
     int at;
@@ -71,6 +91,7 @@ void raft_progress_quarantine(struct raft *r, struct raft_progress *pr, uint64_t
     pr->quarantined = true;
     pr->epoch = epoch;
     pr->match = 0;
+    pr->level_us = 0;
     raft_progress_probe(r, pr);
     pr->next = r->log.last + 1;
 }
@@ -125,7 +146,10 @@ static void send_append(struct raft *r, struct raft_effects *out, struct raft_pr
     msg.sent_us = r->now_us;
     msg.round = r->round;
     msg.read_limit = r->own_read_limit;
-    r->sent_read_limit = r->own_read_limit;
+    /* Those who promised earlier leaders their limits may be gone at the next election. */
+    if (raft_has_changed(r) && r->read_floor > msg.read_limit)
+        msg.read_limit = r->read_floor;
+    r->sent_read_limit = msg.read_limit;
     if (r->own_read_limit > r->promised_read_limit)
         r->promised_read_limit = r->own_read_limit;
     if (count > 0) {
@@ -160,9 +184,18 @@ static void send_entries(struct raft *r, struct raft_effects *out, struct raft_p
     push_inflight(pr, pr->next - 1, bytes);
 }
 
+/* By a configuration that may yet prevail a learner is a voter. With the longest log it would
+ * refuse every candidate, and not campaign itself. */
+static bool must_learners_wait(const struct raft *r)
+{
+    return raft_has_changed(r) && !raft_change_is_settled(r);
+}
+
 static bool can_send(const struct raft *r, const struct raft_progress *pr)
 {
     if (pr->state == PEER_SNAPSHOT || pr->loading || pr->id == r->config.replica_id)
+        return false;
+    if (must_learners_wait(r) && !raft_conf_is_voter(&r->conf, pr->id))
         return false;
     if (pr->state == PEER_PROBE)
         return !pr->probe_sent;
@@ -301,6 +334,7 @@ void raft_on_loaded(struct raft *r, struct raft_effects *out, const struct raft_
 void raft_try_commit(struct raft *r, struct raft_effects *out)
 {
     uint64_t values[RAFT_MEMBERS_MAX];
+    bool learners_waited = must_learners_wait(r);
     raft_index index;
     raft_term term;
 
@@ -316,6 +350,8 @@ void raft_try_commit(struct raft *r, struct raft_effects *out)
     if (term != r->hs.term && !has_bug(r, RAFT_BUG_COMMIT_OLD_TERM))
         return;
     raft_set_commit(r, out, index);
+    if (learners_waited)
+        raft_replicate_all(r, out);
     raft_reads_advance(r, out);
 }
 
@@ -510,6 +546,7 @@ void raft_on_append_resp(struct raft *r, struct raft_effects *out, const struct 
     } else {
         handle_match(r, out, pr, msg);
     }
+    raft_change_note_answer(r, pr);
     raft_update_lease(r);
     raft_reads_advance(r, out);
     raft_transfer_try(r, out);

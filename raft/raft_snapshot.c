@@ -23,7 +23,7 @@ void raft_need_snapshot(struct raft *r, struct raft_effects *out, struct raft_pr
 bool raft_snapshot_message(const struct raft *r, raft_replica_id to,
                            const struct raft_snapshot_meta *meta, struct raft_message *msg)
 {
-    if (r->role != RAFT_LEADER)
+    if (raft_progress_of(r, to) == NULL)
         return false;
     *msg = raft_message_to(r, to, RAFT_MSG_SNAPSHOT);
     msg->index = meta->index;
@@ -101,12 +101,11 @@ void raft_on_installed(struct raft *r, struct raft_effects *out, const struct ra
         return;
     }
     raft_log_restart(r, out, r->install.index, r->install.term);
-    r->conf = r->install.conf;
+    raft_change_restart(r, &r->install.conf);
     r->applying = r->applied = r->install.index;
     if (r->hs.commit < r->install.index || has_bug(r, RAFT_BUG_SNAPSHOT_REGRESSES))
         r->hs.commit = r->install.index;
     r->match_leader = r->install.index;
-    r->refill_heard = 0;
     raft_acknowledge(r, out, 0);
     raft_refill_check(r, out);
 }

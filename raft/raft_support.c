@@ -214,6 +214,7 @@ void raft_hear_answer(struct raft *r, struct raft_progress *pr, const struct raf
 uint64_t raft_read_limit(const struct raft *r)
 {
     uint64_t values[RAFT_MEMBERS_MAX];
+    uint64_t limit;
 
     if (r->role != RAFT_LEADER)
         return 0;
@@ -224,7 +225,9 @@ uint64_t raft_read_limit(const struct raft *r)
                     : pr->quarantined              ? 0
                                                    : pr->acked_read_limit;
     }
-    return raft_quorum_value(&r->conf, values);
+    limit = raft_quorum_value(&r->conf, values);
+    /* A read floor that was passed on may lie above what a restarted voter assumes. */
+    return limit < r->own_read_limit ? limit : r->own_read_limit;
 }
 
 bool raft_has_contact(const struct raft *r)

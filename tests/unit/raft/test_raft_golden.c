@@ -5,10 +5,12 @@
  * until delivered, writes in a disk until persisted, the clock moves when told.
  *
  *   nodes N [learners=K] [external] [quiesce=MS] [append=BYTES] [inflight=N] [uncommitted=BYTES]
+ *           [spare=K]             replicas that the first configuration does not name
  *   time MS                       moves the clock
  *   tick N | campaign N | wake N | stepdown N
  *   propose N word...             one entry a word
- *   propose_conf N
+ *   propose_conf N MEMBER...      1 votes, 1o only outgoing, 1b on both sides, 1l learns
+ *   change N VOTER... | conf N    one step towards this goal; the configuration in force
  *   persist N [COUNT]             the oldest COUNT (all) writes become durable
  *   deliver [A->B] [kind]         delivers what waits (and matches), not what that causes
  *   drop [A->B] [kind] | hold [A->B] [kind] (keeps a copy aside) | release (puts copies back)
@@ -35,6 +37,7 @@
 #include <cmocka.h>
 
 #include "raft/raft.h"
+#include "tests/unit/raft/conf_text.h"
 
 #define NODES_MAX 6
 #define QUEUE_MAX 512
@@ -62,6 +65,7 @@ struct node {
     size_t writes_count;
     struct raft_snapshot_meta install;
     struct raft_load_request load;
+    struct raft_conf conf;      /* at `given` */
     raft_index given, reported; /* to the state machine */
     uint8_t role;
     raft_term term;
@@ -207,8 +211,12 @@ static void obey_rest(struct world *w, struct node *n, int id)
     if (fx->apply.count > 0) {
         say(w, "%d: apply", id);
         for (size_t i = 0; i < fx->apply.count; i++) {
-            n->given = fx->apply.entries[i]->index;
-            say_entry(w, fx->apply.entries[i]);
+            const struct raft_entry *e = fx->apply.entries[i];
+
+            n->given = e->index;
+            say_entry(w, e);
+            if (e->kind == RAFT_ENTRY_CONF)
+                assert_false(raft_conf_decode(e->bytes, e->size_bytes, &n->conf, &(size_t){0}, 0));
         }
         say(w, "\n");
     }
@@ -239,7 +247,7 @@ static void obey(struct world *w, struct node *n)
     struct raft_effects *fx = &n->fx;
     int id = (int)(n - w->nodes) + 1;
     static const char *const proposals[] = {"", "accepted", "not leader", "transferring",
-                                            "overloaded", "not supported"};
+                                            "overloaded", "no legal step now"};
 
     if (fx->propose == RAFT_PROPOSE_ACCEPTED)
         say(w, "%d: proposal accepted %llu@%llu\n", id, (unsigned long long)fx->propose_first,
@@ -297,6 +305,7 @@ static void start_node(struct world *w, struct node *n, uint64_t boot_us)
     n->role = 0;
     n->term = n->hs.term;
     n->leader = 0;
+    n->conf = n->checkpoint.conf;
     n->given = n->reported = n->checkpoint.index;
     if (raft_create(&config, &start, &n->fx, &n->raft, &err) != 0) {
         say(w, "refused: %s\n", err.message);
@@ -545,6 +554,7 @@ static void cmd_nodes(struct world *w, const char *args)
             conf.members[i].roles = i < 2 ? RAFT_VOTER_OUTGOING : i > 2 ? RAFT_VOTER
                                                                : RAFT_VOTER | RAFT_VOTER_OUTGOING;
     }
+    w->count += (int)option(args, "spare=");
     for (int i = 0; i < w->count; i++) {
         w->nodes[i].checkpoint.conf = conf;
         if (i == w->count - 1 && strstr(args, "stale_learner") != NULL)
@@ -570,12 +580,29 @@ static void cmd_propose(struct world *w, struct node *n, const char *args)
         raft_entry_unref(entries[i]);
 }
 
+static void cmd_change(struct world *w, struct node *n, const char *args, bool is_goal)
+{
+    struct raft_conf conf = conf_text_parse(args), next = conf;
+    enum raft_change change = RAFT_CHANGE_PROPOSE;
+
+    if (is_goal)
+        change = raft_change_next(n->raft, &conf, w->now, &next);
+    if (change == RAFT_CHANGE_PROPOSE) {
+        say(w, "propose%s\n", conf_text_of(&next).text);
+        step(w, n, (struct raft_event){.kind = RAFT_EV_PROPOSE_CONF, .new_conf = &next});
+    } else if (change == RAFT_CHANGE_HAND_OVER) {
+        say(w, "hand over to%s\n", conf_text_of(&next).text);
+        step(w, n, (struct raft_event){RAFT_EV_TRANSFER, .peer = next.members[0].replica_id});
+    } else {
+        say(w, "%s\n", change == RAFT_CHANGE_DONE ? "done" : "wait");
+    }
+}
+
 static void cmd_snapshot(struct world *w, const char *args)
 {
     struct filter f = parse_filter(args);
     struct node *n = &w->nodes[f.from - 1];
-    struct raft_snapshot_meta meta = {n->given, raft_term_at(n->raft, n->given),
-                                      n->checkpoint.conf};
+    struct raft_snapshot_meta meta = {n->given, raft_term_at(n->raft, n->given), n->conf};
     struct raft_message msg;
 
     if (!raft_snapshot_message(n->raft, f.to, &meta, &msg)) {
@@ -594,6 +621,7 @@ static void cmd_installed(struct world *w, struct node *n, const char *args)
 
     if (ok) {
         n->checkpoint = n->install;
+        n->conf = n->install.conf;
         n->given = n->reported = n->install.index;
     }
     if (strstr(args, "crash") != NULL)
@@ -620,6 +648,7 @@ static void cmd_restart(struct world *w, struct node *n, const char *args)
 static void cmd_checkpoint(struct world *w, struct node *n)
 {
     n->checkpoint.index = n->reported;
+    n->checkpoint.conf = n->conf;
     n->checkpoint.term = raft_term_at(n->raft, n->reported);
     say(w, "%llu@%llu\n", (unsigned long long)n->checkpoint.index,
         (unsigned long long)n->checkpoint.term);
@@ -718,9 +747,8 @@ struct simple_command {
 static const struct simple_command simple_commands[] = {
     {"tick", RAFT_EV_TICK},         {"campaign", RAFT_EV_CAMPAIGN},
     {"wake", RAFT_EV_WAKE},         {"stepdown", RAFT_EV_STEP_DOWN},
-    {"propose_conf", RAFT_EV_PROPOSE_CONF}, {"read", RAFT_EV_READ},
+    {"read", RAFT_EV_READ},         {"unreachable", RAFT_EV_UNREACHABLE},
     {"transfer", RAFT_EV_TRANSFER}, {"compact", RAFT_EV_COMPACT},
-    {"unreachable", RAFT_EV_UNREACHABLE},
 };
 
 static bool run_simple(struct world *w, const char *name, struct node *n, const char *args)
@@ -748,6 +776,11 @@ static bool run_on_node(struct world *w, const char *name, struct node *n, const
         return true;
     if (strcmp(name, "propose") == 0)
         cmd_propose(w, n, args);
+    else if (strcmp(name, "change") == 0 || strcmp(name, "propose_conf") == 0)
+        cmd_change(w, n, args, strcmp(name, "change") == 0);
+    else if (strcmp(name, "conf") == 0)
+        say(w, "conf%s, leader's node %u%s\n", conf_text_of(raft_conf_of(n->raft)).text,
+            n->fx.leader_node, raft_deadline_us(n->raft) == RAFT_NEVER ? ", no ticks" : "");
     else if (strcmp(name, "persist") == 0)
         do_persist(w, n, args[0] ? strtoul(args, NULL, 10) : 64);
     else if (strcmp(name, "apply") == 0)

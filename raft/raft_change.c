@@ -1,0 +1,297 @@
+/* Who belongs to the group: the configuration in force, the steps a leader may take from it, and
+ * the way to a goal (raft.h, invariants 8 to 10).
+ *
+ *     1 2 3  ->  1 2 3, learner 4  ->  joint: 1 2 3 and 1 2 4  ->  1 2 4, learner 3  ->  1 2 4
+ *
+ * A voter that goes is a learner for one step, so that it hears of it and never campaigns again.
+ * The reasons are in docs/decisions/0025-members-change-by-joint-steps.md. */
+#include "raft/raft_int.h"
+
+#define ALIVE_HEARTBEATS 4
+
+/* ---- the configuration in force ---- */
+
+const struct raft_conf *raft_conf_of(const struct raft *r)
+{
+    return &r->conf;
+}
+
+static bool decode_entry(const struct raft_entry *entry, struct raft_conf *conf)
+{
+    size_t consumed;
+
+    return raft_conf_decode(entry->bytes, entry->size_bytes, conf, &consumed, NULL) == 0 &&
+           consumed == entry->size_bytes && conf->index == entry->index;
+}
+
+bool raft_change_is_readable(const struct raft_message *msg)
+{
+    struct raft_conf conf;
+
+    for (uint32_t i = 0; i < msg->entries_count; i++) {
+        if (msg->entries[i]->kind == RAFT_ENTRY_CONF && !decode_entry(msg->entries[i], &conf))
+            return false;
+    }
+    return true;
+}
+
+static void put_in_force(struct raft *r, const struct raft_conf *conf)
+{
+    if (r->role == RAFT_LEADER)
+        raft_progress_lay_out(r, conf);
+    r->conf = *conf;
+    r->refill_heard = 0; /* its bits are places in the configuration: everybody is asked again */
+}
+
+bool raft_change_take(struct raft *r, const struct raft_entry *entry)
+{
+    struct raft_conf conf;
+
+    if (!decode_entry(entry, &conf))
+        return false;
+    if (r->conf.index <= r->hs.commit)
+        r->earlier_count = 0; /* no cut goes back behind a committed one */
+    r->earlier = raft_grow(r->earlier, &r->earlier_cap, r->earlier_count, sizeof(*r->earlier));
+    r->earlier[r->earlier_count++] = r->conf;
+    put_in_force(r, &conf);
+    return true;
+}
+
+void raft_change_cut(struct raft *r, raft_index from)
+{
+    while (r->conf.index >= from && r->earlier_count > 0)
+        put_in_force(r, &r->earlier[--r->earlier_count]);
+}
+
+void raft_change_restart(struct raft *r, const struct raft_conf *conf)
+{
+    r->earlier_count = 0;
+    put_in_force(r, conf);
+}
+
+/* ---- legal steps ---- */
+
+static bool has_role(const struct raft_conf *conf, raft_replica_id id, uint8_t role)
+{
+    int at = raft_conf_find(conf, id);
+
+    return at >= 0 && (conf->members[at].roles & role) != 0;
+}
+
+static bool is_subset(const struct raft_conf *a, uint8_t role_a, const struct raft_conf *b,
+                      uint8_t role_b)
+{
+    for (int i = 0; i < a->count; i++) {
+        if ((a->members[i].roles & role_a) && !has_role(b, a->members[i].replica_id, role_b))
+            return false;
+    }
+    return true;
+}
+
+/* Are those with role_a in a the same replicas as those with role_b in b? */
+static bool is_same_set(const struct raft_conf *a, uint8_t role_a, const struct raft_conf *b,
+                        uint8_t role_b)
+{
+    return is_subset(a, role_a, b, role_b) && is_subset(b, role_b, a, role_a);
+}
+
+/* A newcomer is a learner; a member stays who and where it is. */
+static bool is_legal_member(const struct raft_conf *conf, const struct raft_member *member)
+{
+    int at = raft_conf_find(conf, member->replica_id);
+
+    if (at < 0)
+        return member->roles == RAFT_LEARNER;
+    return member->roles != 0 && member->roles <= RAFT_LEARNER &&
+           member->node_id == conf->members[at].node_id &&
+           member->generation == conf->members[at].generation;
+}
+
+static bool is_legal_step(const struct raft *r, const struct raft_conf *next)
+{
+    const struct raft_conf *conf = &r->conf;
+    raft_replica_id before = 0;
+
+    if (next->count > RAFT_MEMBERS_MAX || !has_role(next, r->config.replica_id, RAFT_VOTER))
+        return false;
+    for (int i = 0; i < next->count; i++) {
+        if (next->members[i].replica_id <= before || !is_legal_member(conf, &next->members[i]))
+            return false;
+        before = next->members[i].replica_id;
+    }
+    if (raft_conf_is_joint(next))
+        return !raft_conf_is_joint(conf) &&
+               is_same_set(conf, RAFT_VOTER, next, RAFT_VOTER_OUTGOING);
+    return is_same_set(conf, RAFT_VOTER, next, RAFT_VOTER) ||
+           is_same_set(conf, RAFT_VOTER_OUTGOING, next, RAFT_VOTER);
+}
+
+bool raft_change_is_settled(const struct raft *r)
+{
+    return r->hs.commit >= r->term_start && r->hs.commit >= r->conf.index;
+}
+
+void raft_on_propose_conf(struct raft *r, struct raft_effects *out, const struct raft_conf *next)
+{
+    uint8_t bytes[RAFT_CONF_ENCODED_MAX];
+    struct raft_conf conf;
+    struct raft_entry *entry;
+
+    if (r->role != RAFT_LEADER || r->transfer_to != 0 || !raft_change_is_settled(r) ||
+        next == NULL || !is_legal_step(r, next)) {
+        out->propose = RAFT_PROPOSE_REFUSED;
+        return;
+    }
+    raft_wake(r, out);
+    conf = *next;
+    conf.index = r->log.last + 1;
+    out->propose = RAFT_PROPOSE_ACCEPTED;
+    out->propose_first = conf.index;
+    out->propose_term = r->hs.term;
+    entry = raft_entry_create(RAFT_ENTRY_CONF, bytes, (uint32_t)raft_conf_encode(&conf, bytes));
+    raft_append_own(r, out, entry);
+    raft_entry_unref(entry);
+    raft_replicate_all(r, out);
+    /* Other majorities decide from here on, and may have said enough already. */
+    raft_update_lease(r);
+    raft_try_commit(r, out);
+    raft_reads_advance(r, out);
+}
+
+/* ---- who is fit to vote ---- */
+
+/* Under load a replica may never hold what is committed now. So it is given a mark to reach, and
+ * reaching it shows how old its log is at most. */
+void raft_change_note_answer(struct raft *r, struct raft_progress *pr)
+{
+    pr->answered_us = r->now_us;
+    if (pr->match < pr->mark_index)
+        return;
+    pr->level_us = pr->match >= r->hs.commit ? r->now_us : pr->mark_us;
+    pr->mark_index = r->hs.commit;
+    pr->mark_us = r->now_us;
+}
+
+/* Alive, whole and caught up. */
+static bool is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
+{
+    const struct raft_progress *pr = raft_progress_of(r, id);
+
+    if (id == r->config.replica_id)
+        return true;
+    if (pr == NULL || pr->quarantined || pr->state != PEER_REPLICATE || pr->level_us == 0)
+        return false;
+    return now_us <= pr->answered_us + ALIVE_HEARTBEATS * ms_to_us(r->config.heartbeat_ms) &&
+           now_us <= pr->level_us + ms_to_us(r->config.support_ms);
+}
+
+/* ---- the way to a goal ---- */
+
+static bool is_named(const struct raft_conf *conf, raft_replica_id id)
+{
+    return raft_conf_find(conf, id) >= 0;
+}
+
+static bool is_reached(const struct raft_conf *conf, const struct raft_conf *goal)
+{
+    for (int i = 0; i < conf->count; i++) {
+        if (conf->members[i].roles != RAFT_VOTER || !is_named(goal, conf->members[i].replica_id))
+            return false;
+    }
+    return conf->count == goal->count;
+}
+
+/* The most advanced fit voter that the goal names, as the only member of `next`. */
+static bool find_successor(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
+                           struct raft_conf *next)
+{
+    int best = -1;
+
+    for (int i = 0; i < r->conf.count; i++) {
+        raft_replica_id id = r->conf.members[i].replica_id;
+
+        if (is_named(goal, id) && raft_conf_is_voter(&r->conf, id) && is_fit(r, id, now_us) &&
+            (best < 0 || r->progress[i].match > r->progress[best].match))
+            best = i;
+    }
+    if (best < 0)
+        return false;
+    *next = (struct raft_conf){.count = 1, .members = {r->conf.members[best]}};
+    return true;
+}
+
+/* Those on `side` go on voting, the others learn. */
+static void leave_joint(struct raft_conf *conf, uint8_t side)
+{
+    for (int i = 0; i < conf->count; i++)
+        conf->members[i].roles = (conf->members[i].roles & side) ? RAFT_VOTER : RAFT_LEARNER;
+}
+
+/* Today's voters, and the rest of the goal as learners. False when they are too many. */
+static bool choose_learners(const struct raft_conf *conf, const struct raft_conf *goal,
+                            struct raft_conf *next)
+{
+    *next = (struct raft_conf){.index = conf->index};
+    for (int i = 0; i < conf->count; i++) {
+        if (conf->members[i].roles != RAFT_LEARNER || is_named(goal, conf->members[i].replica_id))
+            next->members[next->count++] = conf->members[i];
+    }
+    for (int i = 0; i < goal->count; i++) {
+        struct raft_member member = goal->members[i];
+
+        member.roles = RAFT_LEARNER;
+        if (!is_named(conf, member.replica_id) && !raft_conf_put(next, member))
+            return false;
+    }
+    return true;
+}
+
+/* Incoming are the goal and, until it can hand over, the leader. False when that changes nothing,
+ * or when a learner among them or their majority is not fit. */
+static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
+                        struct raft_conf *conf)
+{
+    int incoming = 0, fit = 0;
+
+    for (int i = 0; i < conf->count; i++) {
+        struct raft_member *member = &conf->members[i];
+        bool is_learner = member->roles == RAFT_LEARNER;
+
+        member->roles = is_learner ? 0 : RAFT_VOTER_OUTGOING;
+        if (!is_named(goal, member->replica_id) && member->replica_id != r->config.replica_id)
+            continue;
+        member->roles |= RAFT_VOTER;
+        incoming++;
+        if (is_fit(r, member->replica_id, now_us))
+            fit++;
+        else if (is_learner)
+            return false;
+    }
+    return fit > incoming / 2 && !is_same_set(conf, RAFT_VOTER, conf, RAFT_VOTER_OUTGOING);
+}
+
+enum raft_change raft_change_next(const struct raft *r, const struct raft_conf *goal,
+                                  uint64_t now_us, struct raft_conf *next)
+{
+    raft_replica_id self = r->config.replica_id;
+    bool is_joint = raft_conf_is_joint(&r->conf);
+    struct raft_conf step = r->conf;
+
+    if (r->role != RAFT_LEADER || goal->count == 0 || !raft_change_is_settled(r))
+        return RAFT_CHANGE_WAIT;
+    if (is_reached(&r->conf, goal))
+        return RAFT_CHANGE_DONE;
+    if (r->transfer_to != 0)
+        return RAFT_CHANGE_WAIT;
+    if (is_joint && has_role(&r->conf, self, RAFT_VOTER))
+        leave_joint(&step, RAFT_VOTER);
+    else if (!is_named(goal, self) && find_successor(r, goal, now_us, next))
+        return RAFT_CHANGE_HAND_OVER;
+    else if (is_joint) /* elected midway, on the side that was to go */
+        leave_joint(&step, RAFT_VOTER_OUTGOING);
+    else if (!choose_learners(&r->conf, goal, &step) ||
+             (raft_conf_equal(&step, &r->conf) && !enter_joint(r, goal, now_us, &step)))
+        return RAFT_CHANGE_WAIT;
+    *next = step;
+    return RAFT_CHANGE_PROPOSE;
+}
