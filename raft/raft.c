@@ -203,7 +203,8 @@ static int load_entries(struct raft *r, const struct raft_start *start, bool *ov
             return err_set(err, ERR_DATA_CORRUPTED, "replica log does not reach its snapshot");
         adopt_term(r, entry->term);
         raft_log_append(&r->log, entry);
-        if (entry->kind == RAFT_ENTRY_CONF && !raft_change_take(r, entry))
+        if (entry->kind == RAFT_ENTRY_CONF && !has_bug(r, RAFT_BUG_CONF_NOT_RECOVERED) &&
+            !raft_change_take(r, entry))
             return err_set(err, ERR_DATA_CORRUPTED, "replica log holds a malformed configuration");
     }
     *overtaken = before != 0 && before < r->log.start;

@@ -59,6 +59,8 @@ bool raft_change_take(struct raft *r, const struct raft_entry *entry)
 
 void raft_change_cut(struct raft *r, raft_index from)
 {
+    if (has_bug(r, RAFT_BUG_CONF_SURVIVES_CUT))
+        return;
     while (r->conf.index >= from && r->earlier_count > 0)
         put_in_force(r, &r->earlier[--r->earlier_count]);
 }
@@ -66,7 +68,8 @@ void raft_change_cut(struct raft *r, raft_index from)
 void raft_change_restart(struct raft *r, const struct raft_conf *conf)
 {
     r->earlier_count = 0;
-    put_in_force(r, conf);
+    if (!has_bug(r, RAFT_BUG_SNAPSHOT_CONF_IGNORED))
+        put_in_force(r, conf);
 }
 
 /* ---- legal steps ---- */
@@ -126,9 +129,17 @@ static bool is_legal_step(const struct raft *r, const struct raft_conf *next)
            is_same_set(conf, RAFT_VOTER_OUTGOING, next, RAFT_VOTER);
 }
 
+/* Those on `side` go on voting, the others learn. */
+static void leave_joint(struct raft_conf *conf, uint8_t side)
+{
+    for (int i = 0; i < conf->count; i++)
+        conf->members[i].roles = (conf->members[i].roles & side) ? RAFT_VOTER : RAFT_LEARNER;
+}
+
 bool raft_change_is_settled(const struct raft *r)
 {
-    return r->hs.commit >= r->term_start && r->hs.commit >= r->conf.index;
+    return (r->hs.commit >= r->term_start || has_bug(r, RAFT_BUG_CHANGE_BEFORE_OWN_ENTRY)) &&
+           (r->hs.commit >= r->conf.index || has_bug(r, RAFT_BUG_TWO_CHANGES_AT_ONCE));
 }
 
 void raft_on_propose_conf(struct raft *r, struct raft_effects *out, const struct raft_conf *next)
@@ -144,6 +155,8 @@ void raft_on_propose_conf(struct raft *r, struct raft_effects *out, const struct
     }
     raft_wake(r, out);
     conf = *next;
+    if (has_bug(r, RAFT_BUG_NO_JOINT_STEP))
+        leave_joint(&conf, RAFT_VOTER);
     conf.index = r->log.last + 1;
     out->propose = RAFT_PROPOSE_ACCEPTED;
     out->propose_first = conf.index;
@@ -172,14 +185,15 @@ void raft_change_note_answer(struct raft *r, struct raft_progress *pr)
     pr->mark_us = r->now_us;
 }
 
-/* Alive, whole and caught up. */
+/* Alive, whole and caught up. Marks set before our first entry committed may be far too low. */
 static bool is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
 {
     const struct raft_progress *pr = raft_progress_of(r, id);
 
     if (id == r->config.replica_id)
         return true;
-    if (pr == NULL || pr->quarantined || pr->state != PEER_REPLICATE || pr->level_us == 0)
+    if (pr == NULL || pr->quarantined || pr->state != PEER_REPLICATE || pr->level_us == 0 ||
+        pr->match < r->term_start)
         return false;
     return now_us <= pr->answered_us + ALIVE_HEARTBEATS * ms_to_us(r->config.heartbeat_ms) &&
            now_us <= pr->level_us + ms_to_us(r->config.support_ms);
@@ -220,13 +234,6 @@ static bool find_successor(const struct raft *r, const struct raft_conf *goal, u
     return true;
 }
 
-/* Those on `side` go on voting, the others learn. */
-static void leave_joint(struct raft_conf *conf, uint8_t side)
-{
-    for (int i = 0; i < conf->count; i++)
-        conf->members[i].roles = (conf->members[i].roles & side) ? RAFT_VOTER : RAFT_LEARNER;
-}
-
 /* Today's voters, and the rest of the goal as learners. False when they are too many. */
 static bool choose_learners(const struct raft_conf *conf, const struct raft_conf *goal,
                             struct raft_conf *next)
@@ -264,7 +271,7 @@ static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint
         incoming++;
         if (is_fit(r, member->replica_id, now_us))
             fit++;
-        else if (is_learner)
+        else if (is_learner && !has_bug(r, RAFT_BUG_EARLY_VOTER))
             return false;
     }
     return fit > incoming / 2 && !is_same_set(conf, RAFT_VOTER, conf, RAFT_VOTER_OUTGOING);

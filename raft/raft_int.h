@@ -36,6 +36,17 @@ enum raft_bug {
     RAFT_BUG_LEASE_BEFORE_OWN_ENTRY = 1 << 15, /* reads served before an own-term entry applied */
     RAFT_BUG_READ_LIMIT_FORGOTTEN = 1 << 16,   /* votes do not return the limit promised */
     RAFT_BUG_VOTES_BY_WHAT_IS_LEFT = 1 << 17,  /* a damaged log counts from where it is damaged */
+
+    /* Found only where members change. */
+    RAFT_BUG_TWO_CHANGES_AT_ONCE = 1 << 18,     /* the last configuration need not be committed */
+    RAFT_BUG_CONF_SURVIVES_CUT = 1 << 19,       /* a configuration holds without its entry */
+    RAFT_BUG_NO_JOINT_STEP = 1 << 20,           /* voters are swapped at once */
+    RAFT_BUG_CHANGE_BEFORE_OWN_ENTRY = 1 << 21, /* no entry of the own term is awaited */
+    RAFT_BUG_CONF_NOT_RECOVERED = 1 << 22,      /* a start takes the checkpoint's */
+    RAFT_BUG_SNAPSHOT_CONF_IGNORED = 1 << 23,   /* the one before the snapshot stays */
+    RAFT_BUG_FLOOR_NOT_PASSED_ON = 1 << 24,     /* new voters never hear of old limits */
+    RAFT_BUG_SOLE_LIMIT_FORGOTTEN = 1 << 25,    /* limits sent to nobody are not kept */
+    RAFT_BUG_EARLY_VOTER = 1 << 26,             /* a learner need not have caught up */
 };
 
 enum { PEER_PROBE, PEER_REPLICATE, PEER_SNAPSHOT };

@@ -147,7 +147,8 @@ static void send_append(struct raft *r, struct raft_effects *out, struct raft_pr
     msg.round = r->round;
     msg.read_limit = r->own_read_limit;
     /* Those who promised earlier leaders their limits may be gone at the next election. */
-    if (raft_has_changed(r) && r->read_floor > msg.read_limit)
+    if (raft_has_changed(r) && r->read_floor > msg.read_limit &&
+        !has_bug(r, RAFT_BUG_FLOOR_NOT_PASSED_ON))
         msg.read_limit = r->read_floor;
     r->sent_read_limit = msg.read_limit;
     if (r->own_read_limit > r->promised_read_limit)

@@ -32,6 +32,7 @@ cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $
 raft ack_before_sync 100
 raft vote_not_persisted 100
 raft commit_old_term 5000
+raft two_changes_at_once 1000
 txn lost-prepare 100
 txn lock-only-left-out 500
 txn forbid-in-memory 1500
@@ -40,7 +41,9 @@ cluster newer-unchecked 512 2
 if [ "${2:-all}" = all ]; then
     for bug in lease_from_receipt ignore_support snapshot_regresses append_aba grant_after_boot lease_after_transfer \
         read_old_round quarantined_votes reset_not_written vote_any_log truncate_always leader_counts_unsynced \
-        lease_before_own_entry read_limit_forgotten votes_by_what_is_left; do
+        lease_before_own_entry read_limit_forgotten votes_by_what_is_left conf_survives_cut no_joint_step \
+        change_before_own_entry conf_not_recovered snapshot_conf_ignored floor_not_passed_on sole_limit_forgotten \
+        early_voter; do
         raft $bug 50000
     done
     for bug in publish-late no-marker outcome-unchecked abort-early locks-unchecked newer-unchecked no-restart \

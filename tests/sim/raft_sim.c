@@ -11,28 +11,6 @@
 #define LIVENESS_US 8000000u
 #define NEMESES 12
 
-const struct raft_sim_bug raft_sim_bugs[] = {
-    {"ack_before_sync", RAFT_BUG_ACK_BEFORE_SYNC},
-    {"vote_not_persisted", RAFT_BUG_VOTE_NOT_PERSISTED},
-    {"commit_old_term", RAFT_BUG_COMMIT_OLD_TERM},
-    {"lease_from_receipt", RAFT_BUG_LEASE_FROM_RECEIPT},
-    {"ignore_support", RAFT_BUG_IGNORE_SUPPORT},
-    {"snapshot_regresses", RAFT_BUG_SNAPSHOT_REGRESSES},
-    {"append_aba", RAFT_BUG_APPEND_ABA},
-    {"grant_after_boot", RAFT_BUG_GRANT_AFTER_BOOT},
-    {"lease_after_transfer", RAFT_BUG_LEASE_AFTER_TRANSFER},
-    {"read_old_round", RAFT_BUG_READ_OLD_ROUND},
-    {"quarantined_votes", RAFT_BUG_QUARANTINED_VOTES},
-    {"reset_not_written", RAFT_BUG_RESET_NOT_WRITTEN},
-    {"vote_any_log", RAFT_BUG_VOTE_ANY_LOG},
-    {"truncate_always", RAFT_BUG_TRUNCATE_ALWAYS},
-    {"leader_counts_unsynced", RAFT_BUG_LEADER_COUNTS_UNSYNCED},
-    {"lease_before_own_entry", RAFT_BUG_LEASE_BEFORE_OWN_ENTRY},
-    {"read_limit_forgotten", RAFT_BUG_READ_LIMIT_FORGOTTEN},
-    {"votes_by_what_is_left", RAFT_BUG_VOTES_BY_WHAT_IS_LEFT},
-};
-const int raft_sim_bugs_count = (int)(sizeof(raft_sim_bugs) / sizeof(raft_sim_bugs[0]));
-
 /* ---- time and chance ---- */
 
 uint64_t sim_random(struct raft_sim *s, uint64_t below)
@@ -164,6 +142,7 @@ static void note_role(struct raft_sim *s, struct sim_node *n)
     n->role_term = e->term;
     sim_log(s, "node %d role %d term %llu leader %llu", n->at, e->role,
             (unsigned long long)e->term, (unsigned long long)e->leader);
+    sim_check_conf(s, n);
     if (e->role == RAFT_LEADER) {
         sim_check_leader(s, n);
         stalk_leader(s, n);
@@ -359,8 +338,10 @@ static void crash_some(struct raft_sim *s)
         return;
     }
     sim_crash(s, n);
-    if (s->params.corrupt && sim_chance(s, 300) && !n->up &&
-        n->disk.hard_state.quarantine == RAFT_HEALTHY && n->at < s->params.voters) {
+    if (s->mode == RAFT_SIM_CHANGE) {
+        sim_change_damage(s, n);
+    } else if (s->params.corrupt && sim_chance(s, 300) && !n->up &&
+               n->disk.hard_state.quarantine == RAFT_HEALTHY && n->at < s->params.voters) {
         bool few = sim_quarantined(s) < (s->params.joint ? 1 : (s->params.voters - 1) / 2);
         if (few || (!s->params.joint && has_whole_copy(s, n)))
             sim_disk_lose(s, n, !few);
@@ -581,6 +562,8 @@ static void run_event(struct raft_sim *s, struct sim_event *event)
     mix_trace(s, event->at * 64 + event->kind * 8u + event->node);
     if (event->kind == SIM_CLIENT) {
         sim_client(s);
+    } else if (event->kind == SIM_CHANGE) {
+        sim_change(s);
     } else if (event->kind == SIM_NEMESIS) {
         nemesis(s);
     } else if (event->kind == SIM_RESTART) {
@@ -748,6 +731,33 @@ static void draw_params(struct raft_sim *s)
     draw_focus(s);
 }
 
+static void draw_changes(struct raft_sim *s)
+{
+    struct sim_params *p = &s->params;
+
+    p->voters_min = (int)DRAW(s, 1, 3);
+    if (p->voters_min == 1 && !p->joint)
+        p->voters = (int)DRAW(s, 1, 2, 3);
+    p->change_us = p->config.heartbeat_ms * DRAW(s, 100, 500, 2000);
+    p->goal_per_mille = DRAW(s, 20, 100, 300);
+    p->change_hunt_per_mille = DRAW(s, 0, 100, 400);
+    p->nemesis_us *= DRAW(s, 1, 3); /* a change needs some peace to get anywhere */
+    if (sim_chance(s, 100)) { /* all voters are replaced in less time than clocks differ by */
+        FAST_ELECTIONS(p);
+        p->config.election_jitter_ms = 20;
+        p->change_us = 1000;
+        p->goal_per_mille = 100;
+        p->change_hunt_per_mille = DRAW(s, 0, 50);
+        p->stalker_per_mille = p->vote_hunt_per_mille = p->ack_hunt_per_mille = 0;
+        p->disk_stall_per_mille = p->slow_disk_us = 0;
+        p->nemesis_us = 10000;
+        p->nemeses = 1u << 2 | 1u << 4;
+        p->chaos_us = 1000000;
+    }
+    sim_change_goal(s, -1);
+    sim_push(s, (struct sim_event){.at = 1000, .kind = SIM_CHANGE});
+}
+
 static void set_calm_params(struct raft_sim *s)
 {
     s->params = (struct sim_params){
@@ -780,6 +790,9 @@ static void start_nodes(struct raft_sim *s)
                                  .replica_id = (uint64_t)i + 1,
                                  .node_id = (uint32_t)i + 1,
                                  .roles = role_of(s, i)});
+    sim_note_conf(s, &conf);
+    if (s->mode == RAFT_SIM_CHANGE)
+        s->nodes_count = SIM_NODES_MAX;
     for (int i = 0; i < s->nodes_count; i++) {
         struct sim_node *n = &s->nodes[i];
 
@@ -801,6 +814,8 @@ static bool has_converged(struct raft_sim *s, uint64_t healed_at)
 
     if (s->last_ack_at <= healed_at || find_leader(s) == NULL)
         return false;
+    if (s->mode == RAFT_SIM_CHANGE)
+        return sim_change_is_done(s, find_leader(s));
     for (int i = 0; i < s->nodes_count; i++) {
         struct sim_node *n = &s->nodes[i];
 
@@ -838,9 +853,11 @@ static void log_nodes(struct raft_sim *s)
                 (unsigned long long)st.applied, (unsigned long long)n->applied, st.quarantine,
                 st.quiescent, n->raft->installing, (int)n->raft->writes_count,
                 (unsigned long long)n->timer_at);
+        sim_log_conf(s, n, "has", &st.conf);
         for (int k = 0; k < st.peers_count; k++)
             sim_log(s, "   peer %d state %d match %llu next %llu inflight %u quarantined %d",
-                    k + 1, st.peers[k].state, (unsigned long long)st.peers[k].match,
+                    (int)st.peers[k].replica_id, st.peers[k].state,
+                    (unsigned long long)st.peers[k].match,
                     (unsigned long long)st.peers[k].next, st.peers[k].inflight_count,
                     st.peers[k].quarantined);
     }
@@ -854,6 +871,10 @@ static void run_liveness(struct raft_sim *s)
     bool all_up = sim_quarantined(s) > 0 || s->params.joint || sim_chance(s, 500);
     int down = (s->params.voters - 1) / 2;
 
+    if (s->mode == RAFT_SIM_CHANGE) { /* one node is gone for good, if every majority bears that */
+        down = !all_up && s->params.voters_min >= 3;
+        sim_change_goal(s, down ? (int)(healed_at % SIM_NODES_MAX) : -1);
+    }
     s->calm = true;
     sim_net_heal(s);
     sim_log(s, "faults end, %s", all_up ? "all up" : "a minority stays down");
@@ -862,7 +883,7 @@ static void run_liveness(struct raft_sim *s)
 
         n->paused_until = 0;
         n->disk.slow_us = 0;
-        if (!all_up && n->at < s->params.voters && down > 0) {
+        if (!all_up && (n->at < s->params.voters || s->mode == RAFT_SIM_CHANGE) && down > 0) {
             sim_crash(s, n);
             down--;
         } else {
@@ -878,7 +899,7 @@ static void run_liveness(struct raft_sim *s)
         if (has_converged(s, healed_at))
             break;
     }
-    if (!s->failed && !has_converged(s, healed_at)) {
+    if (!s->failed && !s->may_be_lost && !has_converged(s, healed_at)) {
         log_nodes(s);
         sim_fail(s, "liveness: no progress %u ms after the faults ended", LIVENESS_US / 1000);
     }
@@ -889,6 +910,8 @@ static void run_liveness(struct raft_sim *s)
 static void run_chaos(struct raft_sim *s)
 {
     draw_params(s);
+    if (s->mode == RAFT_SIM_CHANGE)
+        draw_changes(s);
     start_nodes(s);
     sim_push(s, (struct sim_event){.at = 300000, .kind = SIM_NEMESIS});
     run_until(s, s->params.chaos_us);
@@ -957,7 +980,7 @@ void raft_sim_run(uint64_t seed, uint32_t bugs, enum raft_sim_mode mode, bool ve
     s->verbose = verbose;
     s->random = seed * 0x2545f4914f6cdd1du + 1;
     sim_check_init(s);
-    if (mode == RAFT_SIM_CHAOS) {
+    if (mode == RAFT_SIM_CHAOS || mode == RAFT_SIM_CHANGE) {
         s->params.config.bugs = bugs;
         run_chaos(s);
     } else {
@@ -967,14 +990,4 @@ void raft_sim_run(uint64_t seed, uint32_t bugs, enum raft_sim_mode mode, bool ve
     mix_trace(s, s->committed_count);
     free_world(s);
     free(s);
-}
-
-uint64_t raft_sim_hunt(uint32_t bug, uint64_t seeds_max, struct raft_sim_result *result)
-{
-    for (uint64_t seed = 1; seed <= seeds_max; seed++) {
-        raft_sim_run(seed, bug, RAFT_SIM_CHAOS, false, result);
-        if (!result->ok && strncmp(result->violation, "liveness", 8) != 0)
-            return seed;
-    }
-    return 0;
 }

@@ -15,8 +15,9 @@
  *   linearizability      writes and reads (lease, read index) against real time, by log position
  *   lease exclusivity    two replicas never hold a lease at one instant
  *   read limits          a leader elected later starts at or above every limit served under
+ *   configurations       the one in force is the log's last; no empty replica becomes a voter
  *   liveness             when the faults end, a write commits, replicas converge and are refilled
- *   in time
+ *                        in time, and the last goal is reached
  *
  * Ownership: a struct raft_sim belongs to its caller; one thread.
  */
@@ -41,11 +42,13 @@ struct raft_sim_result {
     uint64_t snapshots_installed;
     uint64_t transfers;
     uint64_t refills;
+    uint64_t changes;     /* configurations committed */
     uint64_t failover_us; /* failover runs: crash of the leader to next acknowledged write */
 };
 
 enum raft_sim_mode {
     RAFT_SIM_CHAOS,
+    RAFT_SIM_CHANGE,   /* the same among six nodes, while the voters wanted are drawn anew */
     RAFT_SIM_FAILOVER, /* a calm cluster whose leader dies once */
     RAFT_SIM_TRANSFER, /* a calm cluster whose leader moves once; failover_us is the pause */
 };

@@ -1,10 +1,11 @@
-/* Checkers, and the clients whose operations they judge. */
+/* Checkers, the clients and changes of members that they judge, and the bugs they must find. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/raft_sim_int.h"
+#include "tests/unit/raft/conf_text.h"
 
 void sim_fail(struct raft_sim *s, const char *fmt, ...)
 {
@@ -42,6 +43,7 @@ void sim_check_done(struct raft_sim *s)
     free(s->committed_term);
     free(s->committed_op);
     free(s->committed_in);
+    free(s->confs);
     free(s->ops);
     free(s->reads);
 }
@@ -53,6 +55,56 @@ static uint64_t op_of(const struct raft_entry *entry)
     if (entry->kind == RAFT_ENTRY_COMMAND && entry->size_bytes >= sizeof(op))
         memcpy(&op, entry->bytes, sizeof(op));
     return op;
+}
+
+/* ---- configurations ---- */
+
+void sim_note_conf(struct raft_sim *s, const struct raft_conf *conf)
+{
+    s->confs = raft_grow(s->confs, &s->confs_cap, s->confs_count, sizeof(*s->confs));
+    s->confs[s->confs_count++] = *conf;
+}
+
+const struct raft_conf *sim_conf_at(const struct raft_sim *s, raft_index index)
+{
+    size_t at = s->confs_count - 1;
+
+    while (s->confs[at].index > index)
+        at--;
+    return &s->confs[at];
+}
+
+void sim_log_conf(struct raft_sim *s, const struct sim_node *n, const char *verb,
+                  const struct raft_conf *conf)
+{
+    if (s->verbose)
+        sim_log(s, "node %d %s replicas%s", n->at, verb, conf_text_of(conf).text);
+}
+
+static bool read_conf(const struct raft_entry *entry, struct raft_conf *conf)
+{
+    size_t consumed;
+
+    return entry != NULL && entry->kind == RAFT_ENTRY_CONF &&
+           raft_conf_decode(entry->bytes, entry->size_bytes, conf, &consumed, NULL) == 0;
+}
+
+/* Planted bugs must be found by the harm they do, but for one: the majorities of a configuration
+ * that was cut off meet those of the one before, so it seldom does any. */
+void sim_check_conf(struct raft_sim *s, struct sim_node *n)
+{
+    struct raft_conf conf;
+
+    if (s->params.config.bugs & ~(uint32_t)RAFT_BUG_CONF_SURVIVES_CUT)
+        return;
+    conf = *sim_conf_at(s, n->raft->applied);
+    for (raft_index i = n->raft->log.last; i > n->raft->applied; i--) {
+        if (read_conf(raft_log_entry(&n->raft->log, i), &conf))
+            break;
+    }
+    if (!raft_conf_equal(&conf, raft_conf_of(n->raft)))
+        sim_fail(s, "configuration: node %d goes by that of %llu, its log says %llu", n->at,
+                 (unsigned long long)raft_conf_of(n->raft)->index, (unsigned long long)conf.index);
 }
 
 /* ---- state machine safety ---- */
@@ -81,6 +133,7 @@ static void complete_write(struct raft_sim *s, struct sim_node *n, struct raft_e
 void sim_check_apply(struct raft_sim *s, struct sim_node *n, struct raft_entry *entry)
 {
     raft_index index = entry->index;
+    struct raft_conf conf;
 
     if (index != n->applied + 1) {
         sim_fail(s, "node %d applies %llu after %llu", n->at, (unsigned long long)index,
@@ -100,6 +153,10 @@ void sim_check_apply(struct raft_sim *s, struct sim_node *n, struct raft_entry *
         s->committed_op[s->committed_count] = op_of(entry);
         s->committed_in[s->committed_count] = n->effects.term;
         s->committed_count++;
+        if (read_conf(entry, &conf)) {
+            sim_note_conf(s, &conf);
+            s->result->changes++;
+        }
     }
     n->applied = index;
     complete_write(s, n, entry);
@@ -259,6 +316,8 @@ static void lease_read(struct raft_sim *s, struct sim_node *n)
         return;
     }
     s->completed = n->applied;
+    if (raft_conf_of(n->raft)->index == 0 && raft_lease_until_us(n->raft) == RAFT_NEVER)
+        return; /* a voter that has always been alone promises its limits to nobody */
     limit = raft_read_limit(n->raft);
     if (limit > s->served_limit)
         s->served_limit = limit;
@@ -317,4 +376,172 @@ void sim_client(struct raft_sim *s)
         index_read(s, n);
     else
         sim_step(s, n, (struct raft_event){.kind = RAFT_EV_WAKE});
+}
+
+/* ---- changes of members ---- */
+
+void sim_change_goal(struct raft_sim *s, int without)
+{
+    uint64_t least = (uint64_t)s->params.voters_min;
+    uint64_t count = least + sim_random(s, sim_chance(s, 500) ? 2 : SIM_NODES_MAX - least);
+
+    s->goal = (struct raft_conf){0};
+    while (s->goal.count < count) {
+        uint32_t id = 1 + (uint32_t)sim_random(s, SIM_NODES_MAX);
+
+        if ((int)id != without + 1)
+            raft_conf_put(&s->goal, (struct raft_member){id, id, 0, RAFT_VOTER});
+    }
+}
+
+/* One store at a time. A group of one or two voters need not survive that, but must stay safe. */
+void sim_change_damage(struct raft_sim *s, struct sim_node *n)
+{
+    bool is_small = s->params.voters_min < 3;
+
+    if (!s->params.corrupt || sim_quarantined(s) > 0 || !sim_chance(s, is_small ? 100 : 500))
+        return;
+    s->may_be_lost |= is_small;
+    n->was_damaged = true;
+    sim_disk_lose(s, n, false);
+}
+
+static void check_new_voters(struct raft_sim *s, struct sim_node *n, const struct raft_conf *next)
+{
+    for (int i = 0; i < next->count; i++) {
+        raft_replica_id id = next->members[i].replica_id;
+        const struct sim_node *other = &s->nodes[id - 1];
+
+        if (raft_conf_is_voter(next, id) && !raft_conf_is_voter(raft_conf_of(n->raft), id) &&
+            !other->was_damaged && other->disk.count == 0 && other->disk.checkpoint.index == 0)
+            sim_fail(s, "early voter: node %d is to vote and holds nothing", other->at);
+    }
+}
+
+/* The network parts where old and new voters could each go their own way. */
+static void hunt_change(struct raft_sim *s, struct sim_node *n, const struct raft_conf *next)
+{
+    bool is_near[SIM_NODES_MAX] = {false};
+
+    if (sim_chance(s, 400)) {
+        sim_push(s, (struct sim_event){.at = s->now + sim_random(s, s->params.stalk_us),
+                                       .kind = SIM_STALK,
+                                       .node = n->at,
+                                       .life = n->life});
+        return;
+    }
+    for (int i = 0; i < next->count; i++)
+        is_near[next->members[i].replica_id - 1] =
+            next->members[i].roles == RAFT_VOTER && sim_chance(s, 700);
+    is_near[n->at] = true;
+    sim_log(s, "partition: along the change");
+    for (int i = 0; i < SIM_NODES_MAX; i++) {
+        for (int j = 0; j < SIM_NODES_MAX; j++)
+            s->blocked[i][j] = is_near[i] != is_near[j];
+    }
+}
+
+static void drive_change(struct raft_sim *s, struct sim_node *n)
+{
+    struct raft_conf next;
+    enum raft_change change = raft_change_next(n->raft, &s->goal, sim_node_now(s, n), &next);
+
+    if (change == RAFT_CHANGE_DONE)
+        return;
+    sim_step(s, n, (struct raft_event){.kind = RAFT_EV_WAKE});
+    if (change == RAFT_CHANGE_HAND_OVER) {
+        sim_log_conf(s, n, "hands over to", &next);
+        sim_step(s, n,
+                 (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = next.members[0].replica_id});
+    } else if (change == RAFT_CHANGE_PROPOSE) {
+        sim_log_conf(s, n, "proposes", &next);
+        if (!has_bug(n->raft, RAFT_BUG_CHANGE_BEFORE_OWN_ENTRY)) /* it has worse to show */
+            check_new_voters(s, n, &next);
+        if (!s->calm && sim_chance(s, s->params.change_hunt_per_mille))
+            hunt_change(s, n, &next);
+        sim_step(s, n, (struct raft_event){.kind = RAFT_EV_PROPOSE_CONF, .new_conf = &next});
+        if (n->effects.propose != RAFT_PROPOSE_ACCEPTED)
+            sim_fail(s, "node %d refuses the step that it named", n->at);
+    }
+}
+
+void sim_change(struct raft_sim *s)
+{
+    sim_push(s, (struct sim_event){.at = s->now + 1 + sim_random(s, s->params.change_us * 2),
+                                   .kind = SIM_CHANGE});
+    if (!s->calm && sim_chance(s, s->params.goal_per_mille))
+        sim_change_goal(s, -1);
+    for (int i = 0; i < s->nodes_count; i++) {
+        struct sim_node *n = &s->nodes[i];
+
+        if (!n->up || n->paused_until > s->now || n->role != RAFT_LEADER)
+            continue;
+        if (!s->calm && sim_chance(s, 20)) /* so that newcomers need snapshots */
+            sim_disk_checkpoint(s, n);
+        drive_change(s, n);
+    }
+}
+
+bool sim_change_is_done(struct raft_sim *s, struct sim_node *leader)
+{
+    struct raft_conf next;
+
+    if (raft_change_next(leader->raft, &s->goal, sim_node_now(s, leader), &next) !=
+        RAFT_CHANGE_DONE)
+        return false;
+    s->goal.index = raft_conf_of(leader->raft)->index;
+    for (int i = 0; i < s->goal.count; i++) {
+        struct sim_node *n = &s->nodes[s->goal.members[i].replica_id - 1];
+
+        if (!n->up || n->disk.hard_state.quarantine != RAFT_HEALTHY ||
+            n->applied + 100 < leader->applied || !raft_conf_equal(raft_conf_of(n->raft), &s->goal))
+            return false;
+    }
+    return true;
+}
+
+/* ---- planted bugs ---- */
+
+const struct raft_sim_bug raft_sim_bugs[] = {
+    {"ack_before_sync", RAFT_BUG_ACK_BEFORE_SYNC},
+    {"vote_not_persisted", RAFT_BUG_VOTE_NOT_PERSISTED},
+    {"commit_old_term", RAFT_BUG_COMMIT_OLD_TERM},
+    {"lease_from_receipt", RAFT_BUG_LEASE_FROM_RECEIPT},
+    {"ignore_support", RAFT_BUG_IGNORE_SUPPORT},
+    {"snapshot_regresses", RAFT_BUG_SNAPSHOT_REGRESSES},
+    {"append_aba", RAFT_BUG_APPEND_ABA},
+    {"grant_after_boot", RAFT_BUG_GRANT_AFTER_BOOT},
+    {"lease_after_transfer", RAFT_BUG_LEASE_AFTER_TRANSFER},
+    {"read_old_round", RAFT_BUG_READ_OLD_ROUND},
+    {"quarantined_votes", RAFT_BUG_QUARANTINED_VOTES},
+    {"reset_not_written", RAFT_BUG_RESET_NOT_WRITTEN},
+    {"vote_any_log", RAFT_BUG_VOTE_ANY_LOG},
+    {"truncate_always", RAFT_BUG_TRUNCATE_ALWAYS},
+    {"leader_counts_unsynced", RAFT_BUG_LEADER_COUNTS_UNSYNCED},
+    {"lease_before_own_entry", RAFT_BUG_LEASE_BEFORE_OWN_ENTRY},
+    {"read_limit_forgotten", RAFT_BUG_READ_LIMIT_FORGOTTEN},
+    {"votes_by_what_is_left", RAFT_BUG_VOTES_BY_WHAT_IS_LEFT},
+    {"two_changes_at_once", RAFT_BUG_TWO_CHANGES_AT_ONCE},
+    {"conf_survives_cut", RAFT_BUG_CONF_SURVIVES_CUT},
+    {"no_joint_step", RAFT_BUG_NO_JOINT_STEP},
+    {"change_before_own_entry", RAFT_BUG_CHANGE_BEFORE_OWN_ENTRY},
+    {"conf_not_recovered", RAFT_BUG_CONF_NOT_RECOVERED},
+    {"snapshot_conf_ignored", RAFT_BUG_SNAPSHOT_CONF_IGNORED},
+    {"floor_not_passed_on", RAFT_BUG_FLOOR_NOT_PASSED_ON},
+    {"sole_limit_forgotten", RAFT_BUG_SOLE_LIMIT_FORGOTTEN},
+    {"early_voter", RAFT_BUG_EARLY_VOTER},
+};
+const int raft_sim_bugs_count = (int)(sizeof(raft_sim_bugs) / sizeof(raft_sim_bugs[0]));
+
+uint64_t raft_sim_hunt(uint32_t bug, uint64_t seeds_max, struct raft_sim_result *result)
+{
+    enum raft_sim_mode mode =
+        bug >= RAFT_BUG_TWO_CHANGES_AT_ONCE ? RAFT_SIM_CHANGE : RAFT_SIM_CHAOS;
+
+    for (uint64_t seed = 1; seed <= seeds_max; seed++) {
+        raft_sim_run(seed, bug, mode, false, result);
+        if (!result->ok && strncmp(result->violation, "liveness", 8) != 0)
+            return seed;
+    }
+    return 0;
 }

@@ -229,6 +229,7 @@ void sim_disk_checkpoint(struct raft_sim *s, struct sim_node *n)
         return;
     n->disk.checkpoint.index = status.applied;
     n->disk.checkpoint.term = s->committed_term[status.applied];
+    n->disk.checkpoint.conf = *sim_conf_at(s, status.applied);
     keep = sim_random(s, 8);
     if (status.applied > keep) {
         drop_prefix(&n->disk, status.applied - keep);
@@ -255,6 +256,7 @@ void sim_disk_lose(struct raft_sim *s, struct sim_node *n, bool end_known)
         cut_log(d, 0);
         d->checkpoint.index = 0;
         d->checkpoint.term = 0;
+        d->checkpoint.conf = *sim_conf_at(s, 0);
     }
     d->hard_state.quarantine = RAFT_LOG_LOST;
     if (how == 2) {

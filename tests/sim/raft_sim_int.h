@@ -1,5 +1,5 @@
 /* raft_sim_int.h: the simulated world, shared by raft_sim.c (events, nodes), raft_sim_disk.c,
- * raft_sim_net.c (network and liveness), raft_sim_check.c (checkers and clients). */
+ * raft_sim_net.c (network and liveness), raft_sim_check.c (checkers, clients, changes). */
 #ifndef CAIRN_TESTS_SIM_RAFT_SIM_INT_H
 #define CAIRN_TESTS_SIM_RAFT_SIM_INT_H
 
@@ -13,7 +13,7 @@
 enum sim_event_kind {
     SIM_MESSAGE, SIM_DISK, SIM_TICK, SIM_APPLIED, SIM_LOAD, SIM_STATUS, SIM_CLIENT,
     SIM_NEMESIS, SIM_RESTART, SIM_RESUME, SIM_PING, SIM_PONG,
-    SIM_STALK, SIM_CAMPAIGN, SIM_BOUNCE, SIM_FLUSH,
+    SIM_STALK, SIM_CAMPAIGN, SIM_BOUNCE, SIM_FLUSH, SIM_CHANGE,
 };
 
 struct sim_event {
@@ -59,6 +59,7 @@ struct sim_node {
     uint8_t at;
     bool up;
     bool started_once;
+    bool was_damaged;
     uint32_t life;
     uint64_t epoch;
     uint64_t clock_base;
@@ -109,6 +110,10 @@ struct sim_params {
     bool corrupt;
     uint32_t trim_per_mille;
     uint32_t merge_per_mille; /* steps whose effects wait for those of the next */
+    int voters_min;           /* of every goal */
+    uint32_t change_us;       /* how often leaders are asked for their next step */
+    uint32_t goal_per_mille;  /* and find another goal then */
+    uint32_t change_hunt_per_mille; /* steps that meet a fault aimed at them */
     uint64_t chaos_us;
     struct raft_config config;
 };
@@ -129,6 +134,8 @@ struct raft_sim {
     uint32_t slow_us[SIM_NODES_MAX][SIM_NODES_MAX]; /* added to a link's delay */
     bool calm; /* the liveness phase */
     bool failed;
+    struct raft_conf goal;
+    bool may_be_lost; /* a store was damaged that a majority may need */
 
     /* what the checkers know */
     raft_term *committed_term;
@@ -139,6 +146,8 @@ struct raft_sim {
     uint64_t served_limit;                 /* largest read limit a lease read was served under */
     raft_term served_term;                 /* highest term that served a lease read */
     uint64_t completed;                    /* highest log position seen by a completed operation */
+    struct raft_conf *confs;               /* the first, and those committed since */
+    size_t confs_count, confs_cap;
     struct sim_op *ops;
     size_t ops_count, ops_cap;
     struct sim_read *reads;
@@ -197,5 +206,14 @@ void sim_check_logs(struct raft_sim *s);
 void sim_check_read(struct raft_sim *s, struct sim_node *n, const struct raft_read_state *read);
 void sim_client(struct raft_sim *s);
 void sim_client_write(struct raft_sim *s, struct sim_node *n);
+void sim_note_conf(struct raft_sim *s, const struct raft_conf *conf);
+const struct raft_conf *sim_conf_at(const struct raft_sim *s, raft_index index);
+void sim_log_conf(struct raft_sim *s, const struct sim_node *n, const char *verb,
+                  const struct raft_conf *conf);
+void sim_check_conf(struct raft_sim *s, struct sim_node *n);
+void sim_change_goal(struct raft_sim *s, int without); /* draws one; without: a node, or -1 */
+void sim_change_damage(struct raft_sim *s, struct sim_node *n);
+void sim_change(struct raft_sim *s);
+bool sim_change_is_done(struct raft_sim *s, struct sim_node *leader);
 
 #endif

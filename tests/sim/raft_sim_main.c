@@ -1,6 +1,7 @@
 /* raft_sim: runs the simulated group.
  *
  *   raft_sim --seeds FROM..TO [--bug NAME] [--verbose]   chaos; every 100th seed runs twice
+ *            [--change]                                  while the members change
  *   raft_sim [--bug NAME] --hunt SEEDS                   each planted bug (or this) must be found
  *   raft_sim --failover RUNS | --transfer RUNS           times, in simulated milliseconds
  * One summary line; exit code 0 when nothing was violated (with --bug and --hunt: when all were
@@ -41,23 +42,25 @@ static void add_up(struct raft_sim_result *sum, const struct raft_sim_result *on
     sum->crashes += one->crashes;
     sum->snapshots_installed += one->snapshots_installed;
     sum->refills += one->refills;
+    sum->changes += one->changes;
 }
 
-static int run_seeds(uint64_t from, uint64_t to, uint32_t bug, bool verbose)
+static int run_seeds(uint64_t from, uint64_t to, uint32_t bug, enum raft_sim_mode mode,
+                     bool verbose)
 {
     struct raft_sim_result sum = {0}, one, twin;
     uint64_t bad = 0;
     double start = seconds();
 
     for (uint64_t seed = from; seed <= to; seed++) {
-        raft_sim_run(seed, bug, RAFT_SIM_CHAOS, verbose, &one);
+        raft_sim_run(seed, bug, mode, verbose, &one);
         add_up(&sum, &one);
         if (!one.ok) {
             bad++;
             printf("seed %llu: %s\n", (unsigned long long)seed, one.violation);
         }
         if (seed % 100 == 0) {
-            raft_sim_run(seed, bug, RAFT_SIM_CHAOS, false, &twin);
+            raft_sim_run(seed, bug, mode, false, &twin);
             if (twin.trace_hash != one.trace_hash) {
                 bad++;
                 printf("seed %llu: two runs differ\n", (unsigned long long)seed);
@@ -65,13 +68,14 @@ static int run_seeds(uint64_t from, uint64_t to, uint32_t bug, bool verbose)
         }
     }
     printf("raft_sim: %llu seeds, %llu violations, %llu steps, %llu writes, %llu lease reads, "
-           "%llu index reads, %llu elections, %llu crashes, %llu snapshots, %llu refills, %.1f s\n",
+           "%llu index reads, %llu elections, %llu crashes, %llu snapshots, %llu refills, "
+           "%llu changes, %.1f s\n",
            (unsigned long long)(to - from + 1), (unsigned long long)bad,
            (unsigned long long)sum.steps, (unsigned long long)sum.writes_acked,
            (unsigned long long)sum.lease_reads, (unsigned long long)sum.index_reads,
            (unsigned long long)sum.elections, (unsigned long long)sum.crashes,
            (unsigned long long)sum.snapshots_installed, (unsigned long long)sum.refills,
-           seconds() - start);
+           (unsigned long long)sum.changes, seconds() - start);
     return bug != 0 ? bad == 0 : bad != 0;
 }
 
@@ -129,7 +133,7 @@ static int measure(enum raft_sim_mode mode, uint64_t runs)
 static int usage(void)
 {
     fprintf(stderr,
-            "usage: raft_sim --seeds FROM..TO [--bug NAME] [--verbose]\n"
+            "usage: raft_sim --seeds FROM..TO [--bug NAME] [--change] [--verbose]\n"
             "       raft_sim [--bug NAME] --hunt SEEDS | --failover RUNS | --transfer RUNS\n");
     return 2;
 }
@@ -138,6 +142,7 @@ int main(int argc, char **argv)
 {
     unsigned long long from = 0, to = 0;
     uint32_t bug = 0;
+    enum raft_sim_mode mode = RAFT_SIM_CHAOS;
     bool verbose = false;
 
     for (int i = 1; i < argc; i++) {
@@ -162,9 +167,11 @@ int main(int argc, char **argv)
             i++;
         } else if (strcmp(argv[i], "--verbose") == 0) {
             verbose = true;
+        } else if (strcmp(argv[i], "--change") == 0) {
+            mode = RAFT_SIM_CHANGE;
         } else {
             return usage();
         }
     }
-    return to == 0 ? usage() : run_seeds(from, to, bug, verbose);
+    return to == 0 ? usage() : run_seeds(from, to, bug, mode, verbose);
 }

@@ -109,7 +109,7 @@ void sim_net_snapshot(struct raft_sim *s, struct sim_node *n,
     uint64_t took = 2000 + sim_random(s, 60000);
 
     *meta = (struct raft_snapshot_meta){n->applied, s->committed_term[n->applied],
-                                        n->disk.checkpoint.conf};
+                                        *sim_conf_at(s, n->applied)};
     if (n->applied < request->min_index ||
         !raft_snapshot_message(n->raft, request->to, meta, &head))
         ok = false;
