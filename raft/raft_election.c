@@ -35,9 +35,8 @@ void raft_become_follower(struct raft *r, struct raft_effects *out, raft_term te
     bool was_leader = r->role == RAFT_LEADER;
 
     assert(term >= r->hs.term);
-    /* A group that shrank to one voter serves under limits that were sent to nobody. */
-    if (raft_has_changed(r) && raft_read_limit(r) > r->promised_read_limit &&
-        !has_bug(r, RAFT_BUG_SOLE_LIMIT_FORGOTTEN))
+    /* A sole voter serves under limits that were sent to nobody. */
+    if (raft_read_limit(r) > r->promised_read_limit && !has_bug(r, RAFT_BUG_SOLE_LIMIT_FORGOTTEN))
         r->promised_read_limit = raft_read_limit(r);
     r->role = RAFT_FOLLOWER;
     r->quiescent = false;

@@ -316,8 +316,6 @@ static void lease_read(struct raft_sim *s, struct sim_node *n)
         return;
     }
     s->completed = n->applied;
-    if (raft_conf_of(n->raft)->index == 0 && raft_lease_until_us(n->raft) == RAFT_NEVER)
-        return; /* a voter that has always been alone promises its limits to nobody */
     limit = raft_read_limit(n->raft);
     if (limit > s->served_limit)
         s->served_limit = limit;
