@@ -141,7 +141,7 @@ help:
 	@echo 'make fuzz         every fuzzer with sanitizers; FUZZ_RUNS=20000 inputs each'
 	@echo 'make sim-many N=  N seeds of each simulation'
 	@echo 'make sim-bugs     planted bugs, each of which a simulator must find'
-	@echo 'make model        the explorers of the commit protocol and of schema changes; model-all: to their ends'
+	@echo 'make model        the explorers of the commit protocol, schema changes and rosters; model-all: to their ends'
 	@echo 'make tidy         the conventions: who includes whom, sizes, names'
 	@echo 'make image        the container image; make image-test runs three containers and kills one'
 N ?= 1000

@@ -110,6 +110,11 @@ void rpc_set_self(struct rpc *rpc, node_id self)
     atomic_store(&rpc->self, self);
 }
 
+void rpc_set_level_min(struct rpc *rpc, uint32_t level)
+{
+    atomic_store(&rpc->level_min, level);
+}
+
 /* ---- the end ---- */
 
 static void break_conns(struct rpc_core *rc, const char *why)

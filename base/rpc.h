@@ -67,9 +67,9 @@ struct rpc_version {
     uint32_t level; /* 0: not known yet */
     uint64_t build; /* 0: of level 1 programs, which do not tell */
 };
-/* 2: table locks are entries of the logs; 3: long messages travel in parts; 4: tablets are copied
- */
-enum { RPC_LEVEL = 4 };
+/* 2: table locks are entries of the logs; 3: long messages travel in parts; 4: tablets are copied;
+ * 5: nodes join and leave */
+enum { RPC_LEVEL = 5 };
 
 struct rpc_config {
     uint8_t cluster_id[16];
@@ -130,6 +130,8 @@ uint16_t rpc_port(const struct rpc *rpc);
 /* Before the cluster is formed a node may run with cluster id 0 (joins any) and learn it later. */
 void rpc_set_cluster(struct rpc *rpc, const uint8_t cluster_id[16]);
 void rpc_set_self(struct rpc *rpc, node_id self);
+/* Programs below this level are turned away at hello from now on: they would misread the logs. */
+void rpc_set_level_min(struct rpc *rpc, uint32_t level);
 /* Closes everything on all cores; calls in flight fail. */
 void rpc_stop(struct task *task, struct rpc *rpc);
 void rpc_destroy(struct rpc *rpc);

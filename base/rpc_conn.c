@@ -513,8 +513,8 @@ static bool is_zero_cluster(const uint8_t id[16])
 }
 
 /* Whether we belong together: fills err if not. */
-static int check_hello(const struct rpc_hello *mine, const struct rpc_hello *theirs,
-                       struct err *err)
+static int check_hello(struct rpc *rpc, const struct rpc_hello *mine,
+                       const struct rpc_hello *theirs, struct err *err)
 {
     if (theirs->version != RPC_VERSION)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "node %u speaks protocol version %u, not %d",
@@ -522,6 +522,10 @@ static int check_hello(const struct rpc_hello *mine, const struct rpc_hello *the
     if (!is_zero_cluster(mine->cluster_id) && !is_zero_cluster(theirs->cluster_id) &&
         memcmp(mine->cluster_id, theirs->cluster_id, 16) != 0)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "node %u belongs to another cluster",
+                       theirs->self);
+    if (theirs->is.level < atomic_load(&rpc->level_min))
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "node %u runs a version of Cairn that is too old for this cluster",
                        theirs->self);
     return 0;
 }
@@ -576,7 +580,7 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
     send_hello(conn, RPC_HELLO, &mine, NULL);
     int rc = read_hello(task, conn, &theirs, err);
     if (!rc)
-        rc = check_hello(&mine, &theirs, err);
+        rc = check_hello(conn->rc->rpc, &mine, &theirs, err);
     if (!rc && conn->remote && !theirs.self)
         rc = err_set(err, ERR_CANNOT_CONNECT_NOW, "%s:%u is starting", conn->host, conn->port);
     if (!rc && conn->remote && theirs.self != conn->remote)
@@ -728,7 +732,7 @@ static int judge_hello(struct rpc_conn *conn, const struct rpc_hello *theirs, st
 {
     struct rpc_hello mine;
     own_hello(conn->rc->rpc, conn, &mine);
-    int rc = check_hello(&mine, theirs, err);
+    int rc = check_hello(conn->rc->rpc, &mine, theirs, err);
     if (!rc && theirs->target && mine.self && theirs->target != mine.self)
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "this is node %u, not node %u", mine.self,
                      theirs->target);

@@ -169,6 +169,7 @@ struct rpc {
     struct rpc_config config;
     _Atomic uint32_t self;
     _Atomic uint64_t cluster_lo, cluster_hi;
+    _Atomic uint32_t level_min;
     struct rpc_method methods[RPC_METHOD_MAX];
     struct rpc_core **cores;
     struct lock versions_lock;

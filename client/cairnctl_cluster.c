@@ -38,6 +38,7 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
         json_text(n, "http", node->http, sizeof node->http);
         json_text(n, "why", node->why, sizeof node->why);
         node->alive = json_true(n, "alive");
+        node->leaving = json_true(n, "leaving");
     }
     return c->n_nodes > 0;
 }
@@ -60,12 +61,23 @@ static struct ctl_group *group_at(struct ctl_cluster *c, uint32_t id)
     return &c->groups[i];
 }
 
+/* They may be changing: what is known of those that stay is kept. */
 static void learn_replicas(struct ctl_group *group, const char *answer)
 {
     const char *list = json_member(answer, "replicas");
+    const char *coming = json_next(json_member(answer, "coming"), NULL);
+    struct ctl_group before = *group;
+    group->n_replicas = 0;
     for (const char *r = json_next(list, NULL); r && group->n_replicas < CTL_REPLICAS_MAX;
-         r = json_next(list, r))
-        group->replicas[group->n_replicas++].node = (uint32_t)strtoul(r, NULL, 10);
+         r = json_next(list, r)) {
+        struct ctl_replica replica = {.node = (uint32_t)strtoul(r, NULL, 10)};
+        for (int i = 0; i < before.n_replicas; i++)
+            if (before.replicas[i].node == replica.node)
+                replica = before.replicas[i];
+        group->replicas[group->n_replicas++] = replica;
+    }
+    group->coming = coming ? (uint32_t)strtoul(coming, NULL, 10) : 0;
+    group->known_at = json_number(answer, "committed");
 }
 
 static void take_group(struct ctl_cluster *c, struct ctl_node *node, const char *answer)
@@ -74,7 +86,7 @@ static void take_group(struct ctl_cluster *c, struct ctl_node *node, const char 
     uint64_t term = json_number(answer, "term"), committed = json_number(answer, "committed");
     uint32_t leader = (uint32_t)json_number(answer, "leader");
     bool leads = leader == node->id;
-    if (!group->n_replicas)
+    if (!group->n_replicas || committed > group->known_at)
         learn_replicas(group, answer);
     if (!c->second_round && committed > group->committed)
         group->committed = committed;
@@ -163,6 +175,8 @@ static void judge_group(struct ctl_cluster *c, struct ctl_group *g)
         g->state = CTL_DOWN;
         g->leader = 0;
         snprintf(g->note, sizeof g->note, "no leader yet");
+    } else if (g->coming) {
+        snprintf(g->note, sizeof g->note, "being copied to node %u", g->coming);
     } else if (missing) {
         snprintf(g->note, sizeof g->note, "under-replicated: node %u is down", missing);
     } else if (late && late->quarantined) {
@@ -217,12 +231,13 @@ static void summarise(struct ctl_cluster *c, const struct tally *t, size_t group
     append(c, part);
 }
 
-/* A damaged file costs its rows there, not the node. */
+/* A damaged file costs its rows there, not the node; one that drains serves too. */
 static bool is_idle(const struct ctl_node *node)
 {
     char kind[32];
     for (const char *t = json_next(node->troubles, NULL); t; t = json_next(node->troubles, t))
-        if (strcmp(json_text(t, "kind", kind, sizeof kind), "damage") != 0)
+        if (strcmp(json_text(t, "kind", kind, sizeof kind), "damage") != 0 &&
+            strcmp(kind, "draining") != 0)
             return true;
     return false;
 }

@@ -31,10 +31,10 @@ enum ctl_state {
 
 struct ctl_node {
     uint32_t id;
-    char rpc[64], sql[64], http[64];
+    char rpc[128], sql[128], http[128];
     bool alive;    /* somebody believes so */
     bool answered; /* itself, from here */
-    bool ready;
+    bool ready, leaving;
     char why[200]; /* it cannot be reached, says the first that answered */
     const char *troubles; /* JSON array: what keeps it from its work, in its own words */
     uint64_t uptime_us, memory_bytes;
@@ -53,6 +53,8 @@ struct ctl_group {
     uint64_t committed; /* in the first round, the largest anybody knew */
     int n_replicas;
     struct ctl_replica replicas[CTL_REPLICAS_MAX];
+    uint32_t coming;     /* a node that gets a replica; 0 = none */
+    uint64_t known_at;   /* what he had committed whose word on the replicas counts */
     const char *tablets; /* JSON array, of the one whose word counts most */
     bool told_by_leader;
     enum ctl_state state;

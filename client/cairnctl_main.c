@@ -1,7 +1,7 @@
 /* cairnctl: the administrator's look at a cluster from the command line.
  *
  * Asks GET /status (server/http/http.h) of one node, then of every node that one knows, and prints
- * the picture cairnctl_cluster.h makes of the answers. It holds no state and changes nothing.
+ * the picture cairnctl_cluster.h makes of the answers. It holds no state.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,21 +11,29 @@
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_cluster.h"
 #include "client/cairnctl_json.h"
+#include "client/cairnctl_node.h"
 #include "client/cairnsql_print.h"
 
 static const char usage[] =
-    "cairnctl looks at a Cairn cluster. Every command asks one node for the others and then all.\n"
+    "cairnctl looks after a Cairn cluster. Every command asks one node for the others.\n"
     "\n"
     "  cairnctl status                 is it healthy? nodes, groups, tables; the exit status says "
     "it too\n"
     "  cairnctl tablet ls [TABLE]      where each tablet of a table and of its indexes lies, and "
     "who leads it\n"
+    "  cairnctl node drain N           node N leads nothing until it restarts: before maintenance\n"
+    "  cairnctl node decommission N    its copies move to other nodes, then it leaves for good\n"
+    "  cairnctl node replace N         the same for a dead one, as soon as a node can take them\n"
+    "  cairnctl node recommission N    takes each of these back, until the node has left\n"
+    "                                  A node is added by starting it: cairnd start --join\n"
     "\n"
     "  --url ADDRESS[,ADDRESS...]      http address of any node (cairnd start --http); the first "
     "that answers is\n"
     "                                  taken. Default: $CAIRN_URL, else http://127.0.0.1:7480\n"
     "  --plain                         rows alone, fields parted by tabs: for scripts\n"
     "  --json                          the answer of the first node as it came\n"
+    "  --dry-run                       say what would be done, or why not, and do nothing\n"
+    "  --wait                          tell how it goes until it is done\n"
     "\n"
     "Exit status of status\n"
     "  0  healthy: every node up, every replica in place\n"
@@ -34,6 +42,7 @@ static const char usage[] =
     "  3  degraded: everything is served, a node or a replica is missing\n"
     "  4  unavailable: a group has no leader or no quorum and its tables cannot be used, or most "
     "nodes refuse work\n"
+    "Of what changes something: 0 done, 1, 2 and 4 as above, 5 refused, 6 under way\n"
     "\n"
     "Words\n"
     "  node     one cairnd process with its store\n"
@@ -48,7 +57,8 @@ static const char usage[] =
 
 struct options {
     const char *url, *table;
-    bool plain, json;
+    bool plain, json, dry_run, wait;
+    struct ctl_order order; /* of `node` */
 };
 
 /* ---- asking ---- */
@@ -274,6 +284,10 @@ static void print_troubles(const struct ctl_cluster *c)
         const struct ctl_node *n = &c->nodes[i];
         if (!n->alive && n->why[0] && printf("node %u is not reached: %s\n", n->id, n->why) > 0)
             any = true;
+        if (!n->alive)
+            any |= printf(n->leaving ? "node %u leaves; how that goes: cairnctl node replace %u\n"
+                                     : "if node %u is lost for good: cairnctl node replace %u\n",
+                          n->id, n->id) > 0;
         for (const char *t = json_next(n->troubles, NULL); t; t = json_next(n->troubles, t)) {
             printf("node %u: %s\n", n->id, json_text(t, "text", text, sizeof text));
             any = true;
@@ -507,6 +521,10 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
             o->json = true;
         else if (strcmp(argv[i], "--plain") == 0)
             o->plain = true;
+        else if (strcmp(argv[i], "--dry-run") == 0)
+            o->dry_run = true;
+        else if (strcmp(argv[i], "--wait") == 0)
+            o->wait = true;
         else if (strcmp(argv[i], "--url") == 0 && i + 1 < argc)
             o->url = argv[++i];
         else if (strncmp(argv[i], "--url=", 6) == 0)
@@ -533,7 +551,7 @@ static int ask_and_print(const struct options *o, bool tablets, struct answers *
                                   add_answer(answers));
     if (!first)
         return 1;
-    if (o->json) {
+    if (o->json && !o->order.verb) {
         fputs(first, stdout);
         return 0;
     }
@@ -547,6 +565,8 @@ static int ask_and_print(const struct options *o, bool tablets, struct answers *
             fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
         return 4;
     }
+    if (o->order.verb)
+        return ctl_node_order(&cluster, &o->order);
     look_at(&cluster, first, answers);
     int rc = tablets ? run_tablets(&cluster, o) : run_status(&cluster, o);
     cluster_done(&cluster);
@@ -559,6 +579,20 @@ static int run(const struct options *o, bool tablets)
     int rc = ask_and_print(o, tablets, &answers);
     free_answers(&answers);
     return rc;
+}
+
+static int run_node(struct options *o, const char *verb, const char *number)
+{
+    if (!verb || !ctl_is_node_verb(verb))
+        return complain("drain, decommission, replace or recommission must follow", "node");
+    if (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")])
+        return complain("a node's number, as in cairnctl status, must follow", verb);
+    o->order = (struct ctl_order){.verb = verb,
+                                  .node = (uint32_t)atoi(number),
+                                  .dry_run = o->dry_run,
+                                  .wait = o->wait,
+                                  .json = o->json};
+    return run(o, false);
 }
 
 int main(int argc, char **argv)
@@ -579,6 +613,10 @@ int main(int argc, char **argv)
         fputs(usage, stderr);
         return 2;
     }
+    if (strcmp(words[0], "node") == 0)
+        return run_node(&o, words[1], words[2]);
+    if (o.dry_run || o.wait)
+        return complain("--dry-run and --wait are for what changes something, not for", words[0]);
     if (n_words == 1 && strcmp(words[0], "status") == 0)
         return run(&o, false);
     if (n_words >= 2 && strcmp(words[0], "tablet") == 0 && strcmp(words[1], "ls") == 0) {

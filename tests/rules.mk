@@ -24,14 +24,14 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The protocols' explorers and the benchmark programs: C programs of their own, linked with no floor.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-EXPLORERS := $(B)/tests/model/txn_explorer $(B)/tests/model/schema_explorer
+EXPLORERS := $(B)/tests/model/txn_explorer $(B)/tests/model/schema_explorer $(B)/tests/model/roster_explorer
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
 	@mkdir -p $$(@D)
 	@echo "  LINK  $$@"
 	@$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS_ALL) -o $$@ $$^
 endef
-$(foreach p,txn schema,$(eval $(call EXPLORER_RULES,$(p))))
+$(foreach p,txn schema roster,$(eval $(call EXPLORER_RULES,$(p))))
 $(B)/tests/bench/tpch_gen: $(B)/obj/tests/bench/tpch_gen.o $(B)/obj/tests/bench/tpch_text.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -191,7 +191,7 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 		$(LIBS_SYS)
 
 # Decoders of the engine, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_sst, then run it.
-FUZZ_ENGINE := key row sst wal manifest
+FUZZ_ENGINE := key row sst wal manifest roster
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libstorage.a \

@@ -69,6 +69,8 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
         buf_printf(out, "%s{\"id\":%u,\"alive\":%s,\"self\":%s", i ? "," : "", nodes[i].id,
                    alive ? "true" : "false",
                    nodes[i].id == store_node_id(node->store) ? "true" : "false");
+        if (node_set_has(store_nodes_leaving(node->store), nodes[i].id))
+            buf_put_text(out, ",\"leaving\":true");
         rpc_peer_why(task, node->rpc, nodes[i].id, why);
         if (!alive && why[0])
             put_member(out, "why", why, false);
@@ -175,6 +177,9 @@ static void put_group(const struct store_group_status *g, const struct owners *o
         (unsigned long long)g->checkpoint_index, g->quarantine ? "true" : "false");
     for (uint8_t i = 0; i < g->n_replicas; i++)
         buf_printf(out, "%s%u", i ? "," : "", g->nodes[i]);
+    buf_put_text(out, "],\"coming\":[");
+    for (uint32_t id = 0, i = 0; (id = node_set_next(g->coming, id)); i++)
+        buf_printf(out, "%s%u", i ? "," : "", id);
     buf_put_text(out, "],\"tablets\":[");
     for (uint32_t i = 0; i < g->n_tablets; i++) {
         const struct store_tablet_status *t = &g->tablets[i];

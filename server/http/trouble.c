@@ -14,7 +14,7 @@
 const char *trouble_name(enum trouble_kind kind)
 {
     static const char *const names[TROUBLE_KINDS] = {"waiting", "starting", "majority", "clock",
-                                                     "disk_full", "damage"};
+                                                     "disk_full", "damage", "joining", "draining"};
     return names[kind];
 }
 
@@ -44,8 +44,8 @@ static void list_start(struct task *task, struct sql_node *node, struct troubles
     size_t n = node->placement ? placement_missing(task, node->placement, t->arena, &missing) : 0;
     for (size_t i = 0; i < n; i++) {
         struct trouble *one = add(t, TROUBLE_WAITING);
-        snprintf(one->text, sizeof one->text, "waits for %s to form the cluster: %s",
-                 missing[i].address, missing[i].why);
+        snprintf(one->text, sizeof one->text, "waits for %s to %s the cluster: %s",
+                 missing[i].address, missing[i].joins ? "join" : "form", missing[i].why);
     }
     if (!n)
         snprintf(add(t, TROUBLE_STARTING)->text, sizeof t->list->text, "loads its tables");
@@ -53,13 +53,14 @@ static void list_start(struct task *task, struct sql_node *node, struct troubles
 
 static void describe_majority(struct task *task, struct sql_node *node, struct trouble *one)
 {
-    uint32_t count = store_node_count(node->store), alive = 0;
-    for (uint32_t id = 1; id <= count; id++)
+    node_set counted = store_nodes_counted(node->store);
+    uint32_t count = node_set_count(counted), alive = 0;
+    for (uint32_t id = 0; (id = node_set_next(counted, id));)
         alive += store_node_alive(node->store, id);
     size_t len = (size_t)snprintf(one->text, sizeof one->text,
                                   "no majority: this node reaches %u of %u nodes, itself included",
                                   alive, count);
-    for (uint32_t id = 1; id <= count && len + 1 < sizeof one->text; id++) {
+    for (uint32_t id = 0; len + 1 < sizeof one->text && (id = node_set_next(counted, id));) {
         char why[RPC_WHY_MAX];
         if (store_node_alive(node->store, id))
             continue;
@@ -69,12 +70,30 @@ static void describe_majority(struct task *task, struct sql_node *node, struct t
     }
 }
 
+static void list_standing(struct task *task, struct sql_node *node, struct troubles *t)
+{
+    uint32_t self = store_node_id(node->store), held;
+    uint32_t moving = store_groups_moving(node->store, &held);
+    bool counts = node_set_has(store_nodes_counted(node->store), self);
+    if (store_node_drains(node->store, self))
+        snprintf(add(t, TROUBLE_DRAINING)->text, sizeof t->list->text,
+                 "is %s; to take that back: cairnctl node recommission %u",
+                 node_set_has(store_nodes_leaving(node->store), self) ? "leaving"
+                                                                      : "drained until it restarts",
+                 self);
+    else if (!counts)
+        snprintf(add(t, TROUBLE_JOINING)->text, sizeof t->list->text,
+                 "joins the cluster: %u of its %u groups are here", held - moving, held);
+    if (counts && !store_has_quorum(node->store))
+        describe_majority(task, node, add(t, TROUBLE_MAJORITY));
+}
+
 /* The median of what the others' clocks say about ours. */
 static int64_t clock_offset_us(struct sql_node *node)
 {
-    int64_t found[HLC_PEER_MAX];
+    int64_t found[NODE_SET_MAX];
     size_t n = 0;
-    for (uint32_t id = 1; id <= store_node_count(node->store) && n < HLC_PEER_MAX; id++) {
+    for (uint32_t id = 0; (id = node_set_next(store_nodes(node->store), id));) {
         struct hlc_sample sample;
         if (!hlc_offset(store_hlc(node->store), id, &sample))
             continue;
@@ -143,8 +162,7 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
     if (!atomic_load(&node->accepting))
         list_start(task, node, &t);
     if (node->store) {
-        if (!store_has_quorum(node->store))
-            describe_majority(task, node, add(&t, TROUBLE_MAJORITY));
+        list_standing(task, node, &t);
         if (hlc_is_fenced(store_hlc(node->store)))
             describe_clock(node, add(&t, TROUBLE_CLOCK));
         if (store_is_disk_full(node->store))

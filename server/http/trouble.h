@@ -9,6 +9,8 @@
  *     clock       this machine's clock is off by more than max_clock_offset_ms: it must not serve
  *     disk_full   nothing can be written here
  *     damage      a file cannot be read: the node serves, but for the rows in it
+ *     joining     it is new, or was taken for dead: it serves once it has its copies
+ *     draining    it is drained or leaves: it serves, but clients should go elsewhere
  */
 #ifndef CAIRN_SERVER_HTTP_TROUBLE_H
 #define CAIRN_SERVER_HTTP_TROUBLE_H
@@ -22,6 +24,8 @@ enum trouble_kind {
     TROUBLE_CLOCK,
     TROUBLE_DISK_FULL,
     TROUBLE_DAMAGE,
+    TROUBLE_JOINING,
+    TROUBLE_DRAINING,
     TROUBLE_KINDS
 };
 

@@ -17,6 +17,7 @@
 #include "server/sql/host/host.h"
 #include "server/sql/session/activity.h"
 #include "storage/placement/join_list.h"
+#include "storage/placement/steward.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/txn/kv_node.h"
 
@@ -237,14 +238,24 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     rc = placement_create(&placement, &node->placement, err);
     node->sql.rpc = node->rpc;
     node->sql.placement = node->placement;
-    if (!rc)
+    if (!rc) {
+        node->sql.steward = steward_create(node->rpc, node->placement, node->dir);
+        steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
         rc = ddl_node_init(&node->sql, err);
+    }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
     struct address a;
     if (!rc)
         rc = split_address(node->config.rpc, &a, err);
     return rc ? rc : rpc_listen(task, node->rpc, a.host, a.port, err);
+}
+
+/* Alone there is nowhere to send a fragment: plans have none then. */
+static void allow_fragments(struct node *node, node_set nodes)
+{
+    if (node_set_count(nodes) > 1)
+        node->sql.remote = node->fragments;
 }
 
 static int open_store(struct task *task, struct node *node, struct err *err)
@@ -254,14 +265,14 @@ static int open_store(struct task *task, struct node *node, struct err *err)
         rc = placement_connect(task, node->placement, err);
     if (rc)
         return rc;
-    if (node->config.accept_loss && node->dir->identity.n_nodes > 1) {
+    if (node->config.accept_loss &&
+        node_set_count(store_identity_known(&node->dir->identity)) > 1) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "--accept-loss is for a node that is alone");
         return err_hint(err, "Start the other nodes: what this one lost comes from them.");
     }
     /* The watchdog may write a line at any moment. */
     __atomic_store_n(&node->sql.log->node_id, node->dir->identity.node_id, __ATOMIC_RELAXED);
-    /* Alone there is nowhere to send a fragment: plans have none then. */
-    node->sql.remote = node->dir->identity.n_nodes > 1 ? node->fragments : NULL;
+    allow_fragments(node, store_identity_known(&node->dir->identity));
     struct arena arena;
     arena_init(&arena, NULL);
     struct store_config config = {.machine = &kv_machine_ops,
@@ -278,7 +289,9 @@ static int open_store(struct task *task, struct node *node, struct err *err)
                                                            : session_cache_limit(&node->sql),
                                   .accept_loss = node->config.accept_loss,
                                   .on_fatal = note_fatal,
-                                  .fatal_arg = node};
+                                  .fatal_arg = node,
+                                  .on_roster = placement_follow_roster,
+                                  .roster_arg = node->placement};
     config.groups = placement_groups(node->placement, &arena, &config.n_groups);
     struct store_dir *dir = node->dir;
     node->dir = NULL;
@@ -289,7 +302,34 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     node->sql.store = node->store;
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
+    if (!rc)
+        steward_start(task, node->sql.steward, node->store);
     return rc;
+}
+
+static bool has_left(const struct node *node)
+{
+    return !node_set_has(store_nodes(node->store), store_node_id(node->store));
+}
+
+/* A node that joins, or was taken for dead, serves once it has its copies and counts. */
+static int wait_to_count(struct task *task, struct node *node, struct err *err)
+{
+    uint32_t self = store_node_id(node->store);
+    for (uint32_t turn = 1; !node_set_has(store_nodes_counted(node->store), self); turn++) {
+        if (has_left(node)) {
+            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                    "this is the store of node %u, which has left its cluster", self);
+            return err_hint(err, "Start with an empty directory to join as a new node.");
+        }
+        uint32_t held, moving = store_groups_moving(node->store, &held);
+        if (turn % 100 == 0)
+            log_event(node->sql.log, LOG_INFO, "join_waits", LOG_U64("groups", held),
+                      LOG_U64("to_come", moving));
+        if (task_sleep(task, 50 * MS, err))
+            return err->code;
+    }
+    return 0;
 }
 
 /* As long as no majority serves (nodes of a cluster start minutes apart, a clock is wrong) this
@@ -298,7 +338,9 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
 {
     bool told = false;
     for (;;) {
-        int rc = catalog_store_bootstrap(task, node->sql.kv, err);
+        int rc = wait_to_count(task, node, err);
+        if (!rc)
+            rc = catalog_store_bootstrap(task, node->sql.kv, err);
         if (!rc)
             rc = node_catalog_load(task, &node->sql, err);
         if (rc != ERR_SYSTEM_ERROR)
@@ -315,6 +357,8 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
 static int open_catalog(struct task *task, struct node *node, struct err *err)
 {
     int rc = load_catalog(task, node, err);
+    if (!rc)
+        rc = wait_to_count(task, node, err); /* by now it has heard from the others */
     if (rc)
         return rc;
     ddl_node_start(&node->sql, task->core);
@@ -341,6 +385,8 @@ static void apply_settings(struct node *node)
     const struct settings *set = &node->sql.defaults->s;
     atomic_store(&node->sql.log->level, set->log_level);
     atomic_store(&node->sql.log->user_data, set->log_user_data);
+    if (node->sql.steward)
+        steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
 }
 
 /* Into *defaults, which is replaced. */
@@ -471,6 +517,8 @@ static void stop_all(struct task *task, struct node *node)
     if (!drain_sessions(task, node, 1000))
         log_event(node->sql.log, LOG_WARN, "sessions_left_at_shutdown",
                   LOG_U64("sessions", atomic_load(&node->sql.n_sessions)));
+    if (node->sql.steward)
+        steward_stop(task, node->sql.steward);
     if (node->store)
         store_leave(task, node->store);
     if (node->rpc)
@@ -487,6 +535,7 @@ static void stop_all(struct task *task, struct node *node)
         store_close(task, node->store);
     if (node->ddl_ready)
         ddl_node_done(&node->sql);
+    steward_destroy(node->sql.steward);
     if (node->placement)
         placement_destroy(node->placement);
     if (node->dir)
@@ -524,12 +573,18 @@ void node_reload(struct node *node)
     atomic_store(&node->sql.reload_asked, true); /* serve() looks every second */
 }
 
-/* Until the node is to stop. */
+/* Until the node is to stop, or has left its cluster. */
 static void serve(struct task *task, struct node *node)
 {
     struct err err;
     bool troubles[TROUBLE_KINDS] = {false};
     while (!task_sleep(task, 1000 * MS, &err)) {
+        if (has_left(node)) {
+            log_event(node->sql.log, LOG_WARN, "left_cluster",
+                      LOG_TEXT("store", node->config.store));
+            return;
+        }
+        allow_fragments(node, store_nodes(node->store));
         trouble_watch(task, &node->sql, troubles);
         if (node->behind && ddl_check_storages(task, &node->sql, 0, &node->behind, &err))
             log_event(node->sql.log, LOG_WARN, "tables_unchecked", LOG_ERR(&err));

@@ -25,19 +25,10 @@ static int fail_empty_store(const struct bootstrap_stand *other, const char *add
     char theirs[33];
     store_cluster_text(other->cluster_id, theirs);
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-            "store directory is empty, but node at %s belongs to cluster %s, which is complete",
+            "store directory is empty, but node at %s belongs to cluster %s, which this node had "
+            "begun to form",
             address, theirs);
-    return err_hint(err, "A node whose store was lost cannot come back under its old name.");
-}
-
-int bootstrap_refuse_new(const struct bootstrap_stand *member, const char *address, struct err *err)
-{
-    char theirs[33];
-    store_cluster_text(member->cluster_id, theirs);
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-            "nodes cannot be added yet: the cluster of node %s was formed without this one",
-            address);
-    return err_hint(err, "Cluster %s goes on with the nodes it has.", theirs);
+    return err_hint(err, "That cluster holds nothing yet: empty all its stores and begin anew.");
 }
 
 /* What any node must refuse, whoever coordinates. 0 = nothing. */
@@ -50,10 +41,6 @@ static int check_others(const struct join_list *list, int self, const struct boo
             continue;
         if (me->has_identity && memcmp(me->cluster_id, o->cluster_id, 16) != 0)
             return fail_other_cluster(me, o, list->addresses[i], err);
-        if (!me->has_identity && o->complete && !o->same_list)
-            return bootstrap_refuse_new(o, list->addresses[i], err);
-        if (!me->has_identity && o->complete)
-            return fail_empty_store(o, list->addresses[i], err);
         /* The coordinator writes first. One without an identity that meets one with has lost its
          * store. */
         if (!me->has_identity && self == 0)
@@ -66,6 +53,9 @@ enum bootstrap_action bootstrap_decide(const struct join_list *list, int self,
                                        const struct bootstrap_stand *me,
                                        const struct bootstrap_stand *others, struct err *err)
 {
+    for (uint32_t i = 0; i < list->count && !me->has_identity; i++)
+        if ((int)i != self && others[i].answered && others[i].complete)
+            return BOOTSTRAP_JOIN;
     if (check_others(list, self, me, others, err))
         return BOOTSTRAP_FAIL;
     if (me->has_identity && me->complete)
@@ -180,18 +170,6 @@ int bootstrap_kind_of(const void *msg, size_t len, enum bootstrap_kind *kind, st
     return 0;
 }
 
-static void take_address(struct buf_reader *in, char *out)
-{
-    size_t len;
-    const uint8_t *text = buf_take_sized(in, &len);
-    if (in->bad || len >= STORE_ADDRESS_MAX) {
-        in->bad = true;
-        return;
-    }
-    memcpy(out, text, len);
-    out[len] = 0;
-}
-
 int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *list,
                          struct bootstrap_stand *out, struct err *err)
 {
@@ -211,9 +189,9 @@ int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *li
         memcpy(s.cluster_id, cluster, 16);
     s.node_id = buf_take_le32(&in);
     s.same_list = take_list_equal(&in, list);
-    take_address(&in, s.rpc);
-    take_address(&in, s.sql);
-    take_address(&in, s.http);
+    store_text_take(&in, s.rpc, sizeof s.rpc);
+    store_text_take(&in, s.sql, sizeof s.sql);
+    store_text_take(&in, s.http, sizeof s.http);
     if (in.bad)
         return refuse_message(err);
     *out = s;

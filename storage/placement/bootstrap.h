@@ -13,13 +13,12 @@
  *    however often nodes crash and start again in the middle, the same id is proposed again.
  * 2. A node that has an identity never takes another.
  * 3. No Raft group exists before all nodes hold identities: so a store that was lost before that
- *    never voted, and an identity is never given to an empty store afterwards (its votes and log
- *    would be forgotten).
+ *    never voted, and none of these identities is given to an empty store afterwards (its votes and
+ *    log would be forgotten). Such a store joins as a new node (steward.h).
  * 4. Lists that differ form nothing.
  *
- * What ends the attempt with an error: a listed node that belongs to another cluster; an empty
- * store where the cluster is complete already; a node that the complete cluster does not know. What
- * only makes it wait: silence, a differing list.
+ * What ends the attempt with an error: a listed node that belongs to another cluster; a
+ * coordinator that lost its store midway. What only makes it wait: silence, a differing list.
  *
  *     ASK     u8 version=1, u8 kind=1, u64 nonce, list
  *     STAND u8 version, u8 kind=2, u64 nonce, u8 has identity, u8 complete, u8[16] cluster id, u32
@@ -50,16 +49,15 @@ enum bootstrap_action {
     BOOTSTRAP_FORM,     /* coordinator: draw an id, write the identity, then decide again */
     BOOTSTRAP_OFFER,    /* coordinator: offer it to those who have none, then decide again */
     BOOTSTRAP_COMPLETE, /* mark the identity complete; done */
+    BOOTSTRAP_JOIN,     /* the cluster is there already: ask one of its nodes to be let in */
     BOOTSTRAP_FAIL,     /* err is set */
 };
 
-/* me: this node's own stand. others[i] belongs to list->addresses[i]; [self] is ignored. */
+/* me: this node's own stand. others[i] belongs to list->addresses[i]; [self] is ignored.
+ * self -1: it is not in the list. */
 enum bootstrap_action bootstrap_decide(const struct join_list *list, int self,
                                        const struct bootstrap_stand *me,
                                        const struct bootstrap_stand *others, struct err *err);
-/* This node is none of those that `member`'s complete cluster was formed of. */
-int bootstrap_refuse_new(const struct bootstrap_stand *member, const char *address,
-                         struct err *err);
 /* May this node take the identity offered? 0, or the reason why not. */
 int bootstrap_check_offer(const struct join_list *list, int self, const struct bootstrap_stand *me,
                           const struct store_identity *offer, struct err *err) MUST_CHECK;

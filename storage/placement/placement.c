@@ -13,11 +13,13 @@
 #include "base/mem.h"
 #include "base/rpc.h"
 #include "storage/placement/bootstrap.h"
+#include "storage/placement/roster_msg.h"
 #include "storage/tablet/place.h"
 
 enum {
     ASK_TIMEOUT_MS = 1500, /* with a slow resolver in it */
     OFFER_TIMEOUT_MS = 5000, /* the other side syncs before it answers */
+    JOIN_TIMEOUT_MS = 12000, /* it looks for the steward first */
     WAIT_MS_MIN = 20,
     WAIT_MS_MAX = 320,
     COMPLAIN_MS = 5000,
@@ -32,7 +34,7 @@ struct placement {
     int self; /* position in the list; -1: not known yet */
     uint64_t nonce;
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
-    bool stopped;
+    bool stopped, joins;
     struct task *announcer;
     /* While the cluster is formed: what the last round heard of each address; "" = all is well. */
     char (*missing)[PLACEMENT_WHY_MAX];
@@ -64,23 +66,28 @@ struct question {
     struct err err;
 };
 
-static void ask_one(struct task *task, void *arg)
+static int call_address(struct task *task, struct question *q, uint16_t method,
+                        struct rpc_reply *reply)
 {
-    struct question *q = arg;
-    struct placement *p = q->placement;
     char host[STORE_ADDRESS_MAX];
     uint16_t port;
-    struct rpc_reply reply;
-    struct rpc_call call = {.method = STORE_METHOD_PLACEMENT,
+    struct rpc_call call = {.method = method,
                             .cls = RPC_STATEMENT,
                             .msg = q->msg->data,
                             .msg_len = q->msg->len,
                             .timeout_ns = q->timeout_ns};
     err_clear(&q->err);
-    int rc = join_address_split(q->address, host, sizeof host, &port, &q->err);
-    if (!rc)
-        rc = rpc_call_address(task, p->config.rpc, host, port, &call, &reply, &q->err);
-    if (rc)
+    if (join_address_split(q->address, host, sizeof host, &port, &q->err))
+        return q->err.code;
+    return rpc_call_address(task, q->placement->config.rpc, host, port, &call, reply, &q->err);
+}
+
+static void ask_one(struct task *task, void *arg)
+{
+    struct question *q = arg;
+    struct placement *p = q->placement;
+    struct rpc_reply reply = {0};
+    if (call_address(task, q, STORE_METHOD_PLACEMENT, &reply))
         return;
     struct bootstrap_stand stand;
     if (bootstrap_take_stand(reply.msg, reply.msg_len, &p->list, &stand, &q->err) == 0)
@@ -103,7 +110,9 @@ static void note_missing(struct placement *p, uint32_t at, const struct bootstra
                  "the name leads back to this node; look at its address in /etc/hosts");
     else
         snprintf(why, PLACEMENT_WHY_MAX, "%s",
-                 stand->same_list ? "" : "it was started with another list of addresses (--join)");
+                 stand->same_list || stand->complete
+                     ? ""
+                     : "it was started with another list of addresses (--join)");
 }
 
 /* Asks all others at once; waits for the slowest, at most the timeout. */
@@ -139,22 +148,18 @@ static int ask_all(struct task *task, struct placement *p, struct bootstrap_stan
 /* A node that listens on every interface does not know its name in the list, but hears itself. */
 static int find_self(struct placement *p, const struct bootstrap_stand *stands, struct err *err)
 {
-    bool all = true;
-    const struct bootstrap_stand *member = NULL;
+    bool hopeless = !p->config.dir->has_identity;
     for (uint32_t i = 0; i < p->list.count && p->self < 0; i++) {
         if (stands[i].answered && stands[i].nonce == p->nonce)
             p->self = (int)i;
-        all = all && stands[i].answered;
-        if (stands[i].complete)
-            member = &stands[i];
+        hopeless = hopeless && stands[i].answered && !stands[i].has_identity;
     }
-    if (p->self >= 0 || !all)
+    if (p->self >= 0 || !hopeless)
         return 0;
-    if (member)
-        return bootstrap_refuse_new(member, member->rpc, err);
     err_set(err, ERR_INVALID_PARAMETER_VALUE, "none of the addresses to join is this node (%s)",
             p->rpc);
-    return err_hint(err, "Every node is started with the same list, its own address included.");
+    return err_hint(err, "None of them has a cluster yet. The nodes that form one are started with "
+                         "the same list, their own addresses included.");
 }
 
 /* ---- forming ---- */
@@ -232,6 +237,116 @@ static int offer_identity(struct task *task, struct placement *p,
     return task_check(task, err);
 }
 
+/* ---- joining ---- */
+
+static bool is_any_host(const char *address)
+{
+    return strncmp(address, "0.0.0.0:", 8) == 0 || strncmp(address, "[::]:", 5) == 0;
+}
+
+bool placement_may_ask_again(int code)
+{
+    return code == ERR_CANNOT_CONNECT_NOW || code == ERR_CONNECTION_DOES_NOT_EXIST ||
+           code == ERR_CONNECTION_FAILURE || code == ERR_ADMIN_SHUTDOWN ||
+           code == ERR_QUERY_CANCELED;
+}
+
+int placement_check_newcomer(struct task *task, struct placement *p, const struct store_node *node,
+                             struct err *err)
+{
+    struct buf msg = {0};
+    struct bootstrap_stand stand = {0};
+    struct question q = {.placement = p,
+                         .address = node->rpc,
+                         .msg = &msg,
+                         .timeout_ns = ASK_TIMEOUT_MS * MS,
+                         .stand = &stand};
+    bootstrap_put_ask(&msg, p->nonce, &p->list);
+    ask_one(task, &q);
+    buf_done(&msg);
+    if (stand.answered && stand.nonce == node->nonce)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "node %u does not find this one at %s: %.200s", p->config.dir->identity.node_id,
+            node->rpc, stand.answered ? "another node answers there" : q.err.message);
+    return err_hint(err, "Give an address that all nodes can reach with --rpc.");
+}
+
+static int take_welcome(struct task *task, struct placement *p, const struct rpc_reply *reply,
+                        struct err *err)
+{
+    struct roster_outcome outcome;
+    struct store_identity *id = mem_zalloc(1, sizeof *id);
+    int rc = roster_outcome_take(reply->msg, reply->msg_len, &outcome, err);
+    if (!rc)
+        rc = store_identity_decode(reply->payload, reply->payload_len, id, err);
+    if (!rc && (!node_set_has(store_identity_known(id), outcome.node) ||
+                id->nodes[outcome.node - 1].nonce != p->nonce))
+        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster does not name this node");
+    id->node_id = outcome.node;
+    id->boot_epoch = 0;
+    if (!rc)
+        rc = store_dir_update(task, p->config.dir, take_offer, id, err);
+    if (!rc && p->config.log)
+        log_event(p->config.log, LOG_INFO, "joined", LOG_U64("as", outcome.node),
+                  LOG_TEXT("how", outcome.text));
+    free(id);
+    return rc;
+}
+
+static int join_through(struct task *task, struct placement *p, uint32_t at, struct err *err)
+{
+    struct roster_order order = {.verb = ROSTER_JOIN, .node.nonce = p->nonce};
+    memcpy(order.node.rpc, p->self < 0 ? p->rpc : p->list.addresses[p->self], STORE_ADDRESS_MAX);
+    memcpy(order.node.sql, p->sql, STORE_ADDRESS_MAX);
+    memcpy(order.node.http, p->http, STORE_ADDRESS_MAX);
+    memcpy(order.dialled, p->list.addresses[at], STORE_ADDRESS_MAX);
+    if (is_any_host(order.node.rpc)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "other nodes cannot find this one at %s", p->rpc);
+        return err_hint(err, "Give its own name with --rpc, or add it to the list of --join.");
+    }
+    struct buf msg = {0};
+    struct rpc_reply reply = {0};
+    struct question q = {
+        .placement = p, .address = order.dialled, .msg = &msg, .timeout_ns = JOIN_TIMEOUT_MS * MS};
+    roster_order_put(&msg, &order);
+    int rc = call_address(task, &q, STORE_METHOD_ORDER, &reply);
+    buf_done(&msg);
+    if (rc) {
+        *err = q.err;
+        return rc;
+    }
+    rc = take_welcome(task, p, &reply, err);
+    rpc_reply_done(&reply);
+    return rc;
+}
+
+/* A cluster that cannot decide now is waited for. */
+static int join_cluster(struct task *task, struct placement *p,
+                        const struct bootstrap_stand *stands, bool *done, struct err *err)
+{
+    p->joins = true;
+    for (uint32_t i = 0; i < p->list.count; i++) {
+        if (!stands[i].complete)
+            continue;
+        uint32_t level = rpc_version_of(p->config.rpc, stands[i].node_id).level;
+        if (level && level < STORE_ROSTER_LEVEL) {
+            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                    "nodes cannot join while %s runs an older version of Cairn",
+                    p->list.addresses[i]);
+            return err_hint(err, "Upgrade every node of that cluster first.");
+        }
+        int rc = join_through(task, p, i, err);
+        *done = !rc;
+        if (!placement_may_ask_again(rc))
+            return rc;
+        snprintf(p->missing[i], PLACEMENT_WHY_MAX, "%.*s", PLACEMENT_WHY_MAX - 1, err->message);
+    }
+    return 0;
+}
+
+/* ---- starting ---- */
+
 /* Says now and then what is still missing. */
 static void complain(const struct placement *p)
 {
@@ -251,21 +366,34 @@ static int check_list(const struct placement *p, struct err *err)
         return 0;
     err_set(err, ERR_INVALID_PARAMETER_VALUE,
             "the list of addresses to join is not the one this store's cluster was formed with");
-    return err_hint(err, "Restart with the same list, or with none; nodes cannot be added yet.");
+    return err_hint(err, "Restart with the same list, or with none.");
 }
 
-/* A store that has an identity knows its list; one that was started without --join goes by it. */
+/* Alone, the address is nobody's business and may change. */
+static int check_address(const struct placement *p, const char *known_as, struct err *err)
+{
+    const struct store_identity *id = &p->config.dir->identity;
+    if (p->self >= 0 || strcmp(p->rpc, known_as) == 0 || is_any_host(p->rpc) ||
+        node_set_count(store_identity_known(id)) == 1)
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "the cluster knows node %u at %s, not at %s",
+            id->node_id, known_as, p->rpc);
+    return err_hint(err, "Start it there, or with an empty directory to join as a new node.");
+}
+
+/* Once the cluster is formed the list only says whom to ask; without --join the roster does. */
 static int adopt_identity(struct placement *p, struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
+    const char *known_as = id->nodes[id->node_id - 1].rpc;
     if (!p->config.join || !*p->config.join) {
-        p->list.count = id->n_nodes;
+        p->list.count = 0;
         for (uint32_t i = 0; i < id->n_nodes; i++)
-            memcpy(p->list.addresses[i], id->nodes[i].rpc, STORE_ADDRESS_MAX);
+            if (i + 1 == id->node_id || !node_set_has(id->roster.gone, i + 1))
+                memcpy(p->list.addresses[p->list.count++], id->nodes[i].rpc, STORE_ADDRESS_MAX);
     }
-    p->self = (int)id->node_id - 1;
-    /* Alone, the address is nobody's business and may change. */
-    return id->n_nodes == 1 && p->list.count == 1 ? 0 : check_list(p, err);
+    p->self = join_list_find(&p->list, known_as);
+    return id->complete ? check_address(p, known_as, err) : check_list(p, err);
 }
 
 static int run_round(struct task *task, struct placement *p, struct bootstrap_stand *stands,
@@ -275,7 +403,7 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
     int rc = ask_all(task, p, stands, err);
     if (!rc && p->self < 0)
         rc = find_self(p, stands, err);
-    if (rc || p->self < 0)
+    if (rc)
         return rc;
     for (;;) {
         fill_own_stand(p, &me);
@@ -290,6 +418,8 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
         case BOOTSTRAP_COMPLETE:
             *done = true;
             return me.complete ? 0 : store_dir_update(task, p->config.dir, set_complete, NULL, err);
+        case BOOTSTRAP_JOIN:
+            return join_cluster(task, p, stands, done, err);
         case BOOTSTRAP_FAIL:
             return err->code;
         }
@@ -355,23 +485,20 @@ static void run_announcer(struct task *task, void *arg)
     struct buf msg = {0};
     bootstrap_put_stand(&msg, &me, &p->list);
     struct err err;
-    uint32_t left = p->list.count - 1;
-    bool told[STORE_NODES_MAX] = {false};
-    while (left && !task_check(task, &err)) {
-        for (uint32_t i = 0; i < p->list.count && !p->stopped; i++) {
-            if ((int)i == p->self || told[i])
-                continue;
+    const struct store_identity *id = &p->config.dir->identity;
+    node_set left = store_identity_known(id) & ~node_set_of(id->node_id);
+    while ((left &= store_identity_known(id)) && !task_check(task, &err)) {
+        for (uint32_t node = 0; !p->stopped && (node = node_set_next(left, node));) {
             stand.answered = false;
             struct question q = {.placement = p,
-                                 .address = p->list.addresses[i],
+                                 .address = id->nodes[node - 1].rpc,
                                  .msg = &msg,
                                  .timeout_ns = ASK_TIMEOUT_MS * MS,
                                  .stand = &stand};
             ask_one(task, &q);
             if (!stand.answered)
                 continue;
-            told[i] = true;
-            left--;
+            left &= ~node_set_of(node);
             if (!p->stopped && learn_addresses(task, p, &stand, &err) && p->config.log)
                 log_event(p->config.log, LOG_WARN, "registry_write_failed", LOG_ERR(&err));
         }
@@ -381,7 +508,8 @@ static void run_announcer(struct task *task, void *arg)
     buf_done(&msg);
 }
 
-int placement_connect(struct task *task, struct placement *p, struct err *err)
+/* Those that are gone too: one that does not know it yet is answered. */
+static int tell_rpc(struct placement *p, struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
     for (uint32_t i = 0; i < id->n_nodes; i++) {
@@ -393,6 +521,23 @@ int placement_connect(struct task *task, struct placement *p, struct err *err)
         if (id->nodes[i].id != id->node_id)
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
+    rpc_set_level_min(p->config.rpc, id->roster.version ? STORE_ROSTER_LEVEL : 0);
+    return 0;
+}
+
+void placement_follow_roster(void *placement)
+{
+    struct placement *p = placement;
+    struct err err;
+    if (tell_rpc(p, &err) && p->config.log)
+        log_event(p->config.log, LOG_ERROR, "roster_malformed", LOG_ERR(&err));
+}
+
+int placement_connect(struct task *task, struct placement *p, struct err *err)
+{
+    const struct store_identity *id = &p->config.dir->identity;
+    if (tell_rpc(p, err))
+        return err->code;
     rpc_set_self(p->config.rpc, id->node_id);
     rpc_set_cluster(p->config.rpc, id->cluster_id);
     struct bootstrap_stand me;
@@ -410,7 +555,8 @@ struct store_group_config *placement_groups(const struct placement *p, struct ar
     const struct store_identity *id = &p->config.dir->identity;
     *n = 1 + id->n_data_groups;
     struct store_group_config *groups = arena_array(arena, struct store_group_config, *n);
-    place_groups(id->n_nodes, id->n_data_groups, groups);
+    uint32_t n_founders = id->roster.version ? id->roster.n_founders : id->n_nodes;
+    place_groups(n_founders, id->n_data_groups, groups);
     return groups;
 }
 
@@ -428,8 +574,9 @@ static void copy_nodes(struct task *task, void *arg)
     if (p->stopped)
         return;
     const struct store_identity *id = &p->config.dir->identity;
-    call->nodes = arena_memdup(call->arena, id->nodes, id->n_nodes * sizeof id->nodes[0]);
-    call->n = id->n_nodes;
+    call->nodes = arena_array(call->arena, struct store_node, id->n_nodes);
+    for (uint32_t node = 0; (node = node_set_next(store_identity_known(id), node));)
+        call->nodes[call->n++] = id->nodes[node - 1];
 }
 
 int placement_nodes(struct task *task, struct placement *p, struct arena *arena,
@@ -460,6 +607,7 @@ static void copy_missing(struct task *task, void *arg)
         if (!p->missing[i][0])
             continue;
         struct placement_missing *m = &call->list[call->n++];
+        m->joins = p->joins;
         snprintf(m->address, sizeof m->address, "%s", p->list.addresses[i]);
         snprintf(m->why, sizeof m->why, "%s", p->missing[i]);
     }

@@ -6,19 +6,17 @@
  * once after the first time), placement_connect (tells rpc who everybody is), store_open with the
  * groups of placement_groups.
  *
- * The node registry is part of the identity file: the rpc addresses are those of the join list, for
- * ever; sql and http addresses may change with a restart: each start announces them to all other
- * nodes.
+ * An empty store forms a cluster with those of its list (bootstrap.h), or joins the one that one of
+ * them belongs to (steward.h). Once it has an identity the roster says who the others are. A node's
+ * rpc address stays for ever; sql and http addresses may change with a restart: each start
+ * announces them to all other nodes.
  *
  * Everything here happens on core 0; other cores ask through core_call. It answers others until
  * rpc_stop; then placement_stop, before the store closes.
  *
- * Where groups live is fixed at bootstrap for now (tablet/place.h); moving them comes with
- * membership change.
- *
  * Fails with a clear error when: the list of addresses is malformed or does not name this node; the
- * directory belongs to another cluster than a listed node; the directory is empty but the cluster
- * exists; the list differs from the one the cluster was formed with.
+ * directory belongs to another cluster than a listed node; the cluster refuses a newcomer; the
+ * node has another rpc address than the cluster knows.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_PLACEMENT_H
 #define CAIRN_STORAGE_PLACEMENT_PLACEMENT_H
@@ -49,15 +47,23 @@ int placement_create(const struct placement_config *config, struct placement **o
 int placement_bootstrap(struct task *task, struct placement *placement, struct err *err) MUST_CHECK;
 /* Cluster and node id and all addresses to rpc; begins to announce this node's addresses. */
 int placement_connect(struct task *task, struct placement *placement, struct err *err) MUST_CHECK;
-/* Every group of the cluster, for store_config. */
+/* store_config.on_roster, of a placement. */
+void placement_follow_roster(void *placement);
+/* Is that very process found at the address it gives? 55000 if not. */
+int placement_check_newcomer(struct task *task, struct placement *placement,
+                             const struct store_node *node, struct err *err) MUST_CHECK;
+/* Does the error of an order say no more than that it has not reached the steward? */
+bool placement_may_ask_again(int code);
+/* Every group of the cluster as it began, for store_config. */
 struct store_group_config *placement_groups(const struct placement *placement, struct arena *arena,
                                             size_t *n);
-/* The nodes as known here, ascending id, in the arena. Any core. */
+/* The nodes that are not gone, ascending id, in the arena. Any core. */
 int placement_nodes(struct task *task, struct placement *placement, struct arena *arena,
                     struct store_node **nodes, size_t *n, struct err *err) MUST_CHECK;
 /* While placement_bootstrap waits: for whom, and why they do not count yet. Any core. */
 enum { PLACEMENT_WHY_MAX = 200 };
 struct placement_missing {
+    bool joins; /* the cluster is there already */
     char address[STORE_ADDRESS_MAX];
     char why[PLACEMENT_WHY_MAX];
 };

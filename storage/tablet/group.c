@@ -54,6 +54,7 @@ void group_note_role(struct group *group)
     raft_term was = group->started_term;
     if (was && (group->role != RAFT_LEADER || group->term != was)) {
         group->started_term = 0;
+        atomic_store(&group->route->leads, false);
         group->store->config.machine->leader_stopped(group->machine, was);
     }
     if (group->leader_node)
@@ -69,6 +70,7 @@ static void note_started(struct group *group)
         group->applied_term != group->term || group->queue_count || group->applying)
         return;
     group->started_term = group->term;
+    atomic_store(&group->route->leads, true);
     group->store->config.machine->leader_started(group->machine, group->term);
     if (group->store->log)
         log_event(group->store->log, LOG_INFO, "group_leads", LOG_U64("group", group->id),
@@ -180,18 +182,37 @@ bool group_act(struct group *group)
 
 /* ---- life ---- */
 
-static void make_conf(const struct store_group_config *config, struct raft_conf *conf)
+void group_conf_make(node_set voters, struct raft_conf *conf)
 {
     memset(conf, 0, sizeof *conf);
-    for (uint32_t i = 0; i < config->n_replicas; i++) {
-        struct raft_member member = {.replica_id = config->nodes[i],
-                                     .node_id = config->nodes[i],
-                                     .generation = 1,
-                                     .roles = RAFT_VOTER};
+    for (uint32_t node = 0; (node = node_set_next(voters, node));) {
+        struct raft_member member = {
+            .replica_id = node, .node_id = node, .generation = 1, .roles = RAFT_VOTER};
         bool fits = raft_conf_put(conf, member);
         assert(fits);
         (void)fits;
     }
+}
+
+node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles)
+{
+    node_set nodes = 0;
+    for (uint32_t i = 0; i < conf->count; i++)
+        nodes |= conf->members[i].roles & roles ? node_set_of(conf->members[i].node_id) : 0;
+    return nodes;
+}
+
+void group_conf_set(struct group *group, const struct raft_conf *conf)
+{
+    bool changing = group_conf_nodes(conf, RAFT_VOTER_OUTGOING | RAFT_LEARNER) != 0;
+    group->conf = *conf;
+    atomic_store(&group->route->settled, changing ? 0 : group_conf_nodes(conf, RAFT_VOTER));
+}
+
+node_set group_others(const struct group *group)
+{
+    return group_conf_nodes(raft_conf_of(group->raft), RAFT_VOTER) &
+           ~node_set_of(group->store->node);
 }
 
 int group_open(struct task *task, struct store_core *sc, struct store_route_entry *route,
@@ -213,7 +234,9 @@ int group_open(struct task *task, struct store_core *sc, struct store_route_entr
     group->proposals_tail = &group->proposals;
     group_chunks_init(&group->chunks);
     state_map_init(&group->state);
-    make_conf(&route->config, &group->conf);
+    struct raft_conf first;
+    group_conf_make(place_nodes_of(&route->config), &first);
+    group_conf_set(group, &first);
     const struct store_config *config = &group->store->config;
     group->machine = config->machine->create(config->machine_factory, group);
     int rc = group_recover(task, group, err);
@@ -400,11 +423,9 @@ int group_read_barrier(struct task *task, struct group *group, bool *ok, struct 
 void group_resign_full(struct group *group)
 {
     struct store *store = group->store;
-    const struct store_group_config *config = &group->route->config;
-    for (uint32_t i = 0; i < config->n_replicas && group->role == RAFT_LEADER; i++) {
-        uint32_t node = config->nodes[i];
-        if (node != store->node && store_node_alive(store, node) &&
-            !atomic_load(&store->peers[node].disk_full)) {
+    node_set others = group->role == RAFT_LEADER ? group_others(group) : 0;
+    for (uint32_t node = 0; (node = node_set_next(others, node));) {
+        if (store_node_alive(store, node) && !atomic_load(&store->peers[node].disk_full)) {
             group_resign(group);
             return;
         }

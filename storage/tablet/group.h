@@ -96,6 +96,9 @@ struct group_machine_ops {
     void (*state_loaded)(void *machine);
     void (*leader_started)(void *machine, raft_term term);
     void (*leader_stopped)(void *machine, raft_term term);
+    /* The lead is about to be given away: as long as `on`, let nothing begin that would be lost
+     * with it. True: nothing of the kind is under way. May be NULL. */
+    bool (*lull)(void *machine, bool on);
 };
 
 /* ---- inside apply ---- */

@@ -194,6 +194,35 @@ static void start_large(struct group *group, struct raft_entry *entry, const uin
     task_spawn(group->sc->core, TASK_CONSENSUS, "apply", run_large, group);
 }
 
+static void apply_conf(struct group *group, const struct raft_entry *entry)
+{
+    struct raft_conf conf;
+    struct err err;
+    size_t used;
+    if (raft_conf_decode(entry->bytes, entry->size_bytes, &conf, &used, &err))
+        refuse(group, entry->index, "its configuration");
+    else
+        group_conf_set(group, &conf);
+}
+
+static const char roster_key[] = {0}; /* below all of the machine's */
+
+uint32_t group_roster(const struct group *group, const uint8_t **bytes, size_t *size_bytes)
+{
+    bool found = state_map_get(&group->state, roster_key, sizeof roster_key, bytes, size_bytes);
+    return found ? store_identity_roster_version(*bytes, *size_bytes) : 0;
+}
+
+/* Of two that were made from the same one, the first counts (docs/members.md, M1). */
+static void apply_roster(struct group *group, const uint8_t *bytes, size_t size_bytes)
+{
+    const uint8_t *last;
+    size_t last_bytes;
+    uint32_t version = group_roster(group, &last, &last_bytes);
+    if (store_identity_roster_version(bytes, size_bytes) == version + 1)
+        state_map_put(&group->state, roster_key, sizeof roster_key, bytes, size_bytes);
+}
+
 static void apply_entry(struct group *group, struct raft_entry *entry)
 {
     assert(entry->index == group->applied + 1);
@@ -207,6 +236,10 @@ static void apply_entry(struct group *group, struct raft_entry *entry)
     }
     if (result == GROUP_CHUNK_COMMAND)
         apply_command(NULL, group, entry, bytes, size_bytes);
+    if (result == GROUP_CHUNK_ROSTER)
+        apply_roster(group, bytes, size_bytes);
+    if (entry->kind == RAFT_ENTRY_CONF)
+        apply_conf(group, entry);
     if (result == GROUP_CHUNK_MALFORMED)
         refuse(group, entry->index, "its frame");
     end_entry(group, entry);

@@ -60,7 +60,7 @@ int group_checkpoint_decode(const void *data, size_t len, struct group_checkpoin
         return err_set(err, ERR_DATA_CORRUPTED, "checkpoint of a group is damaged");
     size_t used;
     int rc = raft_conf_decode(conf, conf_len, &h.conf, &used, err);
-    if (!rc)
+    if (!rc && state)
         rc = state_map_decode(state, &in, err);
     if (!rc)
         *head = h;
@@ -332,7 +332,7 @@ static int load_checkpoint(struct task *task, struct group *group, struct err *e
     if (!rc && found)
         rc = group_checkpoint_decode(state.data, state.len, &head, &group->state, err);
     if (!rc && found) {
-        group->conf = head.conf;
+        group_conf_set(group, &head.conf);
         group->gc_threshold = head.gc_threshold;
         hlc_merge_trusted(&group->store->hlc, head.clock);
         group->applied = group->complete = group->checkpoint = head.index;
@@ -552,7 +552,7 @@ static int judge_loss(struct task *task, struct group *group, struct recovered *
                       struct raft_hard_state *hard_state, struct err *err)
 {
     struct wal_group_info info = {0};
-    if (group->route->config.n_replicas > 1 || hard_state->quarantine == RAFT_HEALTHY)
+    if (!store_is_alone(group->store) || hard_state->quarantine == RAFT_HEALTHY)
         return 0;
     wal_group_info(group->store->wal, group->id, &info);
     const struct raft_entry *end = rec->count ? rec->entries[rec->count - 1] : NULL;
@@ -586,7 +586,7 @@ int group_recover(struct task *task, struct group *group, struct err *err)
         rc = judge_loss(task, group, &rec, &hard_state, err);
     if (!rc)
         rc = start_raft(group, &hard_state, &rec, err);
-    if (rc == ERR_DATA_CORRUPTED && rec.entries && group->route->config.n_replicas > 1) {
+    if (rc == ERR_DATA_CORRUPTED && rec.entries && !store_is_alone(group->store)) {
         /* What was read is no log: go on without it, as a replica that must be refilled. */
         drop_entries(&rec);
         if (hard_state.quarantine == RAFT_HEALTHY)

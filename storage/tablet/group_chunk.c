@@ -1,9 +1,12 @@
 /* group_chunk.c: see group_chunk.h. */
 #include "storage/tablet/group_chunk.h"
 
+#include <assert.h>
+
 #include "storage/tablet/group.h"
 
 enum { FLAG_FIRST = 1, FLAG_LAST = 2, FLAG_VERSION_1 = 0x10, FLAG_VERSION_MASK = 0xf0 };
+enum { FLAGS_ROSTER = 0xe0 | FLAG_FIRST | FLAG_LAST };
 /* What a part can hold beside its largest header. */
 enum { PART_BYTES = (int)GROUP_CHUNK_BYTES_MAX - 1 - VARINT_BYTES_MAX };
 
@@ -35,6 +38,14 @@ void group_chunk_split(const void *bytes, size_t size_bytes, struct raft_entry *
     size_t count = group_chunk_count(size_bytes);
     for (size_t i = 0; i < count; i++)
         entries[i] = group_chunk_part(bytes, size_bytes, i);
+}
+
+struct raft_entry *group_chunk_roster(const void *bytes, size_t size_bytes)
+{
+    assert(group_chunk_count(size_bytes) == 1);
+    struct raft_entry *entry = group_chunk_part(bytes, size_bytes, 0);
+    entry->bytes[0] = FLAGS_ROSTER;
+    return entry;
 }
 
 void group_chunks_init(struct group_chunks *chunks)
@@ -87,12 +98,12 @@ enum group_chunk_result group_chunks_add(struct group_chunks *chunks,
         close_pending(chunks);
     if (entry->kind != RAFT_ENTRY_COMMAND)
         return GROUP_CHUNK_NONE;
-    if ((flags & FLAG_VERSION_MASK) != FLAG_VERSION_1)
+    if ((flags & FLAG_VERSION_MASK) != FLAG_VERSION_1 && flags != FLAGS_ROSTER)
         return GROUP_CHUNK_MALFORMED;
     if (flags & FLAG_FIRST && flags & FLAG_LAST) {
         *bytes = in.at;
         *size_bytes = buf_reader_left(&in);
-        return GROUP_CHUNK_COMMAND;
+        return flags == FLAGS_ROSTER ? GROUP_CHUNK_ROSTER : GROUP_CHUNK_COMMAND;
     }
     if (flags & FLAG_FIRST)
         return begin_pending(chunks, entry, &in);

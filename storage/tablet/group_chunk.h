@@ -6,6 +6,9 @@
  *     1  first but not last: varint size of the whole command
  *     .  bytes
  *
+ * A roster (store_dir.h) is the store's own command, not the machine's: one entry whose flags are
+ * 0xe3, which programs that know no rosters stop at.
+ *
  * Putting them together again is a function of the log alone: an entry that is not the next index
  * of the same term as the one before (a new leader's first entry, another command's first part)
  * ends what was begun, and a part without a beginning is nothing. So all replicas see the same
@@ -33,6 +36,8 @@ struct raft_entry *group_chunk_part(const void *bytes, size_t size_bytes, size_t
 /* Makes all; entries: [group_chunk_count]. */
 void group_chunk_split(const void *bytes, size_t size_bytes, struct raft_entry **entries);
 
+struct raft_entry *group_chunk_roster(const void *bytes, size_t size_bytes);
+
 struct group_chunks {
     struct buf pending;
     bool open;
@@ -41,11 +46,16 @@ struct group_chunks {
     uint64_t size_bytes;
 };
 
-enum group_chunk_result { GROUP_CHUNK_NONE, GROUP_CHUNK_COMMAND, GROUP_CHUNK_MALFORMED };
+enum group_chunk_result {
+    GROUP_CHUNK_NONE,
+    GROUP_CHUNK_COMMAND,
+    GROUP_CHUNK_ROSTER,
+    GROUP_CHUNK_MALFORMED
+};
 
 void group_chunks_init(struct group_chunks *chunks);
 void group_chunks_done(struct group_chunks *chunks);
-/* Entries in log order, every kind. With GROUP_CHUNK_COMMAND *bytes is valid until the next call
+/* Entries in log order, every kind. With a command or roster *bytes is valid until the next call
  * (it borrows from the entry when it came in one piece). */
 enum group_chunk_result group_chunks_add(struct group_chunks *chunks,
                                          const struct raft_entry *entry, const uint8_t **bytes,

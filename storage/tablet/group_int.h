@@ -1,10 +1,13 @@
 /* group_int.h: one replica's state, shared by the files that drive it.
  *
- *   group.c life, stepping raft, acting on its effects at the end of a turn, roles, reads
- *   group_log.c what goes to the log and comes back: writes in order, loads group_apply.c applying:
- *   chunks, the machine, state store, tablets, completions of proposals group_propose.c proposing
- *   group_mend.c tablets whose files cannot be read
- *   group_checkpoint.c checkpoints, log truncation, recovery group_snapshot.c snapshots out and in
+ *     group.c             life, stepping raft, acting on its effects at a turn's end, roles, reads
+ *     group_log.c         what goes to the log and comes back: writes in order, loads
+ *     group_apply.c       chunks, the machine, state store, completions of proposals
+ *     group_propose.c     proposing
+ *     group_mend.c        tablets whose files cannot be read
+ *     group_checkpoint.c  checkpoints, log truncation, recovery
+ *     group_snapshot.c    snapshots out and in
+ *     group_steer.c       replicas and the lead move to other nodes
  *
  * How a turn goes. Whatever happens (a message, a completed write, a timer, a proposal) is stepped
  * into raft at once and marks the group; at the end of the core's turn group_act acts on everything
@@ -130,7 +133,7 @@ struct group {
     uint64_t proposed_bytes;
 
     /* checkpoint */
-    struct raft_conf conf;
+    struct raft_conf conf; /* as of `complete` */
     raft_index checkpoint; /* durable */
     raft_term checkpoint_term;
     raft_index log_cut;        /* the log begins behind it; 0 = not known */
@@ -150,6 +153,10 @@ struct group {
         raft_index index;
     } sent[RAFT_MEMBERS_MAX];
     uint32_t snapshot_wait_ms; /* after one that could not be read here */
+
+    /* steering */
+    uint32_t heir; /* the node that the lead is on its way to; 0 = none */
+    uint32_t heir_tries;
 
     /* mending */
     struct task *mender; /* as long as a tablet is damaged and others have copies */
@@ -191,6 +198,26 @@ void group_spawned_end(struct group *group);
 /* Sleeps, but not beyond the group's end. */
 void group_pause(struct task *task, struct group *group, uint64_t ms);
 
+/* A configuration of these voters; the nodes that have one of these roles. */
+void group_conf_make(node_set voters, struct raft_conf *conf);
+node_set group_conf_nodes(const struct raft_conf *conf, uint8_t roles);
+/* The state has come to this configuration. */
+void group_conf_set(struct group *group, const struct raft_conf *conf);
+/* The other nodes with a replica that votes. */
+node_set group_others(const struct group *group);
+
+/* ---- group_propose.c ---- */
+
+/* False: refused. Nobody is told what becomes of it. */
+bool group_propose_roster(struct group *group, const void *bytes, size_t size_bytes);
+
+/* ---- group_steer.c ---- */
+
+/* One step, if this replica leads and one is due. */
+void group_steer(struct group *group);
+/* Gives the lead to the node (0 = the best one) in a lull, or `anyway` after waiting for one. */
+bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, bool anyway);
+
 /* ---- group_log.c ---- */
 
 /* Reset, entries and hard state of the effects become one write, in order. */
@@ -208,6 +235,8 @@ void group_queue(struct group *group, struct raft_entry **entries, size_t count)
 /* Works off the queue; true when the turn's share is used up before its end. */
 bool group_apply_queue(struct group *group);
 void group_queue_clear(struct group *group);
+/* The version of the roster in the state store, and its bytes; 0: there is none. */
+uint32_t group_roster(const struct group *group, const uint8_t **bytes, size_t *size_bytes);
 /* The state store stands at group->complete and nothing else is done to it meanwhile. */
 static inline bool group_is_settled(const struct group *group)
 {
@@ -243,7 +272,7 @@ struct group_checkpoint_head {
     hlc_time gc_threshold;
     hlc_time clock;
 };
-/* Replaces what is in `state`. */
+/* Replaces what is in `state`, unless that is NULL. */
 int group_checkpoint_decode(const void *data, size_t len, struct group_checkpoint_head *head,
                             struct state_map *state, struct err *err) MUST_CHECK;
 /* Writes one at the present boundary. *state (may be NULL) receives its bytes. Serialized per

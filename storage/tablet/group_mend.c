@@ -35,13 +35,11 @@ enum {
 static bool pass_to_others(struct task *task, struct group *group)
 {
     const struct store *store = group->store;
-    const struct store_group_config *config = &group->route->config;
-    uint32_t at = 0;
-    while (at < config->n_replicas && config->nodes[at] != store->node)
-        at++;
+    node_set left = group_others(group);
     /* In turn, so that it gets past others with damage of their own. */
-    for (uint32_t i = 1; i < config->n_replicas && group->role == RAFT_LEADER; i++) {
-        uint32_t node = config->nodes[(at + i) % config->n_replicas];
+    for (uint32_t node = store->node; left && group->role == RAFT_LEADER;) {
+        node = node_set_next_round(left, node);
+        left &= ~node_set_of(node);
         struct err err;
         bool moved = false;
         if (store_node_alive(store, node) && group_transfer(task, group, node, &moved, &err) != 0)
@@ -180,16 +178,14 @@ static void note_mending(const struct group *group, struct tablet_id id, uint32_
 /* True: whole again, or gone. */
 static bool mend(struct task *task, struct group *group, struct group_tablet *tablet)
 {
-    const struct store_group_config *config = &group->route->config;
     struct store *store = group->store;
     bool done = false;
     group_tablet_use(tablet);
-    for (uint32_t i = 0; i < config->n_replicas && !done; i++) {
+    for (uint32_t node = 0; !done && (node = node_set_next(group_others(group), node));) {
         if (group->stopped || group->installing)
             break;
-        uint32_t node = config->nodes[i];
         struct err err;
-        if (node == store->node || !store_node_alive(store, node) ||
+        if (!store_node_alive(store, node) ||
             rpc_version_of(store->rpc, node).level < STORE_COPY_LEVEL)
             continue;
         err_clear(&err);
@@ -224,8 +220,7 @@ static void run_mending(struct task *task, void *arg)
 void group_mend_start(struct group *group)
 {
     tell_damage(group);
-    if (group->stopped || group->mender || group->route->config.n_replicas < 2 ||
-        !find_damaged(group))
+    if (group->stopped || group->mender || !group_others(group) || !find_damaged(group))
         return;
     group->mender = group_spawn(group, "mend", run_mending, group);
 }
@@ -281,7 +276,7 @@ static int send_copy(struct task *task, struct store *store, const struct rpc_in
     if (msg.bad || version != COPY_VERSION)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed request for a tablet");
     const struct store_route_entry *route = store_find(store, id);
-    if (!route || !route->group)
+    if (!route)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);
     c.group = route->group;
     core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, pin_copy, &c);

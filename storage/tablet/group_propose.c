@@ -113,6 +113,16 @@ enum group_propose_result group_propose_start(struct group *group, struct group_
     return result;
 }
 
+bool group_propose_roster(struct group *group, const void *bytes, size_t size_bytes)
+{
+    if (!group_is_leader(group) || check_room(group, size_bytes, true) != GROUP_PROPOSE_ACCEPTED)
+        return false;
+    struct raft_entry *entry = group_chunk_roster(bytes, size_bytes);
+    enum group_propose_result result = step_proposal(group, &entry, 1);
+    raft_entry_unref(entry);
+    return result == GROUP_PROPOSE_ACCEPTED;
+}
+
 /* Outlives its waiter when that is cancelled: whoever comes last frees it. */
 struct wait {
     struct group_proposal proposal;

@@ -76,14 +76,13 @@ static int send_all(struct task *task, struct sending *s, struct err *err)
     /* Raft asks again and again while the follower is away: no checkpoint for each of that. */
     if (!store_node_alive(s->group->store, s->request.to_node))
         return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "node %u is down", s->request.to_node);
+    struct group_checkpoint_head head; /* the group has gone on while that was written */
     int rc = group_checkpoint(task, s->group, &s->state, err);
+    if (!rc)
+        rc = group_checkpoint_decode(s->state.data, s->state.len, &head, NULL, err);
     if (rc)
         return rc;
-    struct buf_reader in = buf_reader_of(s->state.data, s->state.len);
-    buf_take(&in, 8);
-    s->meta.index = buf_take_le64(&in);
-    s->meta.term = buf_take_le64(&in);
-    s->meta.conf = s->group->conf;
+    s->meta = (struct raft_snapshot_meta){head.index, head.term, head.conf};
     note_sent(s->group, s->request.to, s->meta.index);
     pin_tablets(s);
     rc = open_stream(task, s, err);
@@ -189,7 +188,7 @@ static int read_opening(const struct store *store, struct receiving *r, const st
     if (msg.bad || version != SNAPSHOT_VERSION || n_tablets > 1u << 20)
         return refuse(err);
     r->route = store_find(store, id);
-    if (!r->route || !r->route->group)
+    if (!r->route)
         return err_set(err, ERR_UNDEFINED_OBJECT, "group %u has no replica here", id);
     int rc = raft_message_decode(raft, raft_len, &r->message, &used, err);
     if (!rc && r->message.kind != RAFT_MSG_SNAPSHOT)
@@ -258,7 +257,7 @@ static void take_state(struct group *group, const struct group_checkpoint_head *
         group->state = *state;
         state_map_init(state);
     }
-    group->conf = head->conf;
+    group_conf_set(group, &head->conf);
     group->gc_threshold = head->gc_threshold;
     hlc_merge_trusted(&group->store->hlc, head->clock);
     group->applied = group->complete = group->checkpoint = head->index;

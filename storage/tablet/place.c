@@ -19,6 +19,14 @@ void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_c
     }
 }
 
+node_set place_nodes_of(const struct store_group_config *group)
+{
+    node_set nodes = 0;
+    for (uint32_t i = 0; i < group->n_replicas; i++)
+        nodes |= node_set_of(group->nodes[i]);
+    return nodes;
+}
+
 uint32_t place_shard(uint64_t home_storage, uint32_t shard, uint32_t n_data_groups)
 {
     if (home_storage < PLACE_SYSTEM_STORAGES || n_data_groups == 0)

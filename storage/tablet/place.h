@@ -1,4 +1,4 @@
-/* place.h: which group holds what, as fixed when the cluster is formed. Pure functions.
+/* place.h: which group holds what, and where the groups begin. Pure functions.
  *
  * Group 1 carries the catalog and other system data, groups 2 .. 1 + D the data (D is a constant of
  * the cluster, in every store's identity). Each group has min(nodes, 3) replicas; leaders-to-be
@@ -17,6 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/tablet/node_set.h"
+
 struct store_group_config;
 
 enum {
@@ -30,6 +32,7 @@ enum {
 
 /* Fills groups[1 + n_data_groups]; nodes are 1..n_nodes. */
 void place_groups(uint32_t n_nodes, uint32_t n_data_groups, struct store_group_config *groups);
+node_set place_nodes_of(const struct store_group_config *group);
 uint32_t place_shard(uint64_t home_storage, uint32_t shard, uint32_t n_data_groups);
 
 #endif

@@ -1,4 +1,4 @@
-/* store.c: opening, closing and asking a store. See store.h. */
+/* store.c: opening and closing a store; its status. See store.h. */
 #include "storage/tablet/store.h"
 
 #include <stdio.h>
@@ -30,33 +30,12 @@ void store_port_destroy(struct store_port *port)
     free(port);
 }
 
-/* ---- failing ---- */
-
-static void report_fatal(struct core *core, struct core_msg *msg)
-{
-    struct store *store = container_of(msg, struct store, fatal_msg);
-    if (store->log)
-        log_event(store->log, LOG_ERROR, "store_failed", LOG_ERR(&store->fatal));
-    if (store->config.on_fatal)
-        store->config.on_fatal(store->config.fatal_arg, &store->fatal);
-    atomic_store(&store->fatal_posted, false);
-}
-
-void store_fail(struct store *store, const struct err *err)
-{
-    if (atomic_exchange(&store->failed, true))
-        return;
-    store->fatal = *err;
-    atomic_store(&store->fatal_posted, true);
-    core_post(store->runtime->cores[0], &store->fatal_msg, report_fatal);
-}
+/* ---- opening ---- */
 
 static void fail_from_below(void *arg, const struct err *err)
 {
     store_fail(arg, err);
 }
-
-/* ---- opening ---- */
 
 static int open_engines(struct task *task, struct store *store, struct err *err)
 {
@@ -81,14 +60,6 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
                                   .on_fatal = fail_from_below,
                                   .fatal_arg = store};
     return lsm_node_open(task, store->dir->path, &lsm, &store->lsm, err);
-}
-
-static bool has_replica(const struct store_group_config *config, uint32_t node)
-{
-    for (uint32_t i = 0; i < config->n_replicas; i++)
-        if (config->nodes[i] == node)
-            return true;
-    return false;
 }
 
 static int compare_routes(const void *a, const void *b)
@@ -135,8 +106,11 @@ static int open_groups(struct task *task, struct store *store, struct err *err)
     for (uint32_t i = 0; i < store->n_routes; i++) {
         struct store_route_entry *route = &store->routes[i];
         route->core = (uint32_t)(hash_u64(route->config.group_id, 0) % store->runtime->core_count);
-        if (!has_replica(&route->config, store->node))
-            continue;
+        route->holders = place_nodes_of(&route->config);
+    }
+    store_roster_publish(store);
+    for (uint32_t i = 0; i < store->n_routes; i++) {
+        struct store_route_entry *route = &store->routes[i];
         struct open_call call = {.sc = &store->cores[route->core], .route = route, .err = err};
         core_call(task, call.sc->core, TASK_CONSENSUS, open_group, &call);
         if (call.rc)
@@ -150,8 +124,7 @@ static void start_groups(struct task *task, struct store *store)
     for (uint32_t i = 0; i < store->n_routes; i++) {
         struct store_route_entry *route = &store->routes[i];
         struct open_call call = {.sc = &store->cores[route->core], .route = route};
-        if (route->group)
-            core_call(task, call.sc->core, TASK_CONSENSUS, start_group, &call);
+        core_call(task, call.sc->core, TASK_CONSENSUS, start_group, &call);
     }
 }
 
@@ -166,7 +139,7 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->log = config->log;
     store->rpc = config->rpc;
     store->node = dir->identity.node_id;
-    store->n_nodes = dir->identity.n_nodes;
+    wait_queue_init(&store->roster_news);
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
@@ -175,9 +148,9 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     if (!store->config.log_retain_bytes)
         store->config.log_retain_bytes = STORE_LOG_RETAIN_BYTES;
     hlc_init(&store->hlc, env, store->config.max_clock_offset_us);
-    store->peers = mem_zalloc(store->n_nodes + 1, sizeof *store->peers);
+    store->peers = mem_zalloc(STORE_NODES_MAX + 1, sizeof *store->peers);
     store->cores = mem_zalloc(runtime->core_count, sizeof *store->cores);
-    for (uint32_t node = 1; node <= store->n_nodes; node++)
+    for (uint32_t node = 1; node <= STORE_NODES_MAX; node++)
         store->peers[node].node = node;
     for (uint32_t i = 0; i < runtime->core_count; i++)
         store_core_init(&store->cores[i], store, runtime->cores[i]);
@@ -239,7 +212,7 @@ static void run_upkeep(struct task *task, void *arg)
             log_event(store->log, LOG_ERROR, "log_upkeep_failed", LOG_ERR(&err));
         for (size_t i = 0; i < n; i++) {
             struct pin_call call = {store_find(store, (uint32_t)pins[i].group), pins[i].upto};
-            if (call.route && call.route->group)
+            if (call.route)
                 core_call(task, store->runtime->cores[call.route->core], TASK_BACKGROUND,
                           checkpoint_pinned, &call);
         }
@@ -280,6 +253,8 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
         task_spawn_joinable(runtime->cores[0], TASK_BACKGROUND, "store_upkeep", run_upkeep, store);
     store->scrubber =
         task_spawn_joinable(runtime->cores[0], TASK_BACKGROUND, "scrub", store_scrub_run, store);
+    store->keeper =
+        task_spawn_joinable(runtime->cores[0], TASK_TXN, "roster", store_roster_keep, store);
     return 0;
 }
 
@@ -288,14 +263,10 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
 static void hand_over(struct task *task, void *arg)
 {
     struct group *group = arg;
-    struct err err;
-    bool moved;
     const struct store *store = group->store;
-    if (group->role == RAFT_LEADER && store->n_nodes > 1 && store_has_quorum(store) &&
-        env_mono_ns(store->env) < store->handover_until &&
-        group_transfer(task, group, 0, &moved, &err) == 0 && moved)
-        return;
-    group_resign(group);
+    if (group->role == RAFT_LEADER && !store_is_alone(store) && store_has_quorum(store) &&
+        env_mono_ns(store->env) < store->handover_until)
+        group_hand_over(task, group, 0, true);
 }
 
 /* Whoever was handed leadership meanwhile says so at once rather than by silence. */
@@ -342,6 +313,12 @@ void store_end_waits(struct task *task, struct store *store)
 
 void store_leave(struct task *task, struct store *store)
 {
+    task_cancel(store->keeper, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    task_join(task, store->keeper);
+    /* While commands are still taken: transactions that are under way shall end here. */
+    store->handover_until = env_mono_ns(store->env) + STORE_HANDOVER_MS * UINT64_C(1000000);
+    if (!atomic_load(&store->failed))
+        call_groups(task, store, hand_over);
     atomic_store(&store->stopping, true);
     store_live_stop(store);
     task_cancel(store->upkeep, ERR_ADMIN_SHUTDOWN, "the store is closing");
@@ -349,8 +326,7 @@ void store_leave(struct task *task, struct store *store)
     task_cancel(store->scrubber, ERR_ADMIN_SHUTDOWN, "the store is closing");
     task_join(task, store->scrubber);
     if (!atomic_load(&store->failed)) {
-        store->handover_until = env_mono_ns(store->env) + STORE_HANDOVER_MS * UINT64_C(1000000);
-        call_groups(task, store, hand_over);
+        call_groups(task, store, resign_group);
         atomic_store(&store->save_until,
                      env_mono_ns(store->env) + STORE_SAVE_MS * UINT64_C(1000000));
         call_groups(task, store, save_group);
@@ -373,123 +349,12 @@ void store_close(struct task *task, struct store *store)
     }
     hlc_done(&store->hlc);
     store_dir_close(task, store->dir);
+    buf_done(&store->roster_bytes);
+    buf_done(&store->roster_heard);
     free(store->routes);
     free(store->peers);
     free(store->cores);
     free(store);
-}
-
-/* ---- asking ---- */
-
-uint32_t store_node_count(const struct store *store)
-{
-    return store->n_nodes;
-}
-
-uint32_t store_node_id(const struct store *store)
-{
-    return store->node;
-}
-
-uint32_t store_boot_epoch(const struct store *store)
-{
-    return store->dir->identity.boot_epoch;
-}
-
-const uint8_t *store_cluster_id(const struct store *store)
-{
-    return store->dir->identity.cluster_id;
-}
-
-struct env *store_env(const struct store *store)
-{
-    return store->env;
-}
-
-struct hlc *store_hlc(struct store *store)
-{
-    return &store->hlc;
-}
-
-uint64_t store_max_clock_offset_us(const struct store *store)
-{
-    return store->config.max_clock_offset_us;
-}
-
-bool store_is_throttling(const struct store *store)
-{
-    return lsm_node_is_throttling(store->lsm);
-}
-
-bool store_is_disk_full(const struct store *store)
-{
-    return store_disk_is_full(store);
-}
-
-uint32_t store_data_group_count(const struct store *store)
-{
-    return store->dir->identity.n_data_groups;
-}
-
-hlc_time store_read_limit_now(struct store *store)
-{
-    hlc_time last = hlc_last(&store->hlc), wall = hlc_make(hlc_wall_us(&store->hlc), 0);
-    return (last > wall ? last : wall) + hlc_make(store->config.max_clock_offset_us, 0);
-}
-
-struct store_route_entry *store_find(const struct store *store, uint32_t group_id)
-{
-    /* Ids are dense from 1 in a fresh cluster; search where they are not. */
-    if (group_id >= 1 && group_id <= store->n_routes &&
-        store->routes[group_id - 1].config.group_id == group_id)
-        return &store->routes[group_id - 1];
-    uint32_t lo = 0, hi = store->n_routes;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (store->routes[mid].config.group_id < group_id)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo < store->n_routes && store->routes[lo].config.group_id == group_id
-               ? &store->routes[lo]
-               : NULL;
-}
-
-bool store_route(const struct store *store, uint32_t group_id, struct store_route *route)
-{
-    struct store_route_entry *entry = store_find(store, group_id);
-    if (!entry)
-        return false;
-    route->n_replicas = entry->config.n_replicas;
-    memcpy(route->nodes, entry->config.nodes, sizeof route->nodes);
-    route->leader_node = atomic_load_explicit(&entry->leader_hint, memory_order_relaxed);
-    route->local = entry->group != NULL;
-    return true;
-}
-
-void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
-{
-    struct store_route_entry *entry = store_find(store, group_id);
-    if (entry && node <= store->n_nodes)
-        atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);
-}
-
-uint32_t store_group_count(const struct store *store)
-{
-    return store->n_routes;
-}
-
-struct core *store_group_core(const struct store *store, uint32_t group_id)
-{
-    struct store_route_entry *entry = store_find(store, group_id);
-    return entry ? store->runtime->cores[entry->core] : NULL;
-}
-
-struct group *store_group(const struct store *store, uint32_t group_id)
-{
-    struct store_route_entry *entry = store_find(store, group_id);
-    return entry ? entry->group : NULL;
 }
 
 /* ---- status ---- */
@@ -552,8 +417,9 @@ static void fill_status(struct task *task, void *arg)
     uint64_t until = raft_lease_until_us(group->raft);
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
     out->state_bytes = group->state.bytes;
-    out->n_replicas = call->route->config.n_replicas;
-    memcpy(out->nodes, call->route->config.nodes, sizeof out->nodes);
+    node_set voters = group_conf_nodes(&raft->conf, RAFT_VOTER);
+    out->n_replicas = store_route_list(call->route, voters, out->nodes);
+    out->coming = atomic_load(&call->route->holders) & ~voters;
     fill_tablets(call, group);
 }
 
@@ -572,7 +438,7 @@ int store_status(struct task *task, struct store *store, struct arena *arena,
     size_t n = 0;
     for (uint32_t i = 0; i < store->n_routes; i++) {
         struct status_call call = {.route = &store->routes[i], .arena = arena, .out = &all[n]};
-        if (!call.route->group)
+        if (!store_group(store, call.route->config.group_id))
             continue;
         core_call(task, store->runtime->cores[call.route->core], TASK_TXN, fill_status, &call);
         n++;

@@ -2,8 +2,8 @@
  * else does.
  *
  * store_open takes a locked directory with an identity (store_dir.h), raises the boot epoch
- * durably, recovers manifest and log, creates the replicas that placement puts here
- * (placement.h, told through store_config.groups), and starts driving them on their cores.
+ * durably, recovers manifest and log, opens a replica of every group (empty and silent until its
+ * leader calls on it, where the group has none here), and starts driving them on their cores.
  * From then on everything happens inside: log writes, messages to peers, elections, checkpoints,
  * snapshots. The floor above meets it through group.h.
  *
@@ -31,6 +31,7 @@
 #include "base/err.h"
 #include "base/hlc.h"
 #include "storage/tablet/group.h"
+#include "storage/tablet/node_set.h"
 
 struct buf;
 struct core;
@@ -38,6 +39,7 @@ struct env;
 struct log;
 struct rpc;
 struct store_dir;
+struct store_identity;
 struct task;
 
 enum { STORE_REPLICAS_MAX = 16 };
@@ -49,12 +51,14 @@ enum {
     STORE_METHOD_SNAPSHOT = 3,  /* stream, bulk class */
     STORE_METHOD_PLACEMENT = 4, /* placement/ */
     STORE_METHOD_COPY = 5,      /* stream, bulk class; STORE_COPY_LEVEL */
+    STORE_METHOD_ORDER = 6,     /* placement/; STORE_ROSTER_LEVEL */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
 
 enum { STORE_COPY_LEVEL = 4 }; /* nodes from this level on give copies of their tablets */
+enum { STORE_ROSTER_LEVEL = 5 }; /* and from this on follow a roster that changes */
 
-/* Where a group's replicas are. Fixed at bootstrap for now; replica i has raft id node id. */
+/* Where a group's replicas were when it began. A replica's raft id is its node's id. */
 struct store_group_config {
     uint32_t group_id;
     uint8_t n_replicas;
@@ -97,6 +101,9 @@ struct store_config {
     /* The log failed: nothing is acknowledged any more. Called once; the server logs and exits. */
     void (*on_fatal)(void *arg, const struct err *err);
     void *fatal_arg;
+    /* On core 0: the identity has a newer roster, and rpc must be told. May be NULL. */
+    void (*on_roster)(void *arg);
+    void *roster_arg;
 };
 
 /* take_dir: closed by store_close, also when opening fails. */
@@ -114,7 +121,6 @@ void store_close(struct task *task, struct store *store);
 void store_end_waits(struct task *task, struct store *store);
 
 uint32_t store_node_id(const struct store *store);
-uint32_t store_node_count(const struct store *store); /* their ids are 1 to that */
 uint32_t store_boot_epoch(const struct store *store);
 const uint8_t *store_cluster_id(const struct store *store); /* 16 bytes */
 struct env *store_env(const struct store *store);
@@ -134,7 +140,6 @@ struct store_route {
     uint8_t n_replicas;
     uint32_t nodes[STORE_REPLICAS_MAX];
     uint32_t leader_node; /* a hint: 0 = unknown */
-    bool local;           /* a replica is here */
 };
 /* False: no such group in the cluster. */
 bool store_route(const struct store *store, uint32_t group_id, struct store_route *route);
@@ -147,14 +152,43 @@ struct core *store_group_core(const struct store *store, uint32_t group_id);
 /* The local replica; NULL when none. Use it on its core only. */
 struct group *store_group(const struct store *store, uint32_t group_id);
 
+/* ---- the roster (docs/members.md) ---- */
+
+uint32_t store_roster_version(const struct store *store);
+/* All that are not gone; those of them that count for a majority of nodes, and may serve. */
+node_set store_nodes(const struct store *store);
+node_set store_nodes_counted(const struct store *store);
+node_set store_nodes_leaving(const struct store *store);
+/* It is drained or leaves: it shall lead nothing. */
+bool store_node_drains(const struct store *store, uint32_t node);
+/* How many groups that belong here have not finished moving; of how many that belong here. */
+uint32_t store_groups_moving(const struct store *store, uint32_t *held);
+bool store_leads_roster(const struct store *store);
+
+/* What a node said in its last heartbeat. */
+struct store_report {
+    uint32_t roster_version;
+    bool in_place; /* by that roster none of its groups is moving */
+    bool leads;    /* some group */
+    bool disk_full;
+};
+/* These on core 0. */
+struct store_report store_report_of(const struct store *store, uint32_t node);
+/* *leads: this node leads group 1, and its identity has the newest roster now. */
+int store_roster_refresh(struct task *task, struct store *store, bool *leads,
+                         struct err *err) MUST_CHECK;
+/* It counts if it follows the last one by version. *taken false: not so far; it may still. */
+int store_roster_propose(struct task *task, struct store *store, const struct store_identity *next,
+                         bool *taken, struct err *err) MUST_CHECK;
+
 /* ---- liveness ---- */
 
 /* Does this node believe `node` is up (an answer within the support interval)? Itself: true. */
 bool store_node_alive(const struct store *store, uint32_t node);
 /* Boot epoch last heard of; 0 = never heard. */
 uint32_t store_node_epoch(const struct store *store, uint32_t node);
-/* Has this node a quorum of the cluster's support (may it go on planning statements, holding
- * catalog leases)? */
+/* Does this node count, and have the support of a majority of those that do (may it go on planning
+ * statements, holding catalog leases)? */
 bool store_has_quorum(const struct store *store);
 /* The same, without a moment of having none since then (store_clock_us): what was read then is
  * still what a quorum would let this node go by. */
@@ -188,8 +222,9 @@ struct store_group_status {
     bool current; /* has applied all that was committed when its leader was last heard */
     uint64_t lease_left_us;
     uint64_t state_bytes;
-    uint8_t n_replicas;
+    uint8_t n_replicas; /* that vote */
     uint32_t nodes[STORE_REPLICAS_MAX];
+    node_set coming; /* where it belongs too, and does not vote yet */
     uint32_t n_tablets;
     struct store_tablet_status *tablets; /* in the arena; by storage and shard */
 };

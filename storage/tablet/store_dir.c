@@ -8,18 +8,29 @@
 #include "base/env.h"
 
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};
-enum { IDENTITY_HEAD = 16, CRC_AT = 12, RESERVE_BYTES = 64 << 10 };
+enum { IDENTITY_HEAD = 16, FORMAT_AT = 8, CRC_AT = 12, ROSTER_AT = 49, RESERVE_BYTES = 64 << 10 };
 
-static void put_text(struct buf *out, const char *text)
+void store_text_put(struct buf *out, const char *text)
 {
     buf_put_sized(out, text, strlen(text));
+}
+
+static void put_roster(struct buf *out, const struct store_identity *id)
+{
+    buf_put_le32(out, id->roster.version);
+    buf_put_le32(out, id->roster.n_founders);
+    buf_put_le64(out, id->roster.aside);
+    buf_put_le64(out, id->roster.leaving);
+    buf_put_le64(out, id->roster.gone);
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        buf_put_le64(out, id->roster.holders[i]);
 }
 
 void store_identity_encode(const struct store_identity *identity, struct buf *out)
 {
     size_t at = out->len;
     buf_put(out, magic, sizeof magic);
-    buf_put_le32(out, STORE_IDENTITY_VERSION);
+    buf_put_le32(out, identity->roster.version ? STORE_IDENTITY_VERSION : 1);
     buf_put_le32(out, 0);
     buf_put(out, identity->cluster_id, 16);
     buf_put_le32(out, identity->node_id);
@@ -27,22 +38,28 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
     buf_put_le32(out, identity->n_data_groups);
     buf_put_le32(out, identity->n_nodes);
     buf_put_u8(out, identity->complete);
+    if (identity->roster.version)
+        put_roster(out, identity);
     for (uint32_t i = 0; i < identity->n_nodes; i++) {
         buf_put_varint(out, identity->nodes[i].id);
-        put_text(out, identity->nodes[i].rpc);
-        put_text(out, identity->nodes[i].sql);
-        put_text(out, identity->nodes[i].http);
+        store_text_put(out, identity->nodes[i].rpc);
+        store_text_put(out, identity->nodes[i].sql);
+        store_text_put(out, identity->nodes[i].http);
+        if (!identity->roster.version)
+            continue;
+        buf_put_le64(out, identity->nodes[i].nonce);
+        buf_put_le32(out, identity->nodes[i].drained_epoch);
     }
     const uint8_t *body = out->data + at + IDENTITY_HEAD;
     uint32_t crc = crc32c(0, body, out->len - at - IDENTITY_HEAD);
     store_le32(out->data + at + CRC_AT, crc);
 }
 
-static void take_text(struct buf_reader *in, char *out)
+void store_text_take(struct buf_reader *in, char *out, size_t size)
 {
     size_t len;
     const uint8_t *text = buf_take_sized(in, &len);
-    if (in->bad || len >= STORE_ADDRESS_MAX) {
+    if (in->bad || len >= size) {
         in->bad = true;
         return;
     }
@@ -50,7 +67,26 @@ static void take_text(struct buf_reader *in, char *out)
     out[len] = 0;
 }
 
-static bool decode_body(struct buf_reader *in, struct store_identity *id)
+static bool take_roster(struct buf_reader *in, struct store_identity *id)
+{
+    struct store_roster *r = &id->roster;
+    r->version = buf_take_le32(in);
+    r->n_founders = buf_take_le32(in);
+    r->aside = buf_take_le64(in);
+    r->leaving = buf_take_le64(in);
+    r->gone = buf_take_le64(in);
+    node_set named = r->aside | r->leaving;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        named |= r->holders[i] = buf_take_le64(in);
+        if (!r->holders[i] || node_set_count(r->holders[i]) > PLACE_REPLICAS)
+            return false;
+    }
+    return r->version && r->n_founders && r->n_founders <= id->n_nodes &&
+           !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
+           store_identity_counted(id);
+}
+
+static bool decode_body(struct buf_reader *in, uint32_t format, struct store_identity *id)
 {
     const uint8_t *cluster = buf_take(in, 16);
     if (!cluster)
@@ -63,13 +99,16 @@ static bool decode_body(struct buf_reader *in, struct store_identity *id)
     uint8_t complete = buf_take_u8(in);
     id->complete = complete == 1;
     if (id->n_nodes < 1 || id->n_nodes > STORE_NODES_MAX || id->node_id < 1 ||
-        id->node_id > id->n_nodes || complete > 1)
+        id->node_id > id->n_nodes || complete > 1 || id->n_data_groups > PLACE_DATA_GROUPS_MAX ||
+        (format > 1 && !take_roster(in, id)))
         return false;
     for (uint32_t i = 0; i < id->n_nodes; i++) {
         id->nodes[i].id = (uint32_t)buf_take_varint(in);
-        take_text(in, id->nodes[i].rpc);
-        take_text(in, id->nodes[i].sql);
-        take_text(in, id->nodes[i].http);
+        store_text_take(in, id->nodes[i].rpc, STORE_ADDRESS_MAX);
+        store_text_take(in, id->nodes[i].sql, STORE_ADDRESS_MAX);
+        store_text_take(in, id->nodes[i].http, STORE_ADDRESS_MAX);
+        id->nodes[i].nonce = format > 1 ? buf_take_le64(in) : 0;
+        id->nodes[i].drained_epoch = format > 1 ? buf_take_le32(in) : 0;
         if (id->nodes[i].id != i + 1)
             return false;
     }
@@ -84,18 +123,25 @@ int store_identity_decode(const void *data, size_t len, struct store_identity *o
     uint32_t version = buf_take_le32(&in), crc = buf_take_le32(&in);
     if (in.bad || memcmp(m, magic, sizeof magic) != 0)
         return err_set(err, ERR_DATA_CORRUPTED, "store identity is damaged");
-    if (version != STORE_IDENTITY_VERSION)
+    if (version < 1 || version > STORE_IDENTITY_VERSION)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "store has format version %u, this server knows %d", version,
                        STORE_IDENTITY_VERSION);
     struct store_identity *id = calloc(1, sizeof *id);
     if (!id)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    bool ok = crc32c(0, in.at, buf_reader_left(&in)) == crc && decode_body(&in, id);
+    bool ok = crc32c(0, in.at, buf_reader_left(&in)) == crc && decode_body(&in, version, id);
     if (ok)
         *out = *id;
     free(id);
     return ok ? 0 : err_set(err, ERR_DATA_CORRUPTED, "store identity is damaged");
+}
+
+uint32_t store_identity_roster_version(const void *data, size_t len)
+{
+    const uint8_t *bytes = data;
+    bool has_one = len >= ROSTER_AT + 4 && load_le32(bytes + FORMAT_AT) > 1;
+    return has_one ? load_le32(bytes + ROSTER_AT) : 0;
 }
 
 void store_cluster_text(const uint8_t cluster_id[16], char *out)

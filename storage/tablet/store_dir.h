@@ -8,17 +8,24 @@
  *     temp/      what statements have no memory for; emptied at every start (executor/spill.h)
  *
  *     IDENTITY (little endian)
- *      0  8 bytes "CAIRNSTO"     8  u32 format version (1)     12  u32 crc32c of everything from 16
+ *      0  8 bytes "CAIRNSTO"     8  u32 format version         12  u32 crc32c of everything from 16
  *     16  u8[16] cluster id     32  u32 node id               36  u32 boot epoch
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
- *     49  per node: varint id, sized rpc address, sized sql address, sized http address
+ *     49  format 2: u32 version of the roster, u32 founders, u64 aside, leaving, gone,
+ *                   per group u64 holders
+ *         per node: varint id, sized rpc address, sized sql address, sized http address;
+ *                   format 2: u64 nonce, u32 drained epoch
+ *
+ * The nodes and who holds which group are the roster (docs/members.md). As long as it is the one
+ * the cluster was formed with, version 0, the file has format 1 and older programs can open it.
+ * Rosters travel and are logged in the same bytes; node id and boot epoch mean nothing there.
  *
  * The boot epoch counts the starts of this store. It is raised durably before the store says a word
  * to anybody, so that what an earlier boot promised is never taken for a promise of this one.
  *
  * Invariants
- * 1. Cluster id, node id, the number of data groups and nodes, once written, never change;
- *    `complete` never goes back.
+ * 1. Cluster id, node id, the number of data groups, once written, never change; `complete`, the
+ *    number of nodes and the roster's version never go back.
  * 2. IDENTITY is replaced atomically; a damaged one is DATA_CORRUPTED, never taken for a fresh
  *    store. A directory without IDENTITY but with a log is refused too.
  *
@@ -34,18 +41,31 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sync.h"
+#include "storage/tablet/node_set.h"
+#include "storage/tablet/place.h"
 
 struct env;
 struct file;
 struct task;
 
-enum { STORE_NODES_MAX = 64, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 1 };
+enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 2 };
 
 struct store_node {
     uint32_t id;
     char rpc[STORE_ADDRESS_MAX]; /* host:port; "" = unknown */
     char sql[STORE_ADDRESS_MAX];
     char http[STORE_ADDRESS_MAX];
+    uint64_t nonce;         /* of the process that asked to join: it may ask twice */
+    uint32_t drained_epoch; /* in this boot it shall lead nothing */
+};
+
+struct store_roster {
+    uint32_t version;    /* 0: as the cluster was formed, and all below is zero */
+    uint32_t n_founders; /* the groups began on these (place.h) */
+    node_set aside;      /* count for no majority of nodes and serve no statements */
+    node_set leaving;    /* are to go */
+    node_set gone;       /* for ever; in no other set */
+    node_set holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
 };
 
 struct store_identity {
@@ -56,7 +76,18 @@ struct store_identity {
     uint32_t n_nodes;
     bool complete; /* every node of the cluster was seen to hold it: the groups may start */
     struct store_node nodes[STORE_NODES_MAX]; /* ids 1..n_nodes in order */
+    struct store_roster roster;
 };
+
+static inline node_set store_identity_known(const struct store_identity *id)
+{
+    return node_set_upto(id->n_nodes) & ~id->roster.gone;
+}
+
+static inline node_set store_identity_counted(const struct store_identity *id)
+{
+    return store_identity_known(id) & ~id->roster.aside;
+}
 
 struct store_dir {
     struct env *env;
@@ -84,6 +115,11 @@ void store_dir_path(const struct store_dir *dir, const char *name, char *out, si
 void store_identity_encode(const struct store_identity *identity, struct buf *out);
 int store_identity_decode(const void *data, size_t len, struct store_identity *out,
                           struct err *err) MUST_CHECK;
+/* Of an encoded identity, unchecked; 0 for anything without one. */
+uint32_t store_identity_roster_version(const void *data, size_t len);
+/* An address or its like, sized. One that does not fit makes the reader bad. */
+void store_text_put(struct buf *out, const char *text);
+void store_text_take(struct buf_reader *in, char *out, size_t size);
 /* "0123..." of 16 bytes; out: 33 bytes. */
 void store_cluster_text(const uint8_t cluster_id[16], char *out);
 

@@ -1,5 +1,5 @@
 /* store_int.h: what the files of a store share: the node's part (store.c, store_live.c,
- * store_net.c) and each core's part of it.
+ * store_net.c, store_roster.c) and each core's part of it.
  *
  * struct store is written by core 0 while it opens and closes; between the two the fields without a
  * comment do not change. struct store_core belongs to its core: its groups, its outgoing messages
@@ -51,6 +51,9 @@ struct store_peer {
     _Atomic uint32_t boot_epoch;     /* newest heard of */
     _Atomic bool disk_full;          /* it said so */
     uint64_t heard_us;               /* core 0: its last message; 0 once it counts as silent */
+    _Atomic uint32_t drained_epoch;  /* the roster's */
+    uint64_t counts_until_us;        /* core 0: alive_until, by answers that count for the lease */
+    struct store_report report;      /* core 0 */
     bool was_alive, clock_ahead;     /* core 0 */
 };
 
@@ -64,7 +67,7 @@ struct store_core {
     struct core *core;
     struct core_defer defer;
     struct group *dirty_head, **dirty_tail;
-    struct store_out *out;  /* [n_nodes + 1], by node id */
+    struct store_out *out;  /* by node id */
     struct core_msg resume; /* goes on with groups that used up their turn */
     bool resume_posted;
     struct core_msg tend; /* a node was lost, or this one is fenced: look at who leads */
@@ -73,7 +76,10 @@ struct store_core {
 
 struct store_route_entry {
     struct store_group_config config;
-    struct group *group; /* NULL: not here */
+    struct group *group;
+    _Atomic node_set holders; /* where it belongs */
+    _Atomic node_set settled; /* where it is, as applied here; none while it is being changed */
+    _Atomic bool leads;
     uint32_t core;
     _Atomic uint32_t leader_hint;
 };
@@ -88,13 +94,20 @@ struct store {
     struct wal *wal;
     struct lsm_node *lsm;
     struct hlc hlc;
-    uint32_t node, n_nodes;
+    uint32_t node;
+    /* Of the roster; written by core 0, the version last. */
+    _Atomic uint32_t n_nodes, roster_version;
+    _Atomic node_set known, counted, leaving;
+    struct buf roster_bytes;       /* core 0: for who has an older one */
+    struct buf roster_heard;       /* core 0: a newer one, for the keeper */
+    struct wait_queue roster_news; /* which waits here */
+    struct task *keeper;           /* core 0; joined at close */
     uint64_t boot_us; /* boot clock when it opened */
     bool first_boot;
     struct store_core *cores;         /* [runtime->core_count] */
     struct store_route_entry *routes; /* [n_routes], ascending group id */
     uint32_t n_routes;
-    struct store_peer *peers; /* [n_nodes + 1]; [node] and [0] unused */
+    struct store_peer *peers; /* by node id */
     struct core_timer live_timer;
     _Atomic uint64_t log_alive_us; /* when the log writer was last seen to make progress */
     uint64_t log_syncs_seen;
@@ -102,6 +115,7 @@ struct store {
     uint64_t live_fired_us;
     _Atomic uint32_t live_changes;
     _Atomic uint64_t quorum_since_us; /* a majority has supported us without a lapse since then */
+    _Atomic uint64_t quorum_until_us; /* and does until then */
     _Atomic bool stopping;
     _Atomic bool failed;
     _Atomic bool disk_full;
@@ -130,6 +144,12 @@ static inline bool store_disk_is_full(const struct store *store)
            lsm_node_is_full(store->lsm) || wal_is_short(store->wal);
 }
 
+/* No other node could have a copy of anything. */
+static inline bool store_is_alone(const struct store *store)
+{
+    return node_set_count(atomic_load(&store->known)) == 1;
+}
+
 static inline bool store_has_bug(const struct store *store, enum store_bug bug)
 {
     return __builtin_expect((store->config.bugs & bug) != 0, 0);
@@ -138,6 +158,8 @@ static inline bool store_has_bug(const struct store *store, enum store_bug bug)
 /* What this node's leaders may ask to be allowed to read at: hlc.h's time. */
 hlc_time store_read_limit_now(struct store *store);
 struct store_route_entry *store_find(const struct store *store, uint32_t group_id);
+/* The set as a list that begins where the group began: groups differ in whom they name first. */
+uint8_t store_route_list(const struct store_route_entry *entry, node_set set, uint32_t *nodes);
 /* From any thread: nothing is acknowledged any more. */
 void store_fail(struct store *store, const struct err *err);
 
@@ -164,5 +186,11 @@ int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, st
                        struct err *err);
 void store_live_start(struct store *store);
 void store_live_stop(struct store *store);
+/* Support came, or other nodes count: how long is there a majority? */
+void store_live_recount(struct store *store);
+
+/* store_roster.c: from now on everything goes by the identity's roster; the keeper's fiber. */
+void store_roster_publish(struct store *store);
+void store_roster_keep(struct task *task, void *arg);
 
 #endif

@@ -3,6 +3,8 @@
  *     u8 version = 2 | u8 kind (1 ping, 2 pong) | u8 disk full | u32 boot epoch
  *     u64 sent (the sender's boot clock, us; a pong repeats the ping's) | u64 wall clock sent
  *     u64 wall clock of the writer | u64 hlc
+ *     u32 version of its roster | u8 in place | u8 leads  (older programs neither say nor read it)
+ *     payload: the roster, for who has not said that he has it
  *
  * Each node pings each other every 50 ms on the liveness connection, from core 0. An answer means
  * that the other believed us alive when it answered: for STORE_SUPPORT_MS from our sending. What
@@ -29,24 +31,27 @@ enum { IDLE_TICK_EVERY = 2, SUPPORT_US = STORE_SUPPORT_MS * 1000 };
 
 struct heartbeat {
     uint8_t kind;
-    bool disk_full; /* the sender takes no commands */
     uint32_t boot_epoch;
     uint64_t sent_us;
     uint64_t sent_wall_us;
     uint64_t wall_us;
     hlc_time hlc;
+    struct store_report report;
 };
 
 static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
 {
     buf_put_u8(out, HEARTBEAT_VERSION);
     buf_put_u8(out, hb->kind);
-    buf_put_u8(out, hb->disk_full);
+    buf_put_u8(out, hb->report.disk_full);
     buf_put_le32(out, hb->boot_epoch);
     buf_put_le64(out, hb->sent_us);
     buf_put_le64(out, hb->sent_wall_us);
     buf_put_le64(out, hb->wall_us);
     buf_put_le64(out, hb->hlc);
+    buf_put_le32(out, hb->report.roster_version);
+    buf_put_u8(out, hb->report.in_place);
+    buf_put_u8(out, hb->report.leads);
 }
 
 static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
@@ -54,13 +59,27 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
     struct buf_reader msg = buf_reader_of(in->msg, in->msg_len);
     uint8_t version = buf_take_u8(&msg);
     hb->kind = buf_take_u8(&msg);
-    hb->disk_full = buf_take_u8(&msg);
+    hb->report.disk_full = buf_take_u8(&msg);
     hb->boot_epoch = buf_take_le32(&msg);
     hb->sent_us = buf_take_le64(&msg);
     hb->sent_wall_us = buf_take_le64(&msg);
     hb->wall_us = buf_take_le64(&msg);
     hb->hlc = buf_take_le64(&msg);
+    if (buf_reader_left(&msg)) {
+        hb->report.roster_version = buf_take_le32(&msg);
+        hb->report.in_place = buf_take_u8(&msg);
+        hb->report.leads = buf_take_u8(&msg);
+    }
     return !msg.bad && version == HEARTBEAT_VERSION && (hb->kind == PING || hb->kind == PONG);
+}
+
+static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
+{
+    return (struct heartbeat){.kind = kind,
+                              .boot_epoch = store_boot_epoch(store),
+                              .wall_us = env_wall_us(store->env),
+                              .hlc = hlc_last(&store->hlc),
+                              .report = store_report_of(store, store->node)};
 }
 
 static void send_heartbeat(struct store *store, uint32_t node, const struct heartbeat *hb)
@@ -72,6 +91,10 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
                             .cls = RPC_LIVENESS,
                             .msg = msg.data,
                             .msg_len = msg.len};
+    if (store->peers[node].report.roster_version < hb->report.roster_version) {
+        call.payload = store->roster_bytes.data;
+        call.payload_len = store->roster_bytes.len;
+    }
     (void)rpc_send(store->runtime->cores[0], store->rpc, &call);
     buf_done(&msg);
 }
@@ -134,13 +157,9 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
 {
     struct store *store = container_of(timer, struct store, live_timer);
     uint64_t now_us = store_now_us(store);
-    struct heartbeat hb = {.kind = PING,
-                           .disk_full = store_disk_is_full(store),
-                           .boot_epoch = store_boot_epoch(store),
-                           .sent_us = now_us,
-                           .sent_wall_us = env_wall_us(store->env),
-                           .hlc = hlc_last(&store->hlc)};
-    hb.wall_us = hb.sent_wall_us;
+    struct heartbeat hb = make_heartbeat(store, PING);
+    hb.sent_us = now_us;
+    hb.sent_wall_us = hb.wall_us;
     bool stuck = log_is_stuck(store, now_us);
     /* After a pause of our own everybody looks dead: let answers come in first. */
     bool late = now_us - store->live_fired_us > 4 * STORE_HEARTBEAT_MS * 1000u;
@@ -149,7 +168,7 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
         struct store_peer *peer = &store->peers[node];
         if (node == store->node)
             continue;
-        if (!stuck)
+        if (!stuck && node_set_has(store_nodes(store), node))
             send_heartbeat(store, node, &hb);
         if (peer->was_alive && !late && !store_node_alive(store, node))
             note_lost(store, peer);
@@ -167,18 +186,25 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
 /* Until when a majority supports this node, as far as it knows. */
 static uint64_t quorum_end(const struct store *store)
 {
-    uint32_t needed = store->n_nodes / 2; /* of the others */
-    uint64_t end = needed ? 0 : UINT64_MAX;
-    for (uint32_t node = 1; node <= store->n_nodes; node++) {
-        uint64_t until = atomic_load(&store->peers[node].alive_until_us);
-        uint32_t as_long = 0;
-        for (uint32_t other = 1; other <= store->n_nodes; other++)
-            as_long +=
-                other != store->node && atomic_load(&store->peers[other].alive_until_us) >= until;
-        if (node != store->node && as_long >= needed && until > end)
+    node_set counted = store_nodes_counted(store), self = node_set_of(store->node);
+    uint64_t end = counted == self ? UINT64_MAX : 0;
+    for (uint32_t node = 0; counted & self && (node = node_set_next(counted & ~self, node));) {
+        uint64_t until = store->peers[node].counts_until_us;
+        node_set as_long = self;
+        for (uint32_t other = 0; (other = node_set_next(counted, other));)
+            as_long |= store->peers[other].counts_until_us >= until ? node_set_of(other) : 0;
+        if (node_set_is_majority(as_long, counted) && until > end)
             end = until;
     }
     return end;
+}
+
+void store_live_recount(struct store *store)
+{
+    uint64_t now_us = store_now_us(store);
+    if (atomic_load(&store->quorum_until_us) <= now_us)
+        atomic_store(&store->quorum_since_us, now_us); /* first: who sees it sees its beginning */
+    atomic_store(&store->quorum_until_us, quorum_end(store));
 }
 
 static void hear_pong(struct store *store, struct store_peer *peer, const struct heartbeat *hb)
@@ -186,8 +212,10 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     uint64_t now_us = store_now_us(store), until = hb->sent_us + SUPPORT_US;
     if (hb->sent_us > now_us || hb->sent_us < store->boot_us)
         return; /* to an earlier boot of ours */
-    if (quorum_end(store) <= now_us)
-        atomic_store(&store->quorum_since_us, now_us); /* first: who sees it sees its beginning */
+    /* docs/members.md, M3 */
+    if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us)
+        peer->counts_until_us = until;
+    store_live_recount(store);
     if (atomic_load(&peer->alive_until_us) <= now_us)
         atomic_fetch_add(&store->live_changes, 1);
     if (until > atomic_load(&peer->alive_until_us))
@@ -206,7 +234,19 @@ struct heard {
     struct store *store;
     uint32_t from;
     struct heartbeat hb;
+    const uint8_t *roster;
+    size_t roster_len;
 };
+
+/* From anybody: who has been away for long may know none of today's nodes. */
+static void hear_roster(struct store *store, const struct heard *h)
+{
+    if (!h->roster_len || h->hb.report.roster_version <= store_roster_version(store))
+        return;
+    buf_reset(&store->roster_heard);
+    buf_put(&store->roster_heard, h->roster, h->roster_len);
+    wait_queue_wake_all(&store->roster_news);
+}
 
 /* On core 0: it owns the peers' liveness and the clock's samples. */
 static void hear(struct task *task, void *arg)
@@ -216,8 +256,12 @@ static void hear(struct task *task, void *arg)
     struct store_peer *peer = &store->peers[h->from];
     if (atomic_load(&store->stopping) || h->hb.boot_epoch < atomic_load(&peer->boot_epoch))
         return;
+    hear_roster(store, h);
+    if (h->from > store->n_nodes)
+        return;
     peer->heard_us = store_now_us(store);
-    atomic_store(&peer->disk_full, h->hb.disk_full);
+    peer->report = h->hb.report;
+    atomic_store(&peer->disk_full, h->hb.report.disk_full);
     uint32_t known = atomic_exchange(&peer->boot_epoch, h->hb.boot_epoch);
     if (known != h->hb.boot_epoch)
         atomic_fetch_add(&store->live_changes, 1);
@@ -233,13 +277,9 @@ static void hear(struct task *task, void *arg)
         hear_pong(store, peer, &h->hb);
         return;
     }
-    struct heartbeat pong = {.kind = PONG,
-                             .disk_full = store_disk_is_full(store),
-                             .boot_epoch = store_boot_epoch(store),
-                             .sent_us = h->hb.sent_us,
-                             .sent_wall_us = h->hb.sent_wall_us,
-                             .wall_us = env_wall_us(store->env),
-                             .hlc = hlc_last(&store->hlc)};
+    struct heartbeat pong = make_heartbeat(store, PONG);
+    pong.sent_us = h->hb.sent_us;
+    pong.sent_wall_us = h->hb.sent_wall_us;
     if (log_is_stuck(store, store_now_us(store)))
         return;
     atomic_store(&peer->promised_us, store_now_us(store) + SUPPORT_US);
@@ -250,10 +290,13 @@ int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, st
                        struct err *err)
 {
     struct store_port *port = ctx;
-    struct heard heard = {.store = atomic_load(&port->store), .from = in->from};
+    struct heard heard = {.store = atomic_load(&port->store),
+                          .from = in->from,
+                          .roster = in->payload,
+                          .roster_len = in->payload_len};
     if (!heard.store)
         return 0;
-    if (in->from == 0 || in->from > heard.store->n_nodes || in->from == heard.store->node ||
+    if (in->from == 0 || in->from > STORE_NODES_MAX || in->from == heard.store->node ||
         !take_heartbeat(in, &heard.hb))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed heartbeat");
     core_call(task, heard.store->runtime->cores[0], TASK_CONSENSUS, hear, &heard);
@@ -269,6 +312,26 @@ void store_live_start(struct store *store)
 void store_live_stop(struct store *store)
 {
     core_timer_stop(store->runtime->cores[0], &store->live_timer);
+}
+
+bool store_node_drains(const struct store *store, uint32_t node)
+{
+    uint32_t epoch = atomic_load(&store->peers[node].drained_epoch);
+    return node_set_has(store_nodes_leaving(store), node) ||
+           (epoch && epoch == store_node_epoch(store, node));
+}
+
+struct store_report store_report_of(const struct store *store, uint32_t node)
+{
+    if (node != store->node)
+        return store->peers[node].report;
+    uint32_t held;
+    struct store_report own = {.roster_version = store_roster_version(store),
+                               .in_place = !store_groups_moving(store, &held),
+                               .disk_full = store_disk_is_full(store)};
+    for (uint32_t i = 0; i < store->n_routes; i++)
+        own.leads |= atomic_load(&store->routes[i].leads);
+    return own;
 }
 
 bool store_node_alive(const struct store *store, uint32_t node)
@@ -290,16 +353,13 @@ uint32_t store_node_epoch(const struct store *store, uint32_t node)
 
 bool store_has_quorum(const struct store *store)
 {
-    uint32_t alive = 0;
-    for (uint32_t node = 1; node <= store->n_nodes; node++)
-        alive += store_node_alive(store, node);
-    return alive > store->n_nodes / 2;
+    return atomic_load(&store->quorum_until_us) > store_now_us(store);
 }
 
 bool store_has_quorum_since(const struct store *store, uint64_t since_us)
 {
-    return store->n_nodes == 1 || (quorum_end(store) > store_now_us(store) &&
-                                   atomic_load(&store->quorum_since_us) < since_us);
+    return store->n_nodes == 1 ||
+           (store_has_quorum(store) && atomic_load(&store->quorum_since_us) < since_us);
 }
 
 uint64_t store_clock_us(const struct store *store)

@@ -134,7 +134,7 @@ static void deliver(struct store *store, struct core *here, struct raft_message 
 {
     struct store_route_entry *route =
         message->group_id <= UINT32_MAX ? store_find(store, (uint32_t)message->group_id) : NULL;
-    if (!route || !route->group || message->kind == RAFT_MSG_SNAPSHOT) {
+    if (!route || message->kind == RAFT_MSG_SNAPSHOT) {
         raft_message_clear(message); /* a snapshot's head comes with its stream only */
         return;
     }
@@ -176,7 +176,7 @@ void store_core_init(struct store_core *sc, struct store *store, struct core *co
     sc->store = store;
     sc->core = core;
     sc->dirty_tail = &sc->dirty_head;
-    sc->out = mem_zalloc(store->n_nodes + 1, sizeof *sc->out);
+    sc->out = mem_zalloc(STORE_NODES_MAX + 1, sizeof *sc->out);
 }
 
 void store_core_settle(struct task *task, struct store_core *sc)
@@ -187,7 +187,7 @@ void store_core_settle(struct task *task, struct store_core *sc)
 
 void store_core_done(struct store_core *sc)
 {
-    for (uint32_t node = 0; sc->out && node <= sc->store->n_nodes; node++)
+    for (uint32_t node = 0; sc->out && node <= STORE_NODES_MAX; node++)
         buf_done(&sc->out[node].bytes);
     free(sc->out);
 }

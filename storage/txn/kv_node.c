@@ -65,6 +65,19 @@ static void leader_stopped(void *machine, raft_term term)
     txn_group_stopped(machine);
 }
 
+/* What is published or kept stands in the log: the next leader has it. */
+static bool lull(void *machine, bool on)
+{
+    struct txn_group *g = machine;
+    g->lull = on;
+    for (size_t i = 0; g->leading && i < g->locks.txns.entry_count; i++) {
+        const struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->phase == LOCK_ACTIVE && (!txn->kept || txn->gated))
+            return false;
+    }
+    return true;
+}
+
 const struct group_machine_ops kv_machine_ops = {
     .create = create_machine,
     .destroy = destroy_machine,
@@ -72,6 +85,7 @@ const struct group_machine_ops kv_machine_ops = {
     .state_loaded = state_loaded,
     .leader_started = leader_started,
     .leader_stopped = leader_stopped,
+    .lull = lull,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */
@@ -119,14 +133,8 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
 
 int kv_node_start(struct task *task, struct kv *kv, struct store *store, struct err *err)
 {
-    struct store_route route;
     assert(!atomic_load(&kv->ready));
-    know_store(kv, store); /* it may hold no group */
-    for (uint32_t id = 1; id <= kv->n_data_groups + 1; id++)
-        for (uint32_t i = 0; store_route(store, id, &route) && i < route.n_replicas; i++)
-            kv->n_nodes = route.nodes[i] > kv->n_nodes ? route.nodes[i] : kv->n_nodes;
-    if (kv->n_nodes > TXN_NODES_MAX)
-        return err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "more than %d nodes", TXN_NODES_MAX);
+    know_store(kv, store);
     assert(kv->self <= TXN_NODES_MAX); /* kv->oldest_read has room for it */
     atomic_store(&kv->ready, true);
     txn_upkeep_start(task, kv);

@@ -80,12 +80,9 @@ check 'three machines' 'healthy: 3 of 3 nodes up' "$DIR/status"
 psql -X -h h3 -p 7432 -U cairn cairn -Atc 'select 40 + 2' >"$DIR/answer" 2>&1
 check 'a client from elsewhere' '^42$' "$DIR/answer"
 
-start_machine 4 "$JOIN,h4:7500"
-wait "$pid4"
-check 'a fourth node' 'nodes cannot be added yet' "$DIR/log4"
-start_machine 4 "$JOIN"
-wait "$pid4"
-check 'a fourth node with the list of three' 'nodes cannot be added yet' "$DIR/log4"
+start_machine 4 h2:7500
+until_status h4:7480 '^healthy: 4'
+check 'a fourth machine' 'healthy: 4 of 4 nodes up' "$DIR/status"
 
 ip link set port3 down
 until_status h1:7480 'node 3 is not reached: .+'

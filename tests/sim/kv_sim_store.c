@@ -634,7 +634,7 @@ bool store_route(const struct store *store, uint32_t id, struct store_route *rou
     if (!id || id > SIM_GROUPS)
         return false;
     struct sim_node *node = store->node;
-    *route = (struct store_route){.n_replicas = (uint8_t)node->sim->n_nodes, .local = true};
+    *route = (struct store_route){.n_replicas = (uint8_t)node->sim->n_nodes};
     for (uint32_t i = 0; i < node->sim->n_nodes; i++)
         route->nodes[i] = i + 1;
     route->leader_node = node->groups[id]->leading ? node->id : node->hints[id];
@@ -649,6 +649,11 @@ void store_leader_hint(struct store *store, uint32_t group, uint32_t node)
 struct group *store_group(const struct store *store, uint32_t id)
 {
     return id && id <= SIM_GROUPS ? store->node->groups[id] : NULL;
+}
+
+node_set store_nodes(const struct store *store)
+{
+    return node_set_upto(store->node->sim->n_nodes);
 }
 
 bool store_node_alive(const struct store *store, uint32_t id)

@@ -27,6 +27,8 @@ static int wait_for_quorum(struct task *task, struct sql_node *node, struct err 
 {
     mono_ns until = env_mono_ns(node->env) + QUORUM_NS;
     while (!store_has_quorum(node->store)) {
+        if (atomic_load(&node->stopping))
+            return err_set(err, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
         if (env_mono_ns(node->env) >= until)
             return err_set(err, ERR_CANNOT_CONNECT_NOW,
                            "this node is cut off from the majority of the cluster");
@@ -100,7 +102,7 @@ int catalog_lease_forward(struct task *task, struct sql_node *node, const struct
     struct buf_reader r = buf_reader_of(in->msg, in->msg_len);
     struct catalog_call c = {.to = buf_take_le32(&r), .method = buf_take_le16(&r)};
     c.locks = buf_take_u8(&r) != 0;
-    if (bug_if(r.bad, err))
+    if (bug_if(r.bad || !node_set_of(c.to), err))
         return err->code;
     struct buf msg = {.data = (uint8_t *)r.at, .len = buf_reader_left(&r)}, reply = {0};
     struct err unreached;
@@ -156,50 +158,51 @@ static enum forwarded ask(struct task *task, struct sql_node *node, node_id othe
     return answer;
 }
 
-/* Once each said that its support was over, all say that they have not renewed it: so there was a
- * moment when it was over everywhere. */
-static bool is_over_at_once(struct task *task, struct sql_node *node, const struct catalog_call *c,
-                            const uint64_t *untils, uint32_t supporters)
+/* Once each said that its support was over, who has not renewed it? Among those there was a moment
+ * when it was over everywhere. */
+static node_set find_over_at_once(struct task *task, struct sql_node *node,
+                                  const struct catalog_call *c, const uint64_t *untils,
+                                  node_set over)
 {
     struct catalog_call only_ask = {.to = c->to, .locks = c->locks};
-    uint32_t n = store_node_count(node->store), self = store_node_id(node->store);
-    for (node_id other = 1; other <= n; other++) {
+    uint32_t self = store_node_id(node->store);
+    for (node_id other = 0; (other = node_set_next(over & ~node_set_of(self), other));) {
         uint64_t until = 0;
-        if (untils[other] == TASK_FOREVER || other == self)
-            continue;
         if (ask(task, node, other, &only_ask, &until) != SUPPORT_OVER || until != untils[other])
-            supporters++;
+            over &= ~node_set_of(other);
     }
-    supporters +=
-        untils[self] != TASK_FOREVER && store_support_until(node->store, c->to) != untils[self];
-    return supporters <= n / 2;
+    if (store_support_until(node->store, c->to) != untils[self])
+        over &= ~node_set_of(self);
+    return over;
 }
 
 /* One round through everybody else. True: answered, or certainly without a lease. */
 static bool ask_others(struct task *task, struct sql_node *node, const struct catalog_call *c,
                        bool *answered, bool *granted)
 {
-    uint32_t n = store_node_count(node->store), self = store_node_id(node->store), supporters = n;
-    uint64_t untils[n + 1]; /* TASK_FOREVER: supports it, or did not say */
-    for (node_id other = 1; other <= n; other++)
-        untils[other] = TASK_FOREVER;
-    uint64_t own = store_support_until(node->store, c->to);
-    if (!store_supports(node->store, c->to, c->locks ? GRACE_US : 0)) {
-        untils[self] = own;
-        supporters--;
-    }
+    uint32_t self = store_node_id(node->store), version = store_roster_version(node->store);
+    node_set counted = store_nodes_counted(node->store), over = 0;
+    node_set others = counted & ~node_set_of(self) & ~node_set_of(c->to);
+    uint64_t untils[NODE_SET_MAX + 1] = {0};
     *answered = false;
-    for (node_id other = 1; other <= n && supporters > n / 2; other++) {
-        if (other == self || other == c->to)
-            continue;
+    if (!node_set_has(store_nodes(node->store), c->to))
+        return true; /* it is gone */
+    untils[self] = store_support_until(node->store, c->to);
+    if (!store_supports(node->store, c->to, c->locks ? GRACE_US : 0))
+        over = node_set_of(self);
+    for (node_id other = 0;
+         !node_set_is_majority(over, counted) && (other = node_set_next(others, other));) {
         enum forwarded f = ask(task, node, other, c, &untils[other]);
         *answered = f == ANSWERED || f == ANSWERED_YES;
         *granted = f == ANSWERED_YES;
         if (*answered)
             return true;
-        supporters -= f == SUPPORT_OVER;
+        over |= f == SUPPORT_OVER ? node_set_of(other) : 0;
     }
-    return supporters <= n / 2 && is_over_at_once(task, node, c, untils, supporters);
+    /* docs/members.md, M5 */
+    return node_set_is_majority(over, counted) &&
+           node_set_is_majority(find_over_at_once(task, node, c, untils, over), counted) &&
+           store_has_quorum(node->store) && store_roster_version(node->store) == version;
 }
 
 int catalog_lease_call(struct task *task, struct sql_node *node, const struct catalog_call *c,
@@ -218,10 +221,23 @@ int catalog_lease_call(struct task *task, struct sql_node *node, const struct ca
     }
 }
 
-bool catalog_lease_is_out(struct task *task, struct sql_node *node, node_id of, bool locks)
+int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t method,
+                           const struct buf *msg, struct err *err)
 {
+    struct catalog_call call = {.method = method, .msg = msg};
+    node_set told = node_set_of(kv_self(node->kv));
     bool answered, granted;
-    struct catalog_call only_ask = {.to = of, .locks = locks};
-    return !store_supports(node->store, of, locks ? GRACE_US : 0) &&
-           ask_others(task, node, &only_ask, &answered, &granted) && !answered;
+    int rc = 0;
+    while (node->store && !rc) {
+        bool knows_all = store_has_quorum(node->store); /* docs/members.md, M6 */
+        call.to = node_set_next(store_nodes(node->store) & ~told, 0);
+        told |= node_set_of(call.to);
+        if (call.to)
+            rc = catalog_lease_call(task, node, &call, &answered, &granted, err);
+        else if (knows_all)
+            break;
+        else
+            rc = wait_for_quorum(task, node, err);
+    }
+    return rc;
 }

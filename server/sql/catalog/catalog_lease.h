@@ -6,7 +6,7 @@
  * before the next statement. And a DDL transaction that cannot reach a node
  *
  *     asks the others to pass the message on: the link may be all that is broken;
- *     or hears from so many that their support for it has run out that no majority is left.
+ *     or hears from a majority that their support for it has run out.
  *
  * Then, and only then, the node has no lease, and will read what was committed before it uses its
  * catalog again. That one link is down, or that this node alone hears nothing, is no proof.
@@ -42,8 +42,9 @@ struct catalog_call {
  * (*answered false). Fails when the task is cancelled or this node stops. */
 int catalog_lease_call(struct task *task, struct sql_node *node, const struct catalog_call *call,
                        bool *answered, bool *granted, struct err *err) MUST_CHECK;
-/* Has the node certainly no lease any more? Waits for answers of the others, once. */
-bool catalog_lease_is_out(struct task *task, struct sql_node *node, node_id of, bool locks);
+/* The same to every other node, also to one that joins meanwhile. */
+int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t method,
+                           const struct buf *msg, struct err *err) MUST_CHECK;
 
 /* What CATALOG_METHOD_FORWARD is answered with. */
 int catalog_lease_forward(struct task *task, struct sql_node *node, const struct rpc_in *in,

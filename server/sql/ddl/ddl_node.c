@@ -188,8 +188,6 @@ static void keep_marks(struct task *task, void *arg)
 
 void ddl_node_start(struct sql_node *node, struct core *core)
 {
-    if (store_node_count(node->store) == 1)
-        return;
     node->ddl->watch = task_spawn_joinable(core, TASK_BACKGROUND, "catalog", watch_catalog, node);
     node->ddl->keep = task_spawn_joinable(core, TASK_TXN, "object_marks", keep_marks, node);
 }
@@ -215,51 +213,7 @@ void ddl_node_done(struct sql_node *node)
     node->ddl = NULL;
 }
 
-/* ---- the other nodes ---- */
-
-static int list_nodes(struct task *task, struct sql_node *node, struct arena *arena, uint32_t **ids,
-                      size_t *n, struct err *err)
-{
-    struct store_node *nodes = NULL;
-    *n = 0;
-    if (node->placement) {
-        int rc = placement_nodes(task, node->placement, arena, &nodes, n, err);
-        if (rc)
-            return rc;
-    }
-    if (*n == 0) {
-        *ids = arena_array(arena, uint32_t, 1);
-        (*ids)[0] = kv_self(node->kv);
-        *n = 1;
-        return 0;
-    }
-    *ids = arena_array(arena, uint32_t, *n);
-    for (size_t i = 0; i < *n; i++)
-        (*ids)[i] = nodes[i].id;
-    return 0;
-}
-
 /* ---- publishing ---- */
-
-static int tell_all(struct task *task, struct session *s, uint16_t method, const struct buf *msg,
-                    struct err *err)
-{
-    struct arena arena;
-    arena_init(&arena, NULL);
-    uint32_t *ids, self = kv_self(s->node->kv);
-    size_t n;
-    task_mask(task);
-    int rc = list_nodes(task, s->node, &arena, &ids, &n, err);
-    for (size_t i = 0; i < n && !rc; i++) {
-        bool answered, granted;
-        struct catalog_call call = {.to = ids[i], .method = method, .msg = msg};
-        if (ids[i] != self)
-            rc = catalog_lease_call(task, s->node, &call, &answered, &granted, err);
-    }
-    task_unmask(task);
-    arena_done(&arena);
-    return rc;
-}
 
 int ddl_node_publish(struct task *task, struct session *s, const struct catalog_change *changes,
                      uint32_t n, hlc_time commit_ts, struct err *err)
@@ -290,7 +244,9 @@ int ddl_node_publish(struct task *task, struct session *s, const struct catalog_
     }
     node_catalog_apply(s->node->catalog, own, n, commit_ts);
     struct err why;
-    int rc = tell_all(task, s, METHOD_PUBLISH, &msg, &why);
+    task_mask(task);
+    int rc = catalog_lease_tell_all(task, s->node, METHOD_PUBLISH, &msg, &why);
+    task_unmask(task);
     if (rc)
         rc = err_set(err, ERR_STATEMENT_COMPLETION_UNKNOWN,
                      "committed, but not every node was told: %s", why.message);

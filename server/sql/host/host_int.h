@@ -34,6 +34,8 @@ int host_describe_call(struct host_answer *a, enum host_func func, bool *handled
                        struct err *err) MUST_CHECK;
 int host_advisory_call(struct task *task, struct host_answer *a, enum host_func func,
                        struct err *err) MUST_CHECK;
+int host_nodes_call(struct task *task, struct host_answer *a, enum host_func func,
+                    struct err *err) MUST_CHECK;
 int host_privilege_call(struct host_answer *a, enum host_func func, bool *handled,
                         struct err *err) MUST_CHECK;
 /* *obj: the relation, or the table of the index *index_oid. */

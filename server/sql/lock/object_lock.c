@@ -172,9 +172,11 @@ void object_locks_forget(struct sql_node *node, const struct kv_txn_id *owner)
     object_marks_drop(&node->locks->marks, owner, 0, 0);
 }
 
-static uint32_t node_count(const struct sql_node *node)
+/* By the roster of this moment: a node that has joined since MARK has no mark to confirm. */
+static uint32_t next_node(const struct sql_node *node, uint32_t after)
 {
-    return node->store && node->rpc ? store_node_count(node->store) : 1;
+    bool alone = !node->store || !node->rpc;
+    return node_set_next(alone ? node_set_of(kv_self(node->kv)) : store_nodes(node->store), after);
 }
 
 static void tell_others(struct task *task, struct sql_node *node, uint16_t method,
@@ -182,8 +184,7 @@ static void tell_others(struct task *task, struct sql_node *node, uint16_t metho
 {
     struct rpc_call call = {
         .method = method, .cls = RPC_STATEMENT, .msg = msg->data, .msg_len = msg->len};
-    uint32_t n = node_count(node);
-    for (call.to = 1; n > 1 && call.to <= n; call.to++)
+    while ((call.to = next_node(node, call.to)))
         if (call.to != kv_self(node->kv))
             (void)rpc_send(task_core(task), node->rpc, &call); /* else the mark expires */
 }
@@ -227,8 +228,7 @@ struct asking {
     bool nowait, passes;
     struct buf users, before; /* in the way; X of each */
     bool soft;                /* those before it have not got the lock themselves */
-    uint32_t n_nodes;
-    struct asked *nodes; /* [1 .. n_nodes] */
+    struct asked nodes[NODE_SET_MAX + 1];
 };
 
 /* *answered false: the node's lease is over, and with it its transactions. */
@@ -237,7 +237,7 @@ static int ask(struct asking *a, uint32_t to, uint16_t method, const struct buf 
 {
     struct sql_node *node = a->s->node;
     *answered = true;
-    if (a->n_nodes == 1 || to == kv_self(node->kv)) {
+    if (to == kv_self(node->kv)) {
         struct rpc_in in = {.method = method, .msg = msg->data, .msg_len = msg->len};
         struct rpc_out out = {0};
         int rc = serve(a->task, node, &in, &out, err);
@@ -270,8 +270,8 @@ static void take_queue(struct asking *a, struct buf_reader *in)
 /* Nodes may have heard of two in different order. That of the first one that answers counts. */
 static bool is_first(const struct asking *a, uint32_t to)
 {
-    while (--to)
-        if (!a->nodes[to].gone)
+    for (uint32_t node = 0; (node = next_node(a->s->node, node)) && node < to;)
+        if (!a->nodes[node].gone)
             return false;
     return true;
 }
@@ -319,7 +319,7 @@ static int wait_for_users(struct asking *a, struct object_wait *wait, struct err
         buf_reset(&a->users);
         buf_reset(&a->before);
         a->soft = true;
-        for (uint32_t to = 1; to <= a->n_nodes; to++) {
+        for (uint32_t to = 0; (to = next_node(a->s->node, to));) {
             const struct asked *n = &a->nodes[to];
             int rc = n->clear && !n->queue ? 0 : mark_node(a, to, err);
             if (rc)
@@ -348,7 +348,7 @@ static int confirm(struct asking *a, bool *stood, struct err *err)
 {
     int rc = 0;
     *stood = true;
-    for (uint32_t to = 1; to <= a->n_nodes && !rc && *stood; to++) {
+    for (uint32_t to = 0; !rc && *stood && (to = next_node(a->s->node, to));) {
         struct buf msg = {0}, answer = {0};
         bool answered;
         put_mark(&msg, &a->id, a->oid, a->mode);
@@ -370,7 +370,7 @@ static int lock_once(struct asking *a, const struct kv_schema *table, bool *stoo
     bool marks = !table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE;
     struct object_wait wait;
     int rc = 0;
-    memset(a->nodes, 0, (a->n_nodes + 1) * sizeof *a->nodes);
+    memset(a->nodes, 0, sizeof a->nodes);
     if (marks) {
         object_wait_begin(a->s, a->oid, a->mode, &wait);
         rc = wait_for_users(a, &wait, err);
@@ -414,17 +414,14 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
                        .id = kv_txn_id_of(session_kv(s)),
                        .oid = oid,
                        .mode = mode,
-                       .nowait = nowait,
-                       .n_nodes = node_count(s->node)};
+                       .nowait = nowait};
     uint32_t at = l->n;
     object_remember(s, oid, mode)->waits = true;
     l->id = a.id;
-    a.nodes = mem_zalloc(a.n_nodes + 1, sizeof *a.nodes);
     object_awaits(s, oid, mode);
     for (bool stood = false; !rc && !stood;)
         rc = lock_once(&a, table, &stood, err);
     object_awaits(s, 0, 0);
-    free(a.nodes);
     buf_done(&a.users);
     buf_done(&a.before);
     if (!rc) {

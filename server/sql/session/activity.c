@@ -332,7 +332,7 @@ static void take_list(struct asked *a, struct list_call *call)
 static int list_others(struct task *task, struct sql_node *node, struct list_call *call,
                        struct err *err)
 {
-    uint32_t count = store_node_count(node->store);
+    uint32_t count = NODE_SET_MAX;
     struct asked *asked = calloc(count + 1, sizeof *asked);
     struct task_group group;
     if (!asked)
@@ -375,7 +375,7 @@ bool activity_cancel(struct task *task, struct sql_node *node, const struct acti
     uint32_t owner = end->pid / NODE_SPAN;
     if (owner == self(node))
         return end_here(task, node, *end);
-    if (!node->store || !owner || owner > store_node_count(node->store))
+    if (!node->store || !node_set_has(store_nodes(node->store), owner))
         return false;
     struct buf msg = {0};
     struct rpc_reply reply;

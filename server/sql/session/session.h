@@ -46,6 +46,7 @@
 
 struct store;
 struct placement;
+struct steward;
 struct session;
 struct portal;
 struct prepared;
@@ -65,8 +66,9 @@ struct sql_node {
     struct rpc *rpc;
     struct store *store;
     struct placement *placement;
+    struct steward *steward;
     struct kv *kv;
-    struct exec_remote *remote; /* fragments on other nodes */
+    struct exec_remote *_Atomic remote; /* fragments on other nodes, once there are any */
     struct log *log;
     struct node_catalog *catalog;
     struct object_node *locks; /* server/sql/lock */

@@ -367,7 +367,7 @@ static int check_nodes_know(const struct kv_txn *txn, const struct kv_schema *sc
     if (!p || !p->bulk_seq || !rpc_version_of(kv->rpc, kv->self).build ||
         kv_version_form(schema->version) == kv_version_form(p->schema->version))
         return 0;
-    for (uint32_t node = 1; node <= kv->n_nodes; node++) {
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         struct rpc_version v = rpc_version_of(kv->rpc, node);
         if (v.level != 1 || v.build)
             continue;

@@ -38,7 +38,7 @@ void txn_background_done(struct kv *kv)
 int kv_gates_known(struct kv *kv, struct err *err)
 {
     enum { KNOWN_SINCE = 2 };
-    for (uint32_t node = 1; node <= kv->n_nodes; node++) {
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         uint32_t level = rpc_version_of(kv->rpc, node).level;
         if (!level || level >= KNOWN_SINCE)
             continue;

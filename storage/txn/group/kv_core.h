@@ -38,7 +38,7 @@ enum txn_method {
 enum {
     TXN_CORE_SHIFT = 56,      /* of the transaction number */
     TXN_SLOT_CORE_SHIFT = 16, /* of the slot number */
-    TXN_NODES_MAX = 64,
+    TXN_NODES_MAX = NODE_SET_MAX,
     TXN_ID_BATCH = 32,
     TXN_EDGES_MAX = 64, /* blockers of one wait that are told at a time */
     TXN_LOOKS_KEPT = 8,
@@ -68,7 +68,6 @@ struct kv {
     uint32_t self;
     uint32_t boot_epoch;
     uint32_t n_data_groups;
-    uint32_t n_nodes;
     uint32_t faults;
     uint64_t lock_bytes_max;
     uint64_t spill_bytes; /* of one transaction in one group: beyond it, txn_spill */

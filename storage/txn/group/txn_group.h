@@ -45,6 +45,7 @@ struct txn_group {
     struct group *group;
     _Atomic bool leading; /* written by the group's core; others take it for a hint */
     raft_term term;       /* of the leadership: the lock epoch */
+    bool lull;            /* the lead is about to move: nobody begins to lock here */
     struct lock_table locks;
     struct read_cache *reads; /* NULL until something is read */
     hlc_time read_floor;

@@ -119,6 +119,13 @@ static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
     return true;
 }
 
+static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
+{
+    bool locks = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
+                 call->op == TXN_OP_GATE;
+    return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
+}
+
 static int dispatch_call(struct task *task, struct txn_group *g, const struct txn_call *call,
                          struct txn_result *result, struct err *err)
 {
@@ -182,7 +189,7 @@ int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call
     }
     if (!txn_is_serving(g, result))
         return 0;
-    if (is_serving_another(g, call)) {
+    if (is_serving_another(g, call) || is_kept_out(g, call)) {
         result->status = TXN_BUSY;
         return 0;
     }

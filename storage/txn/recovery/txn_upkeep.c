@@ -340,7 +340,7 @@ static void report_reads(struct kv *kv, struct core *core)
     atomic_store(&kv->oldest_read[kv->self], oldest);
     atomic_store(&kv->oldest_read_at[kv->self], env_mono_ns(kv->env));
     buf_put_le64(&message, oldest);
-    for (uint32_t node = 1; node <= kv->n_nodes; node++) {
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         struct rpc_call call = {
             .to = node,
             .method = TXN_METHOD_ACTIVE,
@@ -369,7 +369,7 @@ static hlc_time choose_threshold(struct kv *kv)
 {
     uint64_t now_ns = env_mono_ns(kv->env);
     hlc_time threshold = ago(hlc_now(kv->hlc), kv->retention_us);
-    for (uint32_t node = 1; node <= kv->n_nodes; node++) {
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         uint64_t at = atomic_load(&kv->oldest_read_at[node]);
         hlc_time ts = atomic_load(&kv->oldest_read[node]);
         if (!at || now_ns - at > READ_REPORT_NS) {

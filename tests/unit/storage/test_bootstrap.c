@@ -100,6 +100,7 @@ static void act(struct world *w, int i)
         assert_true(me->has);
         me->complete = me->ran = true;
         break;
+    case BOOTSTRAP_JOIN: /* as a new node: it is none of these any more */
     case BOOTSTRAP_FAIL: me->failed = true; break;
     }
 }
@@ -225,7 +226,9 @@ static void test_refusals_say_why(void **state)
     assert_int_equal(bootstrap_decide(&w.list, 0, &me, heard, &err), BOOTSTRAP_FAIL);
     assert_non_null(strstr(err.message, "belongs to cluster 02"));
     fill_stand(&w, 2, &me);
-    assert_int_equal(bootstrap_decide(&w.list, 2, &me, heard, &err), BOOTSTRAP_FAIL);
+    assert_int_equal(bootstrap_decide(&w.list, 2, &me, heard, &err), BOOTSTRAP_JOIN);
+    heard[1].complete = false; /* the coordinator lost its store midway */
+    assert_int_equal(bootstrap_decide(&w.list, 0, &me, heard, &err), BOOTSTRAP_FAIL);
     assert_non_null(strstr(err.message, "empty"));
 }
 

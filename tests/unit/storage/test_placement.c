@@ -203,15 +203,10 @@ static void refuse_body(struct task *task, void *arg)
     }
     stop_node(task, &c, 0);
     rt_ok(start_node(task, &c, 0, pair, &err), &err);
-    rt_check(placement_bootstrap(task, c.nodes[0].placement, &err) == ERR_INVALID_PARAMETER_VALUE);
-    rt_check(strstr(err.message, "formed with") != NULL);
+    rt_check(placement_bootstrap(task, c.nodes[0].placement, &err) ==
+             ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    rt_check(strstr(err.message, "belongs to cluster") != NULL);
     stop_node(task, &c, 0);
-    /* A fresh store that is pointed at a cluster that exists. */
-    sprintf(pair, "%s,%s", c.nodes[1].address, c.nodes[2].address);
-    rt_ok(start_node(task, &c, 2, pair, &err), &err);
-    rt_check(placement_bootstrap(task, c.nodes[2].placement, &err) != 0);
-    rt_check(strstr(err.message, "nodes cannot be added yet") != NULL);
-    stop_node(task, &c, 2);
     stop_node(task, &c, 1);
 }
 

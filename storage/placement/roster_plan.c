@@ -1,0 +1,314 @@
+#include "storage/placement/roster_plan.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "storage/tablet/store.h"
+
+__attribute__((format(printf, 2, 3))) static void say(struct roster_outcome *out,
+                                                      const char *format, ...)
+{
+    size_t len = strlen(out->text);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(out->text + len, sizeof out->text - len, format, args);
+    va_end(args);
+}
+
+/* The first roster stands nowhere: it follows from the number of nodes. */
+static void spell_out(struct store_identity *id)
+{
+    if (id->roster.version)
+        return;
+    struct store_group_config *groups = mem_zalloc(1 + id->n_data_groups, sizeof *groups);
+    place_groups(id->n_nodes, id->n_data_groups, groups);
+    id->roster.n_founders = id->n_nodes;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        id->roster.holders[i] = place_nodes_of(&groups[i]);
+    free(groups);
+}
+
+static node_set find_staying(const struct store_identity *id)
+{
+    return store_identity_known(id) & ~id->roster.leaving;
+}
+
+static uint32_t count_copies(const struct store_identity *id, uint32_t node)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        n += node_set_has(id->roster.holders[i], node);
+    return n;
+}
+
+/* One holder's word is not enough: it may not have heard of a change that was taken back since. */
+static bool is_settled(const struct store_identity *id, const struct roster_sight *sight)
+{
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        if (!node_set_is_majority(sight->in_place, id->roster.holders[i]))
+            return false;
+    return true;
+}
+
+/* ---- steps ---- */
+
+/* Of those that could take a copy of the group, the one with the fewest. 0: nobody. */
+static uint32_t choose_taker(const struct store_identity *id, const struct roster_sight *sight,
+                             node_set holders)
+{
+    node_set fit = find_staying(id) & sight->alive & ~sight->full & ~holders;
+    uint32_t best = 0;
+    for (uint32_t node = 0; (node = node_set_next(fit, node));)
+        if (!best || count_copies(id, node) < count_copies(id, best))
+            best = node;
+    return best;
+}
+
+static void move_copies(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out)
+{
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        node_set *holders = &id->roster.holders[i];
+        node_set unwanted = *holders & (id->roster.leaving | sight->dead);
+        node_set silent = unwanted & ~sight->alive;
+        uint32_t from = node_set_next(silent ? silent : unwanted, 0);
+        if (!from && node_set_count(*holders) == PLACE_REPLICAS)
+            continue;
+        uint32_t to = choose_taker(id, sight, *holders);
+        if (!to)
+            continue;
+        *holders = (*holders & ~node_set_of(from)) | node_set_of(to);
+        say(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
+        if (from)
+            say(out, ", %u %s", from,
+                node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
+        out->changed = true;
+    }
+}
+
+static bool may_go_aside(const struct store_identity *id, const struct roster_sight *sight,
+                         uint32_t node)
+{
+    node_set rest = store_identity_counted(id) & ~node_set_of(node);
+    bool is_due = node_set_has(id->roster.leaving, node) ||
+                  (node_set_has(sight->dead, node) && node_set_count(rest) >= PLACE_REPLICAS);
+    return is_due && node_set_is_majority(sight->alive, rest);
+}
+
+static bool recount(struct store_identity *id, const struct roster_sight *sight,
+                    struct roster_outcome *out)
+{
+    struct store_roster *r = &id->roster;
+    uint32_t node = node_set_next(r->aside & ~r->leaving & sight->in_place, 0);
+    if (node) {
+        r->aside &= ~node_set_of(node);
+        say(out, "node %u counts and serves: it has all that belongs there", node);
+        return true;
+    }
+    while (is_settled(id, sight) && (node = node_set_next(r->leaving | sight->dead, node))) {
+        node_set it = node_set_of(node);
+        if (count_copies(id, node))
+            continue;
+        if (r->aside & r->leaving & it) {
+            r->aside &= ~it;
+            r->leaving &= ~it;
+            r->gone |= it;
+            say(out, "node %u has left", node);
+            return true;
+        }
+        if (!(r->aside & it) && may_go_aside(id, sight, node)) {
+            r->aside |= it;
+            say(out, "node %u counts no more: its copies are elsewhere", node);
+            return true;
+        }
+    }
+    return false;
+}
+
+void roster_tend(struct store_identity *id, const struct roster_sight *sight,
+                 struct roster_outcome *out)
+{
+    assert(!(sight->dead & (sight->alive | id->roster.gone)) && !(sight->in_place & ~sight->alive));
+    *out = (struct roster_outcome){0};
+    spell_out(id);
+    move_copies(id, sight, out);
+    if (!out->changed && sight->has_spread)
+        out->changed = recount(id, sight, out);
+    id->roster.version += out->changed;
+}
+
+/* ---- orders ---- */
+
+/* What forgot its votes never votes under its old name: an empty store at a known address is a new
+ * node, and the old one leaves. */
+static int admit(struct store_identity *id, const struct roster_order *order,
+                 struct roster_outcome *out, struct err *err)
+{
+    node_set known = store_identity_known(id), before = 0;
+    out->done = true;
+    for (uint32_t node = 0; (node = node_set_next(known, node));) {
+        if (strcmp(id->nodes[node - 1].rpc, order->node.rpc) != 0)
+            continue;
+        out->node = node;
+        if (id->nodes[node - 1].nonce == order->node.nonce)
+            return 0;
+        before |= node_set_of(node);
+    }
+    if (id->n_nodes == STORE_NODES_MAX) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "all %d node numbers of this cluster are used up",
+                STORE_NODES_MAX);
+        return err_hint(err, "Nodes that have left keep theirs. Restore into a new cluster.");
+    }
+    if (node_set_count(known) == 1) { /* alone, its address was nobody's business */
+        memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
+        before = 0;
+    }
+    say(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
+    if (before)
+        say(out, ", in the place of node %u", out->node);
+    id->nodes[id->n_nodes] = order->node;
+    out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
+    id->n_nodes++;
+    id->roster.aside |= node_set_of(out->node);
+    id->roster.leaving |= before;
+    out->changed = true;
+    return 0;
+}
+
+/* Every group must go on without it: that is what a node is drained for. */
+static int drain(struct store_identity *id, const struct roster_sight *sight,
+                 struct roster_outcome *out, struct err *err)
+{
+    uint32_t node = out->node;
+    node_set rest = sight->alive & ~node_set_of(node);
+    if (!node_set_has(sight->alive, node))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is down", node);
+    for (uint32_t other = 0; (other = node_set_next(rest, other));)
+        if (id->nodes[other - 1].drained_epoch == sight->epochs[other])
+            rest &= ~node_set_of(other);
+    bool is_spare = node_set_is_majority(rest, store_identity_counted(id));
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        is_spare &= node_set_is_majority(rest, id->roster.holders[i]);
+    if (!is_spare) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "without node %u no majority would be left", node);
+        return err_hint(err, "Bring back the nodes that are down or drained, or add some.");
+    }
+    out->changed = id->nodes[node - 1].drained_epoch != sight->epochs[node];
+    id->nodes[node - 1].drained_epoch = sight->epochs[node];
+    out->done = !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
+    if (out->done)
+        say(out, "node %u leads nothing and may be stopped", node);
+    else
+        say(out, "node %u gives away what it leads, once no copies are being moved", node);
+    return 0;
+}
+
+/* Below three nodes nobody takes its copies. */
+static int make_fewer(struct store_identity *id, uint32_t node, struct err *err)
+{
+    node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
+    if (node_set_count(rest) >= PLACE_REPLICAS)
+        return 0;
+    if (node_set_count(counted) >= PLACE_REPLICAS || !(rest & counted)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "no node could take the copies of node %u: %u would be left", node,
+                node_set_count(rest));
+        return err_hint(err, "First start another node with --join, or recommission one that is "
+                             "leaving.");
+    }
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        if (id->roster.holders[i] != node_set_of(node))
+            id->roster.holders[i] &= ~node_set_of(node);
+    return 0;
+}
+
+static void describe_leaving(const struct store_identity *id, const struct roster_sight *sight,
+                             struct roster_outcome *out)
+{
+    node_set awaited = 0;
+    say(out, "node %u leaves: ", out->node);
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        node_set holders = id->roster.holders[i];
+        awaited |= holders & ~sight->alive & ~node_set_of(out->node);
+        if (!node_set_has(holders, out->node) || choose_taker(id, sight, holders))
+            continue;
+        say(out, "no node that is up has room for its copy of group %u; start one with --join",
+            i + 1);
+        return;
+    }
+    if (!count_copies(id, out->node) && is_settled(id, sight))
+        say(out, "its copies are elsewhere, the other nodes are being told");
+    else if (awaited)
+        say(out, "its copies are made anew, but node %u is down", node_set_next(awaited, 0));
+    else
+        say(out, "its copies are made anew on other nodes");
+}
+
+static int dismiss(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
+                   struct roster_outcome *out, struct err *err)
+{
+    out->changed = !node_set_has(id->roster.leaving, out->node);
+    if (out->changed && verb == ROSTER_REPLACE && node_set_has(sight->alive, out->node)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is up", out->node);
+        return err_hint(err, "Only a dead node is replaced. Decommission it instead.");
+    }
+    int rc = out->changed && verb == ROSTER_DECOMMISSION ? make_fewer(id, out->node, err) : 0;
+    id->roster.leaving |= node_set_of(out->node);
+    describe_leaving(id, sight, out);
+    return rc;
+}
+
+static int recommission(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out, struct err *err)
+{
+    struct store_node *node = &id->nodes[out->node - 1];
+    for (uint32_t i = node->id; i < id->n_nodes && !node_set_has(sight->alive, node->id); i++) {
+        if (strcmp(id->nodes[i].rpc, node->rpc) != 0)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "node %u is down, and node %u has taken its address", node->id, i + 1);
+        return err_hint(err, "If its store still exists, start that first.");
+    }
+    out->changed = node->drained_epoch || node_set_has(id->roster.leaving, node->id);
+    out->done = true;
+    node->drained_epoch = 0;
+    id->roster.leaving &= ~node_set_of(node->id);
+    say(out, "node %u stays, and may lead", node->id);
+    return 0;
+}
+
+static int answer_for_gone(uint8_t verb, struct roster_outcome *out, struct err *err)
+{
+    out->done = true;
+    say(out, "node %u has left the cluster", out->node);
+    if (verb == ROSTER_DECOMMISSION || verb == ROSTER_REPLACE)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", out->text);
+    return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
+}
+
+int roster_obey(struct store_identity *id, const struct roster_sight *sight,
+                const struct roster_order *order, struct roster_outcome *out, struct err *err)
+{
+    int rc = 0;
+    *out = (struct roster_outcome){.node = order->node.id};
+    spell_out(id);
+    if (order->verb == ROSTER_JOIN)
+        rc = admit(id, order, out, err);
+    else if (!out->node || out->node > id->n_nodes)
+        rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
+    else if (node_set_has(id->roster.gone, out->node))
+        rc = answer_for_gone(order->verb, out, err);
+    else if (order->verb == ROSTER_DRAIN)
+        rc = drain(id, sight, out, err);
+    else if (order->verb == ROSTER_RECOMMISSION)
+        rc = recommission(id, sight, out, err);
+    else
+        rc = dismiss(id, sight, order->verb, out, err);
+    id->roster.version += out->changed;
+    return rc;
+}

@@ -1,0 +1,262 @@
+#include "storage/placement/steward.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rpc.h"
+#include "storage/placement/placement.h"
+#include "storage/placement/roster_msg.h"
+
+enum {
+    TEND_MS = 100,
+    /* Support that was promised has run out, and the locks of who lost it with it
+     * (docs/transactions.md, S13). */
+    SPREAD_MS = 1700,
+    FIND_MS = 5000,
+    FIND_AGAIN_MS = 50,
+};
+#define MS UINT64_C(1000000)
+
+struct steward {
+    struct rpc *rpc;
+    struct placement *placement;
+    const struct store_dir *dir;
+    struct store *_Atomic store; /* NULL: not started, or stopped */
+    _Atomic uint64_t patience_ms;
+    struct task *fiber;
+    /* Counted in its own turns, so that standing still itself makes nobody look dead. */
+    uint64_t silent_ms[STORE_NODES_MAX + 1];
+    uint32_t spread_version;
+    mono_ns spread_at; /* since then a majority has had that version; 0 = not seen yet */
+};
+
+/* ---- deciding ---- */
+
+static void look(struct steward *s, struct store *store, struct roster_sight *sight)
+{
+    uint32_t version = s->dir->identity.roster.version;
+    uint64_t patience_ms = atomic_load(&s->patience_ms);
+    mono_ns now = env_mono_ns(store_env(store));
+    node_set current = 0, known = store_identity_known(&s->dir->identity);
+    *sight = (struct roster_sight){0};
+    for (uint32_t node = 0; (node = node_set_next(known, node));) {
+        struct store_report report = store_report_of(store, node);
+        node_set it = node_set_of(node);
+        if (!store_node_alive(store, node)) {
+            sight->dead |= patience_ms && s->silent_ms[node] >= patience_ms ? it : 0;
+            continue;
+        }
+        current |= report.roster_version == version ? it : 0;
+        sight->alive |= it;
+        sight->full |= report.disk_full ? it : 0;
+        sight->in_place |= report.in_place ? it & current : 0;
+        sight->leading |= report.leads ? it : it & ~current;
+        sight->epochs[node] = store_node_epoch(store, node);
+    }
+    if (s->spread_version != version)
+        s->spread_at = 0;
+    s->spread_version = version;
+    if (!s->spread_at && node_set_is_majority(current, store_identity_counted(&s->dir->identity)))
+        s->spread_at = now;
+    sight->has_spread = s->spread_at && now - s->spread_at >= SPREAD_MS * MS;
+}
+
+/* One that is down cannot be asked: it is turned away when it comes back with such a program. */
+static int check_versions(struct steward *s, node_set alive, struct err *err)
+{
+    for (uint32_t node = 0; (node = node_set_next(alive, node));) {
+        if (rpc_version_of(s->rpc, node).level >= STORE_ROSTER_LEVEL)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "nodes cannot join, drain or leave while node %u runs an older version of Cairn",
+                node);
+        return err_hint(err, "Upgrade that node first.");
+    }
+    return 0;
+}
+
+static int refuse_for_now(struct err *err)
+{
+    err_set(err, ERR_CANNOT_CONNECT_NOW, "the cluster cannot decide now: group 1 has no leader");
+    return err_hint(err, "A majority of its nodes must be up; cairnctl status names the others.");
+}
+
+/* Obeys, or without an order takes the step that is due. */
+static int decide(struct task *task, struct steward *s, struct store *store,
+                  const struct roster_order *order, struct roster_outcome *out, struct err *err)
+{
+    struct roster_sight sight;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    *next = s->dir->identity;
+    look(s, store, &sight);
+    int rc = check_versions(s, sight.alive, err);
+    if (!rc && order)
+        rc = roster_obey(next, &sight, order, out, err);
+    else if (!rc)
+        roster_tend(next, &sight, out);
+    if (!rc && out->changed && !(order && order->dry_run)) {
+        bool taken = false;
+        rc = store_roster_propose(task, store, next, &taken, err);
+        if (!rc && !taken)
+            rc = refuse_for_now(err);
+        if (!rc)
+            log_event(task->env->log, LOG_INFO, "roster", LOG_U64("version", next->roster.version),
+                      LOG_TEXT("reason", out->text));
+    }
+    free(next);
+    return rc;
+}
+
+static void run_steward(struct task *task, void *arg)
+{
+    struct steward *s = arg;
+    struct store *store = atomic_load(&s->store);
+    struct roster_outcome outcome;
+    struct err err;
+    while (!task_sleep(task, TEND_MS * MS, &err)) {
+        bool leads = store_leads_roster(store) && store_has_quorum(store);
+        for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
+            bool silent = leads && !store_node_alive(store, node);
+            s->silent_ms[node] = silent ? s->silent_ms[node] + TEND_MS : 0;
+        }
+        if (store_leads_roster(store) && decide(task, s, store, NULL, &outcome, &err))
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
+    }
+}
+
+/* ---- orders ---- */
+
+struct obeying {
+    struct steward *steward;
+    struct roster_order order;
+    struct rpc_out *out;
+    struct err *err;
+    int rc;
+};
+
+static void obey(struct task *task, void *arg)
+{
+    struct obeying *o = arg;
+    struct steward *s = o->steward;
+    struct store *store = atomic_load(&s->store);
+    struct roster_outcome outcome;
+    bool leads = false;
+    o->rc = store ? store_roster_refresh(task, store, &leads, o->err) : 0;
+    if (!o->rc && !leads)
+        o->rc = refuse_for_now(o->err);
+    if (!o->rc && o->order.verb == ROSTER_JOIN)
+        o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
+    if (!o->rc)
+        o->rc = decide(task, s, store, &o->order, &outcome, o->err);
+    if (o->rc)
+        return;
+    roster_outcome_put(&o->out->msg, &outcome);
+    if (o->order.verb == ROSTER_JOIN)
+        store_identity_encode(&s->dir->identity, &o->out->payload);
+}
+
+/* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */
+static int pass_on(struct task *task, struct steward *s, const struct buf *msg,
+                   struct rpc_reply *reply, struct err *err)
+{
+    mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
+    struct rpc_call call = {.method = STORE_METHOD_ORDER,
+                            .cls = RPC_STATEMENT,
+                            .msg = msg->data,
+                            .msg_len = msg->len,
+                            .timeout_ns = FIND_MS * MS};
+    const struct store *store;
+    while ((store = atomic_load(&s->store)) && env_mono_ns(task->env) < until) {
+        for (call.to = 0; (call.to = node_set_next(store_nodes(store), call.to));) {
+            if (!store_node_alive(store, call.to))
+                continue;
+            int rc = check_versions(s, node_set_of(call.to), err);
+            if (!rc)
+                rc = rpc_call(task, s->rpc, &call, reply, err);
+            if (!placement_may_ask_again(rc))
+                return rc;
+        }
+        if (task_sleep(task, FIND_AGAIN_MS * MS, err))
+            return err->code;
+    }
+    return refuse_for_now(err);
+}
+
+/* A node has looked for the steward itself; an empty store, which has no id, cannot. */
+static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                    struct err *err)
+{
+    struct obeying o = {.steward = ctx, .out = out, .err = err};
+    int rc = roster_order_take(in->msg, in->msg_len, &o.order, err);
+    if (rc)
+        return rc;
+    if (in->from) {
+        core_call_cancelable(task, task_core(task)->runtime->cores[0], TASK_TXN, obey, &o);
+        return o.rc;
+    }
+    struct rpc_reply reply = {0};
+    struct buf msg = {.data = (uint8_t *)in->msg, .len = in->msg_len};
+    rc = pass_on(task, o.steward, &msg, &reply, err);
+    if (rc)
+        return rc;
+    buf_put(&out->msg, reply.msg, reply.msg_len);
+    buf_put(&out->payload, reply.payload, reply.payload_len);
+    rpc_reply_done(&reply);
+    return 0;
+}
+
+int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                  struct roster_outcome *out, struct err *err)
+{
+    struct buf msg = {0};
+    struct rpc_reply reply = {0};
+    roster_order_put(&msg, order);
+    int rc = pass_on(task, steward, &msg, &reply, err);
+    buf_done(&msg);
+    if (rc)
+        return rc;
+    rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);
+    rpc_reply_done(&reply);
+    return rc;
+}
+
+/* ---- life ---- */
+
+struct steward *steward_create(struct rpc *rpc, struct placement *placement,
+                               const struct store_dir *dir)
+{
+    struct steward *s = mem_zalloc(1, sizeof *s);
+    s->rpc = rpc;
+    s->placement = placement;
+    s->dir = dir;
+    rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_order, s);
+    return s;
+}
+
+void steward_start(struct task *task, struct steward *steward, struct store *store)
+{
+    atomic_store(&steward->store, store);
+    steward->fiber =
+        task_spawn_joinable(task_core(task), TASK_TXN, "steward", run_steward, steward);
+}
+
+void steward_set_patience(struct steward *steward, uint64_t patience_ms)
+{
+    atomic_store(&steward->patience_ms, patience_ms);
+}
+
+void steward_stop(struct task *task, struct steward *steward)
+{
+    if (!steward->fiber)
+        return;
+    task_cancel(steward->fiber, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_join(task, steward->fiber);
+    atomic_store(&steward->store, NULL);
+}
+
+void steward_destroy(struct steward *steward)
+{
+    free(steward);
+}

@@ -1,0 +1,37 @@
+/* steward.h: the one place that decides about nodes and copies: the leader of group 1.
+ *
+ *     operator ── SQL ──┐                             ┌── heartbeats: who is up, who has what
+ *                       ├──> any node ──> steward <───┘
+ *     empty store ──────┘                    │  roster_plan.h
+ *                                            └──> the next roster, an entry of group 1
+ *
+ * Every node has one; it acts while the node leads. It keeps nothing but clocks, which start anew
+ * with each leadership, so the next one goes on from the roster; two at once only refuse each
+ * other. Each decision is a line `roster` in its log, with the reason.
+ *
+ * On core 0, but for steward_order and steward_set_patience.
+ */
+#ifndef CAIRN_STORAGE_PLACEMENT_STEWARD_H
+#define CAIRN_STORAGE_PLACEMENT_STEWARD_H
+
+#include "storage/placement/roster_plan.h"
+
+struct placement;
+struct rpc;
+struct steward;
+struct store;
+
+/* Before rpc_listen. Orders are answered with 57P03 until it has started. */
+struct steward *steward_create(struct rpc *rpc, struct placement *placement,
+                               const struct store_dir *dir);
+void steward_start(struct task *task, struct steward *steward, struct store *store);
+/* A node that is silent for so long counts as dead; 0 = never. */
+void steward_set_patience(struct steward *steward, uint64_t patience_ms);
+/* Finds the one that acts. Fails as roster_obey does, with 55000 while a node runs an older
+ * version, and with 57P03 when none was found for seconds: the order may count all the same. */
+int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                  struct roster_outcome *out, struct err *err) MUST_CHECK;
+void steward_stop(struct task *task, struct steward *steward); /* before store_leave */
+void steward_destroy(struct steward *steward);                 /* after rpc_stop; NULL is fine */
+
+#endif

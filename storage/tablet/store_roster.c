@@ -1,0 +1,177 @@
+/* store_roster.c: a store follows the roster (store_dir.h; docs/members.md has the rules).
+ *
+ *     the steward ── entry of group 1 ──> its state store ──┐
+ *                                                           ├──> IDENTITY ──> peers, routes, lease
+ *     a node that has a newer one ── with a heartbeat ──────┘
+ *
+ * Whichever way it comes, a roster was committed in group 1, and is durable here before anything
+ * goes by it. One fiber on core 0, the keeper, takes it over and has the groups that this node
+ * leads steered to where it wants them (group_steer.c).
+ */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "storage/tablet/group_int.h"
+
+enum { KEEP_MS = 100, PROPOSE_MS = 2000 };
+#define MS UINT64_C(1000000)
+
+void store_roster_publish(struct store *store)
+{
+    const struct store_identity *id = &store->dir->identity;
+    const struct store_roster *roster = &id->roster;
+    assert(roster->version >= atomic_load(&store->roster_version));
+    for (uint32_t i = 0; roster->version && i < store->n_routes; i++)
+        atomic_store(&store->routes[i].holders, roster->holders[i]);
+    for (uint32_t i = 0; i < id->n_nodes; i++)
+        atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
+    atomic_store(&store->n_nodes, id->n_nodes);
+    atomic_store(&store->known, store_identity_known(id));
+    atomic_store(&store->counted, store_identity_counted(id));
+    atomic_store(&store->leaving, roster->leaving);
+    atomic_store(&store->roster_version, roster->version);
+    buf_reset(&store->roster_bytes);
+    store_identity_encode(id, &store->roster_bytes);
+    store_live_recount(store);
+}
+
+/* Where clients and operators reach a node, it announces itself: that may be newer. */
+static void merge_roster(struct store_identity *id, void *arg)
+{
+    const struct store_identity *news = arg;
+    if (news->roster.version <= id->roster.version)
+        return;
+    assert(news->n_nodes >= id->n_nodes && !(id->roster.gone & ~news->roster.gone));
+    for (uint32_t i = 0; i < news->n_nodes; i++) {
+        struct store_node node = news->nodes[i];
+        if (i < id->n_nodes) {
+            memcpy(node.sql, id->nodes[i].sql, sizeof node.sql);
+            memcpy(node.http, id->nodes[i].http, sizeof node.http);
+        }
+        id->nodes[i] = node;
+    }
+    id->n_nodes = news->n_nodes;
+    id->roster = news->roster;
+}
+
+static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
+{
+    const struct store_identity *id = &store->dir->identity;
+    if (store_identity_roster_version(bytes->data, bytes->len) <= id->roster.version)
+        return 0;
+    struct store_identity *news = mem_alloc(sizeof *news);
+    int rc = store_identity_decode(bytes->data, bytes->len, news, err);
+    if (!rc && memcmp(news->cluster_id, id->cluster_id, sizeof id->cluster_id) != 0)
+        rc = err_set(err, ERR_PROTOCOL_VIOLATION, "the roster is that of another cluster");
+    if (!rc)
+        rc = store_dir_update(task, store->dir, merge_roster, news, err);
+    free(news);
+    if (rc)
+        return rc;
+    if (store->config.on_roster)
+        store->config.on_roster(store->config.roster_arg);
+    store_roster_publish(store);
+    return 0;
+}
+
+/* ---- group 1 ---- */
+
+struct agreed {
+    struct group *group;
+    uint32_t known;            /* the version of the one who asks */
+    const struct buf *propose; /* NULL: it only looks */
+    bool confirm;              /* that this replica leads and has applied all there is */
+    bool leads;
+    struct buf newer;
+};
+
+static void ask_group(struct task *task, void *arg)
+{
+    struct agreed *a = arg;
+    struct group *group = a->group;
+    struct err ignored; /* cancelled: it does not lead then */
+    const uint8_t *bytes;
+    size_t len;
+    if (a->confirm && group_read_barrier(task, group, &a->leads, &ignored))
+        a->leads = false;
+    mono_ns until = env_mono_ns(group->store->env) + PROPOSE_MS * MS;
+    bool proposed = a->propose && group_propose_roster(group, a->propose->data, a->propose->len);
+    while (proposed && group_roster(group, &bytes, &len) <= a->known && group_is_leader(group) &&
+           wait_queue_wait(task, &group->changed, until) == PARK_WOKEN)
+        ;
+    if (group_roster(group, &bytes, &len) > a->known)
+        buf_put(&a->newer, bytes, len);
+}
+
+/* Takes over what group 1 has agreed on, if that is newer. *same: it is what was proposed. */
+static int follow_group(struct task *task, struct store *store, struct agreed *a, bool *same,
+                        struct err *err)
+{
+    const struct store_route_entry *route = store_find(store, PLACE_SYSTEM_GROUP);
+    a->group = route->group;
+    core_call(task, store->runtime->cores[route->core], TASK_TXN, ask_group, a);
+    if (same)
+        *same = a->newer.len && a->newer.len == a->propose->len &&
+                memcmp(a->newer.data, a->propose->data, a->newer.len) == 0;
+    int rc = adopt(task, store, &a->newer, err);
+    buf_done(&a->newer);
+    return rc;
+}
+
+int store_roster_refresh(struct task *task, struct store *store, bool *leads, struct err *err)
+{
+    struct agreed a = {.known = store_roster_version(store), .confirm = true};
+    int rc = follow_group(task, store, &a, NULL, err);
+    *leads = a.leads;
+    return rc;
+}
+
+int store_roster_propose(struct task *task, struct store *store, const struct store_identity *next,
+                         bool *taken, struct err *err)
+{
+    struct buf bytes = {0};
+    assert(next->roster.version);
+    store_identity_encode(next, &bytes);
+    struct agreed a = {.known = next->roster.version - 1, .propose = &bytes};
+    int rc = follow_group(task, store, &a, taken, err);
+    buf_done(&bytes);
+    return rc;
+}
+
+/* ---- the keeper ---- */
+
+static void steer_group(struct task *task, void *arg)
+{
+    group_steer(arg);
+}
+
+static int keep(struct task *task, struct store *store, struct err *err)
+{
+    struct buf heard = store->roster_heard;
+    store->roster_heard = (struct buf){0};
+    int rc = adopt(task, store, &heard, err);
+    buf_done(&heard);
+    struct agreed a = {.known = store_roster_version(store)};
+    if (!rc)
+        rc = follow_group(task, store, &a, NULL, err);
+    for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++) {
+        const struct store_route_entry *route = &store->routes[i];
+        core_call(task, store->runtime->cores[route->core], TASK_TXN, steer_group, route->group);
+    }
+    return rc;
+}
+
+void store_roster_keep(struct task *task, void *arg)
+{
+    struct store *store = arg;
+    bool failing = false;
+    do {
+        struct err err;
+        bool failed = keep(task, store, &err) != 0;
+        if (failed && !failing && store->log)
+            log_event(store->log, LOG_ERROR, "roster_not_taken", LOG_ERR(&err));
+        failing = failed;
+    } while (wait_queue_wait(task, &store->roster_news, env_mono_ns(store->env) + KEEP_MS * MS) !=
+             PARK_CANCELED);
+}

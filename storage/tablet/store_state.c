@@ -1,0 +1,186 @@
+/* store_state.c: what every part of a store may ask of it, from any core, and how one ends it. */
+#include "storage/tablet/store_int.h"
+
+/* ---- failing ---- */
+
+static void report_fatal(struct core *core, struct core_msg *msg)
+{
+    struct store *store = container_of(msg, struct store, fatal_msg);
+    if (store->log)
+        log_event(store->log, LOG_ERROR, "store_failed", LOG_ERR(&store->fatal));
+    if (store->config.on_fatal)
+        store->config.on_fatal(store->config.fatal_arg, &store->fatal);
+    atomic_store(&store->fatal_posted, false);
+}
+
+void store_fail(struct store *store, const struct err *err)
+{
+    if (atomic_exchange(&store->failed, true))
+        return;
+    store->fatal = *err;
+    atomic_store(&store->fatal_posted, true);
+    core_post(store->runtime->cores[0], &store->fatal_msg, report_fatal);
+}
+
+/* ---- the node ---- */
+
+uint32_t store_node_id(const struct store *store)
+{
+    return store->node;
+}
+
+uint32_t store_boot_epoch(const struct store *store)
+{
+    return store->dir->identity.boot_epoch;
+}
+
+const uint8_t *store_cluster_id(const struct store *store)
+{
+    return store->dir->identity.cluster_id;
+}
+
+struct env *store_env(const struct store *store)
+{
+    return store->env;
+}
+
+struct hlc *store_hlc(struct store *store)
+{
+    return &store->hlc;
+}
+
+uint64_t store_max_clock_offset_us(const struct store *store)
+{
+    return store->config.max_clock_offset_us;
+}
+
+bool store_is_throttling(const struct store *store)
+{
+    return lsm_node_is_throttling(store->lsm);
+}
+
+bool store_is_disk_full(const struct store *store)
+{
+    return store_disk_is_full(store);
+}
+
+uint32_t store_data_group_count(const struct store *store)
+{
+    return store->dir->identity.n_data_groups;
+}
+
+hlc_time store_read_limit_now(struct store *store)
+{
+    hlc_time last = hlc_last(&store->hlc), wall = hlc_make(hlc_wall_us(&store->hlc), 0);
+    return (last > wall ? last : wall) + hlc_make(store->config.max_clock_offset_us, 0);
+}
+
+/* ---- routes ---- */
+
+struct store_route_entry *store_find(const struct store *store, uint32_t group_id)
+{
+    /* Ids are dense from 1 in a fresh cluster; search where they are not. */
+    if (group_id >= 1 && group_id <= store->n_routes &&
+        store->routes[group_id - 1].config.group_id == group_id)
+        return &store->routes[group_id - 1];
+    uint32_t lo = 0, hi = store->n_routes;
+    while (lo < hi) {
+        uint32_t mid = (lo + hi) / 2;
+        if (store->routes[mid].config.group_id < group_id)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo < store->n_routes && store->routes[lo].config.group_id == group_id
+               ? &store->routes[lo]
+               : NULL;
+}
+
+uint8_t store_route_list(const struct store_route_entry *entry, node_set set, uint32_t *nodes)
+{
+    uint8_t n = 0;
+    for (uint32_t node = entry->config.nodes[0] - 1; set; set &= ~node_set_of(node))
+        nodes[n++] = node = node_set_next_round(set, node);
+    return n;
+}
+
+/* What is left of a replica that was moved away is out of date. */
+static bool is_here(const struct store *store, const struct store_route_entry *entry)
+{
+    return node_set_has(atomic_load(&entry->holders), store->node) || atomic_load(&entry->leads);
+}
+
+bool store_route(const struct store *store, uint32_t group_id, struct store_route *route)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    if (!entry)
+        return false;
+    route->n_replicas = store_route_list(entry, atomic_load(&entry->holders), route->nodes);
+    route->leader_node = atomic_load_explicit(&entry->leader_hint, memory_order_relaxed);
+    return true;
+}
+
+void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    if (entry && node <= store->n_nodes)
+        atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);
+}
+
+uint32_t store_group_count(const struct store *store)
+{
+    return store->n_routes;
+}
+
+struct core *store_group_core(const struct store *store, uint32_t group_id)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    return entry ? store->runtime->cores[entry->core] : NULL;
+}
+
+struct group *store_group(const struct store *store, uint32_t group_id)
+{
+    struct store_route_entry *entry = store_find(store, group_id);
+    return entry && is_here(store, entry) ? entry->group : NULL;
+}
+
+/* ---- the roster ---- */
+
+bool store_leads_roster(const struct store *store)
+{
+    return atomic_load(&store_find(store, PLACE_SYSTEM_GROUP)->leads);
+}
+
+uint32_t store_roster_version(const struct store *store)
+{
+    return atomic_load(&store->roster_version);
+}
+
+node_set store_nodes(const struct store *store)
+{
+    return atomic_load(&store->known);
+}
+
+node_set store_nodes_counted(const struct store *store)
+{
+    return atomic_load(&store->counted);
+}
+
+node_set store_nodes_leaving(const struct store *store)
+{
+    return atomic_load(&store->leaving);
+}
+
+uint32_t store_groups_moving(const struct store *store, uint32_t *held)
+{
+    uint32_t moving = 0;
+    *held = 0;
+    for (uint32_t i = 0; i < store->n_routes; i++) {
+        node_set holders = atomic_load(&store->routes[i].holders);
+        if (!node_set_has(holders, store->node))
+            continue;
+        ++*held;
+        moving += atomic_load(&store->routes[i].settled) != holders;
+    }
+    return moving;
+}

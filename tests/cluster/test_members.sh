@@ -1,0 +1,90 @@
+#!/bin/sh
+# Nodes come and go while clients write: one node grows to three, one is drained, one comes back
+# with an empty disk, a fourth machine takes a decommissioned one's copies, one stays dead and
+# returns. In the end none of the first nodes is left, and nothing acknowledged is lost.
+. "$(dirname "$0")/common.sh"
+NODES=1 start_cluster "$1"
+make_tables
+
+# machine N: one more place for a node, in the form in which `cairnd demo` names its own.
+machine() {
+    port=$(free_port $(($$ + 37 * $1)))
+    echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
+        "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
+}
+# eventually COMMAND...
+eventually() {
+    for _ in $(seq 900); do
+        "$@" >"$DIR/said" 2>&1 && return
+        sleep 0.1
+    done
+    cat "$DIR/said"
+    round_is "never: $*" 1
+    end_rounds
+}
+serves() { eventually sql "$(node_url "$1")" -c 'SELECT 1'; }
+ctl() { status "$@" >"$DIR/said" 2>&1; echo "$? $(tail -n 1 "$DIR/said")"; }
+lie_on() { [ "$(status tablet ls --plain | cut -f 6 | sort -u)" = "$1" ]; }
+
+check 'the only node stays' '5 First start another node with --join, or recommission one that is leaving.' \
+    "$(ctl node decommission 1)"
+start_load
+for n in 2 3; do
+    machine $n
+    start_node $n
+    serves $n
+done
+eventually lie_on '1 2 3'
+stop_load
+URLS=$URLS,$(node_url 2),$(node_url 3)
+start_load
+eventually status status
+check 'no such node' '5 cairnctl: node 9 does not exist' "$(ctl node drain 9)"
+check 'a node that is up' '5 Only a dead node is replaced. Decommission it instead.' "$(ctl node replace 2)"
+check 'three stay three' 5 "$(ctl node decommission 2 | cut -c 1)"
+check 'a dry run' '0 dry run' "$(ctl node drain 1 --dry-run | cut -d : -f 1)"
+check 'does nothing' true "$(sql "$(node_url 3)" -c "SELECT cairn_node_drain(1, true) ->> 'changed'")"
+check 'drained' '0 node 1 leads nothing and may be stopped' "$(ctl node drain 1 --wait)"
+check 'not two of three' 5 "$(ctl node drain 2 | cut -c 1)"
+check 'taken back' '0 node 1 stays, and may lead' "$(ctl node recommission 1)"
+
+stop_node 3
+rm -rf "$(node_store 3)"
+start_node 3
+serves 3
+check 'an empty disk' '0 node 3 has left the cluster' "$(ctl node replace 3 --wait)"
+eventually lie_on '1 2 4'
+
+machine 4
+start_node 4
+serves 4
+sql "$(node_url 4)" -c 'CREATE INDEX ON acked (writer)' || failed=$((failed + 1))
+check 'decommissioned' '0 node 1 has left the cluster' "$(ctl node decommission 1 --wait)"
+eventually lie_on '2 4 5'
+eventually grep -q left_cluster "$(node_store 1).log"
+stop_node 1 2>/dev/null
+start_node 1
+wait "$(node_pid 1)"
+check 'its store stays out' '1 1' "$? $(grep -c 'node 1, which has left' "$(node_store 1).log")"
+
+rm -rf "$(node_store 1)"
+start_node 1
+serves 1
+echo 'node_dead_timeout = 3000' >>"$DIR/settings"
+kill_node 2
+kill -HUP "$(node_pid 1)" "$(node_pid 3)" "$(node_pid 4)"
+eventually lie_on '4 5 6'
+eventually grep -q 'node 2 counts no more' "$DIR"/nodes/*.log
+start_node 2
+serves 2
+check 'a node without copies' '0 node 2 has left the cluster' "$(ctl node decommission 2 --wait)"
+eventually status status
+stop_load
+
+for n in 1 3 4; do stop_node $n; done
+for n in 1 3 4; do start_node $n; done
+eventually status status
+URLS=$(node_url 1),$(node_url 3),$(node_url 4)
+check_load
+round_is 'what clients were told, after a restart of all' $?
+end_rounds

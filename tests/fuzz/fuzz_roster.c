@@ -1,0 +1,69 @@
+/* Fuzzes the decoders of rosters and of orders, and lets the planner loose on what they accept: it
+ * must end with a roster that can be read again. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "storage/placement/roster_msg.h"
+#include "tests/fuzz/fuzz_main.h"
+
+enum { ORDER_BYTES = 24, CRC_AT = 12, BODY_AT = 16 };
+
+static void plan(struct store_identity *id, const struct roster_order *order)
+{
+    struct roster_sight sight = {.alive = store_identity_known(id), .has_spread = true};
+    struct roster_outcome outcome;
+    struct buf bytes = {0};
+    struct err err;
+    sight.in_place = sight.alive;
+    if (id->roster.version > UINT32_MAX / 2 || roster_obey(id, &sight, order, &outcome, &err))
+        return;
+    roster_tend(id, &sight, &outcome);
+    store_identity_encode(id, &bytes);
+    int rc = store_identity_decode(bytes.data, bytes.len, id, &err);
+    assert(!rc);
+    buf_done(&bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct roster_order order;
+    struct roster_outcome outcome;
+    struct err err;
+    if (!roster_outcome_take(data, size, &outcome, &err))
+        assert(strlen(outcome.text) < size);
+    if (size < ORDER_BYTES + BODY_AT || roster_order_take(data, ORDER_BYTES, &order, &err))
+        return 0;
+    struct store_identity *id = mem_alloc(sizeof *id);
+    struct buf bytes = {0};
+    buf_put(&bytes, data + ORDER_BYTES, size - ORDER_BYTES);
+    store_le32(bytes.data + CRC_AT, crc32c(0, bytes.data + BODY_AT, bytes.len - BODY_AT));
+    if (!store_identity_decode(bytes.data, bytes.len, id, &err)) {
+        assert(id->roster.version == store_identity_roster_version(bytes.data, bytes.len));
+        plan(id, &order);
+    }
+    buf_done(&bytes);
+    free(id);
+    return 0;
+}
+
+void fuzz_draw(struct prng *prng, struct buf *out)
+{
+    struct store_identity *id = mem_zalloc(1, sizeof *id);
+    struct roster_order order = {.verb = (uint8_t)(1 + prng_below(prng, ROSTER_VERBS_END - 1)),
+                                 .node = {.id = (uint32_t)prng_below(prng, 6), .rpc = "h:750"}};
+    roster_order_put(out, &order);
+    assert(out->len == ORDER_BYTES);
+    id->node_id = id->n_data_groups = 1;
+    id->n_nodes = 4;
+    id->roster = (struct store_roster){.version = (uint32_t)prng_below(prng, 5),
+                                       .n_founders = 3,
+                                       .aside = prng_below(prng, 15),
+                                       .leaving = prng_below(prng, 16),
+                                       .holders = {7, 1 + prng_below(prng, 14)}};
+    for (uint32_t i = 0; i < id->n_nodes; i++)
+        id->nodes[i].id = i + 1;
+    store_identity_encode(id, out);
+    free(id);
+}

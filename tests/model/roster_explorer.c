@@ -1,0 +1,233 @@
+/* roster_explorer: catalog leases while the nodes of a cluster change (docs/members.md, M1 to M6).
+ *
+ * The steward commits the rosters of a script one after the other; each node takes over any of them
+ * at any later time, or never. Two nodes are watched, whichever: one that changes tables and one
+ * that serves statements. Others give them support, which runs out at any moment. While both hold a
+ * lease the first must know the second, and must not be able to conclude that its lease is over.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/model/explorer.h"
+
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
+enum { NODES = 4, ROSTERS_MAX = 8, CHANGER = 0, SERVER = 1 };
+
+enum rule { KNOWN_FIRST, ONE_AT_A_TIME, ASIDE_FIRST, NO_NEWER, SPREAD, RUN_OUT, STRICT, RULES };
+static const struct rule_words rules[RULES] = {
+    {"known-first", "M2", "a node is known in one roster, and counts from a later one on"},
+    {"one-at-a-time", "M2", "who counts differs by one node from roster to roster"},
+    {"aside-first", "M2", "a node counts no more in one roster, and is gone in a later one"},
+    {"no-newer", "M3", "support from a node with a newer roster does not count"},
+    {"spread", "M4", "a step waits until a majority has the roster before it"},
+    {"run-out", "M4", "and until what these promised under older ones has run out"},
+    {"strict", "M5", "a lease is over when more than half say so, not half"},
+};
+
+enum violation { NONE, UNKNOWN, TAKEN_FOR_OUT, STUCK };
+static const char *const violations[] = {"none", "a node serves that is not told of changes",
+                                         "a node serves that is taken for cut off", "stuck"};
+
+/* Steps: k known, c counts, a aside, g gone; each with its node. */
+static const struct script {
+    struct world world;
+    int founders;
+    const char *steps;
+} scripts[] = {
+    {{"replace", "a fourth node takes the third one's place", false, true, 574113}, 3, "k4c4a3g3"},
+    {{"grow", "one node becomes three", false, true, 617015}, 1, "k2k3c2c3"},
+    {{"shrink", "four nodes become two", false, true, 259227}, 4, "a4a3g4"},
+    {{"return", "one of four is set aside and returns, another goes", false, true, 288571},
+     4,
+     "a4c4a1"},
+};
+
+struct roster {
+    unsigned known, counted;
+    bool waits; /* for the one before it to have spread */
+};
+
+struct model {
+    const bool *on;
+    int n_rosters;
+    struct roster rosters[ROSTERS_MAX];
+};
+
+enum support { NO_SUPPORT, SUPPORT, OLD_SUPPORT /* given under an earlier roster */ };
+
+struct state {
+    uint8_t watched[2]; /* equal: not chosen yet */
+    uint8_t committed, violation;
+    uint8_t version[NODES];
+    uint8_t support[2][NODES];
+};
+
+/* Without its rule a step is taken together with the one before. */
+static bool is_merged(const bool *on, char before, char step)
+{
+    if (before == 'k')
+        return step == 'c' && !on[KNOWN_FIRST];
+    return step == 'g' ? !on[ASIDE_FIRST] : !on[ONE_AT_A_TIME];
+}
+
+static void read_script(const struct script *script, struct model *m)
+{
+    struct roster r = {.known = (1u << script->founders) - 1};
+    r.counted = r.known;
+    m->rosters[m->n_rosters++] = r;
+    for (const char *at = script->steps; *at; at += 2) {
+        unsigned node = 1u << (at[1] - '1');
+        if (*at == 'k' || *at == 'g')
+            r.known ^= node;
+        else
+            r.counted ^= node;
+        r.waits = *at != 'k';
+        m->n_rosters -= at != script->steps && is_merged(m->on, at[-2], *at);
+        m->rosters[m->n_rosters++] = r;
+    }
+}
+
+static bool is_majority(unsigned some, unsigned all)
+{
+    return 2 * __builtin_popcount(some & all) > __builtin_popcount(all);
+}
+
+static unsigned supporters(const struct state *s, int who)
+{
+    unsigned set = 1u << s->watched[who];
+    for (int i = 0; i < NODES; i++)
+        set |= s->support[who][i] ? 1u << i : 0;
+    return set;
+}
+
+static bool has_lease(const struct model *m, const struct state *s, int who)
+{
+    unsigned counted = m->rosters[s->version[s->watched[who]]].counted;
+    return counted >> s->watched[who] & 1 && is_majority(supporters(s, who), counted);
+}
+
+static enum violation judge(const struct model *m, const struct state *s)
+{
+    const struct roster *r = &m->rosters[s->version[s->watched[CHANGER]]];
+    if (!has_lease(m, s, CHANGER) || !has_lease(m, s, SERVER))
+        return NONE;
+    if (!(r->known >> s->watched[SERVER] & 1))
+        return UNKNOWN;
+    bool out = m->on[STRICT] ? is_majority(~supporters(s, SERVER), r->counted)
+                             : !is_majority(supporters(s, SERVER), r->counted);
+    return out ? TAKEN_FOR_OUT : NONE;
+}
+
+static void take(const struct model *m, struct taker *taker, struct state next, const char *words,
+                 int first, int second)
+{
+    char what[TEXT_MAX] = "";
+    if (taker->describe)
+        snprintf(what, sizeof what, "%d %s %d", first, words, second);
+    next.violation = (uint8_t)judge(m, &next);
+    taker->take(taker, &next, what);
+}
+
+static bool has_spread(const struct model *m, const struct state *s)
+{
+    unsigned have = 0;
+    for (int i = 0; i < NODES; i++) {
+        bool old = s->support[CHANGER][i] == OLD_SUPPORT || s->support[SERVER][i] == OLD_SUPPORT;
+        if (s->version[i] == s->committed && !(old && m->on[RUN_OUT]))
+            have |= 1u << i;
+    }
+    return !m->on[SPREAD] || is_majority(have, m->rosters[s->committed].counted);
+}
+
+static void move_node(const struct model *m, const struct state *s, int i, struct taker *taker)
+{
+    for (int version = s->version[i] + 1; version <= s->committed; version++) {
+        struct state next = *s;
+        next.version[i] = (uint8_t)version;
+        for (int who = 0; who < 2; who++)
+            next.support[who][i] = s->support[who][i] ? OLD_SUPPORT : NO_SUPPORT;
+        take(m, taker, next, "takes roster", i + 1, version);
+    }
+    for (int who = 0; who < 2; who++) {
+        struct state next = *s;
+        int to = s->watched[who];
+        next.support[who][i] = s->support[who][i] ? NO_SUPPORT : SUPPORT;
+        if (s->support[who][i])
+            take(m, taker, next, "no longer supports", i + 1, to + 1);
+        else if (to != i && (s->version[i] <= s->version[to] || !m->on[NO_NEWER]))
+            take(m, taker, next, "supports", i + 1, to + 1);
+    }
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const struct model *m = model;
+    const struct state *s = from;
+    struct state next = *s;
+    if (s->watched[CHANGER] == s->watched[SERVER]) {
+        for (int pair = 0; pair < NODES * NODES; pair++) {
+            int changer = next.watched[CHANGER] = (uint8_t)(pair / NODES);
+            int server = next.watched[SERVER] = (uint8_t)(pair % NODES);
+            if (changer != server)
+                take(m, taker, next, "changes tables that are used by", changer + 1, server + 1);
+        }
+        return;
+    }
+    if (++next.committed < m->n_rosters && (!m->rosters[next.committed].waits || has_spread(m, s)))
+        take(m, taker, next, "is the roster after", next.committed, s->committed);
+    for (int i = 0; i < NODES; i++)
+        move_node(m, s, i, taker);
+}
+
+static void start(const void *model, void *state)
+{
+    memset(state, 0, sizeof(struct state));
+}
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    return ((const struct state *)state)->committed + 1 == ((const struct model *)model)->n_rosters;
+}
+
+static int violation_of(const void *state)
+{
+    return ((const struct state *)state)->violation;
+}
+
+static struct world world_at(int i)
+{
+    return scripts[i].world;
+}
+
+static void search(int i, const bool *on, uint64_t states_max, bool live,
+                   struct search_result *result)
+{
+    struct model m = {.on = on};
+    struct machine machine = {&m,         sizeof(struct state), start,
+                              make_moves, is_at_rest,           violation_of};
+    read_script(&scripts[i], &m);
+    search_run(&machine, states_max, live, result);
+}
+
+static const struct planted planted[] = {
+    {"replace", {"known-first"}, UNKNOWN},  {"replace", {"one-at-a-time"}, TAKEN_FOR_OUT},
+    {"replace", {"aside-first"}, UNKNOWN},  {"replace", {"no-newer"}, UNKNOWN},
+    {"replace", {"spread"}, TAKEN_FOR_OUT}, {"replace", {"run-out"}, UNKNOWN},
+    {"shrink", {"strict"}, TAKEN_FOR_OUT},
+};
+
+int main(int argc, char **argv)
+{
+    const struct protocol protocol = {.program = "roster_explorer",
+                                      .rules = rules,
+                                      .n_rules = RULES,
+                                      .n_worlds = COUNT(scripts),
+                                      .n_planted = COUNT(planted),
+                                      .violations = violations,
+                                      .stuck = STUCK,
+                                      .planted = planted,
+                                      .world = world_at,
+                                      .search = search};
+    return explorer_main(&protocol, argc, argv);
+}

@@ -1,0 +1,156 @@
+/* The steward's decisions over drawn clusters: the invariants of roster_plan.h after each, and rest
+ * in the end. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/prng.h"
+#include "storage/placement/roster_plan.h"
+
+enum { GROUPS = 4 };
+
+static struct store_identity id, before;
+static struct roster_sight sight;
+static struct roster_outcome outcome;
+
+static void see(node_set alive, node_set dead)
+{
+    node_set known = store_identity_known(&id);
+    sight = (struct roster_sight){.alive = alive & known,
+                                  .in_place = alive & known,
+                                  .dead = dead & known & ~alive,
+                                  .has_spread = true};
+    for (uint32_t node = 1; node <= id.n_nodes; node++)
+        sight.epochs[node] = 1;
+}
+
+static void found(uint32_t n_nodes)
+{
+    id = (struct store_identity){.n_nodes = n_nodes, .n_data_groups = GROUPS - 1};
+    for (uint32_t i = 0; i < n_nodes; i++) {
+        id.nodes[i].id = i + 1;
+        snprintf(id.nodes[i].rpc, STORE_ADDRESS_MAX, "h%u:1", i + 1);
+    }
+    see(UINT64_MAX, 0);
+    roster_tend(&id, &sight, &outcome);
+    assert_false(outcome.changed); /* so its stores keep format 1 */
+}
+
+/* JOIN: `node` is the machine's number. */
+static int order(uint8_t verb, uint32_t node, uint64_t nonce)
+{
+    struct roster_order o = {.verb = verb, .node = {.id = node, .nonce = nonce}, .dialled = "h1:1"};
+    struct err err;
+    snprintf(o.node.rpc, STORE_ADDRESS_MAX, "h%u:1", node);
+    before = id;
+    int rc = roster_obey(&id, &sight, &o, &outcome, &err);
+    if (rc)
+        id = before;
+    assert_true(store_identity_counted(&id) == store_identity_counted(&before));
+    return rc;
+}
+
+static bool step(void)
+{
+    before = id;
+    roster_tend(&id, &sight, &outcome);
+    node_set counted = store_identity_counted(&id), was = store_identity_counted(&before);
+    node_set went = id.roster.gone & ~before.roster.gone;
+    assert_true(node_set_count(counted ^ was) + node_set_count(went) <= sight.has_spread);
+    assert_false(went & ~(before.roster.leaving & before.roster.aside));
+    assert_true(!(was & ~counted) || node_set_is_majority(sight.alive, counted));
+    for (uint32_t i = 0; i < GROUPS; i++) {
+        node_set holders = id.roster.holders[i], held = before.roster.holders[i];
+        assert_in_range(node_set_count(holders), node_set_count(held), PLACE_REPLICAS);
+        assert_false(holders & ~held & (~sight.alive | sight.full | id.roster.leaving));
+        assert_false(holders & id.roster.gone);
+    }
+    assert_int_equal(id.roster.version, before.roster.version + outcome.changed);
+    assert_true(outcome.changed == (outcome.text[0] != 0));
+    return outcome.changed;
+}
+
+static void come_to_rest(node_set alive, node_set dead)
+{
+    for (int steps = 0; see(alive, dead), step(); steps++)
+        assert_true(steps < 4 * STORE_NODES_MAX);
+}
+
+static void test_drawn_clusters(void **state)
+{
+    for (uint64_t seed = 1; seed <= 1000; seed++) {
+        struct prng prng;
+        prng_init(&prng, seed);
+        found(1 + (uint32_t)prng_below(&prng, 7));
+        for (uint32_t i = 1; i < 100; i++) {
+            node_set some = prng_next(&prng), others = prng_next(&prng);
+            see(some | others, prng_next(&prng));
+            sight.full = some & others & prng_next(&prng);
+            sight.has_spread = prng_chance(&prng, 0.5);
+            uint8_t verb = (uint8_t)(1 + prng_below(&prng, 12));
+            if (verb < ROSTER_VERBS_END)
+                order(verb, 1 + (uint32_t)prng_below(&prng, id.n_nodes + 2), i);
+            else
+                step();
+        }
+        for (uint32_t machine = 100; machine < 103; machine++)
+            assert_int_equal(order(ROSTER_JOIN, machine, machine), 0);
+        come_to_rest(UINT64_MAX, 0);
+        assert_false(id.roster.leaving | id.roster.aside);
+        for (uint32_t i = 0; i < GROUPS; i++)
+            assert_int_equal(node_set_count(id.roster.holders[i]), PLACE_REPLICAS);
+    }
+}
+
+static void test_dead_node_returns(void **state)
+{
+    found(4);
+    come_to_rest(0xb, 0);
+    assert_int_equal(id.roster.version, 0);
+    come_to_rest(0xb, 0x4);
+    assert_true(id.roster.aside == 0x4 && id.roster.holders[0] == 0xb && !id.roster.gone);
+    come_to_rest(0xf, 0);
+    assert_true(!id.roster.aside && id.roster.holders[0] == 0xb);
+}
+
+static void test_disk_was_only_not_mounted(void **state)
+{
+    found(3);
+    assert_int_equal(order(ROSTER_JOIN, 3, 77), 0);
+    assert_true(outcome.node == 4 && id.roster.leaving == 0x4);
+    assert_int_equal(order(ROSTER_JOIN, 3, 77), 0);
+    assert_true(outcome.node == 4 && !outcome.changed);
+    see(0xb, 0);
+    assert_true(step());
+    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    see(0x7, 0);
+    assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), 0);
+    assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), 0);
+    come_to_rest(0x7, 0);
+    assert_true(id.roster.gone == 0x8 && id.roster.holders[1] == 0x7);
+}
+
+static void test_numbers_run_out(void **state)
+{
+    found(STORE_NODES_MAX - 1);
+    assert_int_equal(order(ROSTER_JOIN, 100, 1), 0);
+    assert_int_equal(order(ROSTER_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
+    come_to_rest(UINT64_MAX, 0);
+    assert_true(store_identity_counted(&id) == UINT64_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_drawn_clusters),
+        cmocka_unit_test(test_dead_node_returns),
+        cmocka_unit_test(test_disk_was_only_not_mounted),
+        cmocka_unit_test(test_numbers_run_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
