@@ -1,6 +1,6 @@
 # suite.sh: the tests that are no cmocka programs; read by run.sh. run NAME COMMAND...
 sim_bin=$B/tests/sim
-for e in txn schema; do
+for e in txn schema roster; do
     [ -x "$B/tests/model/${e}_explorer" ] && run "model/${e}_explorer" "$B/tests/model/${e}_explorer" check
 done
 [ -x "$sim_bin/raft_sim" ] && run sim/raft "$sim_bin/raft_sim" --seeds 1..2000
@@ -11,6 +11,7 @@ done
 [ -x "$sim_bin/kv_sim" ] && run sim/kv "$sim_bin/kv_sim" --seeds 1..200
 [ -x "$sim_bin/kv_stack_sim" ] && run sim/kv_stack "$sim_bin/kv_stack_sim" --seeds 1..10
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster "$sim_bin/cluster_sim" --seeds 1..20
+[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_members "$sim_bin/cluster_sim" --seeds 1..10 --members --changes all
 [ -x "$sim_bin/cluster_sim" ] && run sim/bugs tests/sim/bugs.sh "$B" named
 [ -x "$B/tests/fuzz/fuzz_sql" ] && run fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
 [ -x "$B/tests/bench/tpch_gen" ] && run bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"

@@ -160,17 +160,17 @@ void cluster_check(struct task *task, struct cluster_work *w)
 {
     struct err err;
     struct sql_client c = {.answer_ns = 30 * SIM_SECOND};
-    uint64_t hashes[CLUSTER_NODES];
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++) { /* it must serve writes too */
+    uint64_t hashes[CLUSTER_NODES_MAX];
+    for (uint32_t i = 0; i < w->n_nodes; i++) { /* it must serve writes too */
         work_ask(task, w, &c, i, "UPDATE accounts SET balance = balance");
         sql_close(&c);
     }
     sql_done(&c);
     /* Sessions of lost clients end their statements: commits give up after 30 s. */
     (void)!task_sleep(task, 35 * SIM_SECOND, &err);
-    for (uint32_t i = 0; i < CLUSTER_NODES && !w->result->failed; i++)
+    for (uint32_t i = 0; i < w->n_nodes && !w->result->failed; i++)
         hashes[i] = check_node(task, w, i);
-    for (uint32_t i = 1; i < CLUSTER_NODES && !w->result->failed; i++)
+    for (uint32_t i = 1; i < w->n_nodes && !w->result->failed; i++)
         if (hashes[i] != hashes[0])
             cluster_work_fail(w, "nodes 1 and %u answer differently", i + 1);
 }

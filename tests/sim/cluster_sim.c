@@ -7,13 +7,11 @@
 
 #include "base/log.h"
 #include "server/node/node.h"
+#include "storage/placement/steward.h"
 #include "tests/sim/cluster_audit.h"
+#include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_work.h"
 #include "tests/sim/env_sim.h"
-
-enum { CLIENTS = CLUSTER_NODES }; /* the machine the clients are on */
-
-#define JOIN "node1:7500,node2:7500,node3:7500"
 
 struct world;
 
@@ -24,6 +22,7 @@ struct machine {
     struct node *node;
     char sql[24], rpc[24], http[24];
     bool ready, stopping;
+    bool founds, has_left;
 };
 
 struct world {
@@ -31,7 +30,10 @@ struct world {
     const struct cluster_config *config;
     struct cluster_result *result;
     struct cluster_work *work;
-    struct machine machines[CLUSTER_NODES];
+    struct machine machines[CLUSTER_NODES_MAX];
+    uint32_t n; /* of them; the clients are on the one after the last */
+    char founders[80], everybody[80]; /* lists to join */
+    uint32_t lost;                    /* the node whose disk was emptied last */
     struct sim_disk_faults disk;
     uint64_t memtable_bytes, segment_bytes;
     bool calm;
@@ -65,7 +67,10 @@ static void boot_event(struct sim *sim, void *arg)
 
 static void note_ready(void *arg)
 {
-    ((struct machine *)arg)->ready = true;
+    struct machine *m = arg;
+    m->ready = true;
+    if (m->w->config->members)
+        steward_set_patience(m->node->sql.steward, 1500);
 }
 
 /* A start may fail while others are away; whoever watches over the process starts it again. */
@@ -73,6 +78,7 @@ static void note_fail(void *arg, const struct err *err)
 {
     struct machine *m = arg;
     say(m->w, "node %u cannot start: %s", m->i + 1, err->message);
+    m->has_left = strstr(err->message, "has left its cluster") != NULL;
     if (m->w->calm)
         cluster_work_fail(m->w->work, "node %u cannot start: %s %s", m->i + 1,
                           err_sqlstate(err->code), err->message);
@@ -93,12 +99,27 @@ static void note_fatal(void *arg, const struct err *err)
 
 static void note_ended(void *arg)
 {
-    ((struct machine *)arg)->ready = false;
+    struct machine *m = arg;
+    m->ready = false;
+    if (m->stopping || atomic_load(&m->node->stop_asked))
+        return;
+    m->stopping = true; /* by itself: it has left, and learns that it needs an empty disk */
+    sim_after(m->w->sim, 300 * SIM_MS, boot_event, m);
+}
+
+static void wipe(struct machine *m)
+{
+    say(m->w, "the disk of node %u is emptied", m->i + 1);
+    sim_disk_wipe(m->w->sim, m->i);
+    m->w->result->wipes++;
+    m->founds = m->has_left = false;
 }
 
 static void boot(struct world *w, uint32_t i)
 {
     struct machine *m = &w->machines[i];
+    if (m->has_left)
+        wipe(m);
     m->ready = m->stopping = false;
     m->node = calloc(1, sizeof *m->node); /* the one before lies under the ruins of its fibers */
     if (!m->node)
@@ -108,7 +129,7 @@ static void boot(struct world *w, uint32_t i)
                                            .sql = m->sql,
                                            .rpc = m->rpc,
                                            .http = m->http,
-                                           .join = JOIN,
+                                           .join = m->founds ? w->founders : w->everybody,
                                            .memtable_bytes_max = w->memtable_bytes,
                                            .log_segment_bytes = w->segment_bytes,
                                            .txn_faults = w->config->faults,
@@ -177,8 +198,8 @@ static void calm_disk_event(struct sim *sim, void *arg)
 /* Servers on one side, servers on the other; clients reach both, or one side only. */
 static void cut_links(struct world *w, struct prng *prng)
 {
-    uint32_t i = (uint32_t)prng_below(prng, CLUSTER_NODES);
-    uint32_t other = (i + 1 + (uint32_t)prng_below(prng, CLUSTER_NODES - 1)) % CLUSTER_NODES;
+    uint32_t i = (uint32_t)prng_below(prng, w->n);
+    uint32_t other = (i + 1 + (uint32_t)prng_below(prng, w->n - 1)) % w->n;
     uint64_t kind = prng_below(prng, 4);
     say(w, "node %u is cut: %s", i + 1,
         kind == 0   ? "from one, one way"
@@ -188,7 +209,7 @@ static void cut_links(struct world *w, struct prng *prng)
     sim_net_block(w->sim, i, other, true);
     if (kind >= 1)
         sim_net_block(w->sim, other, i, true);
-    for (uint32_t k = 0; k < CLUSTER_NODES + (kind == 3) && kind >= 2; k++) {
+    for (uint32_t k = 0; k < w->n + (kind == 3) && kind >= 2; k++) {
         sim_net_block(w->sim, i, k, k != i);
         sim_net_block(w->sim, k, i, k != i);
     }
@@ -220,17 +241,43 @@ static void spoil_disk(struct world *w, uint32_t i, struct prng *prng, uint64_t 
     sim_after(w->sim, ns, calm_disk_event, &w->machines[i]);
 }
 
+/* One disk at a time: when all agree that everything is on three nodes, the last loss is mended. */
+static uint32_t count_settled(const struct world *w)
+{
+    uint32_t ready = 0, count = 0;
+    for (uint32_t i = 0; i < w->n; i++) {
+        const struct machine *m = &w->machines[i];
+        if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready))
+            continue;
+        count = members_settled(m->node->store);
+        if (!count || node_set_has(store_nodes(m->node->store), w->lost))
+            return 0;
+        ready++;
+    }
+    return ready == count ? count : 0;
+}
+
+static void lose_disk(struct world *w)
+{
+    struct machine *m = &w->machines[prng_below(sim_prng(w->sim), w->n)];
+    if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready) || !count_settled(w))
+        return;
+    w->lost = store_node_id(m->node->store);
+    crash(w, m->i, prng_below(sim_prng(w->sim), 3000) * SIM_MS);
+    wipe(m);
+}
+
 static void injure(struct world *w)
 {
     struct prng *prng = sim_prng(w->sim);
-    uint32_t i = (uint32_t)prng_below(prng, CLUSTER_NODES);
+    uint32_t i = (uint32_t)prng_below(prng, w->n);
     uint64_t ns = (50 + prng_below(prng, 2000)) * SIM_MS;
     uint64_t kind = prng_below(prng, 100);
     if (kind < 22) {
-        crash(w, i, ns);
+        crash(w, i, w->config->members && kind < 8 ? 5 * ns : ns);
     } else if (kind < 28) { /* the majority, or all */
-        for (uint32_t k = prng_chance(prng, 0.5); k < CLUSTER_NODES; k++)
-            crash(w, (i + k) % CLUSTER_NODES, ns / (1 + prng_below(prng, 3)));
+        for (uint32_t k = prng_chance(prng, 0.5); k < w->n; k++)
+            crash(w, (i + k) % w->n, ns / (1 + prng_below(prng, 3)));
     } else if (kind < 52) {
         cut_links(w, prng);
         sim_after(w->sim, ns, heal_event, w);
@@ -259,7 +306,7 @@ static void heal(struct world *w)
 {
     say(w, "everything heals");
     heal_event(w->sim, w);
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
+    for (uint32_t i = 0; i < w->n; i++) {
         resume_event(w->sim, &w->machines[i]);
         calm_disk_event(w->sim, &w->machines[i]);
         if (sim_node_state(w->sim, i) != SIM_UP)
@@ -281,9 +328,28 @@ static bool is_checked(struct sim *sim, void *arg)
     return w->result->failed || w->work->checked == w->work->checks;
 }
 
+static bool is_settled(struct sim *sim, void *arg)
+{
+    struct world *w = arg;
+    return w->result->failed || (!w->work->running && count_settled(w) == w->n);
+}
+
+/* Twice: an order may have been on its way. */
+static void await_members(struct world *w)
+{
+    for (int i = 0; i < 2; i++) {
+        sim_run_for(w->sim, SIM_SECOND);
+        if (!sim_run_until(w->sim, is_settled, w, 200 * SIM_SECOND))
+            cluster_work_fail(w->work, "nodes and copies do not come to rest");
+    }
+    if (!w->result->failed)
+        w->result->rosters = store_roster_version(w->machines[0].node->store);
+}
+
 static bool is_down(struct sim *sim, void *arg)
 {
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++)
+    struct world *w = arg;
+    for (uint32_t i = 0; i < w->n; i++)
         if (sim_node_state(sim, i) == SIM_UP)
             return false;
     return true;
@@ -292,16 +358,20 @@ static bool is_down(struct sim *sim, void *arg)
 static void run_load(struct world *w, uint32_t ms)
 {
     struct prng *prng = sim_prng(w->sim);
-    double rate = 0.1 + 0.3 * prng_double(prng);
+    double rate = (0.1 + 0.3 * prng_double(prng)) / (w->config->members ? 2 : 1);
     for (uint32_t at = 0; at < ms && !w->result->failed; at += 200) {
         sim_run_for(w->sim, 200 * SIM_MS);
         if (!w->config->calm && prng_chance(prng, rate))
             injure(w);
+        if (w->config->members && !w->config->calm && prng_chance(prng, 0.1))
+            lose_disk(w);
     }
     heal(w);
     sim_run_for(w->sim, 2 * SIM_SECOND);
     w->work->stop = true;
     sim_run_for(w->sim, SIM_SECOND);
+    if (w->config->members)
+        await_members(w);
     w->calm = true;
 }
 
@@ -315,7 +385,7 @@ static void check_all(struct world *w, const char *what)
     w->work->checks++;
     if (!sim_run_until(w->sim, is_checked, w, 500 * SIM_SECOND))
         cluster_work_fail(w->work, "%s: the check does not end", what);
-    for (uint32_t i = 0; i < CLUSTER_NODES && !w->result->failed; i++) {
+    for (uint32_t i = 0; i < w->n && !w->result->failed; i++) {
         struct cluster_audit audit;
         cluster_audit_start(&audit, w->machines[i].node);
         if (!sim_run_until(w->sim, is_audited, &audit, 300 * SIM_SECOND))
@@ -328,14 +398,14 @@ static void check_all(struct world *w, const char *what)
 static void restart_all(struct world *w)
 {
     bool at_once = prng_chance(sim_prng(w->sim), 0.5);
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
+    for (uint32_t i = 0; i < w->n; i++) {
         node_stop(w->machines[i].node);
         if (!at_once)
             sim_run_for(w->sim, prng_below(sim_prng(w->sim), 3000) * SIM_MS);
     }
     if (!sim_run_until(w->sim, is_down, w, 60 * SIM_SECOND))
         cluster_work_fail(w->work, "a node told to stop does not");
-    for (uint32_t i = 0; i < CLUSTER_NODES && !w->result->failed; i++)
+    for (uint32_t i = 0; i < w->n && !w->result->failed; i++)
         boot(w, i);
 }
 
@@ -348,18 +418,25 @@ static void prepare(struct world *w)
     work->verbose = w->config->verbose;
     work->changes = w->config->changes;
     work->calm = w->config->calm;
-    work->n_clients = 2 + (uint32_t)prng_below(prng, 7);
+    work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
+    work->members = w->config->members;
+    work->n_nodes = w->n;
+    work->n_founders = work->members ? 1 + (uint32_t)prng_below(prng, w->n) : w->n;
     work->tablets = prng_chance(prng, 0.5) ? 3 : 1;
     w->memtable_bytes = prng_chance(prng, 0.5) ? UINT64_C(64) << 10 : 0;
     w->segment_bytes = UINT64_C(1) << 20 << prng_below(prng, 3); /* each start reads them whole */
-    for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
+    for (uint32_t i = 0; i < w->n; i++) {
         struct machine *m = &w->machines[i];
         m->w = w;
         m->i = i;
         snprintf(m->sql, sizeof m->sql, "node%u:%d", i + 1, CLUSTER_SQL_PORT);
         snprintf(m->rpc, sizeof m->rpc, "node%u:7500", i + 1);
         snprintf(m->http, sizeof m->http, "node%u:7480", i + 1);
-        sim_after(w->sim, prng_below(prng, 300) * SIM_MS, boot_event, m);
+        m->founds = i < work->n_founders;
+        sprintf(w->everybody + strlen(w->everybody), "%snode%u:7500", i ? "," : "", i + 1);
+        if (m->founds)
+            memcpy(w->founders, w->everybody, sizeof w->founders);
+        sim_after(w->sim, prng_below(prng, m->founds ? 300 : 6000) * SIM_MS, boot_event, m);
     }
 }
 
@@ -373,15 +450,17 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->config = config;
     w->result = result;
     w->work = work;
+    w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
     w->sim = sim_create(&(struct sim_config){.seed = config->seed,
-                                             .node_count = CLUSTER_NODES + 1,
+                                             .node_count = w->n + 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
-    sim_node_start(w->sim, CLIENTS, cluster_work_run, work);
+    sim_node_start(w->sim, w->n, cluster_work_run, work);
     if (!sim_run_until(w->sim, is_served, w, 60 * SIM_SECOND))
         cluster_work_fail(work, "the tables could not be made");
-    run_load(w, config->work_ms ? config->work_ms
-                                : 2000 + 1000 * (uint32_t)prng_below(sim_prng(w->sim), 6));
+    run_load(w, config->work_ms   ? config->work_ms
+                : config->members ? 15000
+                                  : 2000 + 1000 * (uint32_t)prng_below(sim_prng(w->sim), 6));
     check_all(w, "after the faults");
     if (!result->failed && prng_chance(sim_prng(w->sim), 0.3)) {
         restart_all(w);

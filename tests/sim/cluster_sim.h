@@ -8,6 +8,7 @@
  *                          the same about changed tables
  *     cluster_audit.c      the nodes from inside: catalog against tablets, indexes against tables,
  *                          locks left behind
+ *     cluster_members.c    an operator, where up to five machines come and go
  *     sql_client.c         the clients' side of the wire
  *     cluster_sim_main.c   the program
  *
@@ -24,13 +25,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { CLUSTER_NODES = 3, CLUSTER_SQL_PORT = 7432 };
+enum { CLUSTER_NODES = 3, CLUSTER_NODES_MAX = 5, CLUSTER_SQL_PORT = 7432 };
 
 struct cluster_config {
     uint64_t seed;
     uint32_t work_ms; /* how long the load runs; 0: drawn */
     uint32_t faults;  /* planted bugs: storage/txn/entry/txn_fault.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
+    bool members;     /* nodes join, leave, stay dead and lose their disks */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };
@@ -39,7 +41,7 @@ struct cluster_result {
     bool failed;
     char what[400];
     uint64_t trace_hash, events, virtual_ms;
-    uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes;
+    uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes, rosters;
 };
 
 void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);

@@ -7,6 +7,7 @@
  *       --calm                     nothing breaks
  *       --changes KIND,...         tables are changed beside the rest: all, none, or kinds of
  *                                  cluster_change.h
+ *       --members                  nodes join, leave, stay dead and lose their disks
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --verbose                  logs and faults to stderr
  * Ends with "N passed, N failed".
@@ -69,7 +70,7 @@ static void run_seed(struct cluster_config *config, bool twice, struct cluster_r
 static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
-                    "[--changes KIND,...] [--fault BITS] [--verbose]\n");
+                    "[--members] [--changes KIND,...] [--fault BITS] [--verbose]\n");
     return 2;
 }
 
@@ -83,6 +84,8 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->changes += one->changes;
     sum->boots += one->boots;
     sum->crashes += one->crashes;
+    sum->wipes += one->wipes;
+    sum->rosters += one->rosters;
     sum->virtual_ms += one->virtual_ms;
 }
 
@@ -125,6 +128,8 @@ int main(int argc, char **argv)
             o.twice = true;
         else if (!strcmp(argv[i], "--calm"))
             config->calm = true;
+        else if (!strcmp(argv[i], "--members"))
+            config->members = true;
         else if (!strcmp(argv[i], "--verbose"))
             config->verbose = true;
         else if (i + 1 == argc || !take_value(&o, argv[i], argv[i + 1]))
@@ -149,6 +154,8 @@ int main(int argc, char **argv)
            "dropped, %u changes, %u starts, %u crashes, %.0f s simulated in %.1f s\n",
            sum.committed, sum.refused, sum.unknown, sum.reads, sum.ddl, sum.changes, sum.boots,
            sum.crashes, (double)sum.virtual_ms / 1e3, seconds() - start);
+    if (config->members)
+        printf("cluster_sim: %u rosters, %u disks emptied\n", sum.rosters, sum.wipes);
     printf("%llu passed, %llu failed\n", done - bad, bad);
     return bad != 0;
 }

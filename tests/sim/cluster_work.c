@@ -6,6 +6,7 @@
 
 #include "base/core.h"
 #include "tests/sim/cluster_change.h"
+#include "tests/sim/cluster_members.h"
 #include "tests/sim/env_sim.h"
 
 enum { VOID_ID = 1000000 }; /* journal rows from here on were rolled back */
@@ -377,7 +378,7 @@ bool client_change_node(struct client *cl)
 {
     sql_close(&cl->c);
     for (int tries = 0; tries < 3; tries++)
-        if (work_connect(cl->task, &cl->c, (uint32_t)client_draw(cl, CLUSTER_NODES)))
+        if (work_connect(cl->task, &cl->c, (uint32_t)client_draw(cl, cl->w->n_nodes)))
             return true;
     return false;
 }
@@ -463,7 +464,7 @@ static void run_client(struct task *task, void *arg)
             continue;
         }
         sql_close(&cl->c);
-        if (!work_connect(task, &cl->c, (uint32_t)client_draw(cl, CLUSTER_NODES)))
+        if (!work_connect(task, &cl->c, (uint32_t)client_draw(cl, cl->w->n_nodes)))
             client_pause(cl, 100);
     }
     sql_done(&cl->c);
@@ -493,7 +494,7 @@ void work_insist(struct task *task, struct cluster_work *w, struct sql_client *c
 {
     struct err err;
     while (!w->result->failed) {
-        if (!c->sock && !work_connect(task, c, (uint32_t)prng_below(&w->prng, CLUSTER_NODES))) {
+        if (!c->sock && !work_connect(task, c, (uint32_t)prng_below(&w->prng, w->n_nodes))) {
             (void)!task_sleep(task, 50 * SIM_MS, &err);
             continue;
         }
@@ -551,7 +552,7 @@ static void make_tables(struct task *task, struct cluster_work *w)
     if (w->changes)
         change_prepare(task, w, &c);
     sql_close(&c);
-    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+    for (uint32_t node = 0; node < w->n_founders; node++)
         await_tables(task, w, &c, node);
     sql_done(&c);
 }
@@ -563,6 +564,9 @@ void cluster_work_run(struct task *task, void *arg)
     make_tables(task, w);
     w->ready = true;
     start_clients(task, w);
+    w->running += w->members;
+    if (w->members)
+        task_spawn(task_core(task), TASK_TXN, "operator", members_operate, w);
     while (!w->over) {
         if (!w->running && w->checked < w->checks) {
             cluster_check(task, w);

@@ -39,6 +39,8 @@ struct cluster_work {
     struct cluster_result *result;
     struct prng prng;
     uint32_t n_clients, tablets;
+    uint32_t n_nodes, n_founders; /* machines; those that are there from the start */
+    bool members;                 /* an operator is among the clients */
     bool verbose;
     uint32_t changes; /* kinds of schema changes beside the rest: cluster_change.h */
     bool calm;        /* nothing breaks: every statement is answered, and soon */

@@ -1,0 +1,41 @@
+#include "tests/sim/cluster_members.h"
+
+#include <string.h>
+
+#include "storage/tablet/place.h"
+#include "tests/sim/cluster_work.h"
+#include "tests/sim/env_sim.h"
+
+void members_operate(struct task *task, void *arg)
+{
+    static const char *const verbs[] = {"drain", "decommission", "decommission", "replace",
+                                        "recommission"};
+    struct cluster_work *w = arg;
+    struct client cl = {.w = w, .task = task};
+    uint32_t node = 1;
+    cl.c.answer_ns = 8 * SIM_SECOND;
+    cl.c.log = w->verbose ? stderr : NULL;
+    for (; !w->stop && !w->result->failed; client_pause(&cl, 2500)) {
+        const char *verb = verbs[client_draw(&cl, sizeof verbs / sizeof *verbs)];
+        if (strcmp(verb, "recommission") != 0) /* that takes the last order back, midway */
+            node = 1 + (uint32_t)client_draw(&cl, w->n_nodes + w->result->wipes);
+        if (client_change_node(&cl) &&
+            sql_run(task, &cl.c, "SELECT cairn_node_%s(%u)", verb, node) == SQL_REFUSED &&
+            strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
+            work_judge(w, &cl.c, verb);
+    }
+    sql_done(&cl.c);
+    w->running--;
+}
+
+uint32_t members_settled(const struct store *store)
+{
+    uint32_t held;
+    struct store_route route;
+    for (uint32_t group = 1; store_route(store, group, &route); group++)
+        if (route.n_replicas != PLACE_REPLICAS)
+            return 0;
+    bool settled = store_nodes_counted(store) == store_nodes(store) &&
+                   !store_nodes_leaving(store) && !store_groups_moving(store, &held);
+    return settled ? node_set_count(store_nodes(store)) : 0;
+}
