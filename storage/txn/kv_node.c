@@ -127,6 +127,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_serve_register(kv);
     txn_deadlock_register(kv);
     txn_upkeep_register(kv);
+    kv_sizes_register(kv);
     *out = kv;
     return 0;
 }

@@ -33,6 +33,7 @@ enum txn_method {
     TXN_METHOD_PROBE,     /* one-way: a path of waits to be followed */
     TXN_METHOD_KILL,      /* one-way: a transaction of yours is a deadlock's victim */
     TXN_METHOD_ACTIVE,    /* one-way: oldest read in use at the sender */
+    TXN_METHOD_SIZES,     /* one-way: kv_size.h */
 };
 
 enum {

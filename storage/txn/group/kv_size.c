@@ -17,39 +17,115 @@ struct kv_sizes { /* of one group, ordered by storage and shard */
     struct size of[];
 };
 
+static struct kv_sizes *make_sizes(void)
+{
+    enum { FIRST = 16 };
+    struct kv_sizes *sizes = mem_alloc(sizeof *sizes + FIRST * sizeof(struct size));
+    *sizes = (struct kv_sizes){.cap = FIRST};
+    return sizes;
+}
+
+static void add_size(struct kv_sizes **sizes, struct size size)
+{
+    if ((*sizes)->n == (*sizes)->cap) {
+        uint32_t cap = 2 * (*sizes)->cap;
+        *sizes = mem_resize(*sizes, sizeof **sizes + cap * sizeof(struct size));
+        (*sizes)->cap = cap;
+    }
+    (*sizes)->of[(*sizes)->n++] = size;
+}
+
+static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_sizes)
+{
+    assert(group <= kv->n_data_groups + 1);
+    lock_take(&kv->sizes_lock);
+    struct kv_sizes *old = kv->sizes[group];
+    kv->sizes[group] = take_sizes;
+    lock_give(&kv->sizes_lock);
+    free(old);
+}
+
 static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
     struct kv_sizes **sizes = arg;
     struct lsm_stats stats;
-    if ((*sizes)->n == (*sizes)->cap) {
-        uint32_t cap = 2 * (*sizes)->cap;
-        *sizes = mem_resize(*sizes, sizeof **sizes + cap * sizeof(struct size));
-        if (!*sizes)
-            abort();
-        (*sizes)->cap = cap;
-    }
     lsm_stats_get(lsm, &stats);
     const struct size *last = (*sizes)->n ? &(*sizes)->of[(*sizes)->n - 1] : NULL;
     assert(!last || last->storage < storage || (last->storage == storage && last->shard < shard));
-    (*sizes)->of[(*sizes)->n++] = (struct size){storage, shard, stats.rows_est, stats.bytes_est};
+    add_size(sizes, (struct size){storage, shard, stats.rows_est, stats.bytes_est});
 }
 
 void kv_sizes_note(struct txn_group *g)
 {
-    enum { FIRST = 16 };
-    struct kv *kv = g->kv;
-    if (kv->n_cores == 1 || g->sized_applied == group_applied(g->group))
+    if (g->kv->n_cores == 1 || g->sized_applied == group_applied(g->group))
         return;
     g->sized_applied = group_applied(g->group);
-    struct kv_sizes *sizes = mem_alloc(sizeof *sizes + FIRST * sizeof(struct size));
-    *sizes = (struct kv_sizes){.cap = FIRST};
+    struct kv_sizes *sizes = make_sizes();
     group_tablet_each(g->group, 0, note_tablet, &sizes);
-    uint32_t id = group_id(g->group);
-    lock_take(&kv->sizes_lock);
-    struct kv_sizes *old = kv->sizes[id];
-    kv->sizes[id] = sizes;
-    lock_give(&kv->sizes_lock);
-    free(old);
+    replace_sizes(g->kv, group_id(g->group), sizes);
+}
+
+static void put_tablet(void *message, uint64_t storage, uint16_t shard, struct lsm *lsm)
+{
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    buf_put_varint(message, storage);
+    buf_put_varint(message, shard);
+    buf_put_varint(message, stats.rows_est);
+    buf_put_varint(message, stats.bytes_est);
+}
+
+void kv_sizes_tell(struct txn_group *g, struct core *core)
+{
+    struct kv *kv = g->kv;
+    struct store_route route;
+    struct buf message = {0};
+    node_set without = store_nodes(kv->store) & ~node_set_of(kv->self);
+    bool known = store_route(kv->store, group_id(g->group), &route);
+    assert(known);
+    for (uint32_t i = 0; i < route.n_replicas; i++)
+        without &= ~node_set_of(route.nodes[i]);
+    if (!without)
+        return;
+    buf_put_varint(&message, group_id(g->group));
+    group_tablet_each(g->group, 0, put_tablet, &message);
+    struct rpc_call call = {.method = TXN_METHOD_SIZES,
+                            .cls = RPC_STATEMENT,
+                            .msg = message.data,
+                            .msg_len = message.len};
+    while ((call.to = node_set_next(without, call.to)))
+        if (rpc_version_of(kv->rpc, call.to).level >= STORE_ROSTER_LEVEL)
+            (void)rpc_send(core, kv->rpc, &call); /* else next time */
+    buf_done(&message);
+}
+
+static int serve_sizes(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                       struct err *err)
+{
+    struct kv *kv = ctx;
+    struct buf_reader r = buf_reader_of(in->msg, in->msg_len);
+    uint64_t group = buf_take_varint(&r);
+    if (!atomic_load(&kv->ready))
+        return 0;
+    struct kv_sizes *sizes = make_sizes();
+    while (buf_reader_left(&r) && !r.bad) {
+        struct size size = {.storage = buf_take_varint(&r)};
+        size.shard = (uint16_t)buf_take_varint(&r);
+        size.rows = buf_take_varint(&r);
+        size.bytes = buf_take_varint(&r);
+        add_size(&sizes, size);
+    }
+    if (r.bad || group > kv->n_data_groups + 1) {
+        free(sizes);
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "sizes of tablets are malformed");
+    }
+    replace_sizes(kv, (uint32_t)group, sizes);
+    return 0;
+}
+
+void kv_sizes_register(struct kv *kv)
+{
+    rpc_handle(kv->rpc, TXN_METHOD_SIZES, "txn_sizes", serve_sizes, kv);
 }
 
 void kv_sizes_done(struct kv *kv)
@@ -87,9 +163,7 @@ void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, 
     for (uint32_t i = 0; i < schema->n_shards; i++) {
         uint32_t group = kv_group_of(kv, schema, i);
         struct group *local = store_group(kv->store, group);
-        if (!local)
-            continue;
-        if (store_group_core(kv->store, group) != core_running()) {
+        if (!local || store_group_core(kv->store, group) != core_running()) {
             add_noted(kv, group, schema->id, (uint16_t)i, rows, bytes);
             continue;
         }

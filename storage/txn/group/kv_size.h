@@ -3,6 +3,10 @@
  * A tablet's statistics belong to its core. A core that is asked about its own looks; for the
  * others each core writes down, in the rhythm of upkeep, what its groups hold (one more thing that
  * cores share under a lock). Such an estimate is up to a second old: good enough for a plan.
+ *
+ * Nodes without a replica get their notes from the group's leader:
+ *
+ *     varint group | for each tablet, in order: varint storage, shard, rows, bytes
  */
 #ifndef CAIRN_STORAGE_TXN_KV_SIZE_H
 #define CAIRN_STORAGE_TXN_KV_SIZE_H
@@ -11,6 +15,9 @@
 
 /* On the group's core: if anything was applied since the last time. */
 void kv_sizes_note(struct txn_group *g);
+/* At its leader, now and then. */
+void kv_sizes_tell(struct txn_group *g, struct core *core);
+void kv_sizes_register(struct kv *kv);
 void kv_sizes_done(struct kv *kv);
 
 #endif

@@ -420,6 +420,8 @@ static void tend_threshold(struct task *task, struct txn_group *g)
 static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
 {
     raft_term term = g->term;
+    if (turn % 2 == 0)
+        kv_sizes_tell(g, task_core(task));
     tend_prepared(g);
     tend_locks(task, g, term);
     tend_spilled(task, g, term);
