@@ -45,6 +45,7 @@ static const char help_text[] =
     "  --settings FILE        lines of name = value, the names as in SHOW ALL\n"
     "  --accept-loss          a node that is alone goes on without what its damaged log lost; it "
     "says first what that is\n"
+    "  --recover plan         the other nodes are lost for good: says how this one goes on alone\n"
     "  --insecure             no TLS and no passwords: whoever reaches the port is let in. "
     "Required for now\n"
     "\n"
@@ -69,7 +70,7 @@ static const char help_text[] =
     "Exit codes: 0 stopped, 1 could not start, 2 wrong arguments, 70 the store failed.\n";
 
 struct options {
-    const char *store, *sql, *rpc, *http, *join, *dir, *settings;
+    const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover;
     int cores, nodes, sql_port;
     bool insecure, no_shell, accept_loss;
 };
@@ -105,6 +106,7 @@ static int read_options(int argc, char **argv, struct options *o)
         {"--rpc", .text = &o->rpc, .only = "start"},
         {"--http", .text = &o->http, .only = "start"},
         {"--join", .text = &o->join, .only = "start"},
+        {"--recover", .text = &o->recover, .only = "start"},
         {"--dir", .text = &o->dir, .only = "demo"},
         {"--settings", .text = &o->settings},
         {"--cores", .number = &o->cores, .lo = 1, .hi = 256},
@@ -267,6 +269,7 @@ static int start_server(const struct options *o)
                                               .join = o->join,
                                               .settings = o->settings,
                                               .accept_loss = o->accept_loss,
+                                              .recover = o->recover,
                                               .ready = say_ready,
                                               .fail = note_failed,
                                               .fatal = end_at_once,
@@ -290,6 +293,9 @@ static int start_server(const struct options *o)
     obey_signals(&server, &signals);
     runtime_join(runtime);
     env_uv_destroy(server.node.env);
+    if (o->recover && !server.exit_code)
+        fputs(buf_text(&server.node.report), stdout);
+    buf_done(&server.node.report);
     return server.exit_code;
 }
 

@@ -18,6 +18,7 @@
 #include "server/sql/session/activity.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/steward.h"
+#include "storage/placement/survivor.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/txn/kv_node.h"
 
@@ -231,7 +232,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct placement_config placement = {.rpc = node->rpc,
                                          .dir = node->dir,
                                          .log = node->sql.log,
-                                         .join = node->config.join,
+                                         .join = node->config.recover ? NULL : node->config.join,
                                          .rpc_address = node->config.rpc,
                                          .sql_address = node->config.sql,
                                          .http_address = node->config.http};
@@ -457,6 +458,18 @@ static void watch_stalls(struct node *node)
                      (uint64_t)set->core_stall_abort_ms * 1000000);
 }
 
+static int recover_alone(struct task *task, struct node *node, struct err *err)
+{
+    struct survivor survivor = {.dir = node->dir, .word = node->config.recover};
+    if (!node->dir->identity.complete)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "directory \"%s\" holds nothing to recover", node->config.store);
+    int rc = open_store(task, node, err);
+    survivor.store = node->store;
+    survivor.answering = placement_met(node->placement);
+    return rc ? rc : survivor_recover(task, &survivor, &node->report, err);
+}
+
 static int start_node(struct task *task, struct node *node, struct err *err)
 {
     int rc = check_addresses(task, node, err);
@@ -468,6 +481,8 @@ static int start_node(struct task *task, struct node *node, struct err *err)
         rc = http_listen(task, &node->sql, node->config.http, &node->http, err);
     if (!rc)
         rc = open_rpc(task, node, err);
+    if (!rc && node->config.recover)
+        return recover_alone(task, node, err);
     if (!rc)
         rc = open_store(task, node, err);
     if (!rc)
@@ -607,14 +622,14 @@ void node_run(struct task *task, void *arg)
     on_each_core(task, node, open_core, &node->sql);
     if (!rc)
         rc = start_node(task, node, &err);
-    if (!rc) {
+    if (!rc && !node->config.recover) {
         atomic_store(&node->sql.accepting, true);
         atomic_store(&node->is_ready, true);
         watch_stalls(node);
         log_event(node->sql.log, LOG_INFO, "ready", LOG_TEXT("sql", node->config.sql));
         node->config.ready(node->config.arg);
         serve(task, node);
-    } else if (!atomic_load(&node->stop_asked)) {
+    } else if (rc && (node->config.recover || !atomic_load(&node->stop_asked))) {
         node->failed = true;
         node->config.fail(node->config.arg, &err);
     }

@@ -41,6 +41,7 @@ struct node_config {
     const char *settings;                           /* file of "name = value" lines; NULL = none */
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
     bool accept_loss; /* store_config */
+    const char *recover; /* the node does not serve, but does this and ends: survivor.h */
     uint64_t build;   /* struct rpc_version */
     uint32_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
     /* Called once each, from a fiber; arg is passed through. */
@@ -71,6 +72,7 @@ struct node {
     bool behind;                 /* main fiber: ddl_check_storages was left to be asked again */
     struct listener **listeners; /* one a core */
     struct http *http;
+    struct buf report; /* of config.recover; the caller frees it */
 };
 
 /* The main fiber: task_fn of runtime_start. arg: a zeroed struct node with config and env set. */

@@ -35,6 +35,7 @@ struct placement {
     uint64_t nonce;
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
     bool stopped, joins;
+    node_set met;
     struct task *announcer;
     /* While the cluster is formed: what the last round heard of each address; "" = all is well. */
     char (*missing)[PLACEMENT_WHY_MAX];
@@ -448,9 +449,16 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
         complain_at += COMPLAIN_MS * MS;
         complain(p);
     }
+    for (uint32_t i = 0; stands && i < p->list.count; i++)
+        p->met |= stands[i].nonce != p->nonce ? node_set_of(stands[i].node_id) : 0;
     memset(p->missing, 0, STORE_NODES_MAX * sizeof *p->missing);
     free(stands);
     return rc;
+}
+
+node_set placement_met(const struct placement *p)
+{
+    return p->met;
 }
 
 /* ---- the registry ---- */

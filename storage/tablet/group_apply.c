@@ -219,7 +219,7 @@ static void apply_roster(struct group *group, const uint8_t *bytes, size_t size_
     const uint8_t *last;
     size_t last_bytes;
     uint32_t version = group_roster(group, &last, &last_bytes);
-    if (store_identity_roster_version(bytes, size_bytes) == version + 1)
+    if (store_identity_roster_version(bytes, size_bytes) > version)
         state_map_put(&group->state, roster_key, sizeof roster_key, bytes, size_bytes);
 }
 

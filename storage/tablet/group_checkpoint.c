@@ -573,6 +573,36 @@ static int judge_loss(struct task *task, struct group *group, struct recovered *
                        info.end_term > term ? info.end_term : term, err);
 }
 
+/* All others are gone and the group has not heard of it: an operator has given them up
+ * (storage/placement/survivor.h). One more entry makes this replica the only voter. */
+static int go_on_alone(struct task *task, struct group *group, struct recovered *rec,
+                       struct err *err)
+{
+    struct raft_conf conf = group->conf;
+    node_set self = node_set_of(group->store->node);
+    size_t len;
+    for (size_t i = 0; i < rec->count; i++) {
+        const struct raft_entry *e = rec->entries[i];
+        if (e->kind == RAFT_ENTRY_CONF &&
+            raft_conf_decode(e->bytes, e->size_bytes, &conf, &len, err))
+            return err->code;
+    }
+    if (group_conf_nodes(&conf, RAFT_VOTER | RAFT_VOTER_OUTGOING) == self)
+        return 0;
+    uint8_t bytes[RAFT_CONF_ENCODED_MAX];
+    raft_term term = rec->count ? rec->entries[rec->count - 1]->term : group->checkpoint_term;
+    group_conf_make(self, &conf);
+    conf.index = group->checkpoint + rec->count + 1;
+    len = raft_conf_encode(&conf, bytes);
+    struct raft_entry *entry = raft_entry_create(RAFT_ENTRY_CONF, bytes, (uint32_t)len);
+    entry->index = conf.index;
+    entry->term = term ? term : 1;
+    rec->entries = mem_resize(rec->entries, (rec->count + 1) * sizeof(struct raft_entry *));
+    rec->entries[rec->count++] = entry;
+    struct wal_write write = {.group = group->id, .entries = &entry, .n_entries = 1};
+    return wal_append_wait(task, group->store->wal, &write, err);
+}
+
 int group_recover(struct task *task, struct group *group, struct err *err)
 {
     int rc = load_checkpoint(task, group, err);
@@ -584,6 +614,8 @@ int group_recover(struct task *task, struct group *group, struct err *err)
         rc = recover_log(task, group, &rec, &hard_state, err);
     if (!rc)
         rc = judge_loss(task, group, &rec, &hard_state, err);
+    if (!rc && store_is_alone(group->store))
+        rc = go_on_alone(task, group, &rec, err);
     if (!rc)
         rc = start_raft(group, &hard_state, &rec, err);
     if (rc == ERR_DATA_CORRUPTED && rec.entries && !store_is_alone(group->store)) {

@@ -177,7 +177,7 @@ struct store_report store_report_of(const struct store *store, uint32_t node);
 /* *leads: this node leads group 1, and its identity has the newest roster now. */
 int store_roster_refresh(struct task *task, struct store *store, bool *leads,
                          struct err *err) MUST_CHECK;
-/* It counts if it follows the last one by version. *taken false: not so far; it may still. */
+/* It counts if none of its version came first. *taken false: not so far; it may still. */
 int store_roster_propose(struct task *task, struct store *store, const struct store_identity *next,
                          bool *taken, struct err *err) MUST_CHECK;
 
@@ -193,6 +193,10 @@ bool store_has_quorum(const struct store *store);
 /* The same, without a moment of having none since then (store_clock_us): what was read then is
  * still what a quorum would let this node go by. */
 bool store_has_quorum_since(const struct store *store, uint64_t since_us);
+/* For how long it has had none. */
+uint64_t store_cut_off_ms(const struct store *store);
+/* Gives the error a hint that names those of these nodes that are not alive; returns its code. */
+int store_name_silent(const struct store *store, node_set among, struct err *err);
 uint64_t store_clock_us(const struct store *store);
 /* May `node` still believe in this node's support, or could it `grace_us` ago? False once the last
  * answer it got from here has run out, whoever else supports it. */

@@ -116,6 +116,7 @@ struct store {
     _Atomic uint32_t live_changes;
     _Atomic uint64_t quorum_since_us; /* a majority has supported us without a lapse since then */
     _Atomic uint64_t quorum_until_us; /* and does until then */
+    _Atomic uint64_t cut_off_ms;      /* without one; in turns, so a pause here adds nothing */
     _Atomic bool stopping;
     _Atomic bool failed;
     _Atomic bool disk_full;
@@ -147,7 +148,7 @@ static inline bool store_disk_is_full(const struct store *store)
 /* No other node could have a copy of anything. */
 static inline bool store_is_alone(const struct store *store)
 {
-    return node_set_count(atomic_load(&store->known)) == 1;
+    return atomic_load(&store->known) == node_set_of(store->node);
 }
 
 static inline bool store_has_bug(const struct store *store, enum store_bug bug)

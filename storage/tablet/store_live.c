@@ -177,6 +177,7 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
             rpc_peer_silent(store->rpc, node);
         }
     }
+    store->cut_off_ms = store_has_quorum(store) ? 0 : store->cut_off_ms + STORE_HEARTBEAT_MS;
     tend_fence(store);
     if (++store->live_turns % IDLE_TICK_EVERY == 0)
         wal_idle_tick(store->wal);
@@ -360,6 +361,25 @@ bool store_has_quorum_since(const struct store *store, uint64_t since_us)
 {
     return store->n_nodes == 1 ||
            (store_has_quorum(store) && atomic_load(&store->quorum_since_us) < since_us);
+}
+
+uint64_t store_cut_off_ms(const struct store *store)
+{
+    return atomic_load(&store->cut_off_ms);
+}
+
+int store_name_silent(const struct store *store, node_set among, struct err *err)
+{
+    struct buf names = {0};
+    uint32_t n = 0;
+    for (uint32_t node = 0; (node = node_set_next(among, node));)
+        if (!store_node_alive(store, node))
+            buf_printf(&names, "%s%u", n++ ? ", " : "", node);
+    if (n)
+        err_hint(err, "There is no answer from node%s %s: see cairnctl status.", n > 1 ? "s" : "",
+                 buf_text(&names));
+    buf_done(&names);
+    return err->code;
 }
 
 uint64_t store_clock_us(const struct store *store)

@@ -6,9 +6,10 @@
 #   node_pid N, node_url N     and node_http N, node_store N: what `cairnd demo` said about node N
 #   kill_node N                kill -9
 #   stop_node N                SIGTERM; returns when it has ended
-#   start_node N               a dead node again, with the command a user would type
+#   start_node N [OPTION...]   a dead node again, with the command a user would type
 #   leader_of TABLE            the node that leads the table's first tablet
 #   wait_healthy               until every node is alive and every replica has caught up
+#   eventually COMMAND...      until it succeeds; after some minutes the script fails
 #   start_load, stop_load      clients that write all the time (load.c); their book is $BOOK
 #   check_load [ALLOWED]       is everything they were told true, asked through each node?
 #   check NAME WANTED GOT      counts a comparison
@@ -118,12 +119,14 @@ stop_node() {
     done
 }
 start_node() {
-    address=$(node_url "$1" | sed 's#.*@\([^/]*\)/.*#\1#')
-    "$BUILD/cairnd" start --store "$(node_store "$1")" --sql "$address" --rpc "$(of_node "$1" rpc)" \
-        --http "$(node_http "$1")" --join "$(sed -n 's/.*rpc=\([^ ]*\).*/\1/p' "$DIR/demo.log" |
-            paste -sd, -)" --cores "${CORES:-1}" --settings "$DIR/settings" --insecure >>"$(node_store "$1").log" 2>&1 &
+    node=$1
+    shift
+    address=$(node_url "$node" | sed 's#.*@\([^/]*\)/.*#\1#')
+    "$BUILD/cairnd" start --store "$(node_store "$node")" --sql "$address" --rpc "$(of_node "$node" rpc)" \
+        --http "$(node_http "$node")" --join "$(sed -n 's/.*rpc=\([^ ]*\).*/\1/p' "$DIR/demo.log" |
+            paste -sd, -)" --cores "${CORES:-1}" --settings "$DIR/settings" --insecure "$@" >>"$(node_store "$node").log" 2>&1 &
     STARTED="$STARTED $!"
-    sed -i "s/^node $1 pid=[0-9]*/node $1 pid=$!/" "$DIR/demo.log"
+    sed -i "s/^node $node pid=[0-9]*/node $node pid=$!/" "$DIR/demo.log"
 }
 
 status() {
@@ -137,6 +140,15 @@ wait_healthy() {
         [ "$i" -lt 300 ] || { echo "not healthy after 30 s:"; cat "$DIR/status"; return 1; }
         sleep 0.1
     done
+}
+eventually() {
+    for _ in $(seq 900); do
+        "$@" >"$DIR/said" 2>&1 && return
+        sleep 0.1
+    done
+    cat "$DIR/said"
+    round_is "never: $*" 1
+    end_rounds
 }
 
 make_tables() {

@@ -12,16 +12,6 @@ machine() {
     echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
         "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
 }
-# eventually COMMAND...
-eventually() {
-    for _ in $(seq 900); do
-        "$@" >"$DIR/said" 2>&1 && return
-        sleep 0.1
-    done
-    cat "$DIR/said"
-    round_is "never: $*" 1
-    end_rounds
-}
 serves() { eventually sql "$(node_url "$1")" -c 'SELECT 1'; }
 ctl() { status "$@" >"$DIR/said" 2>&1; echo "$? $(tail -n 1 "$DIR/said")"; }
 lie_on() { [ "$(status tablet ls --plain | cut -f 6 | sort -u)" = "$1" ]; }
@@ -58,7 +48,8 @@ eventually lie_on '1 2 4'
 machine 4
 start_node 4
 serves 4
-sql "$(node_url 4)" -c 'CREATE INDEX ON acked (writer)' || failed=$((failed + 1))
+eventually sql "$(node_url 4)" -c "SELECT 1 / pg_relation_size('acked')" # it has no copy of it
+eventually sql "$(node_url 4)" -c 'CREATE INDEX ON acked (writer)'
 check 'decommissioned' '0 node 1 has left the cluster' "$(ctl node decommission 1 --wait)"
 eventually lie_on '2 4 5'
 eventually grep -q left_cluster "$(node_store 1).log"

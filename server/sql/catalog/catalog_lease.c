@@ -7,11 +7,10 @@
 #define CALL_NS (1000 * MS)
 #define FORWARD_NS (500 * MS)
 #define AGAIN_NS (10 * MS)
-#define QUORUM_NS (10000 * MS)
 #define WATCH_NS (100 * MS)
 #define LOAD_NS (UINT64_C(10000) * MS)
 
-enum { GRACE_US = 1000000 };
+enum { GRACE_US = 1000000, CUT_OFF_MS = 3000 };
 
 /* What a node that was asked to pass a message on answers. */
 enum forwarded { NOT_REACHED, SUPPORT_OVER, ANSWERED, ANSWERED_YES };
@@ -25,13 +24,14 @@ static bool holds(const struct sql_node *node)
 
 static int wait_for_quorum(struct task *task, struct sql_node *node, struct err *err)
 {
-    mono_ns until = env_mono_ns(node->env) + QUORUM_NS;
     while (!store_has_quorum(node->store)) {
         if (atomic_load(&node->stopping))
             return err_set(err, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
-        if (env_mono_ns(node->env) >= until)
-            return err_set(err, ERR_CANNOT_CONNECT_NOW,
-                           "this node is cut off from the majority of the cluster");
+        if (store_cut_off_ms(node->store) >= CUT_OFF_MS) {
+            err_set(err, ERR_CANNOT_CONNECT_NOW,
+                    "this node is cut off from the majority of the cluster");
+            return store_name_silent(node->store, store_nodes_counted(node->store), err);
+        }
         int rc = task_sleep(task, AGAIN_NS, err);
         if (rc)
             return rc;
