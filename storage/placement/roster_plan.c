@@ -240,7 +240,7 @@ static void describe_leaving(const struct store_identity *id, const struct roste
             i + 1);
         return;
     }
-    if (!count_copies(id, out->node) && is_settled(id, sight))
+    if (!out->changed && !count_copies(id, out->node) && is_settled(id, sight))
         say(out, "its copies are elsewhere, the other nodes are being told");
     else if (awaited)
         say(out, "its copies are made anew, but node %u is down", node_set_next(awaited, 0));

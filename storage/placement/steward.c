@@ -131,6 +131,7 @@ static void run_steward(struct task *task, void *arg)
 struct obeying {
     struct steward *steward;
     struct roster_order order;
+    node_id from;
     struct rpc_out *out;
     struct err *err;
     int rc;
@@ -144,10 +145,11 @@ static void obey(struct task *task, void *arg)
     struct roster_outcome outcome;
     bool leads = false;
     o->rc = store ? store_roster_refresh(task, store, &leads, o->err) : 0;
-    if (!o->rc && !leads)
-        o->rc = refuse_for_now(o->err);
-    if (!o->rc && o->order.verb == ROSTER_JOIN)
+    if (!o->rc && leads && o->order.verb == ROSTER_JOIN)
         o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
+    /* A newcomer that has dialled a node that is gone would take its address for ours. */
+    if (!o->rc && !(leads && node_set_has(store_nodes(store), o->from)))
+        o->rc = refuse_for_now(o->err);
     if (!o->rc)
         o->rc = decide(task, s, store, &o->order, &outcome, o->err);
     if (o->rc)
@@ -188,7 +190,7 @@ static int pass_on(struct task *task, struct steward *s, const struct buf *msg,
 static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
                     struct err *err)
 {
-    struct obeying o = {.steward = ctx, .out = out, .err = err};
+    struct obeying o = {.steward = ctx, .from = in->from, .out = out, .err = err};
     int rc = roster_order_take(in->msg, in->msg_len, &o.order, err);
     if (rc)
         return rc;

@@ -24,6 +24,17 @@ void members_operate(struct task *task, void *arg)
             strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
             work_judge(w, &cl.c, verb);
     }
+    /* A node that was to be replaced, came back and has no successor waits for his word. */
+    struct err err;
+    (void)!task_sleep(task, 20 * SIM_SECOND, &err);
+    for (node = 1; node <= w->n_nodes + w->result->wipes; node++)
+        for (int tries = 0; tries < 3; tries++)
+            if (client_change_node(&cl))
+                sql_run(
+                    task, &cl.c,
+                    "SELECT cairn_node_recommission(%u) WHERE cairn_node_replace(%u, true)::text "
+                    "LIKE '%%start one with%%'",
+                    node, node);
     sql_done(&cl.c);
     w->running--;
 }
