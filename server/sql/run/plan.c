@@ -102,7 +102,6 @@ bool plan_holds(struct session *s, struct cached_plan *p)
     for (uint32_t i = 0; i < p->n_depends; i++)
         if (catalog_view_version(&s->view, p->depends[i]) != p->versions[i])
             return false;
-    p->catalog_number = s->view_number;
     return true;
 }
 

@@ -3,10 +3,11 @@
  *   key := search path OIDs, database, role, hash of plan-relevant settings, the same of those its
  *          constants are read by, parameter types, statement text
  *
- * A plan found is good while the versions of the objects it depends on are those it was made with;
- * after a change of the catalog they are compared once. What was the best way into a table of ten
- * rows may be the worst into one of a million: plans whose tables have changed their size by much
- * are made anew, looked at once a second. Least recently used ones go when there are too many. */
+ * A plan found is good for the catalog it was made from: in the next one its text may mean other
+ * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
+ * What was the best way into a table of ten rows may be the worst into one of a million: plans
+ * whose tables have changed their size by much are made anew, looked at once a second. Least
+ * recently used ones go when there are too many. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -99,7 +100,7 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     struct cached_plan *p = hashmap_get(&cache->by_key, key->data, key->len);
     if (!p)
         return NULL;
-    if (!plan_holds(s, p)) {
+    if (p->catalog_number != s->view_number) {
         forget(cache, p);
         return NULL;
     }

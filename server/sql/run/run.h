@@ -33,7 +33,7 @@ struct cached_plan {
     const uint8_t *locks;        /* enum kv_table_lock of each */
     const uint8_t *schema_locks; /* of each storage the plan reads or writes */
     uint64_t *versions;
-    uint64_t catalog_number; /* session.view_number the versions were compared at */
+    uint64_t catalog_number; /* session.view_number it was made at */
     uint64_t *rows;          /* of the plan's storages, when it was made */
     mono_ns sized;           /* they were last looked at */
     bool outgrown;           /* by them */
