@@ -102,14 +102,23 @@ static int in_as_list(struct binder *b, struct expr **items, uint32_t n, const s
     for (uint32_t i = 0; i < n; i++)
         if (!coerce_possible(items[i]->type, type, COERCE_IMPLICIT))
             return 0;
+    /* One item is an equality, whose operator may take other types than the common one. */
+    if (n == 2 && items[1]->type != TYPE_UNKNOWN &&
+        !type_is_equal_alike(items[0]->type, items[1]->type))
+        return 0;
+    /* No operator rounds another number to a real: both meet as double precision. */
+    bool widens = type == TYPE_FLOAT4 && items[0]->type != type && items[0]->type != TYPE_UNKNOWN;
+    uint32_t compared = widens ? TYPE_FLOAT8 : type;
     struct expr *e = expr_new(b->arena, EXPR_IN, TYPE_BOOL, -1, n);
     for (uint32_t i = 0; i < n; i++) {
-        int rc = coerce_to(b, items[i], type, -1, COERCE_IMPLICIT, &e->args[i], err);
+        int rc = coerce_to(b, items[i], i ? type : compared, -1, COERCE_IMPLICIT, &e->args[i], err);
+        if (rc == 0 && widens)
+            rc = coerce_to(b, e->args[i], compared, -1, COERCE_IMPLICIT, &e->args[i], err);
         if (rc)
             return rc;
     }
     *out = e;
-    return resolve_equal(b, type, &e->func, &e->oper, at, err);
+    return resolve_equal(b, compared, &e->func, &e->oper, at, err);
 }
 
 static int bind_in_rows(struct binder *b, struct scope *s, const struct ast_a_expr *e, bool negated,
