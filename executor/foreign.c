@@ -55,7 +55,7 @@ static int report_foreign(struct target *t, const struct plan_foreign_key *f, st
 }
 
 /* The equal value of another type; false: it has none. Integers directly, others by their text,
- * which must lead back. */
+ * which must lead back unless they are rounded to a float, as a cast does. */
 static bool convert_key(struct exec *x, uint32_t from, const struct datum *value, uint32_t to,
                         struct arena *arena, struct datum *out)
 {
@@ -77,6 +77,10 @@ static bool convert_key(struct exec *x, uint32_t from, const struct datum *value
         text.len--;
     if (rc == 0)
         rc = type_in(target_env(x), to, -1, buf_text(&text), text.len, arena, out, &ignored);
+    if (to == TYPE_FLOAT4 || to == TYPE_FLOAT8) {
+        buf_done(&text);
+        return rc == 0;
+    }
     buf_reset(&text);
     if (rc == 0)
         rc = type_out(target_env(x), to, out, &text, &ignored);
@@ -102,6 +106,15 @@ static uint32_t own_type(const struct target *t, const struct plan_foreign_key *
     return t->cols[plan_list_get(&t->x->plan->plan, f->columns, k)]->type_oid;
 }
 
+/* A column of a fixed scale would round another number to one of its keys. */
+static bool fits_numeric(int32_t typmod, const struct datum *value, struct arena *arena)
+{
+    struct datum stored;
+    struct err ignored;
+    return type_store(TYPE_NUMERIC, typmod, value, arena, &stored, &ignored) == 0 &&
+           type_compare(TYPE_NUMERIC, value, &stored) == 0;
+}
+
 /* The values as the searched columns hold them; false: one cannot be there. */
 static bool convert_keys(struct target *t, const struct plan_foreign_key *f,
                          const struct datum *own, struct arena *arena, struct datum *out)
@@ -110,6 +123,9 @@ static bool convert_keys(struct target *t, const struct plan_foreign_key *f,
         uint32_t from = own_type(t, f, k), to = plan_list_get(&t->x->plan->plan, f->other_types, k);
         out[k] = own[k];
         if (from != to && !convert_key(t->x, from, &own[k], to, arena, &out[k]))
+            return false;
+        int32_t typmod = (int32_t)plan_list_get(&t->x->plan->plan, f->other_typmods, k);
+        if (to == TYPE_NUMERIC && !fits_numeric(typmod, &out[k], arena))
             return false;
     }
     return true;

@@ -59,15 +59,30 @@ static void put_table(struct session *s, const struct cat_object *table, struct 
     system_def_relation(&s->view, table, true, sql);
 }
 
-/* "a" = $1 AND "b" = $2 */
-static void put_match(const struct cat_object *table, const int32_t *columns, uint32_t n,
-                      struct buf *sql)
+/* A child's value is compared in its parent's type. These are the pairs for which = would take
+ * another. */
+static const char *cast_to_parent(uint32_t type, uint32_t parent)
 {
+    if (type == parent)
+        return "";
+    if (parent == TYPE_FLOAT4 && type != TYPE_FLOAT8)
+        return "::pg_catalog.float4";
+    return parent == TYPE_BPCHAR ? "::pg_catalog.bpchar" : "";
+}
+
+/* "a" = $1 AND "b" = $2; types: of the parameters. */
+static void put_match(const struct key *k, const struct cat_object *table, const int32_t *columns,
+                      const uint32_t *types, struct buf *sql)
+{
+    const struct cat_constraint *c = k->constraint;
     buf_put_text(sql, " WHERE ");
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *column = cat_column_at(table->relation, columns[i]);
+        uint32_t parent = cat_column_at(k->parent->relation, c->ref_columns[i])->type_oid;
         buf_put_text(sql, i ? " AND " : "");
-        system_def_name(sql, cat_column_at(table->relation, columns[i])->name);
-        buf_printf(sql, " = $%u", i + 1);
+        system_def_name(sql, column->name);
+        buf_printf(sql, "%s = $%u%s", cast_to_parent(column->type_oid, parent), i + 1,
+                   cast_to_parent(types[i], parent));
     }
 }
 
@@ -86,7 +101,7 @@ static void put_action(struct session *s, const struct key *k, const struct exec
         else
             buf_put_text(sql, e->action == 'n' ? " = NULL" : " = DEFAULT");
     }
-    put_match(k->child, c->columns, c->n_columns, sql);
+    put_match(k, k->child, c->columns, e->types, sql);
 }
 
 /* ---- actions ---- */
@@ -182,16 +197,17 @@ static int count_rows(void *ctx, struct batch *batch, struct err *err)
     return 0;
 }
 
-static int any_row(struct task *task, struct session *s, const struct cat_object *table,
-                   const int32_t *columns, const struct foreign_wait *w, const char *rest,
-                   bool *any, struct err *err)
+static int any_row(struct task *task, struct session *s, const struct key *k, bool of_parent,
+                   const struct foreign_wait *w, const char *rest, bool *any, struct err *err)
 {
+    const struct cat_object *table = of_parent ? k->parent : k->child;
+    const int32_t *columns = of_parent ? k->constraint->ref_columns : k->constraint->columns;
     struct buf sql = {0};
     uint64_t n = 0;
     buf_put_text(&sql, "SELECT 1 FROM ONLY ");
     put_table(s, table, &sql);
     buf_put_text(&sql, " AS x");
-    put_match(table, columns, w->n, &sql);
+    put_match(k, table, columns, w->types, &sql);
     buf_put_text(&sql, rest);
     int rc =
         statement_run_text(task, s, buf_text(&sql), w->types, w->key, w->n, count_rows, &n, err);
@@ -252,7 +268,7 @@ static int see_parent(struct task *task, struct session *s, const struct foreign
     if (w->reverse || s->txn.isolation == KV_READ_COMMITTED)
         return 0;
     s->txn.reads_latest = false;
-    int rc = any_row(task, s, k->parent, k->constraint->ref_columns, w, " LIMIT 1", seen, err);
+    int rc = any_row(task, s, k, true, w, " LIMIT 1", seen, err);
     s->txn.reads_latest = true;
     return rc;
 }
@@ -263,13 +279,12 @@ static int settle_one(struct task *task, struct session *s, const struct foreign
     bool seen, any = false;
     int rc = see_parent(task, s, w, k, &seen, err);
     if (!rc && seen)
-        rc =
-            any_row(task, s, k->parent, k->constraint->ref_columns, w, " FOR KEY SHARE", &any, err);
+        rc = any_row(task, s, k, true, w, " FOR KEY SHARE", &any, err);
     if (rc || any)
         return rc;
     /* Somebody may be about to delete the row that points at a removed key. */
-    rc = any_row(task, s, k->child, k->constraint->columns, w,
-                 w->reverse ? " LIMIT 1 FOR KEY SHARE" : " LIMIT 1", &any, err);
+    rc = any_row(task, s, k, false, w, w->reverse ? " LIMIT 1 FOR KEY SHARE" : " LIMIT 1", &any,
+                 err);
     if (rc || !any)
         return rc;
     if (seen && !w->reverse && s->txn.isolation != KV_READ_COMMITTED)
