@@ -593,7 +593,7 @@ static int check_key(struct foreign_keys *fk, const struct plan_foreign_key *f, 
         return cascade_moves(fk, f, &read, err);
     struct arena arena;
     struct row_table added;
-    bool may_stay = f->reverse && !f->action && fk->added.n;
+    bool may_stay = f->reverse && !f->action && !f->restricts && fk->added.n;
     if (rc || bug_if(f->columns.n > FOREIGN_COLUMNS_MAX, err))
         return err->code;
     arena_init(&arena, x->env.account);

@@ -142,6 +142,7 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                                  .reverse = reverse,
                                  .deferrable = c->deferrable && (!reverse || action != 'r'),
                                  .action = action == 'r' || action == 'a' ? 0 : action,
+                                 .restricts = action == 'r',
                                  .match_full = c->match == 'f',
                                  .full_scan = !x};
     for (uint32_t k = 0; k < n; k++) {

@@ -50,6 +50,7 @@ struct plan_foreign_key {
     bool reverse;
     bool match_full;
     bool deferrable;
+    bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
     char action;     /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
     uint16_t schema; /* the storage searched: the parent's key, or the child's index or table */
     struct plan_list columns;       /* full-row positions of this side */
