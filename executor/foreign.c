@@ -557,7 +557,10 @@ static int cascade_moves(struct foreign_keys *fk, const struct plan_foreign_key 
 
 /* ---- all keys of a statement ---- */
 
-/* other: the same rows' other versions, or NULL. stay: keys that are there still, or NULL. */
+enum { PARENTS_KEPT_MAX = 16384 };
+
+/* other: the same rows' other versions, or NULL. stay: keys that need no look, or NULL: a parent's
+ * that are there still; a child's that were looked for before, and are locked or waited for. */
 static int check_batch(struct foreign_keys *fk, const struct plan_foreign_key *f,
                        struct kv_read *read, struct batch *rows, struct batch *other,
                        struct row_table *stay, struct err *err)
@@ -569,7 +572,8 @@ static int check_batch(struct foreign_keys *fk, const struct plan_foreign_key *f
     for (uint32_t r = 0; r < rows->n_rows && !rc; r++) {
         if (other && same_key(fk->t, f, rows, r, other, r))
             continue;
-        if (stay && row_table_find(stay, keys, r, hashes[r], false, &added) != NO_MOVE)
+        bool keeps = stay && !f->reverse && stay->n < PARENTS_KEPT_MAX;
+        if (stay && row_table_find(stay, keys, r, hashes[r], keeps, &added) != NO_MOVE && !added)
             continue;
         rc = check_row(fk, f, read, rows, f->reverse ? other : NULL, r, err);
     }
@@ -602,7 +606,7 @@ static int check_key(struct foreign_keys *fk, const struct plan_foreign_key *f, 
         list_added(fk, f, &added);
     for (uint32_t b = 0; b < s->n && !rc; b++)
         rc = check_batch(fk, f, &read, s->batches[b], others ? others->batches[b] : NULL,
-                         may_stay ? &added : NULL, err);
+                         may_stay || (!f->reverse && s->rows > 1) ? &added : NULL, err);
     row_table_done(&added);
     arena_done(&arena);
     return rc;
