@@ -222,8 +222,13 @@ static const struct {
     {12142, make_pg_stat_all_tables},
     {12152, make_pg_stat_sys_tables},
     {12161, make_pg_stat_user_tables},
+    {12170, make_pg_stat_all_tables}, /* pg_statio_*: the same rows */
+    {12175, make_pg_stat_sys_tables},
+    {12179, make_pg_stat_user_tables},
     {12183, make_pg_stat_all_indexes},
     {12192, make_pg_stat_user_indexes},
+    {12196, make_pg_stat_all_indexes},
+    {12205, make_pg_stat_user_indexes},
     {13900, make_pg_get_keywords},
 };
 

@@ -211,7 +211,8 @@ static void make_stat_tables(struct system_rows *rows, bool system, bool user)
         system_row_int(rows, "relid", obj->oid);
         system_row_text(rows, "schemaname", schema_of(rows, obj));
         system_row_text(rows, "relname", obj->name);
-        system_row_int(rows, "n_live_tup", (int64_t)n);
+        if (cat_column_named(rows->relation, "n_live_tup")) /* pg_statio_* have none */
+            system_row_int(rows, "n_live_tup", (int64_t)n);
     }
 }
 
