@@ -57,6 +57,7 @@ struct unmark_args {
     struct arena *arena;
     const struct cat_object *table;
     struct ast_list *plain; /* names of columns without their table, and those given below */
+    struct ast_list *withs; /* names of WITH queries: they hide tables */
     bool natural;           /* any column may be named */
 };
 
@@ -80,6 +81,9 @@ static int find_plain(struct ast_node *node, void *arg)
         a->plain = ast_list_add(a->arena, a->plain, fields->items[0]);
     for (uint32_t i = 0; join && i < ast_count(join->using_columns); i++)
         a->plain = ast_list_add(a->arena, a->plain, join->using_columns->items[i]);
+    if (ast_is(common_table_expr, node))
+        a->withs = ast_list_add(a->arena, a->withs,
+                                ast_new_string(a->arena, ast_to(common_table_expr, node)->name));
     a->natural |= join && join->natural;
     return 0;
 }
@@ -120,7 +124,8 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
         catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10));
     if (!obj)
         return;
-    bool visible = catalog_view_relation(a->view, NULL, obj->name) == obj;
+    bool visible =
+        catalog_view_relation(a->view, NULL, obj->name) == obj && !has_name(a->withs, obj->name);
     var->name = obj->name;
     var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
     if (!var->alias)
