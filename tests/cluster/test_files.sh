@@ -29,6 +29,8 @@ copy_is 'UTF-16' '(FORMAT csv, HEADER)' '\377\376a\0,\0b\0' 'ERROR:  invalid byt
 HINT:  The data looks like UTF-16, which COPY does not read: save the file as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8.
 CONTEXT:  COPY f, line 1\n'
 copy_is 'a byte-order mark' '(FORMAT csv, HEADER match)' '\357\273\277a,b,c\n1,x,2\n' '1|x|2|x!\n'
+copy_is 'an empty file' '(FORMAT csv, HEADER match)' '' 'ERROR:  wrong number of fields in header line: got 1, expected 3
+CONTEXT:  COPY f, line 1: ""\n'
 copy_is 'semicolons' '(FORMAT csv)' '1;x;2\n' 'ERROR:  invalid input syntax for type integer: "1;x;2"
 HINT:  The line was read as a single value; it has 2 '"';'"' in it. Options DELIMITER and FORMAT say how a file is written.
 CONTEXT:  COPY f, line 1, column a: "1;x;2"\n'

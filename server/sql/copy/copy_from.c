@@ -237,8 +237,12 @@ static int skip_header(struct copy_in *c, struct err *err)
     int rc = copy_reader_line(&c->reader, &line, &len, err);
     if (rc)
         return say_line(c, c->reader.line, NULL, 0, err);
-    if (!line || c->o.header != COPY_HEADER_MATCH)
+    if (c->o.header != COPY_HEADER_MATCH)
         return 0;
+    if (!line) { /* an empty file has none of the names */
+        line = "";
+        len = 0;
+    }
     struct arena arena;
     arena_init(&arena, NULL);
     size_t mark = len >= 3 && memcmp(line, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0;
@@ -247,7 +251,7 @@ static int skip_header(struct copy_in *c, struct err *err)
     if (!rc)
         rc = check_header(c, n, err);
     if (rc)
-        say_line(c, c->reader.line, line, len, err);
+        say_line(c, c->reader.line ? c->reader.line : 1, line, len, err);
     arena_done(&arena);
     return rc;
 }
