@@ -7,6 +7,27 @@
 #include "types/type/numeric.h"
 #include "types/type/scalar_io.h"
 
+/* Passes the first n of an array's elements by: at once where all are of one width. */
+static bool skip_elements(struct array *a, size_t n)
+{
+    const struct type_info *t = type_info(a->elem);
+    size_t step_bytes = t && t->phys != PHYS_BYTES ? 4u + phys_width[t->phys] : 0;
+    if ((size_t)(a->end - a->at) == a->n * step_bytes) { /* a null would be shorter */
+        a->at += n * step_bytes;
+        return true;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (a->end - a->at < 4 || compute_byte(i))
+            return false;
+        int32_t len = (int32_t)load_le32(a->at);
+        a->at += 4;
+        if (a->end - a->at < len)
+            return false;
+        a->at += len < 0 ? 0 : len;
+    }
+    return !compute_over((uint32_t)(n % 16384 / 32));
+}
+
 bool array_element(const struct bytes_view *v, const int32_t *at, uint32_t n, struct datum *out)
 {
     struct array a;
@@ -19,10 +40,7 @@ bool array_element(const struct bytes_view *v, const int32_t *at, uint32_t n, st
             return false;
         index = index * a.dims[k] + place;
     }
-    while (array_next(&a, out))
-        if (index-- == 0)
-            return true;
-    return false;
+    return skip_elements(&a, (size_t)index) && array_next(&a, out);
 }
 
 struct datum array_slice(const struct bytes_view *v, const int32_t *from, const int32_t *to,
