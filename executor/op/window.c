@@ -1,8 +1,8 @@
 /* window.c: window functions over rows sorted by (partition, order).
  *
  * A partition is read whole, then each call is computed for each of its rows. Aggregates grow with
- * the frame's end and start over only when its start moves (frames that start at the partition's
- * beginning, the default, cost one pass).
+ * the frame's end (frames that start at the partition's beginning, the default, cost one pass).
+ * When its start moves they start over, or are merged from two parts where that is exact.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -369,13 +369,93 @@ static int step_row(struct window_op *w, struct window_one *c, void *state, uint
     return agg_step(&c->agg, args, &sel, 1, NULL, 0, state, scratch, err);
 }
 
+/* ---- wide frames whose start moves ---- */
+
+enum { SLIDE_ROWS_MIN = 16 }; /* fewer are added up sooner than merged */
+
+/* A frame is the rows from its start to `middle`, and those behind. The first part is computed for
+ * all starts at once, backwards; the second grows. Each row is added twice, however wide the frame.
+ *
+ *     base        from         middle        to
+ *      |           [ heads[from - base] )[ tail )
+ */
+struct slide {
+    uint32_t base, middle, to;
+    struct vec *heads; /* serialised states */
+    uint8_t *tail;
+    struct arena arena; /* of both */
+};
+
+/* Sums of floats depend on their order, and collections grow with their rows. */
+static bool may_slide(const struct window_one *c)
+{
+    bool is_float = c->n_args && (c->arg_types[0] == TYPE_FLOAT4 || c->arg_types[0] == TYPE_FLOAT8);
+    return c->plan->start_kind != 0 && !c->plan->exclude && !c->agg.agg->order_matters &&
+           (!is_float || c->agg.agg->sort_oper);
+}
+
+static int make_heads(struct window_op *w, struct window_one *c, struct slide *s, uint32_t from,
+                      uint32_t to, struct arena *scratch, struct err *err)
+{
+    arena_reset(&s->arena);
+    s->base = from;
+    s->middle = s->to = to;
+    s->heads = arena_alloc(&s->arena, (to - from) * sizeof *s->heads);
+    s->tail = arena_alloc(&s->arena, c->agg.agg->state_bytes + 16u);
+    for (uint32_t k = to - from; k-- > 0;) {
+        agg_init(&c->agg, s->tail);
+        int rc = step_row(w, c, s->tail, from + k, scratch, err);
+        if (rc == 0 && from + k + 1 < to)
+            rc = agg_merge(&c->agg, &s->heads[k + 1], NULL, 1, NULL, 0, s->tail, err);
+        if (rc || (rc = compute_check(5, err)))
+            return rc;
+        agg_serialise(&c->agg, &s->tail, 0, 1, &s->heads[k], &s->arena);
+    }
+    agg_init(&c->agg, s->tail);
+    return 0;
+}
+
+/* Rows [from, to), but for those that the frame of `row` excludes. */
+static int step_rows(struct window_op *w, struct window_one *c, void *state, uint32_t row,
+                     uint32_t from, uint32_t to, struct arena *scratch, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t k = from; rc == 0 && k < to; k++) {
+        if (!is_excluded(w, c, row, k))
+            rc = step_row(w, c, state, k, scratch, err);
+        if (rc == 0)
+            rc = compute_check(2, err);
+    }
+    return rc;
+}
+
+/* Adds the rows [from, to) to a state. */
+static int slide_to(struct window_op *w, struct window_one *c, struct slide *s, void *state,
+                    uint32_t from, uint32_t to, struct arena *scratch, struct err *err)
+{
+    struct vec tail;
+    int rc = from < s->base || from >= s->middle || to < s->to
+                 ? make_heads(w, c, s, from, to, scratch, err)
+                 : step_rows(w, c, s->tail, from, s->to, to, scratch, err);
+    if (rc)
+        return rc;
+    s->to = to;
+    agg_serialise(&c->agg, &s->tail, 0, 1, &tail, &s->arena);
+    rc = agg_merge(&c->agg, &s->heads[from - s->base], NULL, 1, NULL, 0, state, err);
+    return rc ? rc : agg_merge(&c->agg, &tail, NULL, 1, NULL, 0, state, err);
+}
+
+/* ---- calls ---- */
+
 static int run_aggregate(struct window_op *w, struct window_one *c, uint32_t call, struct err *err)
 {
     uint8_t *state = arena_alloc(&w->arena, c->agg.agg->state_bytes + 16u);
     uint32_t have_from = 0, have_to = 0;
     struct arena scratch;
+    struct slide slide = {0};
     int rc = 0;
     arena_init(&scratch, NULL);
+    arena_init(&slide.arena, w->op.x->env.account);
     agg_init(&c->agg, state);
     for (uint32_t i = 0; rc == 0 && i < w->n; i++) {
         uint32_t from, to;
@@ -390,12 +470,10 @@ static int run_aggregate(struct window_op *w, struct window_one *c, uint32_t cal
             agg_init(&c->agg, state);
             have_to = from;
         }
-        for (uint32_t k = have_to; rc == 0 && k < to; k++) {
-            if (!is_excluded(w, c, i, k))
-                rc = step_row(w, c, state, k, &scratch, err);
-            if (rc == 0)
-                rc = compute_check(2, err);
-        }
+        if (have_to == from && to - from >= SLIDE_ROWS_MIN && may_slide(c))
+            rc = slide_to(w, c, &slide, state, from, to, &scratch, err);
+        else
+            rc = step_rows(w, c, state, i, have_to, to, &scratch, err);
         have_from = from;
         have_to = to;
         struct vec out;
@@ -407,6 +485,7 @@ static int run_aggregate(struct window_op *w, struct window_one *c, uint32_t cal
         if (rc == 0)
             rc = compute_check(5, err);
     }
+    arena_done(&slide.arena);
     arena_done(&scratch);
     return rc;
 }
