@@ -77,9 +77,10 @@ static int ask_quantified(struct op *root, bool all, struct datum *out, struct e
 {
     bool seen_null = false;
     *out = (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = all};
-    for (;;) {
+    /* The first few rows often decide; where they do not, small portions only cost. */
+    for (uint32_t rows_max = 64;; rows_max = BATCH_ROWS) {
         struct batch *b;
-        int rc = op_next(root, op_want(root, 64), &b, err);
+        int rc = op_next(root, op_want(root, rows_max), &b, err);
         if (rc || !b) {
             out->null = seen_null;
             return rc;
@@ -216,34 +217,50 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *ar
 /* ---- x IN (subquery): a set ---- */
 
 struct in_set {
-    struct row_table table;
+    struct row_table whole, with_nulls;
     struct arena arena;
-    bool has_null;
 };
 
 void in_set_close(struct in_set *set)
 {
     if (!set)
         return;
-    row_table_done(&set->table);
+    row_table_done(&set->whole);
+    row_table_done(&set->with_nulls);
     arena_done(&set->arena);
 }
 
-static void hash_one(struct exec *x, struct batch *b, uint32_t type, struct vec *keys,
-                     uint64_t **hashes, struct arena *arena)
+/* The keys of a batch's live rows, in its arena. */
+static struct vec *hash_rows(struct exec *x, const struct exec_subplan *s, struct batch *b,
+                             uint64_t **hashes)
 {
-    static const uint32_t first = 0;
-    *hashes = arena_array(arena, uint64_t, batch_count(b) + 1);
-    keys_canon(x, b, &first, &type, 1, keys, arena);
-    keys_hash(keys, 1, batch_count(b), *hashes);
+    const struct plan_col *in = plan_at(&x->plan->plan, s->root->plan->cols, struct plan_col);
+    uint32_t n = s->plan->outer.n;
+    struct vec *keys = arena_array(b->arena, struct vec, n);
+    for (uint32_t k = 0; k < n; k++)
+        keys_canon(x, b, &k, &in[k].type_oid, 1, &keys[k], b->arena);
+    *hashes = arena_array(b->arena, uint64_t, batch_count(b) + 1);
+    keys_hash(keys, n, batch_count(b), *hashes);
+    return keys;
 }
 
-static int fill_set(struct exec *x, struct exec_subplan *s, uint32_t type, struct err *err)
+static bool has_null(const struct vec *keys, uint32_t n_keys, uint32_t row)
 {
+    for (uint32_t k = 0; k < n_keys; k++)
+        if (vec_is_null(&keys[k], row))
+            return true;
+    return false;
+}
+
+static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
+{
+    uint32_t n_keys = s->plan->outer.n;
+    if (bug_if(n_keys > s->root->plan->n_cols, err))
+        return err->code;
     struct in_set *set = op_alloc(x, sizeof *set);
-    *set = (struct in_set){0};
     arena_init(&set->arena, x->env.account);
-    row_table_init(&set->table, 1, &set->arena);
+    row_table_init(&set->whole, n_keys, &set->arena);
+    row_table_init(&set->with_nulls, n_keys, &set->arena);
     s->set = set;
     op_rewind(s->root);
     for (;;) {
@@ -251,47 +268,58 @@ static int fill_set(struct exec *x, struct exec_subplan *s, uint32_t type, struc
         int rc = op_next(s->root, BATCH_ROWS, &b, err);
         if (rc || !b)
             return rc;
-        struct vec keys;
         uint64_t *hashes;
         bool added;
-        hash_one(x, b, type, &keys, &hashes, b->arena);
-        for (uint32_t i = 0; i < batch_count(b); i++) {
-            if (vec_is_null(&keys, i))
-                set->has_null = true;
-            else
-                row_table_find(&set->table, &keys, i, hashes[i], true, &added);
-        }
+        const struct vec *keys = hash_rows(x, s, b, &hashes);
+        for (uint32_t i = 0; i < batch_count(b); i++)
+            row_table_find(has_null(keys, n_keys, i) ? &set->with_nulls : &set->whole, keys, i,
+                           hashes[i], true, &added);
         batch_destroy(b);
     }
 }
 
-/* Of nothing: false, even for null. */
-static int ask_set(struct exec *x, struct exec_subplan *s, const struct vec *arg,
-                   const uint16_t *sel, uint32_t n, struct vec *out, struct arena *arena,
-                   struct err *err)
+/* Is there an entry that differs from the row only where one of them is null? */
+static bool may_match(const struct row_table *t, const struct vec *keys, uint32_t row)
 {
-    uint32_t type = plan_at(&x->plan->plan, s->root->plan->cols, struct plan_col)->type_oid;
-    int rc = s->set ? 0 : fill_set(x, s, type, err);
+    for (size_t e = 0; e < t->n && !compute_over(1); e++) {
+        bool differs = false;
+        for (uint32_t k = 0; k < t->n_keys && !differs; k++) {
+            const struct datum *there = &t->keys[e * t->n_keys + k];
+            struct datum here = vec_datum(&keys[k], row);
+            differs = !here.null && !there->null && datum_compare(&here, there) != 0;
+        }
+        if (!differs)
+            return true;
+    }
+    return false;
+}
+
+/* Of nothing: false, even for null. */
+static int ask_set(struct exec *x, struct exec_subplan *s, struct vec *args, const uint16_t *sel,
+                   uint32_t n, struct vec *out, struct arena *arena, struct err *err)
+{
+    int rc = s->set ? 0 : fill_set(x, s, err);
     if (rc) {
         in_set_close(s->set);
         s->set = NULL;
         return rc;
     }
-    struct vec test = *arg, keys;
-    struct batch rows = {.n_rows = arg->n, .n_cols = 1, .cols = &test, .sel = sel, .arena = arena};
+    struct in_set *set = s->set;
+    struct batch rows = {
+        .n_rows = args->n, .n_cols = set->whole.n_keys, .cols = args, .sel = sel, .arena = arena};
     rows.n_sel = sel ? n : 0;
     uint64_t *hashes;
-    hash_one(x, &rows, type, &keys, &hashes, arena);
-    bool empty = s->set->table.n == 0 && !s->set->has_null, added;
+    const struct vec *keys = hash_rows(x, s, &rows, &hashes);
     for (uint32_t i = 0; i < n; i++) {
         struct datum d = {.kind = PHYS_BOOL, .dec_scale = -1};
-        bool null = vec_is_null(&keys, i);
-        d.u.b = !null &&
-                row_table_find(&s->set->table, &keys, i, hashes[i], false, &added) != UINT32_MAX;
-        d.null = !empty && !d.u.b && (null || s->set->has_null);
+        bool null = has_null(keys, rows.n_cols, i), added;
+        d.u.b =
+            !null && row_table_find(&set->whole, keys, i, hashes[i], false, &added) != UINT32_MAX;
+        d.null = !d.u.b && (may_match(&set->with_nulls, keys, i) ||
+                            (null && may_match(&set->whole, keys, i)));
         vec_put(out, sel ? sel[i] : i, &d, arena);
     }
-    return 0;
+    return compute_check(1, err);
 }
 
 int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,
@@ -325,7 +353,7 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
     }
     if (s->plan->kind == PLAN_SUB_IN) {
         *failed = 0;
-        return ask_set(x, s, &flat[0], sel, n, out, arena, err);
+        return ask_set(x, s, flat, sel, n, out, arena, err);
     }
     for (uint32_t i = 0; i < n; i++) {
         struct datum d;

@@ -73,10 +73,11 @@ static int bind_value(struct binder *b, struct scope *s, const struct ast_sub_li
 }
 
 /* Rows that are compared with many a value are made once all the same: it shows when making them is
- * volatile. */
-static void keep_rows(struct binder *b, struct query *outer, struct rel *rel)
+ * volatile, and saves time when every value is compared with all of them. */
+static void keep_rows(struct binder *b, struct query *outer, struct rel *rel, bool is_in)
 {
-    if (rel->query->n_params || !(query_traits(b, rel->query) & EXPR_HAS_VOLATILE))
+    bool read_again = !is_in && outer->n_params && !rel->query->reads_varying;
+    if (rel->query->n_params || !(read_again || (query_traits(b, rel->query) & EXPR_HAS_VOLATILE)))
         return;
     struct cte *cte = arena_new(b->arena, struct cte);
     *cte = (struct cte){.name = "",
@@ -188,7 +189,8 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
     if (n > 1 && strcmp(name, "=") != 0 && strcmp(name, "<>") != 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "ordering comparison of rows with a subquery is not supported");
-    keep_rows(b, outer, rel);
+    l->is_in = strcmp(name, "=") == 0;
+    keep_rows(b, outer, rel, l->is_in && l->kind == PLAN_SUB_ANY);
     outer->from = bind_leaf(b, rel);
     outer->n_targets = 1;
     outer->targets = arena_new(b->arena, struct target);
@@ -196,7 +198,6 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
         strcmp(name, "<>") == 0 ? expr_or(b->arena, terms, n) : expr_and(b->arena, terms, n);
     outer->targets[0].name = "?column?";
     l->query = outer;
-    l->is_in = strcmp(name, "=") == 0;
     return 0;
 }
 

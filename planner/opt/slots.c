@@ -40,35 +40,48 @@ static struct expr *in_caller(struct planner *p, struct expr *e, const struct qu
     return copy->args[0] ? copy : NULL;
 }
 
-/* x IN (subquery) whose subquery reads nothing of x's row: its values make a set, which is asked
- * for each x. NULL: it stays a comparison of x with every row. */
-static struct sub_link *make_set(struct planner *p, const struct sub_link *link, struct expr **test)
+/* Both sides of `parameter = value` in one type, the first in the caller's terms. */
+static bool split_match(struct planner *p, struct expr *match, const struct query_param *param,
+                        struct expr **test, struct expr **value)
 {
-    const struct query *q = link->query;
-    struct expr *match = q->n_targets == 1 ? q->targets[0].expr : NULL;
-    if (link->kind != PLAN_SUB_ANY || !link->is_in || q->n_params != 1 || q->n_arms || !match ||
-        match->op != EXPR_FUNC || !match->oper || match->n_args != 2 ||
-        oper_strategy(match->oper) != STRATEGY_EQ || q->reads_varying)
-        return NULL;
-    struct expr *pair[2] = {in_caller(p, match->args[0], &q->params[0]), match->args[1]};
+    if (match->op != EXPR_FUNC || !match->oper || match->n_args != 2 ||
+        oper_strategy(match->oper) != STRATEGY_EQ)
+        return false;
+    struct expr *pair[2] = {in_caller(p, match->args[0], param), match->args[1]};
     uint32_t type = pair[1]->type;
     struct err ignored;
     if (!pair[0])
-        return NULL;
-    if (pair[0]->type != type &&
-        (coerce_common(p->b, pair, 2, "=", &type, &ignored) != 0 ||
-         coerce_to(p->b, pair[0], type, -1, COERCE_IMPLICIT, &pair[0], &ignored) != 0 ||
-         coerce_to(p->b, pair[1], type, -1, COERCE_IMPLICIT, &pair[1], &ignored) != 0))
-        return NULL;
-    struct sub_link *set = arena_new(p->arena, struct sub_link);
-    *set = *link;
-    set->kind = PLAN_SUB_IN;
-    set->query = arena_new(p->arena, struct query);
-    *set->query = *q;
-    set->query->targets = arena_new(p->arena, struct target);
-    set->query->targets[0] = q->targets[0];
-    set->query->targets[0].expr = pair[1];
+        return false;
     *test = pair[0];
+    *value = pair[1];
+    return pair[0]->type == type ||
+           (coerce_common(p->b, pair, 2, "=", &type, &ignored) == 0 &&
+            coerce_to(p->b, pair[0], type, -1, COERCE_IMPLICIT, test, &ignored) == 0 &&
+            coerce_to(p->b, pair[1], type, -1, COERCE_IMPLICIT, value, &ignored) == 0);
+}
+
+/* x IN (subquery) whose subquery reads nothing of x's row: its values make a set, which is asked
+ * for each x, a value or a row of n. NULL: it stays a comparison of x with every row. */
+static struct sub_link *make_set(struct planner *p, const struct sub_link *link, uint32_t n,
+                                 struct expr ***tests)
+{
+    const struct query *q = link->query;
+    struct expr *match = q->n_targets == 1 ? q->targets[0].expr : NULL;
+    if (link->kind != PLAN_SUB_ANY || !link->is_in || q->n_params != n || q->n_arms || !match ||
+        n != (match->op == EXPR_AND ? match->n_args : 1) || q->reads_varying)
+        return NULL;
+    struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
+    set->kind = PLAN_SUB_IN;
+    set->query = arena_memdup(p->arena, q, sizeof *q);
+    set->query->n_targets = n;
+    set->query->targets = arena_array(p->arena, struct target, n);
+    *tests = arena_array(p->arena, struct expr *, n);
+    for (uint32_t i = 0; i < n; i++) {
+        set->query->targets[i] = q->targets[0];
+        if (!split_match(p, n > 1 ? match->args[i] : match, &q->params[i], &(*tests)[i],
+                         &set->query->targets[i].expr))
+            return NULL;
+    }
     return query_traits(p->b, set->query) & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) ? NULL : set;
 }
 
@@ -121,11 +134,12 @@ static int map_here(void *arg)
         *a->out = e;
         return 0;
     }
-    struct expr *copy = expr_clone(a->p->arena, e), *test;
+    struct expr *copy = expr_clone(a->p->arena, e), **tests = NULL;
     struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL,
-                    *set = link && e->n_args == 1 ? make_set(a->p, link, &test) : NULL;
+                    *set = link ? make_set(a->p, link, e->n_args, &tests) : NULL;
     for (uint32_t i = 0; i < e->n_args; i++) {
-        int rc = map_expr(a->p, a->left, a->right, set ? test : e->args[i], &copy->args[i], a->err);
+        int rc =
+            map_expr(a->p, a->left, a->right, set ? tests[i] : e->args[i], &copy->args[i], a->err);
         if (rc)
             return rc;
     }
@@ -169,8 +183,7 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
     }
     struct expr_compile_options options = {.slot_of = slot_of};
     uint32_t at, len;
-    struct buf code;
-    buf_init(&code);
+    struct buf code = compute_buf();
     struct plan_program head = {0};
     rc = filter ? expr_compile_filter(&options, mapped, n, &code, &at, &len, err)
                     : expr_compile(&options, mapped, n, &code, &at, &len, err);
@@ -178,7 +191,7 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
         head.len = len;
         uint8_t *bytes = arena_alloc(p->arena, sizeof head + len);
         memcpy(bytes, &head, sizeof head);
-        memcpy(bytes + sizeof head, code.data + at, len);
+        compute_copy(bytes + sizeof head, code.data + at, len);
         *out = plan_put(&p->pb, bytes, (uint32_t)(sizeof head + len));
     }
     buf_done(&code);

@@ -134,8 +134,8 @@ enum plan_subplan_kind {
                      / false by SQL's rules */
     PLAN_SUB_ALL,
     PLAN_SUB_ARRAY,
-    PLAN_SUB_IN, /* x IN (subquery) that reads nothing outside: the inner plan gives its column, run
-                    once; x is the argument, of the same type */
+    PLAN_SUB_IN, /* x IN (subquery) that reads nothing outside: the inner plan gives its columns,
+                    run once; x is the arguments, of the same types */
 };
 struct plan_subplan {
     plan_off root;
