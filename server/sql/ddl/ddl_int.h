@@ -32,7 +32,6 @@ struct ddl {
     struct arena *arena;
     const char *text;
     struct kv_txn *txn;
-    struct kv_read read; /* of the catalog storages */
     const struct catalog_view *view;
     struct session_host host;
     struct planner_options po;

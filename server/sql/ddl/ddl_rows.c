@@ -436,6 +436,11 @@ int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct c
                    struct err *err)
 {
     struct filler f;
+    const struct cat_object *committed = catalog_find(d->view->catalog, table->oid);
+    /* It gets the latest rows: it is younger than its maker's snapshot too (S18). */
+    if (d->s->txn.isolation != KV_READ_COMMITTED && committed &&
+        committed->relation->storage == table->relation->storage)
+        d->s->txn.tables_only = true;
     init_filler(&f, d, table, index, index->schema);
     return fill_from(d, table, &f, 1, err);
 }

@@ -173,7 +173,10 @@ int ddl_begin(struct ddl *d, struct err *err)
     d->txn = session_kv(d->s);
     const struct kv_schema *schemas[] = {catalog_storage_schema(CATALOG_OBJECT),
                                          catalog_storage_schema(CATALOG_NAME)};
-    rc = kv_stmt_begin(d->task, d->txn, schemas, 2, NULL, &d->read, err);
+    struct kv_read read;
+    /* LOCK TABLE takes no snapshot: REPEATABLE READ is to see what the lock has waited for. */
+    if (!d->changes_nothing)
+        rc = kv_stmt_begin(d->task, d->txn, schemas, 2, NULL, &read, err);
     if (rc)
         return rc;
     d->seq = kv_savepoint(d->txn);
@@ -207,16 +210,22 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
 }
 
 /* A weak mode asks the gates once: afterwards nobody changes the table until this transaction ends,
- * and its statements wait for nobody's table lock. */
-static int pass_gate(struct ddl *d, const struct cat_object *obj, uint8_t mode, struct err *err)
+ * and its statements wait for nobody's table lock. At a closed gate it waits as nobody's user, with
+ * the n_locks it had before, and begins again (docs/transactions.md, S11). */
+static int pass_gate(struct ddl *d, const struct cat_object *obj, uint8_t mode, uint32_t n_locks,
+                     struct err *err)
 {
     const struct kv_schema *schema = obj->relation->schema;
-    struct kv_read read;
     if (mode > KV_ROW_EXCLUSIVE || !schema)
         return 0;
-    if (d->nowait)
-        return kv_gate_close(d->task, d->txn, schema, mode, KV_NOWAIT, err);
-    return kv_stmt_begin(d->task, d->txn, &schema, 1, &mode, &read, err);
+    int rc = kv_gate_close(d->task, d->txn, schema, mode, KV_NOWAIT, err);
+    if (rc != ERR_LOCK_NOT_AVAILABLE || d->nowait)
+        return rc;
+    object_unlock_to(d->task, d->s, n_locks);
+    object_awaits(d->s, obj->oid, mode);
+    rc = kv_gate_close(d->task, d->txn, schema, mode, KV_WAIT, err);
+    object_awaits(d->s, 0, 0);
+    return rc ? rc : ddl_again(d, obj->name, err);
 }
 
 /* What a view reads, if that can be locked. Returns how many oids there are. */
@@ -238,7 +247,8 @@ static uint32_t add_read(struct ddl *d, const struct cat_object *view, uint32_t 
 }
 
 /* With a view goes what it reads, through other views too. */
-static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode, struct err *err)
+static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode, uint32_t n_locks,
+                    struct err *err)
 {
     uint32_t *oids = &(uint32_t){named->oid}, n = 1;
     int rc = 0;
@@ -247,7 +257,7 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
         const struct cat_object *obj = rc ? NULL : catalog_view_object(d->view, oids[i]);
         if (!obj)
             continue;
-        rc = pass_gate(d, obj, mode, err);
+        rc = pass_gate(d, obj, mode, n_locks, err);
         n = add_read(d, obj, &oids, n);
     }
     return rc;
@@ -262,10 +272,11 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
     d->nowait = stmt->nowait;
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *obj;
+        uint32_t n_locks = object_lock_count(d->s);
         int rc = ddl_find(d, ast_to(range_var, stmt->relations->items[i]), "rv",
                           (enum kv_table_lock)stmt->mode, false, &obj, err);
         if (!rc)
-            rc = lock_all(d, obj, (uint8_t)stmt->mode, err);
+            rc = lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err);
         if (rc)
             return rc;
     }
