@@ -542,8 +542,8 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     c = find_constraint(old, cmd->name);
     uint32_t parent =
         c->kind == 'f' && !refers_otherwise(old, c->ref_table, c->oid) ? c->ref_table : 0;
-    if (parent)
-        rc = ddl_lock_object(d, parent, KV_ACCESS_EXCLUSIVE, err);
+    if (c->kind == 'f')
+        rc = ddl_lock_object(d, c->ref_table, KV_ACCESS_EXCLUSIVE, err);
     old = catalog_view_object(d->view, oid);
     c = find_constraint(old, cmd->name);
     if (rc || bug_if(!c, err))

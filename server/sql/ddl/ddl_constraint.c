@@ -543,7 +543,7 @@ static int any_row(struct ddl *d, const char *sql, bool *any, struct err *err)
 
 static void put_table(struct ddl *d, const struct cat_object *table, struct buf *out)
 {
-    system_def_relation(d->view, table, true, out);
+    system_def_name(out, ddl_bound_name(d, table));
 }
 
 int ddl_validate_check(struct ddl *d, const struct cat_object *table,
@@ -606,6 +606,9 @@ static void put_asked(const struct cat_object *table, const struct cat_constrain
 int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
                              const struct cat_constraint *c, struct err *err)
 {
+    int rc = ddl_lock_object(d, c->ref_table, KV_ROW_SHARE, err); /* its columns keep their names */
+    if (rc)
+        return rc;
     const struct cat_object *parent = catalog_view_object(d->view, c->ref_table);
     if (bug_if(!parent, err))
         return err->code;
@@ -625,7 +628,7 @@ int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
     }
     buf_put_text(&sql, ") LIMIT 1");
     bool any = false;
-    int rc = any_row(d, buf_text(&sql), &any, err);
+    rc = any_row(d, buf_text(&sql), &any, err);
     buf_done(&sql);
     if (!rc && any) {
         rc = err_set(err, ERR_FOREIGN_KEY_VIOLATION,

@@ -404,11 +404,14 @@ static int drop_index(struct ddl *d, const struct ast_range_var *rv, bool missin
                         table->name);
     }
     const char *what = arena_printf(d->arena, "index %s", x->name);
-    rc = ddl_cut_pointing(d, table->oid, x->oid, what, what, cascade, err);
+    uint32_t index_oid = x->oid;
+    rc = ddl_cut_pointing(d, table->oid, index_oid, what, what, cascade, err);
     if (rc)
         return rc;
     ddl_tag(d, "DROP INDEX");
-    table = catalog_view_index(d->view, rv->schema, rv->name, &at);
+    table = catalog_view_index_by_oid(d->view, index_oid, &at);
+    if (bug_if(!table, err))
+        return err->code;
     x = &table->relation->indexes[at];
     rc = kv_storage_drop(d->task, d->txn, x->schema, err);
     if (rc)

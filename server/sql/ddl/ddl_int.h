@@ -243,6 +243,9 @@ int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct 
 /* Fills one index of `table` from the table's rows. */
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
                    struct err *err) MUST_CHECK;
+/* What names a table in a statement made here: its OID, as in bound text. Its name may come to mean
+ * another table at any time, for no lock keeps its schema from being renamed. */
+const char *ddl_bound_name(struct ddl *d, const struct cat_object *table);
 /* Runs a statement on the rows as they are now, under any isolation: what a transaction's snapshot
  * does not show must not get lost or go unchecked. */
 int ddl_run_latest(struct ddl *d, const char *sql,

@@ -131,13 +131,13 @@ static int copy_rows(struct ddl *d, const struct cat_object *old, const struct c
 {
     struct buf sql = {0};
     buf_put_text(&sql, "INSERT INTO ");
-    system_def_relation(d->view, twin, true, &sql);
+    system_def_name(&sql, ddl_bound_name(d, twin));
     buf_put_text(&sql, " (");
     put_columns(twin->relation, NULL, 0, &sql);
     buf_put_text(&sql, ") SELECT ");
     put_columns(twin->relation, values, n, &sql);
     buf_put_text(&sql, " FROM ONLY ");
-    system_def_relation(d->view, old, true, &sql);
+    system_def_name(&sql, ddl_bound_name(d, old));
     int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
     buf_done(&sql);
     return rc;
@@ -296,6 +296,34 @@ static int retype_indexes(struct ddl *d, struct cat_relation *r, const struct ca
     return 0;
 }
 
+static bool points_at(const struct cat_object *child, uint32_t oid, int32_t attnum)
+{
+    for (uint32_t i = 0; child && i < child->relation->n_constraints; i++) {
+        const struct cat_constraint *c = &child->relation->constraints[i];
+        if (c->kind == 'f' && c->ref_table == oid &&
+            has_column(c->ref_columns, c->n_ref_columns, attnum))
+            return true;
+    }
+    return false;
+}
+
+/* The column's foreign keys are checked anew: nobody changes their other ends meanwhile. */
+static int lock_other_ends(struct ddl *d, const struct cat_object *table, int32_t attnum,
+                           struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    int rc = 0;
+    for (uint32_t i = 0; i < r->n_constraints && !rc; i++) {
+        const struct cat_constraint *c = &r->constraints[i];
+        if (c->kind == 'f' && has_column(c->columns, c->n_columns, attnum))
+            rc = ddl_lock_object(d, c->ref_table, KV_ACCESS_EXCLUSIVE, err);
+    }
+    for (uint32_t i = 0; i < r->n_referenced_by && !rc; i++)
+        if (points_at(catalog_view_object(d->view, r->referenced_by[i]), table->oid, attnum))
+            rc = ddl_lock_object(d, r->referenced_by[i], KV_ACCESS_EXCLUSIVE, err);
+    return rc;
+}
+
 struct retyping {
     struct cat_object *copy;
     struct ddl_value *values;
@@ -333,6 +361,8 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         rc = err_detail(err, "Column \"%s\" is used by generated column \"%s\".", c->name,
                         old->relation->columns[i].name);
     }
+    if (!rc)
+        rc = lock_other_ends(d, old, c->attnum, err);
     if (rc)
         return rc;
     t->rewrites |= cmd->expr || !is_same_stored(c, type, typmod);

@@ -373,6 +373,11 @@ uint32_t ddl_column_ids(struct ddl *d, const struct cat_relation *r, const uint3
     return n;
 }
 
+const char *ddl_bound_name(struct ddl *d, const struct cat_object *table)
+{
+    return arena_printf(d->arena, "\x01%u", table->oid);
+}
+
 int ddl_run_latest(struct ddl *d, const char *sql,
                    int (*each)(void *ctx, struct batch *batch, struct err *err), void *ctx,
                    struct err *err)

@@ -314,17 +314,13 @@ int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt, s
     return put_sequence(d, obj, &o, err);
 }
 
-int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt, struct err *err)
+static int alter_sequence(struct ddl *d, const struct cat_object *obj,
+                          const struct ast_list *options, struct err *err)
 {
-    const struct cat_object *obj;
-    ddl_tag(d, "ALTER SEQUENCE");
-    int rc = ddl_find(d, stmt->relation, "S", KV_SHARE_ROW_EXCLUSIVE, stmt->missing_ok, &obj, err);
-    if (rc || !obj)
-        return rc;
     struct cat_object *copy = cat_object_copy(obj);
     struct cat_sequence *q = copy->relation->sequence;
     struct seq_options o = {0};
-    rc = read_options(d, stmt->options, q, &o, false, err);
+    int rc = read_options(d, options, q, &o, false, err);
     const struct cat_object *table;
     if (!rc && o.has_owner && ddl_identity_of(d, obj, &table))
         rc = refuse_linked(obj, table, "cannot change ownership of identity sequence", err);
@@ -351,6 +347,14 @@ int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt, str
     return ddl_put(d, obj, copy, err);
 }
 
+int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt, struct err *err)
+{
+    const struct cat_object *obj;
+    ddl_tag(d, "ALTER SEQUENCE");
+    int rc = ddl_find(d, stmt->relation, "S", KV_SHARE_ROW_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    return rc || !obj ? rc : alter_sequence(d, obj, stmt->options, err);
+}
+
 /* ---- identity columns ---- */
 
 int ddl_check_identity_type(uint32_t type, struct err *err)
@@ -364,17 +368,9 @@ int ddl_check_identity_type(uint32_t type, struct err *err)
 int ddl_alter_identity(struct ddl *d, uint32_t sequence_oid, struct ast_list *options,
                        struct err *err)
 {
-    const struct cat_object *sequence = catalog_view_object(d->view, sequence_oid);
-    if (!sequence)
-        return 0;
-    struct ast_alter_seq_stmt *alter = ast_new(d->arena, alter_seq_stmt);
-    alter->relation = ast_new(d->arena, range_var);
-    alter->relation->schema = catalog_view_namespace_name(d->view, sequence->namespace_oid);
-    alter->relation->name = arena_strdup(d->arena, sequence->name);
-    alter->options = options;
-    int rc = ddl_alter_sequence(d, alter, err);
-    ddl_tag(d, "ALTER TABLE");
-    return rc;
+    int rc = ddl_lock_object(d, sequence_oid, KV_SHARE_ROW_EXCLUSIVE, err);
+    const struct cat_object *sequence = rc ? NULL : catalog_view_object(d->view, sequence_oid);
+    return sequence ? alter_sequence(d, sequence, options, err) : rc;
 }
 
 int ddl_retype_identities(struct ddl *d, uint32_t table_oid,
