@@ -667,7 +667,6 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
     int32_t attnum = c->attnum;
     uint32_t oid = old->oid;
     rc = cut_column(d, oid, attnum, cmd->behavior == AST_DROP_CASCADE, err);
-    ddl_tag(d, "ALTER TABLE");
     if (rc)
         return rc;
     old = catalog_view_object(d->view, oid);

@@ -316,8 +316,8 @@ static int check_identity(struct ddl *d, uint32_t oid, struct err *err)
     return err_hint(err, "You can drop %s instead.", column);
 }
 
-/* While a lock is waited for, others may add to what hangs on these objects: it is looked for again
- * until everything that goes or is written was locked before. */
+/* While a lock is waited for, others may change what hangs on these objects: it is looked for again
+ * until everything that goes, is written or stands in the way was locked before. */
 static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
 {
     uint32_t n_locks;
@@ -330,14 +330,14 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
     do {
         n_locks = object_lock_count(d->s);
         find_dependants(d, p);
-        if (p->n_in_the_way && !p->cascade)
-            return refuse_dependants(d, p, err);
         int rc = lock_all(d, &p->drop, err);
-        if (!rc)
+        if (!rc && (p->cascade || !p->n_in_the_way))
             rc = lock_all(d, &p->loses, err);
         if (rc)
             return rc;
     } while (object_lock_count(d->s) != n_locks);
+    if (p->n_in_the_way && !p->cascade)
+        return refuse_dependants(d, p, err);
     if (p->n_in_the_way)
         tell_cascade(d, p);
     return run_drops(d, p, err);
@@ -350,14 +350,23 @@ int ddl_drop_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, const char
         .cascade = cascade, .table_oid = table_oid, .attnum = attnum, .what = what};
     uint64_t at = 0;
     const struct cat_object *seq;
-    while ((seq = catalog_view_next_user(d->view, table_oid, &at))) {
-        const struct cat_sequence *q = seq->relation->sequence;
-        if (!q || q->owner_table != table_oid || q->owner_attnum != attnum)
-            continue;
+    int rc;
+    while (!(rc = ddl_next_owned(d, table_oid, attnum, &at, &seq, err)) && seq) {
         add_oid(d, &p.drop, seq->oid);
         add_oid(d, &p.asked, seq->oid);
     }
-    int rc = p.drop.n ? finish_plan(d, &p, err) : 0;
+    if (!rc && p.drop.n)
+        rc = finish_plan(d, &p, err);
+    buf_done(&p.detail);
+    return rc;
+}
+
+int ddl_drop_cascading(struct ddl *d, uint32_t oid, struct err *err)
+{
+    struct drop_plan p = {.cascade = true};
+    add_oid(d, &p.drop, oid);
+    add_oid(d, &p.asked, oid);
+    int rc = finish_plan(d, &p, err);
     buf_done(&p.detail);
     return rc;
 }

@@ -307,6 +307,10 @@ int ddl_alter_identity(struct ddl *d, uint32_t sequence_oid, struct ast_list *op
 /* Identity columns whose type the statement changes: their sequences get it first. */
 int ddl_retype_identities(struct ddl *d, uint32_t table_oid,
                           const struct ast_alter_table_stmt *stmt, struct err *err) MUST_CHECK;
+/* The next sequence that a column (attnum 0: any) owns, and still does under ACCESS EXCLUSIVE. *at
+ * begins as 0; *out NULL: no more. */
+int ddl_next_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, uint64_t *at,
+                   const struct cat_object **out, struct err *err) MUST_CHECK;
 /* A sequence that a column owns moves with its table alone. */
 int ddl_check_unlinked(struct ddl *d, const struct cat_object *sequence,
                        struct err *err) MUST_CHECK;
@@ -314,6 +318,8 @@ int ddl_check_unlinked(struct ddl *d, const struct cat_object *sequence,
  * it is 2BP01: `what` ("column a of table b") cannot be dropped. */
 int ddl_drop_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, const char *what,
                    bool cascade, struct err *err) MUST_CHECK;
+/* A relation that is locked, and all that hangs on it. */
+int ddl_drop_cascading(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
 int ddl_drop_object(struct ddl *d, const struct cat_object *obj,
                     struct err *err) MUST_CHECK; /* one relation, no dependants */
 

@@ -225,15 +225,15 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
                        obj->name, stmt->new_schema);
     uint64_t at = 0;
     const struct cat_object *seq;
-    while ((seq = catalog_view_next_user(d->view, obj->oid, &at))) {
-        if (!seq->relation->sequence || seq->relation->sequence->owner_table != obj->oid)
-            continue;
+    while (!(rc = ddl_next_owned(d, obj->oid, 0, &at, &seq, err)) && seq) {
         struct cat_object *moved = cat_object_copy(seq);
         moved->namespace_oid = ns;
         rc = ddl_put(d, seq, moved, err);
         if (rc)
             return rc;
     }
+    if (rc)
+        return rc;
     struct cat_object *copy = cat_object_copy(obj);
     copy->namespace_oid = ns;
     return ddl_put(d, obj, copy, err);

@@ -153,6 +153,27 @@ const struct cat_column *ddl_identity_of(struct ddl *d, const struct cat_object 
     return c && c->identity && c->sequence_oid == sequence->oid ? c : NULL;
 }
 
+static bool is_owned(const struct cat_object *obj, uint32_t table_oid, int32_t attnum)
+{
+    const struct cat_sequence *q = obj ? obj->relation->sequence : NULL;
+    return q && q->owner_table == table_oid && (!attnum || q->owner_attnum == attnum);
+}
+
+int ddl_next_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, uint64_t *at,
+                   const struct cat_object **out, struct err *err)
+{
+    while ((*out = catalog_view_next_user(d->view, table_oid, at))) {
+        uint32_t oid = (*out)->oid;
+        if (!is_owned(*out, table_oid, attnum))
+            continue;
+        int rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
+        *out = catalog_view_object(d->view, oid);
+        if (rc || is_owned(*out, table_oid, attnum))
+            return rc;
+    }
+    return 0;
+}
+
 static int refuse_linked(const struct cat_object *sequence, const struct cat_object *table,
                          const char *message, struct err *err)
 {

@@ -108,8 +108,14 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, const struct c
                    bool cascade, struct err *err)
 {
     const struct cat_object *view;
+    uint32_t locked = 0;
     int rc = 0;
     while (!rc && (view = find_view(d, table, column->attnum))) {
+        if (view->oid != locked) { /* then it is looked for again */
+            locked = view->oid;
+            rc = ddl_lock_object(d, locked, KV_ACCESS_EXCLUSIVE, err);
+            continue;
+        }
         if (!cascade) {
             err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                     "cannot drop column %s of table %s because other objects depend on it",
@@ -118,15 +124,8 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, const struct c
                        table->name);
             return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
         }
-        struct ast_range_var *name = ast_new(d->arena, range_var);
-        name->schema = catalog_view_namespace_name(d->view, view->namespace_oid);
-        name->name = arena_strdup(d->arena, view->name);
-        struct ast_drop_stmt *drop = ast_new(d->arena, drop_stmt);
-        drop->kind = AST_OBJ_VIEW;
-        drop->behavior = AST_DROP_CASCADE;
-        drop->objects = ast_list_add(d->arena, NULL, name);
         session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to view %s", view->name);
-        rc = ddl_drop(d, drop, err);
+        rc = ddl_drop_cascading(d, view->oid, err);
     }
     return rc;
 }
