@@ -424,7 +424,7 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     int rc = ddl_add_constraint(d, copy, c, err);
     const struct cat_constraint *con =
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
-    if (!rc && (con->kind == 'p' || con->kind == 'u'))
+    if (!rc && (con->kind == 'p' || (con->kind == 'u' && !c->index_name)))
         rc = build_key(d, old, copy, err);
     else if (!rc && con->kind == 'c' && con->validated)
         rc = ddl_validate_check(d, old, con, err);

@@ -92,7 +92,7 @@ static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *
     x->n_keys = n;
     x->keys = arena_array(table->arena, struct cat_key_part, n);
     for (uint32_t i = 0; i < n; i++) {
-        struct cat_column *c = (struct cat_column *)cat_column_at(table->relation, columns[i]);
+        const struct cat_column *c = cat_column_at(table->relation, columns[i]);
         int rc = ddl_check_opclass(d, NULL, c->type_oid, err);
         if (rc)
             return rc;
@@ -100,8 +100,6 @@ static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *
                                            .type_oid = c->type_oid,
                                            .typmod = c->typmod,
                                            .collation = c->collation};
-        if (x->primary)
-            c->not_null = true;
     }
     return 0;
 }
@@ -111,24 +109,39 @@ static bool has_primary(const struct cat_relation *r)
     return r->n_indexes && r->indexes[0].primary;
 }
 
-static int put_key(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
-                   const int32_t *columns, int32_t *include, const char *name, struct err *err);
-
-/* ADD CONSTRAINT ... USING INDEX: the index goes, and comes back under the constraint's name. */
-static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
-                       struct err *err)
+/* The constraint that an index, with its name and keys, stands for. */
+static int add_key_constraint(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                              struct err *err)
 {
-    struct cat_relation *r = table->relation;
-    struct ast_constraint *plain = arena_memdup(d->arena, c, sizeof *c);
-    uint32_t at = 0;
-    while (at < r->n_indexes && strcmp(r->indexes[at].name, c->index_name) != 0)
-        at++;
-    const struct cat_index *x = &r->indexes[at];
-    if (at == r->n_indexes)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "index \"%s\" does not exist", c->index_name);
+    int rc = take_constraint_name(d, table, x->name, err);
+    if (!rc)
+        rc = ddl_oid(d, &x->constraint_oid, err);
+    if (rc)
+        return rc;
+    struct cat_constraint *con = ddl_append_constraint(table);
+    con->oid = x->constraint_oid;
+    con->name = x->name;
+    con->kind = x->primary ? 'p' : 'u';
+    con->index_oid = x->oid;
+    con->n_columns = x->n_keys;
+    con->columns = arena_array(table->arena, int32_t, x->n_keys);
+    for (uint32_t i = 0; i < x->n_keys; i++) {
+        con->columns[i] = x->keys[i].attnum;
+        if (x->primary)
+            ((struct cat_column *)cat_column_at(table->relation, con->columns[i]))->not_null = true;
+    }
+    return 0;
+}
+
+static int check_adoptable(const struct cat_relation *r, const struct cat_index *x, bool primary,
+                           struct err *err)
+{
     if (x->constraint_oid)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "index \"%s\" is already associated with a constraint", x->name);
+    if (!x->valid)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "index \"%s\" is not valid",
+                       x->name);
     if (!x->unique)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a unique index", x->name);
     for (uint32_t i = 0; i < x->n_keys; i++) {
@@ -136,29 +149,46 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
             return err_set(err, ERR_WRONG_OBJECT_TYPE,
                            "index \"%s\" column number %u does not have default sorting behavior",
                            x->name, i + 1);
-        plain->keys = ast_list_add(
-            d->arena, plain->keys,
-            ast_new_string(d->arena,
-                           arena_strdup(d->arena, cat_column_at(r, x->keys[i].attnum)->name)));
+        for (uint32_t k = 0; k < i && primary; k++)
+            if (x->keys[k].attnum == x->keys[i].attnum)
+                return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" appears twice in key",
+                               cat_column_at(r, x->keys[i].attnum)->name);
     }
-    plain->index_name = NULL;
-    plain->name = c->name ? c->name : arena_strdup(d->arena, x->name);
-    plain->nulls_not_distinct = x->nulls_not_distinct;
-    if (strcmp(plain->name, x->name) != 0)
+    return 0;
+}
+
+/* ADD CONSTRAINT ... USING INDEX: it stays the index that foreign keys point at. A primary key's
+ * comes first; the table is yet to be put in its order. */
+static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
+                       struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    bool primary = c->kind == AST_CONSTR_PRIMARY;
+    uint32_t at = 0;
+    while (at < r->n_indexes && strcmp(r->indexes[at].name, c->index_name) != 0)
+        at++;
+    if (at == r->n_indexes)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "index \"%s\" does not exist", c->index_name);
+    struct cat_index x = r->indexes[at];
+    int rc = check_adoptable(r, &x, primary, err);
+    if (rc)
+        return rc;
+    if (c->name && strcmp(c->name, x.name) != 0) {
         session_notice(
             d->s, "NOTICE", ERR_OK,
-            "ALTER TABLE / ADD CONSTRAINT USING INDEX will rename index \"%s\" to \"%s\"", x->name,
-            plain->name);
-    int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
-    bool own_name = strcmp(plain->name, x->name) == 0;
-    memmove(&r->indexes[at], &r->indexes[at + 1], (r->n_indexes - at - 1) * sizeof *r->indexes);
-    r->n_indexes--;
-    if (!rc && !own_name && ddl_name_taken(d, table->namespace_oid, plain->name))
-        rc = err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", plain->name);
-    int32_t *columns;
-    if (!rc)
-        rc = key_columns(d, table, plain->keys, table->arena, false, &columns, err);
-    return rc ? rc : put_key(d, table, plain, columns, NULL, plain->name, err);
+            "ALTER TABLE / ADD CONSTRAINT USING INDEX will rename index \"%s\" to \"%s\"", x.name,
+            c->name);
+        if (ddl_name_taken(d, table->namespace_oid, c->name))
+            return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", c->name);
+        x.name = arena_strdup(table->arena, c->name);
+    }
+    if (primary) {
+        x.primary = true;
+        memmove(&r->indexes[1], &r->indexes[0], at * sizeof x);
+        at = 0;
+    }
+    r->indexes[at] = x;
+    return add_key_constraint(d, table, &r->indexes[at], err);
 }
 
 static int add_key(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
@@ -193,38 +223,17 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
                                     ddl_join_names(d, table, all, n_all), "key", table);
     if (c->name && ddl_name_taken(d, table->namespace_oid, name))
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
-    return put_key(d, table, c, columns, include, name, err);
-}
-
-static int put_key(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
-                   const int32_t *columns, int32_t *include, const char *name, struct err *err)
-{
-    uint32_t index_oid, constraint_oid, n = ast_count(c->keys);
-    bool primary = c->kind == AST_CONSTR_PRIMARY;
-    int rc = take_constraint_name(d, table, name, err);
-    if (!rc)
-        rc = ddl_oid(d, &index_oid, err);
-    if (!rc)
-        rc = ddl_oid(d, &constraint_oid, err);
-    if (rc)
-        return rc;
     struct cat_index *x = ddl_append_index(table, primary);
-    x->oid = index_oid;
     x->name = arena_strdup(table->arena, name);
-    x->constraint_oid = constraint_oid;
     x->primary = primary;
     x->unique = true;
     x->nulls_not_distinct = c->nulls_not_distinct;
     x->n_include = ast_count(c->including);
     x->include = include;
-    struct cat_constraint *con = ddl_append_constraint(table);
-    con->oid = constraint_oid;
-    con->name = x->name;
-    con->kind = primary ? 'p' : 'u';
-    con->n_columns = n;
-    con->columns = (int32_t *)columns;
-    con->index_oid = index_oid;
-    return fill_keys(d, table, x, columns, n, err);
+    rc = ddl_oid(d, &x->oid, err);
+    if (!rc)
+        rc = fill_keys(d, table, x, columns, n, err);
+    return rc ? rc : add_key_constraint(d, table, x, err);
 }
 
 /* ---- CHECK, GENERATED ---- */
@@ -349,7 +358,7 @@ static const struct cat_index *find_unique(const struct cat_relation *r, const i
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (!x->unique || x->n_keys != n || x->predicate)
+        if (!x->unique || !x->valid || x->n_keys != n || x->predicate)
             continue;
         uint32_t found = 0;
         for (uint32_t k = 0; k < n; k++)
@@ -419,6 +428,25 @@ static int check_types(struct ddl *d, const struct cat_object *table,
     return 0;
 }
 
+/* Does the name mean this table, which the catalog may not have yet? */
+static bool is_named(const struct ddl *d, const struct cat_object *table,
+                     const struct ast_range_var *rv)
+{
+    if (strcmp(rv->name, table->name) != 0)
+        return false;
+    if (rv->schema)
+        return catalog_view_namespace(d->view, rv->schema) == table->namespace_oid;
+    if (d->new_schema == table->namespace_oid)
+        return true;
+    for (uint32_t i = 0; i < d->view->n_search_path; i++) {
+        if (d->view->search_path[i] == table->namespace_oid)
+            return true;
+        if (ddl_name_taken(d, d->view->search_path[i], rv->name))
+            return false;
+    }
+    return false;
+}
+
 static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                        struct err *err)
 {
@@ -429,9 +457,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     int rc = ast_count(c->on_delete_columns)
                  ? session_unsupported(err, "ON DELETE SET with a list of columns")
                  : 0;
-    bool own = !rc && strcmp(c->pk_table->name, table->name) == 0 &&
-               (!c->pk_table->schema ||
-                catalog_view_namespace(d->view, c->pk_table->schema) == table->namespace_oid);
+    bool own = is_named(d, table, c->pk_table);
     if (!rc && !own)
         rc = ddl_find(d, c->pk_table, "r", KV_SHARE_ROW_EXCLUSIVE, false, &parent, err);
     if (!rc)

@@ -36,6 +36,7 @@ struct ddl {
     struct session_host host;
     struct planner_options po;
     uint32_t seq;         /* kv savepoint its changes are made at */
+    uint32_t new_schema;  /* OID, for the elements of a CREATE SCHEMA */
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
     struct command_result *result;

@@ -122,6 +122,7 @@ static int copy_index(struct ddl *d, const struct cat_object *from, const struct
     *copy = *x;
     copy->name = "";
     copy->schema = NULL;
+    copy->valid = true;
     copy->keys = arena_memdup(table->arena, x->keys, x->n_keys * sizeof *x->keys);
     for (uint32_t i = 0; i < x->n_keys; i++)
         copy->keys[i].attnum = attnums[i] = same_column(from, x->keys[i].attnum, table);

@@ -224,6 +224,7 @@ int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt, 
     struct cat_object *obj = cat_object_create(CLASS_NAMESPACE, oid, d->s->db_oid, name);
     obj->owner = owner;
     rc = ddl_put(d, NULL, obj, err);
+    d->new_schema = oid;
     return rc ? rc : run_elements(d, stmt, err);
 }
 
