@@ -388,10 +388,21 @@ static int check_current(struct ddl *d, const struct cat_object *old, struct err
     return rc;
 }
 
+/* Nobody drops a role that is being given an object. */
+static int use_owner(struct ddl *d, uint32_t oid, struct err *err)
+{
+    int rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
+    if (!rc && oid >= CATALOG_OID_FIRST && !catalog_view_object(d->view, oid))
+        rc = err_set(err, ERR_UNDEFINED_OBJECT, "role %u was concurrently dropped", oid);
+    return rc;
+}
+
 int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
             struct err *err)
 {
     int rc = old ? check_current(d, old, err) : 0;
+    if (!rc && take_new && (!old || old->owner != take_new->owner))
+        rc = use_owner(d, take_new->owner, err);
     if (!rc)
         rc = catalog_store_write(d->task, d->txn, old, take_new, err);
     if (rc) {

@@ -122,7 +122,8 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
     case AST_OBJ_SCHEMA:
     case AST_OBJ_DATABASE:
     case AST_OBJ_ROLE:
-        rc = ddl_find_named(d, stmt->kind, ddl_last_name(stmt->object, &schema), &obj, err);
+        rc = ddl_find_named(d, stmt->kind, ddl_last_name(stmt->object, &schema),
+                            KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
         break;
     default:
         return session_unsupported(

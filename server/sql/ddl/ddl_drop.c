@@ -507,7 +507,7 @@ static int plan_schema(struct ddl *d, struct drop_plan *p, const char *name, boo
         !catalog_view_named(d->view, CLASS_NAMESPACE, 0, name))
         return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                        "cannot drop schema %s because it is required by the database system", name);
-    int rc = ddl_find_named(d, AST_OBJ_SCHEMA, name, &obj, err);
+    int rc = ddl_find_named(d, AST_OBJ_SCHEMA, name, KV_ACCESS_EXCLUSIVE, &obj, err);
     if (rc == ERR_INVALID_SCHEMA_NAME && missing_ok) {
         session_notice(d->s, "NOTICE", ERR_OK, "schema \"%s\" does not exist, skipping", name);
         return 0;

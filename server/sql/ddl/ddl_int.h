@@ -100,7 +100,8 @@ int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
 const char *ddl_last_name(const struct ast_node *object, const char **schema);
 /* A schema, database or role, locked. */
 int ddl_find_named(struct ddl *d, enum ast_object_kind kind, const char *name,
-                   const struct cat_object **out, struct err *err) MUST_CHECK;
+                   enum kv_table_lock mode, const struct cat_object **out,
+                   struct err *err) MUST_CHECK;
 /* An index's table, locked, and its place there; *table NULL: no index has that name. */
 int ddl_find_index(struct ddl *d, const struct ast_range_var *rv, enum kv_table_lock mode,
                    const struct cat_object **table, uint32_t *at, struct err *err) MUST_CHECK;

@@ -435,6 +435,17 @@ static int check_role_unused(struct ddl *d, const struct cat_object *role, struc
                                                              : "schema",
                           obj->name);
     }
+    for (at = 0; (obj = catalog_next(d->view->catalog, &at));) {
+        const struct cat_object *database = catalog_view_object(d->view, obj->db_oid);
+        if (obj->owner != role->oid || !database || database->oid == d->s->db_oid)
+            continue;
+        /* PostgreSQL's belongs to whoever has the database, not to who made that. */
+        if (obj->class_oid == CLASS_NAMESPACE && strcmp(obj->name, "public") == 0)
+            continue;
+        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                "role \"%s\" cannot be dropped because some objects depend on it", role->name);
+        return err_detail(err, "objects in database %s", database->name);
+    }
     return 0;
 }
 
@@ -453,7 +464,9 @@ int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct e
         if (!role)
             return err_set(err, ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist",
                            spec->name ? spec->name : "");
-        int rc = check_role_unused(d, role, err);
+        int rc = ddl_lock_object(d, role->oid, KV_ACCESS_EXCLUSIVE, err);
+        if (!rc)
+            rc = check_role_unused(d, role, err);
         if (!rc)
             rc = ddl_put(d, role, NULL, err);
         if (rc)

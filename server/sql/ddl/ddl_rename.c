@@ -144,7 +144,7 @@ static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, 
 }
 
 int ddl_find_named(struct ddl *d, enum ast_object_kind kind, const char *name,
-                   const struct cat_object **out, struct err *err)
+                   enum kv_table_lock mode, const struct cat_object **out, struct err *err)
 {
     uint32_t class_oid = kind == AST_OBJ_SCHEMA     ? CLASS_NAMESPACE
                          : kind == AST_OBJ_DATABASE ? CLASS_DATABASE
@@ -152,7 +152,7 @@ int ddl_find_named(struct ddl *d, enum ast_object_kind kind, const char *name,
     uint32_t locked = 0;
     while ((*out = catalog_view_named(d->view, class_oid, 0, name)) && (*out)->oid != locked) {
         locked = (*out)->oid;
-        int rc = ddl_lock_object(d, locked, KV_ACCESS_EXCLUSIVE, err);
+        int rc = ddl_lock_object(d, locked, mode, err);
         if (rc)
             return rc;
     }
@@ -170,7 +170,9 @@ static int rename_named(struct ddl *d, const struct ast_rename_stmt *stmt, struc
     const char *schema,
         *name = stmt->object ? ddl_last_name(stmt->object, &schema) : stmt->sub_name;
     const struct cat_object *obj;
-    int rc = ddl_find_named(d, stmt->kind, name ? name : "", &obj, err);
+    enum kv_table_lock mode =
+        stmt->kind == AST_OBJ_ROLE ? KV_SHARE_UPDATE_EXCLUSIVE : KV_ACCESS_EXCLUSIVE;
+    int rc = ddl_find_named(d, stmt->kind, name ? name : "", mode, &obj, err);
     if (rc)
         return rc;
     if (stmt->kind == AST_OBJ_DATABASE && obj->oid == d->s->db_oid)
@@ -250,7 +252,7 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
             err, arena_printf(d->arena, "ALTER %s ... OWNER TO", ast_object_kind_name(stmt->kind)));
     int rc = ddl_role(d, stmt->owner, &owner, err);
     if (!rc)
-        rc = ddl_find_named(d, stmt->kind, name, &obj, err);
+        rc = ddl_find_named(d, stmt->kind, name, KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
     if (rc)
         return rc;
     struct cat_object *copy = cat_object_copy(obj);
