@@ -327,6 +327,19 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
 
 /* ---- locking -------------------------------------------------------------------------------- */
 
+/* The first rows of a table may lie below every reading (B6), yet a snapshot that is older than the
+ * table has none of them (S18). */
+static bool is_table_younger(const struct serving *s)
+{
+    uint8_t made;
+    hlc_time read_ts = s->call->read_ts;
+    if (s->call->isolation == KV_READ_COMMITTED || read_ts >= s->g->young)
+        return false;
+    const struct kv_schema *schema = group_tablet_schema(s->g->group, s->storage, s->lsm_shard);
+    return schema && schema->home == s->storage &&
+           txn_state_young(s->g->group, s->storage, &made) > read_ts;
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -339,7 +352,7 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     int code = find_newest(s, key, key_len, &info, NULL, err);
     if (code || s->result->status != TXN_OK)
         return code;
-    bool unchanged = !info.found || info.ts <= s->call->read_ts ||
+    bool unchanged = !info.found || (info.ts <= s->call->read_ts && !is_table_younger(s)) ||
                      (s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED);
     if (unchanged) {
         *answer = info.found && !info.deleted ? KV_ROW_OK : KV_ROW_GONE;
