@@ -14,16 +14,28 @@
 
 #include "server/sql/session/session.h"
 
-/* Building an index beside its writers, and REINDEX of many tables, are many transactions: while
- * there is a step after ddl_run, ddl_go_on is to be called, each time in a new one. */
+/* Building an index beside its writers, and REINDEX or ANALYZE of many tables, are many
+ * transactions: while there is a step after ddl_run, ddl_go_on is to be called, each time in a new
+ * one. */
 struct index_build {
-    enum { BUILD_NONE, BUILD_TABLES, BUILD_DRAIN, BUILD_FILL, BUILD_READY, BUILD_DONE } step;
+    enum {
+        BUILD_NONE,
+        BUILD_ANALYZE,
+        BUILD_TABLES,
+        BUILD_DRAIN,
+        BUILD_FILL,
+        BUILD_READY,
+        BUILD_DONE,
+    } step;
     uint32_t table, index; /* OIDs */
     storage_id storage;    /* that is read; another one is read from the start */
     struct buf after;      /* key of the last row that has its entry */
     /* BUILD_TABLES: those behind `table` have their turn. */
     uint32_t schema; /* OID; 0: all */
     bool concurrently;
+    /* BUILD_ANALYZE: `after` has the tables' OIDs, u32 each. */
+    uint32_t n_analyzed;
+    bool skip_locked;
 };
 /* What a step did was lost with its transaction. */
 void ddl_step_back(struct index_build *b);

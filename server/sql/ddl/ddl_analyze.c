@@ -33,58 +33,99 @@ static int analyze_table(struct ddl *d, const struct cat_object *table, struct e
     return ddl_put(d, table, copy, err);
 }
 
-static int analyze_all(struct ddl *d, struct err *err)
+static bool skips_locked(const struct ast_vacuum_stmt *stmt)
 {
-    /* The view changes as objects are put: names first. */
-    uint32_t n = 0, cap = 0, *oids = NULL;
-    uint64_t at = 0;
-    const struct cat_object *obj;
-    while ((obj = catalog_view_next(d->view, CLASS_RELATION, &at))) {
-        if (!obj->relation || obj->relation->kind != 'r' || !obj->relation->schema)
-            continue;
-        if (n == cap) {
-            uint32_t *bigger = arena_array(d->arena, uint32_t, cap * 2 + 64);
-            if (n)
-                memcpy(bigger, oids, n * sizeof *oids);
-            oids = bigger;
-            cap = cap * 2 + 64;
-        }
-        oids[n++] = obj->oid;
+    bool skips = false;
+    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
+        const char *word = ddl_text_of(e->arg);
+        int64_t on = !word || (strcasecmp(word, "false") != 0 && strcasecmp(word, "off") != 0);
+        int64_t number;
+        if (strcmp(e->name, "skip_locked") == 0)
+            skips = ddl_int_of(e->arg, &number) ? number : on;
     }
-    for (uint32_t i = 0; i < n; i++) {
-        int rc = ddl_lock_object(d, oids[i], KV_SHARE_UPDATE_EXCLUSIVE, err);
-        obj = rc ? NULL : catalog_view_object(d->view, oids[i]);
-        if (obj) /* else dropped meanwhile */
-            rc = analyze_table(d, obj, err);
+    return skips;
+}
+
+/* One that goes before its turn is passed over. */
+static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(d->view, oid);
+    if (!table)
+        return 0;
+    uint32_t seq = kv_savepoint(d->txn), n_locks = object_lock_count(d->s);
+    int rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    if (rc == ERR_LOCK_NOT_AVAILABLE && d->nowait) {
+        kv_unlock_since(d->task, d->txn, seq); /* some of its gates may have closed */
+        object_unlock_to(d->task, d->s, n_locks);
+        session_notice(d->s, "WARNING", ERR_LOCK_NOT_AVAILABLE,
+                       "skipping analyze of \"%s\" --- lock not available", table->name);
+        return 0;
+    }
+    table = rc ? NULL : catalog_view_object(d->view, oid);
+    return table ? analyze_table(d, table, err) : rc;
+}
+
+int ddl_analyze_next(struct ddl *d, struct err *err)
+{
+    struct index_build *b = &d->result->build;
+    size_t at = b->n_analyzed * sizeof(uint32_t);
+    if (at == b->after.len) {
+        b->step = BUILD_NONE;
+        return 0;
+    }
+    d->nowait = b->skip_locked;
+    int rc = lock_and_analyze(d, load_le32(b->after.data + at), err);
+    if (!rc) /* else its turn comes again */
+        b->n_analyzed++;
+    return rc;
+}
+
+static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *oids,
+                       struct err *err)
+{
+    uint64_t at = 0;
+    const struct cat_object *table;
+    while (!ast_count(named) && (table = catalog_view_next(d->view, CLASS_RELATION, &at)))
+        if (table->relation->kind == 'r' && table->relation->schema)
+            buf_put_le32(oids, table->oid);
+    for (uint32_t i = 0; i < ast_count(named); i++) {
+        const struct ast_range_var *rv = ast_to(vacuum_relation, named->items[i])->relation;
+        uint32_t n_locks = object_lock_count(d->s);
+        table = catalog_view_relation(d->view, rv->schema, rv->name);
+        if (table && !table->relation->schema) {
+            session_notice(d->s, "WARNING", ERR_WARNING,
+                           "skipping \"%s\" --- cannot analyze non-tables or special system tables",
+                           rv->name);
+            continue;
+        }
+        /* Who may give the name to another table is waited for. */
+        int rc = table && d->nowait ? 0 : ddl_find(d, rv, "r", KV_ACCESS_SHARE, false, &table, err);
         if (rc)
             return rc;
+        buf_put_le32(oids, table->oid);
+        object_unlock_to(d->task, d->s, n_locks);
     }
     return 0;
 }
 
 int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *err)
 {
+    struct index_build *b = &d->result->build;
+    struct err in_block;
     ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
+    d->nowait = b->skip_locked = skips_locked(stmt);
+    buf_reset(&b->after);
     int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
-    if (rc)
-        return rc;
-    if (!ast_count(stmt->relations))
-        return analyze_all(d, err);
-    for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
-        const struct ast_range_var *rv =
-            ast_to(vacuum_relation, stmt->relations->items[i])->relation;
-        const struct cat_object *table = catalog_view_relation(d->view, rv->schema, rv->name);
-        if (table && table->relation && !table->relation->schema) {
-            session_notice(d->s, "WARNING", ERR_WARNING,
-                           "skipping \"%s\" --- cannot analyze non-tables or special system tables",
-                           rv->name);
-            continue;
-        }
-        rc = ddl_find(d, rv, "r", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err);
-        if (!rc)
-            rc = analyze_table(d, table, err);
-        if (rc)
-            return rc;
+    if (!rc)
+        rc = list_tables(d, stmt->relations, &b->after, err);
+    /* Outside a block each has its own transaction: none is held while the next is waited for. */
+    if (!rc && b->after.len > sizeof(uint32_t) &&
+        !session_forbid_block(d->s, "ANALYZE", &in_block)) {
+        b->step = BUILD_ANALYZE;
+        return 0;
     }
-    return 0;
+    for (size_t at = 0; at < b->after.len && !rc; at += sizeof(uint32_t))
+        rc = lock_and_analyze(d, load_le32(b->after.data + at), err);
+    return rc;
 }

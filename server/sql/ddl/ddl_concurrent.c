@@ -201,6 +201,8 @@ static int make_ready(struct ddl *d, struct err *err)
 static int take_step(struct ddl *d, struct err *err)
 {
     switch (d->result->build.step) {
+    case BUILD_ANALYZE:
+        return ddl_analyze_next(d, err);
     case BUILD_TABLES:
         return ddl_reindex_next(d, err);
     case BUILD_DRAIN:
@@ -217,6 +219,10 @@ static int take_step(struct ddl *d, struct err *err)
 
 void ddl_step_back(struct index_build *b)
 {
+    if (b->step == BUILD_ANALYZE) {
+        b->n_analyzed -= b->n_analyzed > 0;
+        return;
+    }
     if (b->step == BUILD_TABLES)
         b->table = 0;
     if (b->step >= BUILD_READY)
