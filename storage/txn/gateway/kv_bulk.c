@@ -13,6 +13,20 @@ struct bulk {
     struct buf body;
 };
 
+/* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
+ * waited for the answer says so, and is not tried again. */
+static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    txn->doomed = true;
+    if (task_is_cancelled(task))
+        return task_cancel_error(task, err);
+    if (txn->options.deadline_ns && env_mono_ns(txn->kv->env) >= txn->options.deadline_ns)
+        return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
+    kv_txn_fail(txn, KV_RETRY_TXN);
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "bulk rows were lost on their way: the leader of a group changed");
+}
+
 /* The tablets are made as the storage was created: what was changed since may be rolled back, the
  * commit brings what stays. */
 static int send_bulk(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
@@ -29,17 +43,16 @@ static int send_bulk(struct task *task, struct kv_txn *txn, const struct kv_sche
     buf_put_sized(&body, bytes.data, bytes.len);
     buf_put(&body, bulk->body.data, bulk->body.len);
     kv_txn_call_init(txn, NULL, TXN_OP_BULK, bulk->group, &call);
+    /* The task's own deadline ends the wait. A call's time counts from the start of the core's
+     * turn: it would be over a little earlier, and look like a leader that went. */
+    if (task->deadline <= call.deadline_ns)
+        call.deadline_ns = 0;
     call.seq = filling;
     call.body = body.data;
     call.body_len = body.len;
     int code = txn_send(task, txn->kv, &call, false, &result, err);
-    if (!code && result.status == TXN_UNSURE) {
-        /* Sent again, its own rows would look like duplicates. */
-        txn->doomed = true;
-        kv_txn_fail(txn, KV_RETRY_TXN);
-        code = err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "bulk rows were lost on their way: the leader of a group changed");
-    }
+    if (!code && result.status == TXN_UNSURE)
+        code = fail_unsure(task, txn, err);
     if (!code && result.body.len != bulk->n)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to bulk rows is malformed");
     for (uint32_t i = 0; i < bulk->n && !code; i++)
