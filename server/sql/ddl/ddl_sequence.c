@@ -203,7 +203,7 @@ static int find_owner(struct ddl *d, const struct ast_list *names, uint32_t *tab
     rv->name = ast_string_at(names, n - 2);
     const struct cat_object *table;
     const struct cat_column *column;
-    int rc = ddl_find(d, rv, "r", KV_SHARE_UPDATE_EXCLUSIVE, false, &table, err);
+    int rc = ddl_find(d, rv, "r", KV_ACCESS_SHARE, false, &table, err);
     if (!rc)
         rc = ddl_find_column(d, table, ast_string_at(names, n - 1), &column, err);
     if (rc)
