@@ -153,8 +153,8 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
     return code;
 }
 
-static int append_found(struct task *task, const struct lsm_found *f,
-                        const struct kv_schema *schema, struct buf *row, struct err *err)
+int lsm_found_append(struct task *task, const struct lsm_found *f, const struct kv_schema *schema,
+                     struct buf *row, struct err *err)
 {
     if (f->node) {
         buf_put(row, mem_node_row(f->node), f->node->row_len);
@@ -190,7 +190,7 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     int code = 0;
     if (row && info->found) {
         struct lsm_schema *schema = lsm_schema_ref(snapshot ? snapshot->schema : lsm->schema);
-        code = append_found(task, &found, schema->schema, row, err);
+        code = lsm_found_append(task, &found, schema->schema, row, err);
         lsm_schema_unref(schema); /* others ran, if the row is long */
     }
     lsm_found_done(&found);

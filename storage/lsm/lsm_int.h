@@ -8,6 +8,7 @@
  *                                                                    files
  *     lsm_get.c      points                                          lsm_scan*.c  scans
  *     lsm_files.c    snapshots out, ingest in, bulk building
+ *     lsm_history.c  all versions, for backups
  *
  * Counted objects: memtable, lsm_version (the set of runs), lsm_file (one sst and its
  * description), lsm_schema, lsm_snapshot (pins the others). All counts are atomic: readers let go

@@ -8,6 +8,7 @@
 #include "base/prng.h"
 #include "base/task.h"
 #include "storage/kv_schema.h"
+#include "storage/lsm/lsm_history.h"
 
 static void *must_alloc(size_t bytes)
 {
@@ -346,4 +347,11 @@ void lsm_scan_close(struct lsm_scan *scan)
     arena_done(&scan->arena);
     free(scan->found);
     free(scan);
+}
+
+int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
+                     const struct history_range *range, size_t bytes_max, struct buf *out,
+                     bool *last, struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "modelled tablets are not backed up");
 }

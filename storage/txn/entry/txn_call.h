@@ -41,6 +41,7 @@
  *     KEEP     nothing: the transaction's locks go to the log
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
  *     SCAN     txn_scan.h
+ *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
  *
@@ -75,6 +76,7 @@ enum txn_op {
     TXN_OP_GATE,
     TXN_OP_GATE_WAIT,
     TXN_OP_DRAIN,
+    TXN_OP_HISTORY,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -168,6 +168,8 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_KEPT:
         txn_eval_kept(g, call, result);
         return 0;
+    case TXN_OP_HISTORY:
+        return txn_eval_history(task, g, call, result, err);
     case TXN_OP_SCAN:
         break;
     }

@@ -27,6 +27,8 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
                   struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_void(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
+int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 
@@ -80,6 +82,9 @@ bool txn_has_locks(const struct txn_group *g, const struct kv_txn_id *id, uint64
                    uint64_t incarnation);
 /* Leadership that may serve a read now. Else fills result and says false. */
 bool txn_is_serving(const struct txn_group *g, struct txn_result *result);
+/* ... at this timestamp: leadership, lease, limit, threshold, clock (R5). */
+int txn_check_reading(struct task *task, struct txn_group *g, const struct kv_read *read,
+                      struct txn_result *result, struct err *err) MUST_CHECK;
 /* Takes in the time a gateway asks at. One whose clock was wrong and is right again may be far
  * ahead: its next heartbeat takes this node there. */
 int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc_time ts,

@@ -263,9 +263,8 @@ static int fail_too_old(struct err *err)
     return err_set(err, ERR_SNAPSHOT_TOO_OLD, "snapshot too old");
 }
 
-/* Leadership, lease, limit, threshold, clock. */
-static int check_serving(struct task *task, struct txn_group *g, const struct kv_read *read,
-                         struct txn_result *result, struct err *err)
+int txn_check_reading(struct task *task, struct txn_group *g, const struct kv_read *read,
+                      struct txn_result *result, struct err *err)
 {
     for (;;) {
         int code = txn_merge_clock(task, g, read->txn.gateway, read->read_ts, err);
@@ -414,7 +413,7 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     raft_term term = g->term;
     result->status = TXN_OK;
     result->retry = KV_RETRY_NONE;
-    int code = check_serving(task, g, read, result, err);
+    int code = txn_check_reading(task, g, read, result, err);
     if (!code && result->status == TXN_OK && hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
     struct txn_use use = {.txn = &read->txn,

@@ -12,6 +12,7 @@
 #include "base/prng.h"
 #include "base/row.h"
 #include "storage/lsm/lsm.h"
+#include "storage/lsm/lsm_history.h"
 #include "tests/support/rt_test.h"
 
 enum { KEYS = 4000, COLS = 7, VERSIONS_MAX = 64, LOG_MAX = 60000 };
@@ -532,6 +533,54 @@ static void check_newest(struct task *task, struct lsm *lsm, struct model *m)
 
 /* ---- life ---- */
 
+/* In pages that end anywhere, also among the versions of one key. */
+static void read_history(struct task *task, struct lsm *lsm, struct history_range range,
+                         struct buf *all)
+{
+    struct err err;
+    struct buf page = {0};
+    for (bool last = false; !last; buf_reset(&page)) {
+        struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
+        struct history_version v = {0};
+        rt_ok(lsm_history_read(task, snapshot, &range, 20000, &page, &last, &err), &err);
+        lsm_snapshot_release(snapshot);
+        buf_put(all, page.data, page.len);
+        struct buf_reader in = buf_reader_of(all->data + all->len - page.len, page.len);
+        while (history_take(&in, &v))
+            range.after_ts = v.ts;
+        range.after = v.key;
+        range.after_len = v.key_len;
+    }
+    buf_done(&page);
+}
+
+static void check_history(struct task *task, struct lsm *lsm, struct model *m)
+{
+    struct buf all = {0}, k = {0};
+    struct history_range r = {.floor = m->horizon + prng_below(&m->prng, m->now - m->horizon + 1)};
+    r.ts = r.floor + prng_below(&m->prng, m->now - r.floor + 1);
+    r.known = prng_below(&m->prng, 2) ? r.floor : prng_below(&m->prng, r.floor + 1);
+    read_history(task, lsm, r, &all);
+    struct buf_reader in = buf_reader_of(all.data, all.len);
+    for (int key = 0; key < KEYS; key++) {
+        const struct version *base = r.known == r.floor ? NULL : visible(m, key, r.floor);
+        make_key(key, m, &k);
+        for (int i = m->n[key]; i-- > 0;) {
+            const struct version *v = &m->versions[key][i];
+            uint8_t live = v->ts <= r.known ? HISTORY_KNOWN : HISTORY_PUT;
+            struct history_version got = {0};
+            if (v->ts > r.ts || (v->ts <= r.floor && (v != base || v->deleted)))
+                continue;
+            rt_check(history_take(&in, &got) && got.ts == v->ts);
+            rt_check(key_compare(got.key, got.key_len, k.data, k.len) == 0);
+            rt_check(got.kind == (v->deleted ? HISTORY_DELETE : live));
+        }
+    }
+    rt_check(!buf_reader_left(&in));
+    buf_done(&all);
+    buf_done(&k);
+}
+
 static void open_node(struct task *task, const char *dir, struct env_of *e, struct model *m)
 {
     struct err err;
@@ -625,6 +674,7 @@ static void run_model(struct task *task, uint64_t seed)
             check_newest(task, e.lsm, m);
             break;
         case 10:
+            check_history(task, e.lsm, m);
             task_yield(task);
             break;
         default:

@@ -1,0 +1,189 @@
+#include "storage/lsm/lsm_history.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "storage/lsm/lsm_read.h"
+
+enum { TICK_PASS = 2, TICK_ROW = 10, TICK_BLOCK = 500 }; /* units of task_tick */
+
+/* A memtable or a run, standing on a version. */
+struct source {
+    const struct lsm_run *run; /* NULL: a memtable */
+    size_t file_at;
+    struct sst_index *index;
+    uint32_t block_at;
+    struct lsm_found at; /* nothing: it has ended */
+    struct history_version version;
+    struct buf key;
+};
+
+struct walk {
+    struct task *task;
+    const struct lsm_snapshot *snapshot;
+    const struct history_range *range;
+    hlc_time above; /* versions at or below it are of no interest */
+    struct source *sources;
+    size_t n_sources;
+    struct buf key, row; /* key and ts: of the version dealt with last */
+    hlc_time ts;
+};
+
+static bool is_wanted(const struct walk *w, hlc_time min_ts, hlc_time max_ts)
+{
+    return max_ts > w->above && min_ts <= w->range->ts;
+}
+
+static void stand_on_node(struct walk *w, struct source *s, const struct mem_node *n)
+{
+    for (; n && !is_wanted(w, n->ts, n->ts); n = mem_node_next(n))
+        task_tick(w->task, TICK_PASS);
+    s->at.node = n;
+    if (n)
+        s->version =
+            (struct history_version){.ts = n->ts, .key = mem_node_key(n), .key_len = n->key_len};
+}
+
+static void drop_index(struct source *s)
+{
+    if (s->index)
+        sst_cached_unref(&s->index->cached);
+    s->index = NULL;
+}
+
+/* The run's next block of interest, if there is one. */
+static int load_block(struct walk *w, struct source *s, struct err *err)
+{
+    const struct history_range *r = w->range;
+    lsm_found_done(&s->at);
+    for (; s->file_at < s->run->n_files; s->file_at++, drop_index(s)) {
+        struct lsm_file *f = s->run->files[s->file_at];
+        if (!is_wanted(w, f->meta.min_ts, f->meta.max_ts) ||
+            key_compare(f->meta.max_key, f->meta.max_key_len, r->after, r->after_len) < 0)
+            continue;
+        if (!s->index) {
+            if (sst_file_index(w->task, f->sst, NULL, &s->index, err))
+                return err->code;
+            s->block_at = sst_index_seek(s->index, r->after, r->after_len);
+        }
+        while (s->block_at < s->index->n_blocks) {
+            struct sst_index_entry e = sst_index_get(s->index, s->block_at++);
+            if (!is_wanted(w, e.min_ts, e.max_ts))
+                continue;
+            task_tick(w->task, TICK_BLOCK);
+            s->at.file = f;
+            return sst_file_block_uncached(w->task, f->sst, &e, &s->at.block, err);
+        }
+    }
+    return 0;
+}
+
+static int advance(struct walk *w, struct source *s, struct err *err)
+{
+    if (!s->run) {
+        stand_on_node(w, s, mem_node_next(s->at.node));
+        return 0;
+    }
+    do {
+        task_tick(w->task, TICK_PASS);
+        if (!s->at.block || ++s->at.row == s->at.block->n_rows) {
+            int code = load_block(w, s, err);
+            if (code || !s->at.block)
+                return code;
+        }
+        s->at.ts = sst_block_ts(s->at.block, s->at.row);
+    } while (!is_wanted(w, s->at.ts, s->at.ts));
+    buf_reset(&s->key);
+    sst_block_key(s->at.block, s->at.row, &s->key);
+    s->version =
+        (struct history_version){.ts = s->at.ts, .key = s->key.data, .key_len = s->key.len};
+    return 0;
+}
+
+static int open_sources(struct walk *w, struct err *err)
+{
+    const struct lsm_snapshot *snapshot = w->snapshot;
+    const struct history_range *r = w->range;
+    int code = 0;
+    w->sources = mem_zalloc(snapshot->n_mems + snapshot->version->n_runs + 1, sizeof *w->sources);
+    for (size_t i = 0; i < snapshot->n_mems; i++) {
+        const struct memtable *m = snapshot->mems[i];
+        if (atomic_load_explicit(&m->max_ts, memory_order_relaxed) > w->above)
+            stand_on_node(w, &w->sources[w->n_sources++],
+                          memtable_seek(m, r->after, (uint32_t)r->after_len, r->after_ts));
+    }
+    for (size_t i = 0; i < snapshot->version->n_runs && !code; i++) {
+        struct source *s = &w->sources[w->n_sources++];
+        s->run = &snapshot->version->runs[i];
+        code = advance(w, s, err);
+    }
+    return code;
+}
+
+static struct source *find_first(const struct walk *w)
+{
+    struct source *first = NULL;
+    for (struct source *s = w->sources; s < w->sources + w->n_sources; s++)
+        if (lsm_found_any(&s->at) && (!first || history_compare(&s->version, &first->version) < 0))
+            first = s;
+    return first;
+}
+
+static int put_version(struct walk *w, const struct source *s, struct buf *out, struct err *err)
+{
+    const struct history_range *r = w->range;
+    struct history_version v = s->version;
+    int cmp = key_compare(v.key, v.key_len, w->key.data, w->key.len);
+    if (cmp < 0 || (cmp == 0 && (v.ts >= w->ts || w->ts <= r->floor)))
+        return 0; /* of the page before, the same in another source, or superseded at the floor */
+    buf_reset(&w->key);
+    buf_put(&w->key, v.key, v.key_len);
+    w->ts = v.ts;
+    v.kind = lsm_found_deleted(&s->at) ? HISTORY_DELETE
+             : v.ts <= r->known        ? HISTORY_KNOWN
+                                       : HISTORY_PUT;
+    if (v.kind == HISTORY_DELETE && v.ts <= r->floor)
+        return 0;
+    if (v.kind == HISTORY_PUT) {
+        const struct kv_schema *schema = w->snapshot->schema->schema;
+        buf_reset(&w->row);
+        if (lsm_found_append(w->task, &s->at, schema, &w->row, err))
+            return err->code;
+        v.row = w->row.data;
+        v.row_len = w->row.len;
+        task_tick(w->task, schema->n_columns * (1 + schema->n_columns / 64u));
+    }
+    history_put(out, &v);
+    return 0;
+}
+
+int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
+                     const struct history_range *range, size_t bytes_max, struct buf *out,
+                     bool *last, struct err *err)
+{
+    struct walk w = {.task = task,
+                     .snapshot = snapshot,
+                     .range = range,
+                     .above = range->floor == range->known ? range->known : 0,
+                     .row = {.task = task},
+                     .ts = range->after_ts};
+    struct source *s = NULL;
+    buf_put(&w.key, range->after, range->after_len);
+    int code = open_sources(&w, err);
+    while (!code && (s = find_first(&w)) && out->len < bytes_max) {
+        task_tick(task, TICK_ROW);
+        code = put_version(&w, s, out, err);
+        if (!code)
+            code = advance(&w, s, err);
+    }
+    *last = !s;
+    for (size_t i = 0; i < w.n_sources; i++) {
+        lsm_found_done(&w.sources[i].at);
+        drop_index(&w.sources[i]);
+        buf_done(&w.sources[i].key);
+    }
+    free(w.sources);
+    buf_done(&w.key);
+    buf_done(&w.row);
+    return code;
+}
