@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "client/cairnctl_ask.h"
+#include "client/cairnctl_backup.h"
 #include "client/cairnctl_cluster.h"
 #include "client/cairnctl_json.h"
 #include "client/cairnctl_node.h"
@@ -26,6 +27,7 @@ static const char usage[] =
     "  cairnctl node replace N         the same for a dead one, as soon as a node can take them\n"
     "  cairnctl node recommission N    takes each of these back, until the node has left\n"
     "                                  A node is added by starting it: cairnd start --join\n"
+    "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
     "\n"
     "  --url ADDRESS[,ADDRESS...]      http address of any node (cairnd start --http); the first "
     "that answers is\n"
@@ -600,6 +602,8 @@ int main(int argc, char **argv)
     struct options o = {0};
     const char *words[3] = {0};
     int n_words = 0;
+    if (ctl_backup_is_meant(argc, argv))
+        return ctl_backup_main(argc, argv);
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             fputs(usage, stdout);

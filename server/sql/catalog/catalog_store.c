@@ -341,8 +341,7 @@ enum {
     OID_DB_POSTGRES = 5,
     OID_DB_CAIRN = 16384,
     OID_PUBLIC_POSTGRES = 16385,
-    OID_PUBLIC_TEMPLATE1 = 16386,
-    OID_FIRST_FREE = 16400
+    OID_PUBLIC_TEMPLATE1 = 16386
 };
 
 static int create_object(struct task *task, struct kv_txn *txn, uint32_t class_oid, uint32_t oid,
@@ -387,7 +386,6 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct er
     return 0;
 }
 
-/* Counters: 1 = next OID. */
 static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
 {
     struct arena arena;
@@ -406,7 +404,7 @@ static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
     }
     if (!rc)
         rc = create_first_objects(task, txn, err);
-    struct datum counter = datum_i64(1), next = datum_i64(OID_FIRST_FREE);
+    struct datum counter = datum_i64(CATALOG_COUNTER_OID), next = datum_i64(CATALOG_OID_FIRST_FREE);
     uint8_t result;
     if (!rc)
         rc = write_row(task, txn, CATALOG_COUNTER, KV_PUT, &counter, 1, &next, &result, err);

@@ -12,6 +12,9 @@
 
 #include "planner/catalog/catalog.h"
 
+/* The row of CATALOG_COUNTER that has the next OID, and what it says in a new cluster. */
+enum { CATALOG_COUNTER_OID = 1, CATALOG_OID_FIRST_FREE = 16400 };
+
 /* Locks a row of a fixed storage until the transaction ends, whatever its isolation. `read` sees
  * what is committed, and what the transaction made of it. */
 int catalog_store_lock_row(struct task *task, struct kv_txn *txn, storage_id storage,

@@ -17,6 +17,7 @@
  *     ddl_drop.c        DROP, TRUNCATE
  *     ddl_object.c      schemas, databases, roles, views, GRANT
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
+ *     ddl_restore.c     objects and rows out of a backup
  */
 #ifndef CAIRN_SERVER_SQL_DDL_INT_H
 #define CAIRN_SERVER_SQL_DDL_INT_H

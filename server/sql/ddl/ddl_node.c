@@ -260,12 +260,12 @@ int ddl_node_publish(struct task *task, struct session *s, const struct catalog_
 
 /* ---- OIDs ---- */
 
-enum { OID_RANGE = 64, COUNTER_OID = 1 };
+enum { OID_RANGE = 64 };
 
 static int take_oid_range(struct task *task, struct sql_node *node, uint32_t *first,
                           struct err *err)
 {
-    struct datum key = datum_i64(COUNTER_OID), value;
+    struct datum key = datum_i64(CATALOG_COUNTER_OID), value;
     struct row_update u = {.node = node,
                            .storage = CATALOG_COUNTER,
                            .key = &key,

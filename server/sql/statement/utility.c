@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/sql/backup/backup_call.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/ddl.h"
@@ -585,6 +586,8 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
     case AST_discard_stmt:
         return discard(task, u, ast_to(discard_stmt, u->node), err);
     default:
+        if (backup_call_is(u->node))
+            return backup_call_run(task, u, err);
         return ddl_handles(u->node) ? run_ddl(task, u, err) : maintain(task, u, err);
     }
     if (tag)

@@ -1,0 +1,43 @@
+/* backup_chain.h: the directory: files numbered from 1, each with the sum of the one before.
+ *
+ * Invariants
+ * 1. A file is written as "partial", synced, and renamed: one that has a number is whole and never
+ *    changes. So readers need no lock, and an interrupted writer leaves nothing that counts.
+ * 2. One writer at a time, by a lock on the file "lock" that ends with its process.
+ * 3. `files` ends before the first that is missing, damaged in its index, or another backup's.
+ */
+#ifndef CAIRN_CLIENT_BACKUP_CHAIN_H
+#define CAIRN_CLIENT_BACKUP_CHAIN_H
+
+#include "base/hashmap.h"
+#include "client/backup/backup_file.h"
+
+struct backup_chain {
+    const char *dir, *partial;
+    int lock_fd;
+    struct arena arena;
+    struct backup_file **files;
+    size_t n_files;
+    struct intmap shards; /* the newest run of each */
+    struct err broken;    /* why `files` ends early; code 0: it does not */
+};
+
+/* To be closed whatever it returns. A writer makes the directory; to a reader one that is not there
+ * has no files. */
+int backup_chain_open(struct backup_chain *c, const char *dir, bool writes,
+                      struct err *err) MUST_CHECK;
+void backup_chain_close(struct backup_chain *c);
+
+const struct backup_file *backup_chain_last(const struct backup_chain *c); /* NULL: none */
+/* A shard's newest run in the files up to `last`. NULL: the backup does not have its rows. */
+const struct backup_run *backup_chain_run(const struct backup_chain *c,
+                                          const struct backup_file *last, uint64_t storage,
+                                          uint16_t shard);
+
+/* The next file: begin opens it for a writer, commit makes it count, end follows in any case. */
+int backup_chain_begin(struct backup_chain *c, struct backup_file *file,
+                       struct err *err) MUST_CHECK;
+int backup_chain_commit(struct backup_chain *c, struct err *err) MUST_CHECK;
+void backup_chain_end(struct backup_chain *c, struct backup_file *file);
+
+#endif

@@ -1,0 +1,353 @@
+/* Backing up: a round reads every shard at one timestamp and adds one file to the chain.
+ *
+ * A shard that the backup has is brought up to date in one of two ways, which may change from page
+ * to page. By its *history*: the leader still has every version since the last file, and sends just
+ * those. Or by *comparing*: tombstones may have been collected, so it sends the rows that are newer
+ * and the keys of the others; a key that only the backup has was deleted.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/key.h"
+#include "client/backup/backup.h"
+#include "client/backup/backup_merge.h"
+#include "client/backup/backup_text.h"
+
+enum { ROUNDS_MAX = 20, PAUSE_US = 200000, REST_US_MAX = 500000, PATIENCE_US = 60000000 };
+/* Less than the cluster keeps versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
+enum { SILENCE_MS = 4000 };
+
+static volatile sig_atomic_t is_stopping;
+
+struct round {
+    struct backup_job *job;
+    bool is_archive;
+    hlc_time floor; /* history is wanted above it */
+    struct backup_file file;
+    struct backup_writer writer;
+    struct buf tables; /* as OPEN lists them */
+    uint32_t n_tables;
+    char lost[200]; /* a table that DDL was quicker at */
+    uint64_t shown_us;
+};
+
+struct shard {
+    const struct backup_table *table;
+    uint16_t number;
+    const struct backup_run *had; /* NULL: new to the backup */
+    struct history_range range;
+    struct buf after;
+    struct backup_merge *merge; /* of `had`, once there is something to compare */
+    const struct history_version *old;
+};
+
+static void sleep_us(uint64_t us)
+{
+    nanosleep(&(struct timespec){(time_t)(us / 1000000), (long)(us % 1000000) * 1000}, NULL);
+}
+
+/* ---- asking, of whichever node is there ---- */
+
+static int ask_open(struct round *r, struct err *err)
+{
+    struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_OPEN);
+    buf_put_le64(request, r->floor);
+    buf_put_le64(request, r->file.ts);
+    return backup_link_ask(&r->job->link, err);
+}
+
+static int ask_page(struct round *r, const struct shard *s, struct err *err)
+{
+    struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_READ);
+    buf_put_le64(request, s->table->storage);
+    buf_put_le16(request, s->number);
+    history_range_put(request, &s->range);
+    int rc = backup_link_ask(&r->job->link, err);
+    /* An answer is empty where an error came in its place. */
+    return rc || r->job->link.answer.len ? rc : backup_link_finish(&r->job->link, err);
+}
+
+/* The shard's next page, or with none the round's opening. */
+static int ask_patiently(struct round *r, const struct shard *s, struct err *err)
+{
+    r->job->link.silence_ms_max = SILENCE_MS;
+    int rc = s ? ask_page(r, s, err) : ask_open(r, err);
+    uint64_t until = backup_clock_us() + PATIENCE_US;
+    if (backup_link_may_retry(rc))
+        fprintf(stderr, "cairnctl: %s; trying the nodes in turn\n", err->message);
+    while (backup_link_may_retry(rc)) {
+        rc = backup_link_connect(&r->job->link, err);
+        if (!rc)
+            rc = ask_open(r, err);
+        if (!rc && s)
+            rc = ask_page(r, s, err);
+        if (!rc || (r->is_archive ? is_stopping : backup_clock_us() > until))
+            break;
+        backup_progress(&r->shown_us, "waiting for the cluster: %s", err->message);
+        sleep_us(PAUSE_US);
+    }
+    return rc;
+}
+
+/* ---- a shard ---- */
+
+static int compare_keys(const struct history_version *a, const uint8_t *key, size_t key_len)
+{
+    return key_compare(a->key, a->key_len, key, key_len);
+}
+
+/* Rows of the backup between the page before and v (NULL: the end) are gone. */
+static int compare_up_to(struct round *r, struct shard *s, const struct history_version *v,
+                         struct err *err)
+{
+    bool is_known = false;
+    int cmp;
+    if (!s->merge && (backup_merge_open(s->had, s->range.known, &s->merge, err) ||
+                      backup_merge_next(s->merge, &s->old, err)))
+        return err->code;
+    while (s->old && (cmp = v ? compare_keys(s->old, v->key, v->key_len) : -1) <= 0) {
+        struct history_version gone = {.kind = HISTORY_DELETE,
+                                       .ts = r->file.ts,
+                                       .key = s->old->key,
+                                       .key_len = s->old->key_len};
+        bool is_gone = cmp < 0 && compare_keys(s->old, s->range.after, s->range.after_len) > 0;
+        is_known = cmp == 0 && s->old->ts == v->ts;
+        if ((is_gone && backup_writer_add(&r->writer, &gone, err)) ||
+            backup_merge_next(s->merge, &s->old, err))
+            return err->code;
+    }
+    if (!v || v->kind != HISTORY_KNOWN || is_known)
+        return 0;
+    err_set(err, ERR_DATA_CORRUPTED, "%s has an old row that the backup does not have",
+            *s->table->name ? s->table->name : "the catalog");
+    return err_hint(err, "Has the cluster lost writes? Keep this backup, and begin a new one in "
+                         "another directory.");
+}
+
+static int take_page(struct round *r, struct shard *s, uint8_t flags, struct buf_reader *in,
+                     struct err *err)
+{
+    bool compares = s->had && s->range.floor != s->range.known;
+    struct history_version v = {0};
+    while (history_take(in, &v))
+        if ((compares && compare_up_to(r, s, &v, err)) ||
+            (v.kind != HISTORY_KNOWN && backup_writer_add(&r->writer, &v, err)))
+            return err->code;
+    if (in->bad)
+        return backup_link_fail_answer(err);
+    if (flags & HISTORY_LAST)
+        return compares && !(flags & HISTORY_DROPPED) ? compare_up_to(r, s, NULL, err) : 0;
+    buf_reset(&s->after);
+    buf_put(&s->after, v.key, v.key_len);
+    s->range.after = s->after.data;
+    s->range.after_len = s->after.len;
+    s->range.after_ts = v.ts;
+    return 0;
+}
+
+/* A page takes longer where the cluster is busy, and so does the rest after it. History is not
+ * paced: it has to keep up with the writers. */
+static void rest(const struct round *r, const struct shard *s, uint64_t worked_us)
+{
+    uint64_t us = worked_us * (100 - r->job->pace_percent) / r->job->pace_percent;
+    if (s->range.floor != s->range.known)
+        sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
+}
+
+static int copy_pages(struct round *r, struct shard *s, struct err *err)
+{
+    const struct backup_link *link = &r->job->link;
+    uint8_t flags = 0;
+    backup_writer_begin_run(&r->writer, s->table->storage, s->number);
+    while (!(flags & HISTORY_LAST)) {
+        uint64_t began = backup_clock_us();
+        if (ask_patiently(r, s, err))
+            return err->code;
+        struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+        flags = buf_take_u8(&in);
+        if (flags & HISTORY_COLLECTED)
+            s->range.floor = r->file.from = r->file.ts;
+        if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
+            snprintf(r->lost, sizeof r->lost, "%s", s->table->name);
+        if (take_page(r, s, flags, &in, err))
+            return err->code;
+        backup_progress(&r->shown_us, "%llu rows, %s written; reading %s",
+                        (unsigned long long)r->file.n_versions,
+                        backup_text_size(r->file.size_bytes).s, s->table->name);
+        if (!(flags & HISTORY_LAST))
+            rest(r, s, backup_clock_us() - began);
+    }
+    enum backup_run_kind kind = s->had ? BACKUP_CHANGES : BACKUP_BASE;
+    return backup_writer_end_run(&r->writer, flags & HISTORY_DROPPED ? BACKUP_CUT : kind, err);
+}
+
+static int copy_table(struct round *r, const struct backup_table *table, struct err *err)
+{
+    const struct backup_file *last = backup_chain_last(&r->job->chain);
+    int rc = 0;
+    for (uint16_t i = 0; i < table->n_shards && !rc; i++) {
+        struct shard s = {.table = table, .number = i, .range = {0, r->floor, r->file.ts}};
+        s.had = backup_chain_run(&r->job->chain, last, table->storage, i);
+        s.range.known = s.had ? last->ts : 0;
+        rc = copy_pages(r, &s, err);
+        backup_merge_close(s.merge);
+        buf_done(&s.after);
+    }
+    return rc;
+}
+
+/* ---- a round ---- */
+
+static int open_round(struct round *r, struct err *err)
+{
+    const struct backup_file *last = backup_chain_last(&r->job->chain);
+    const struct backup_link *link = &r->job->link;
+    struct backup_table table;
+    if (r->job->chain.broken.code) {
+        *err = r->job->chain.broken;
+        return err->code;
+    }
+    if (last && strcmp(last->cluster, link->cluster) != 0) {
+        err_set(err, ERR_OBJECT_IN_USE, "%s is a backup of cluster %.8s, and this is %.8s",
+                r->job->chain.dir, last->cluster, link->cluster);
+        return err_hint(err, "Each cluster, a restored one too, needs a directory of its own.");
+    }
+    if (ask_patiently(r, NULL, err))
+        return err->code;
+    struct buf_reader in = buf_reader_of(link->answer.data, link->answer.len);
+    r->file.ts = buf_take_le64(&in);
+    r->file.from = buf_take_le64(&in);
+    r->file.level = link->level;
+    snprintf(r->file.cluster, sizeof r->file.cluster, "%s", link->cluster);
+    r->floor = r->floor ? r->floor : r->file.ts;
+    buf_put(&r->tables, in.at, buf_reader_left(&in));
+    while (backup_table_take(&in, &table))
+        r->n_tables += *table.name != 0;
+    if (in.bad)
+        return backup_link_fail_answer(err);
+    if (last && r->file.ts <= last->ts)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "the cluster's clock is behind the backup");
+    return 0;
+}
+
+static int write_round(struct round *r, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(r->tables.data, r->tables.len);
+    struct backup_table table;
+    r->writer.file = &r->file;
+    int rc = backup_chain_begin(&r->job->chain, &r->file, err);
+    while (!rc && backup_table_take(&in, &table))
+        rc = copy_table(r, &table, err);
+    if (*r->lost)
+        r->file.from = 0;
+    if (!rc)
+        rc = backup_writer_finish(&r->writer, err);
+    if (!rc)
+        rc = backup_chain_commit(&r->job->chain, err);
+    backup_chain_end(&r->job->chain, &r->file);
+    backup_writer_done(&r->writer);
+    backup_progress_clear();
+    return rc;
+}
+
+static int run_round(struct round *r, struct err *err)
+{
+    int rc = open_round(r, err);
+    if (!rc && !r->job->dry_run)
+        rc = write_round(r, err);
+    buf_done(&r->tables);
+    return rc;
+}
+
+/* ---- the verbs ---- */
+
+/* What the files from `first` on have brought. */
+static void report(const struct round *r, size_t first)
+{
+    const struct backup_job *job = r->job;
+    unsigned long long rows = 0, bytes = 0;
+    for (size_t i = first; i < job->chain.n_files; i++) {
+        rows += job->chain.files[i]->n_versions;
+        bytes += job->chain.files[i]->size_bytes;
+    }
+    if (job->json)
+        printf("{\"as_of\":\"%s\",\"from\":\"%s\",\"incremental\":%s,\"tables\":%u,\"rows\":%llu,"
+               "\"bytes\":%llu,\"dry_run\":%s}\n",
+               backup_text_moment(r->file.ts).s, backup_text_moment(r->file.from).s,
+               first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
+    else if (job->dry_run)
+        printf("would back up %s of %u tables of cluster %.8s to %s\n",
+               first ? "the changes" : "all rows", r->n_tables, r->file.cluster, job->chain.dir);
+    else
+        printf("whole as of %s: %u tables, %llu %srows, %s written\n",
+               backup_text_moment(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
+               backup_text_size(bytes).s);
+    fflush(stdout);
+}
+
+/* Rounds until one is whole: each has only what happened during the one before, so they shrink. */
+static int run_rounds(struct round *r, struct err *err)
+{
+    for (int n = 1;; n++) {
+        int rc = run_round(r, err);
+        if (rc || !*r->lost)
+            return rc;
+        if (n == ROUNDS_MAX)
+            return err_set(err, ERR_SERIALIZATION_FAILURE,
+                           "%d times over a table or a column went before it was read, last of %s",
+                           n, r->lost);
+        *r = (struct round){.job = r->job, .is_archive = r->is_archive, .floor = r->file.ts};
+    }
+}
+
+int backup_create(struct backup_job *job, struct err *err)
+{
+    struct round r = {.job = job};
+    size_t first = job->chain.n_files;
+    int rc = run_rounds(&r, err);
+    if (!rc)
+        report(&r, first);
+    return rc;
+}
+
+static void note_signal(int number)
+{
+    is_stopping = true;
+}
+
+int backup_archive(struct backup_job *job, struct err *err)
+{
+    struct sigaction stop = {.sa_handler = note_signal, .sa_flags = SA_RESETHAND | SA_RESTART};
+    if (job->dry_run)
+        return backup_create(job, err);
+    for (bool has_begun = false;;) {
+        const struct backup_file *last = backup_chain_last(&job->chain);
+        struct round r = {.job = job, .is_archive = true, .floor = last ? last->ts : 0};
+        uint64_t next_us = backup_clock_us() + job->every_us;
+        size_t first = job->chain.n_files;
+        bool is_last = is_stopping;
+        int rc = run_rounds(&r, err);
+        if (rc && (is_stopping || (rc != ERR_SNAPSHOT_TOO_OLD && rc != ERR_SERIALIZATION_FAILURE)))
+            return rc;
+        if (!rc && !has_begun) {
+            sigaction(SIGINT, &stop, NULL);
+            sigaction(SIGTERM, &stop, NULL);
+        }
+        if (rc)
+            fprintf(stderr, "cairnctl: %s; beginning the round again\n", err->message);
+        else if (last && r.file.from > last->ts)
+            fprintf(stderr, "cairnctl: moments between %s and %s cannot be restored\n",
+                    backup_text_moment(last->ts).s, backup_text_moment(r.file.from).s);
+        if (!rc && (job->json || !has_begun || is_last))
+            report(&r, first);
+        if (!rc && !job->json && !has_begun)
+            fprintf(stderr, "from now on every moment, written every %g s; Ctrl-C ends it\n",
+                    (double)job->every_us / 1e6);
+        if (is_last)
+            return 0;
+        has_begun |= !rc;
+        for (uint64_t now; !is_stopping && (now = backup_clock_us()) < next_us;)
+            sleep_us(next_us - now < PAUSE_US ? next_us - now : PAUSE_US);
+    }
+}

@@ -1,0 +1,283 @@
+#include "client/backup/backup_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/sha.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include "base/backup_wire.h"
+
+enum {
+    FORMAT = 1,
+    MAGIC_BYTES = 8,
+    HEAD_BYTES = 12,
+    TAIL_BYTES = 8 + BACKUP_SUM_BYTES,
+    ENTRY_BYTES = 8 + BACKUP_SUM_BYTES,
+    INDEX_BYTES_MAX = 1 << 30,
+};
+static const uint8_t head[HEAD_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K', FORMAT};
+
+int backup_fail_system(const char *verb, const char *path, struct err *err)
+{
+    int why = errno;
+    err_set(err, ERR_IO_ERROR, "could not %s %s: %s", verb, path, strerror(why));
+    if (why == ENOSPC || why == EDQUOT || why == EFBIG)
+        err_hint(err, "Make room and run the command again. What was backed up before is whole.");
+    return ERR_IO_ERROR;
+}
+
+static int fail_damaged(const char *path, const char *what, uint64_t at, struct err *err)
+{
+    err_set(err, ERR_DATA_CORRUPTED, "%s is damaged: the %s at byte %llu is not what was written",
+            path, what, (unsigned long long)at);
+    err_hint(err, "Moments before this file can be restored with --as-of. Put a good copy in its "
+                  "place, or back up into a new directory.");
+    return ERR_DATA_CORRUPTED;
+}
+
+static bool has_sum(const uint8_t *data, size_t len, const uint8_t *sum)
+{
+    uint8_t found[BACKUP_SUM_BYTES];
+    return SHA256(data, len, found) && memcmp(found, sum, sizeof found) == 0;
+}
+
+/* ---- reading ---- */
+
+static int read_at(const struct backup_file *f, uint8_t *out, size_t len, uint64_t at,
+                   struct err *err)
+{
+    int own = f->fd < 0 ? open(f->path, O_RDONLY | O_CLOEXEC) : -1, rc = 0;
+    int fd = own < 0 ? f->fd : own;
+    if (fd < 0)
+        return backup_fail_system("open", f->path, err);
+    for (size_t done = 0; done < len && !rc;) {
+        ssize_t n = pread(fd, out + done, len - done, (off_t)(at + done));
+        if (n > 0)
+            done += (size_t)n;
+        else
+            rc = n ? backup_fail_system("read", f->path, err)
+                   : fail_damaged(f->path, "end", at + done, err);
+    }
+    if (own >= 0)
+        close(own);
+    return rc;
+}
+
+static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run *run)
+{
+    run->storage = buf_take_le64(in);
+    run->shard = buf_take_le16(in);
+    run->kind = buf_take_u8(in);
+    run->n_versions = buf_take_le64(in);
+    run->n_blocks = buf_take_le32(in);
+    run->blocks = buf_take(in, (size_t)run->n_blocks * ENTRY_BYTES);
+    run->offset = *offset;
+    for (size_t i = 0; run->blocks && i < run->n_blocks; i++) {
+        const uint8_t *entry = run->blocks + i * ENTRY_BYTES;
+        uint32_t stored = load_le32(entry), bytes = load_le32(entry + 4);
+        if (!stored || !bytes || bytes > BACKUP_BYTES_MAX || stored > ZSTD_compressBound(bytes))
+            return false;
+        *offset += stored;
+    }
+    return !in->bad && run->kind && run->kind <= BACKUP_CUT;
+}
+
+uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
+                             struct backup_file *out)
+{
+    struct buf_reader in = buf_reader_of(index, len);
+    const uint8_t *names = buf_take(&in, BACKUP_CLUSTER_BYTES + BACKUP_SUM_BYTES);
+    uint64_t offset = HEAD_BYTES;
+    out->ts = buf_take_le64(&in);
+    out->from = buf_take_le64(&in);
+    out->level = buf_take_le32(&in);
+    if (!names || in.bad || !out->ts || out->from > out->ts)
+        return 0;
+    memcpy(out->cluster, names, BACKUP_CLUSTER_BYTES);
+    memcpy(out->sum_before, names + BACKUP_CLUSTER_BYTES, BACKUP_SUM_BYTES);
+    for (struct backup_run **link = &out->runs; buf_reader_left(&in); link = &(*link)->next) {
+        *link = arena_new(arena, struct backup_run);
+        (*link)->file = out;
+        if (!take_run(&in, &offset, *link))
+            return 0;
+        out->n_versions += (*link)->n_versions;
+    }
+    return offset;
+}
+
+int backup_file_load(const char *path, struct arena *arena, struct backup_file *out,
+                     struct err *err)
+{
+    uint8_t first[HEAD_BYTES] = {0}, tail[TAIL_BYTES] = {0};
+    struct stat st;
+    if (stat(path, &st))
+        return backup_fail_system("open", path, err);
+    *out = (struct backup_file){.path = path, .fd = -1, .size_bytes = (uint64_t)st.st_size};
+    if (out->size_bytes < HEAD_BYTES + TAIL_BYTES)
+        return fail_damaged(path, "end", out->size_bytes, err);
+    uint64_t end = out->size_bytes - TAIL_BYTES;
+    if (read_at(out, first, HEAD_BYTES, 0, err) || read_at(out, tail, TAIL_BYTES, end, err))
+        return err->code;
+    if (memcmp(first, head, MAGIC_BYTES) != 0)
+        return fail_damaged(path, "head", 0, err);
+    if (load_le32(first + MAGIC_BYTES) != FORMAT)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "%s has format %u, not %d: it needs a later cairnctl, or is damaged", path,
+                       load_le32(first + MAGIC_BYTES), FORMAT);
+    uint64_t len = load_le64(tail);
+    if (len > end - HEAD_BYTES || len > INDEX_BYTES_MAX)
+        return fail_damaged(path, "end", end, err);
+    uint8_t *index = arena_alloc(arena, len + 8);
+    memcpy(out->sum, tail + 8, BACKUP_SUM_BYTES);
+    if (read_at(out, index, len + 8, end - len, err))
+        return err->code;
+    if (!has_sum(index, len + 8, out->sum) ||
+        backup_index_decode(index, len, arena, out) != end - len)
+        return fail_damaged(path, "index", end - len, err);
+    return 0;
+}
+
+static int load_block(struct backup_cursor *c, struct err *err)
+{
+    const uint8_t *entry = c->run->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
+    uint32_t stored_bytes = load_le32(entry), bytes = load_le32(entry + 4);
+    uint64_t at = c->run->offset + c->passed_bytes;
+    buf_reset(&c->block);
+    uint8_t *block = buf_extend(&c->block, (size_t)bytes + stored_bytes), *stored = block + bytes;
+    if (read_at(c->run->file, stored, stored_bytes, at, err))
+        return err->code;
+    if (!has_sum(stored, stored_bytes, entry + 8) ||
+        ZSTD_decompress(block, bytes, stored, stored_bytes) != bytes)
+        return fail_damaged(c->run->file->path, "block", at, err);
+    c->passed_bytes += stored_bytes;
+    c->in = buf_reader_of(block, bytes);
+    return 0;
+}
+
+int backup_cursor_next(struct backup_cursor *c, struct err *err)
+{
+    const struct backup_run *run = c->run;
+    struct history_version before = c->version;
+    if (!buf_reader_left(&c->in) && c->block_at < run->n_blocks) {
+        buf_reset(&c->key);
+        buf_put(&c->key, before.key, before.key_len);
+        before.key = c->key.data;
+        if (load_block(c, err))
+            return err->code;
+    }
+    c->version.kind = 0;
+    bool is_good = history_take(&c->in, &c->version)
+                       ? c->version.kind != HISTORY_KNOWN && c->version.ts <= run->file->ts &&
+                             (!c->passed_versions++ || history_compare(&before, &c->version) < 0)
+                       : !c->in.bad && c->passed_versions == run->n_versions;
+    return is_good ? 0 : fail_damaged(run->file->path, "run of rows", run->offset, err);
+}
+
+void backup_cursor_done(struct backup_cursor *c)
+{
+    buf_done(&c->block);
+    buf_done(&c->key);
+}
+
+/* ---- writing ---- */
+
+static int write_at(const struct backup_file *f, const uint8_t *data, size_t len, uint64_t at,
+                    struct err *err)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t n = pwrite(f->fd, data + done, len - done, (off_t)(at + done));
+        if (n <= 0)
+            return backup_fail_system("write", f->path, err);
+        done += (size_t)n;
+    }
+    return 0;
+}
+
+static uint64_t find_end(const struct backup_writer *w)
+{
+    return w->file->size_bytes ? w->file->size_bytes : HEAD_BYTES;
+}
+
+static int append_stored(struct backup_writer *w, struct err *err)
+{
+    uint64_t at = find_end(w);
+    w->file->size_bytes = at + w->stored.len;
+    return write_at(w->file, w->stored.data, w->stored.len, at, err);
+}
+
+static int write_block(struct backup_writer *w, struct err *err)
+{
+    size_t room = ZSTD_compressBound(w->block.len);
+    buf_reset(&w->stored);
+    size_t len = ZSTD_compress(buf_extend(&w->stored, room), room, w->block.data, w->block.len, 1);
+    if (ZSTD_isError(len) || w->block.len > BACKUP_BYTES_MAX)
+        return err_set(err, ERR_OUT_OF_MEMORY, "could not compress %zu bytes", w->block.len);
+    w->stored.len = len;
+    buf_put_le32(&w->blocks, (uint32_t)len);
+    buf_put_le32(&w->blocks, (uint32_t)w->block.len);
+    SHA256(w->stored.data, len, buf_extend(&w->blocks, BACKUP_SUM_BYTES));
+    buf_reset(&w->block);
+    w->run.n_blocks++;
+    return append_stored(w, err);
+}
+
+void backup_writer_begin_run(struct backup_writer *w, uint64_t storage, uint16_t shard)
+{
+    buf_reset(&w->blocks);
+    w->run = (struct backup_run){
+        .file = w->file, .storage = storage, .shard = shard, .offset = find_end(w)};
+}
+
+int backup_writer_add(struct backup_writer *w, const struct history_version *v, struct err *err)
+{
+    history_put(&w->block, v);
+    w->run.n_versions++;
+    w->file->n_versions++;
+    return w->block.len >= HISTORY_PAGE_BYTES ? write_block(w, err) : 0;
+}
+
+int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind, struct err *err)
+{
+    if (w->block.len && write_block(w, err))
+        return err->code;
+    w->run.kind = kind;
+    w->run.blocks = w->blocks.data;
+    if (kind == BACKUP_CHANGES && !w->run.n_versions)
+        return 0;
+    buf_put_le64(&w->runs, w->run.storage);
+    buf_put_le16(&w->runs, w->run.shard);
+    buf_put_u8(&w->runs, kind);
+    buf_put_le64(&w->runs, w->run.n_versions);
+    buf_put_le32(&w->runs, w->run.n_blocks);
+    buf_put(&w->runs, w->blocks.data, w->blocks.len);
+    return 0;
+}
+
+int backup_writer_finish(struct backup_writer *w, struct err *err)
+{
+    struct backup_file *f = w->file;
+    struct buf *index = &w->stored;
+    buf_reset(index);
+    buf_put(index, f->cluster, BACKUP_CLUSTER_BYTES);
+    buf_put(index, f->sum_before, BACKUP_SUM_BYTES);
+    buf_put_le64(index, f->ts);
+    buf_put_le64(index, f->from);
+    buf_put_le32(index, f->level);
+    buf_put(index, w->runs.data, w->runs.len);
+    buf_put_le64(index, index->len);
+    SHA256(index->data, index->len, f->sum);
+    buf_put(index, f->sum, BACKUP_SUM_BYTES);
+    if (append_stored(w, err) || write_at(f, head, HEAD_BYTES, 0, err))
+        return err->code;
+    return fsync(f->fd) ? backup_fail_system("sync", f->path, err) : 0;
+}
+
+void backup_writer_done(struct backup_writer *w)
+{
+    buf_done(&w->block);
+    buf_done(&w->stored);
+    buf_done(&w->blocks);
+    buf_done(&w->runs);
+}

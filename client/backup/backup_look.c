@@ -1,0 +1,99 @@
+/* Looking at a backup without a cluster: which moments it has, and whether every byte is right. */
+#include <stdio.h>
+
+#include "client/backup/backup.h"
+#include "client/backup/backup_text.h"
+
+static unsigned long long count_bytes(const struct backup_chain *c)
+{
+    unsigned long long bytes = 0;
+    for (size_t i = 0; i < c->n_files; i++)
+        bytes += c->files[i]->size_bytes;
+    return bytes;
+}
+
+/* Moments without a gap, and the files that brought them. */
+struct stretch {
+    hlc_time from, to;
+    unsigned long long files, rows, bytes;
+};
+
+static bool take_stretch(const struct backup_chain *c, size_t *at, struct stretch *s)
+{
+    *s = (struct stretch){0};
+    for (; *at < c->n_files && (!s->from || c->files[*at]->from == s->to); ++*at) {
+        const struct backup_file *f = c->files[*at];
+        s->from = s->from ? s->from : f->from;
+        s->to = f->ts;
+        s->files++;
+        s->rows += f->n_versions;
+        s->bytes += f->size_bytes;
+    }
+    return s->from != 0;
+}
+
+int backup_list(struct backup_job *job, struct err *err)
+{
+    const struct backup_chain *c = &job->chain;
+    struct stretch s;
+    if (job->json)
+        printf("{\"cluster\":\"%s\",\"files\":%zu,\"bytes\":%llu,\"moments\":[",
+               c->files[0]->cluster, c->n_files, count_bytes(c));
+    else
+        printf("backup of cluster %.8s, %s\n%-29s  %-29s  %6s  %12s  %9s\n", c->files[0]->cluster,
+               backup_text_size(count_bytes(c)).s, "restorable as of", "and every moment up to",
+               "files", "rows", "size");
+    for (size_t at = 0, n = 0; take_stretch(c, &at, &s); n++) {
+        if (job->json)
+            printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"files\":%llu,\"rows\":%llu,\"bytes\":%llu}",
+                   n ? "," : "", backup_text_moment(s.from).s, backup_text_moment(s.to).s, s.files,
+                   s.rows, s.bytes);
+        else
+            printf("%-29s  %-29s  %6llu  %12llu  %9s\n", backup_text_moment(s.from).s,
+                   s.to > s.from ? backup_text_moment(s.to).s : "", s.files, s.rows,
+                   backup_text_size(s.bytes).s);
+    }
+    if (job->json)
+        printf("]}\n");
+    *err = c->broken;
+    return err->code;
+}
+
+static int verify_file(const struct backup_file *f, uint64_t *shown_us, struct err *err)
+{
+    int rc = 0;
+    for (const struct backup_run *run = f->runs; run && !rc; run = run->next) {
+        struct backup_cursor c = {.run = run};
+        while (!(rc = backup_cursor_next(&c, err)) && c.version.kind)
+            if (!buf_reader_left(&c.in))
+                backup_progress(shown_us, "%s: %s of %s", f->path,
+                                backup_text_size(run->offset + c.passed_bytes).s,
+                                backup_text_size(f->size_bytes).s);
+        backup_cursor_done(&c);
+    }
+    return rc;
+}
+
+int backup_verify(struct backup_job *job, struct err *err)
+{
+    const struct backup_chain *c = &job->chain;
+    uint64_t shown_us = 0;
+    hlc_time good = 0;
+    *err = c->broken;
+    for (size_t i = 0; i < c->n_files && !verify_file(c->files[i], &shown_us, err); i++)
+        good = c->files[i]->from ? c->files[i]->ts : good;
+    backup_progress_clear();
+    if (err->code && good)
+        return err_detail(err, "The backup is good up to %s.", backup_text_moment(good).s);
+    if (err->code)
+        return err->code;
+    if (!good)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "the first backup was not finished");
+    if (job->json)
+        printf("{\"as_of\":\"%s\",\"files\":%zu,\"bytes\":%llu}\n", backup_text_moment(good).s,
+               c->n_files, count_bytes(c));
+    else
+        printf("whole up to %s: every byte of %zu files is as it was written, %s\n",
+               backup_text_moment(good).s, c->n_files, backup_text_size(count_bytes(c)).s);
+    return 0;
+}

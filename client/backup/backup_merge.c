@@ -1,0 +1,143 @@
+#include "client/backup/backup_merge.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/key.h"
+#include "base/mem.h"
+
+struct backup_merge {
+    hlc_time moment;
+    struct backup_cursor cursors[BACKUP_MERGE_WAYS];
+    struct backup_cursor *order[BACKUP_MERGE_WAYS]; /* those not at their end; the first is last */
+    size_t n_order;
+    struct buf key; /* given last */
+    struct arena arena;
+    struct backup_file scratch;
+};
+
+/* Moves a cursor that is not in the order on, and puts it in. The one of the base mostly stays
+ * first, at the price of one comparison. */
+static int advance(struct backup_merge *m, struct backup_cursor *c, struct err *err)
+{
+    int rc = backup_cursor_next(c, err);
+    if (rc || !c->version.kind)
+        return rc;
+    size_t at = m->n_order++;
+    for (; at && history_compare(&m->order[at - 1]->version, &c->version) < 0; at--)
+        m->order[at] = m->order[at - 1];
+    m->order[at] = c;
+    return 0;
+}
+
+static int start(struct backup_merge *m, const struct backup_run *runs, size_t n, struct err *err)
+{
+    int rc = 0;
+    buf_reset(&m->key);
+    for (size_t i = 0; i < n && !rc; i++) {
+        backup_cursor_done(&m->cursors[i]);
+        m->cursors[i] = (struct backup_cursor){.run = &runs[i]};
+        rc = advance(m, &m->cursors[i], err);
+    }
+    return rc;
+}
+
+/* The version that counts of the next key, a tombstone too. */
+static int find_next(struct backup_merge *m, const struct history_version **out, struct err *err)
+{
+    int rc = 0;
+    *out = NULL;
+    while (m->n_order && !rc) {
+        const struct history_version *v = &m->order[m->n_order - 1]->version;
+        if (v->ts <= m->moment && key_compare(v->key, v->key_len, m->key.data, m->key.len) != 0) {
+            buf_reset(&m->key);
+            buf_put(&m->key, v->key, v->key_len);
+            *out = v;
+            return 0;
+        }
+        rc = advance(m, m->order[--m->n_order], err);
+    }
+    return rc;
+}
+
+static int open_scratch(struct backup_merge *m, struct err *err)
+{
+    const char *dir = getenv("TMPDIR");
+    char *path = arena_printf(&m->arena, "%s/cairnctl-XXXXXX", dir && *dir ? dir : P_tmpdir);
+    m->scratch = (struct backup_file){.path = path, .fd = mkstemp(path), .ts = m->moment};
+    if (m->scratch.fd < 0)
+        return backup_fail_system("create", path, err);
+    unlink(path);
+    return 0;
+}
+
+static int fold(struct backup_merge *m, const struct backup_run *runs, struct backup_run *out,
+                struct err *err)
+{
+    struct backup_writer w = {.file = &m->scratch};
+    const struct history_version *v;
+    if (m->scratch.fd < 0 && open_scratch(m, err))
+        return err->code;
+    backup_writer_begin_run(&w, runs->storage, runs->shard);
+    int rc = start(m, runs, BACKUP_MERGE_WAYS, err);
+    while (!rc && !(rc = find_next(m, &v, err)) && v)
+        rc = backup_writer_add(&w, v, err);
+    if (!rc)
+        rc = backup_writer_end_run(&w, BACKUP_CHANGES, err);
+    *out = w.run;
+    out->blocks = w.blocks.len ? arena_memdup(&m->arena, w.blocks.data, w.blocks.len) : NULL;
+    backup_writer_done(&w);
+    return rc;
+}
+
+int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct backup_merge **out,
+                      struct err *err)
+{
+    const struct backup_run *base = newest;
+    size_t n = 0, first = 0;
+    for (; base && base->kind == BACKUP_CHANGES; base = base->older)
+        n++;
+    if (!base || base->kind != BACKUP_BASE)
+        return err_set(err, ERR_DATA_CORRUPTED, "the backup lacks the rows of one of its tables");
+    struct backup_merge *m = mem_zalloc(1, sizeof *m);
+    m->moment = moment;
+    m->scratch.fd = -1;
+    arena_init(&m->arena, NULL);
+    struct backup_run *queue = arena_array(&m->arena, struct backup_run, 2 * n + 1);
+    for (n = 0; newest && newest != base; newest = newest->older)
+        queue[n++] = *newest;
+    int rc = 0;
+    for (; !rc && n - first >= BACKUP_MERGE_WAYS; first += BACKUP_MERGE_WAYS)
+        rc = fold(m, queue + first, &queue[n++], err);
+    queue[n++] = *base;
+    if (!rc)
+        rc = start(m, queue + first, n - first, err);
+    if (rc)
+        backup_merge_close(m);
+    else
+        *out = m;
+    return rc;
+}
+
+int backup_merge_next(struct backup_merge *m, const struct history_version **row, struct err *err)
+{
+    int rc;
+    do
+        rc = find_next(m, row, err);
+    while (*row && (*row)->kind != HISTORY_PUT);
+    return rc;
+}
+
+void backup_merge_close(struct backup_merge *m)
+{
+    if (!m)
+        return;
+    for (size_t i = 0; i < BACKUP_MERGE_WAYS; i++)
+        backup_cursor_done(&m->cursors[i]);
+    if (m->scratch.fd >= 0)
+        close(m->scratch.fd);
+    buf_done(&m->key);
+    arena_done(&m->arena);
+    free(m);
+}

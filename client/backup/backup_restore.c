@@ -1,0 +1,145 @@
+/* Restoring: the catalog's objects at the moment go to a node, which says whose rows it wants; they
+ * follow, and one commit makes all of it appear (server/sql/ddl/ddl_restore.h). */
+#include <stdio.h>
+
+#include "client/backup/backup.h"
+#include "client/backup/backup_merge.h"
+#include "client/backup/backup_text.h"
+
+enum { REQUEST_BYTES = 1024 * 1024 };
+
+struct restoring {
+    struct backup_job *job;
+    const struct backup_file *file; /* that has the moment */
+    hlc_time moment;
+    uint32_t n_tables;
+    unsigned long long n_rows;
+    uint64_t shown_us;
+};
+
+/* NULL: no file has it. Moments are named in microseconds, so one that ends within the microsecond
+ * named is meant. */
+static const struct backup_file *find_moment(const struct backup_job *job, struct err *err)
+{
+    const struct backup_file *before = NULL, *after = NULL;
+    for (size_t i = 0; i < job->chain.n_files && !after; i++) {
+        const struct backup_file *f = job->chain.files[i];
+        if (f->from && job->as_of && f->from > job->as_of)
+            after = f;
+        else if (f->from)
+            before = f;
+    }
+    if (before &&
+        (job->as_of ? hlc_micros(job->as_of) <= hlc_micros(before->ts) : !job->chain.broken.code))
+        return before;
+    if (!after && job->chain.broken.code)
+        *err = job->chain.broken;
+    else
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "the backup does not have the moment %s",
+                job->as_of ? backup_text_moment(job->as_of).s : "it was begun for");
+    err_hint(err, "Nearest for --as-of: %s before, %s after. \"cairnctl backup ls\" lists all.",
+             before ? backup_text_moment(before->ts).s : "none",
+             after ? backup_text_moment(after->from).s : "none");
+    return NULL;
+}
+
+static int send_shard(struct restoring *r, const struct backup_table *table, uint16_t shard,
+                      struct err *err)
+{
+    struct backup_link *link = &r->job->link;
+    const struct backup_run *run = backup_chain_run(&r->job->chain, r->file, table->storage, shard);
+    const struct history_version *row = NULL;
+    struct backup_merge *merge;
+    bool is_objects = table->storage == BACKUP_OBJECTS;
+    if (backup_merge_open(run, r->moment, &merge, err))
+        return err->code;
+    int rc = backup_merge_next(merge, &row, err);
+    while (!rc && row) {
+        struct buf *request =
+            backup_link_request(link, is_objects ? BACKUP_ASK_OBJECTS : BACKUP_ASK_ROWS);
+        if (!is_objects)
+            buf_put_le64(request, table->storage);
+        for (; !rc && row && request->len < REQUEST_BYTES;
+             rc = backup_merge_next(merge, &row, err)) {
+            history_put(request, row);
+            r->n_rows += *table->name != 0;
+        }
+        if (!rc && (is_objects || !r->job->dry_run))
+            rc = backup_link_tell(link, err);
+        backup_progress(&r->shown_us, "%llu rows; at %s", r->n_rows, table->name);
+    }
+    backup_merge_close(merge);
+    return rc;
+}
+
+static int send_table(struct restoring *r, const struct backup_table *table, struct err *err)
+{
+    int rc = 0;
+    r->n_tables += *table->name != 0;
+    for (uint16_t shard = 0; shard < table->n_shards && !rc; shard++)
+        rc = send_shard(r, table, shard, err);
+    buf_put_le64(backup_link_request(&r->job->link, BACKUP_ASK_INDEX), table->storage);
+    return rc || r->job->dry_run ? rc : backup_link_ask(&r->job->link, err);
+}
+
+static int send_all(struct restoring *r, struct err *err)
+{
+    struct backup_job *job = r->job;
+    const char *names[] = {job->table.schema, job->table.table, job->as.schema, job->as.table};
+    struct backup_table table = {.storage = BACKUP_OBJECTS};
+    if (send_shard(r, &table, 0, err))
+        return err->code;
+    struct buf *request = backup_link_request(&job->link, BACKUP_ASK_PLAN);
+    for (int i = 0; i < 4; i++)
+        buf_put_sized(request, names[i], strlen(names[i]));
+    if (backup_link_ask(&job->link, err))
+        return err->code;
+    struct buf plan = job->link.answer;
+    struct buf_reader in = buf_reader_of(plan.data, plan.len);
+    job->link.answer = (struct buf){0};
+    backup_link_request(&job->link, BACKUP_ASK_BEGIN);
+    int rc = job->dry_run ? 0 : backup_link_ask(&job->link, err);
+    while (!rc && backup_table_take(&in, &table))
+        rc = send_table(r, &table, err);
+    buf_done(&plan);
+    return rc;
+}
+
+static int commit(struct backup_link *link, struct err *err)
+{
+    backup_link_request(link, BACKUP_ASK_COMMIT);
+    if (!backup_link_ask(link, err) && !backup_link_finish(link, err))
+        return 0;
+    return err_detail(err, "That was at the commit: all of it is restored, or nothing. If all, the "
+                           "same command is refused.");
+}
+
+int backup_restore(struct backup_job *job, struct err *err)
+{
+    struct restoring r = {.job = job, .file = find_moment(job, err)};
+    if (!r.file)
+        return err->code;
+    r.moment = job->as_of && job->as_of < r.file->ts ? job->as_of : r.file->ts;
+    if (r.file->level > job->link.level)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "the backup is of a later version of Cairn (level %u) than this cluster "
+                       "(level %u): upgrade the cluster",
+                       r.file->level, job->link.level);
+    if (send_all(&r, err))
+        return err_detail(err, "Nothing was restored.");
+    if (!job->dry_run && commit(&job->link, err))
+        return err->code;
+    backup_progress_clear();
+    const char *done = job->dry_run ? "would restore" : "restored";
+    struct backup_text moment = backup_text_moment(r.moment);
+    if (job->json)
+        printf("{\"as_of\":\"%s\",\"tables\":%u,\"rows\":%llu,\"dry_run\":%s}\n", moment.s,
+               r.n_tables, r.n_rows, job->dry_run ? "true" : "false");
+    else if (*job->as.table)
+        printf("%s %s.%s as of %s: %llu rows, keys and indexes; no defaults, checks or foreign "
+               "keys\n",
+               done, job->as.schema, job->as.table, moment.s, r.n_rows);
+    else
+        printf("%s as of %s: %u tables, %llu rows\n", done, moment.s, r.n_tables, r.n_rows);
+    return 0;
+}

@@ -1,0 +1,88 @@
+#include "client/backup/backup_text.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { SECOND_US = 1000000 };
+
+struct backup_text backup_text_moment(hlc_time ts)
+{
+    struct backup_text text;
+    struct tm tm;
+    time_t seconds = (time_t)(hlc_micros(ts) / SECOND_US);
+    size_t n = strftime(text.s, sizeof text.s, "%F %T", gmtime_r(&seconds, &tm));
+    snprintf(text.s + n, sizeof text.s - n, ".%06u+00", (unsigned)(hlc_micros(ts) % SECOND_US));
+    return text;
+}
+
+struct backup_text backup_text_size(uint64_t bytes)
+{
+    static const char *const units[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+    struct backup_text text;
+    double size = (double)bytes;
+    int unit = 0;
+    for (; size >= 1000; unit++)
+        size /= 1000;
+    snprintf(text.s, sizeof text.s, "%.*f %s", unit > 0, size, units[unit]);
+    return text;
+}
+
+hlc_time backup_text_parse_moment(const char *text)
+{
+    struct tm tm = {0}, zone = {0};
+    uint64_t micros = 0;
+    const char *at = strptime(text, "%Y-%m-%d", &tm);
+    at = at && (*at == ' ' || *at == 'T') ? strptime(at + 1, "%H:%M:%S", &tm) : NULL;
+    if (!at)
+        return 0;
+    if (*at == '.')
+        for (uint64_t worth = SECOND_US / 10; isdigit((unsigned char)*++at); worth /= 10)
+            micros += worth * (uint64_t)(*at - '0');
+    at = strcmp(at, " UTC") == 0 ? "" : strptime(at, "%z", &zone);
+    int day = tm.tm_mday;
+    time_t seconds = timegm(&tm) - zone.tm_gmtoff;
+    if (!at || *at || tm.tm_mday != day || seconds < 0 ||
+        seconds >= hlc_micros(HLC_MAX) / SECOND_US)
+        return 0;
+    return hlc_make((uint64_t)seconds * SECOND_US + micros, UINT32_MAX);
+}
+
+void backup_text_print_json(const char *text)
+{
+    putchar('"');
+    for (const unsigned char *at = (const unsigned char *)text; *at; at++)
+        printf(*at < ' ' ? "\\u%04x" : *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
+    putchar('"');
+}
+
+uint64_t backup_clock_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * SECOND_US + (uint64_t)now.tv_nsec / 1000;
+}
+
+void backup_progress(uint64_t *shown_us, const char *fmt, ...)
+{
+    uint64_t now = backup_clock_us();
+    bool is_terminal = isatty(STDERR_FILENO);
+    va_list args;
+    if (!*shown_us)
+        *shown_us = now;
+    if (now - *shown_us < (is_terminal ? SECOND_US / 4 : 10 * SECOND_US))
+        return;
+    *shown_us = now;
+    va_start(args, fmt);
+    vfprintf(stderr, fmt, args);
+    va_end(args);
+    fputs(is_terminal ? "\033[K\r" : "\n", stderr);
+}
+
+void backup_progress_clear(void)
+{
+    if (isatty(STDERR_FILENO))
+        fputs("\033[K", stderr);
+}

@@ -1,0 +1,287 @@
+#include "client/cairnctl_backup.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/backup/backup.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl_ask.h"
+#include "client/cairnctl_cluster.h"
+
+static const char usage[] =
+    "A backup is a directory on this machine, filled through any node while the cluster works.\n"
+    "\n"
+    "  cairnctl backup create DIR    all databases as of now; next time only what has changed\n"
+    "  cairnctl backup archive DIR   the same, and then every moment until it is stopped\n"
+    "      --every SECONDS           how often archive writes: what a disaster loses. Default 5\n"
+    "      --pace PERCENT            of the time that is spent reading whole tables. Default 10\n"
+    "  cairnctl backup ls DIR        the moments that can be restored\n"
+    "  cairnctl backup verify DIR    reads and checks every byte; needs no cluster\n"
+    "  cairnctl restore DIR          into a new cluster of any size: all of it, or nothing\n"
+    "      --as-of MOMENT            as '2026-12-19 14:31:07.811+01'. Default: the last\n"
+    "      --table [SCHEMA.]NAME     only this one, into any cluster; spelled as \\dt shows it\n"
+    "      --as [SCHEMA.]NAME        under another name\n"
+    "\n"
+    "  --url ADDRESS[,ADDRESS...]    http address of any node. Default: $CAIRN_URL, else\n"
+    "                                http://127.0.0.1:7480. The role is $PGUSER, else cairn\n"
+    "  --database NAME               of the connection and --table. Default: $PGDATABASE, cairn\n"
+    "  --dry-run                     says what would be done or refused, and changes nothing\n"
+    "  --json                        the result or the error as a line of JSON\n"
+    "\n"
+    "Exit status\n"
+    "  0 done   1 nobody answered   2 wrong arguments   5 refused or damaged, with the reason\n"
+    "  6 not done yet: run it again\n"
+    "\n"
+    "Somebody forgot a WHERE at 14:31:08\n"
+    "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as orders_before\n";
+
+enum { EXIT_SILENT = 1, EXIT_ARGUMENTS = 2, EXIT_REFUSED = 5, EXIT_NOT_YET = 6 };
+enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE, ANY = 15 };
+
+static const struct verb {
+    const char *name;
+    int kind;
+    int (*run)(struct backup_job *job, struct err *err);
+} verbs[] = {
+    {"create", CREATE, backup_create},
+    {"archive", ARCHIVE, backup_archive},
+    {"ls", LOOK, backup_list},
+    {"verify", LOOK, backup_verify},
+    {"restore", RESTORE, backup_restore},
+};
+
+/* Those before JSON take a value. */
+enum option { URL, DATABASE, EVERY, PACE, AS_OF, TABLE, AS, JSON, DRY_RUN, HELP, H, OPTION_COUNT };
+static const struct {
+    const char *name;
+    int verbs;
+} options[OPTION_COUNT] = {
+    [URL] = {"--url", ANY},
+    [DATABASE] = {"--database", WRITES | RESTORE},
+    [EVERY] = {"--every", ARCHIVE},
+    [PACE] = {"--pace", WRITES},
+    [AS_OF] = {"--as-of", RESTORE},
+    [TABLE] = {"--table", RESTORE},
+    [AS] = {"--as", RESTORE},
+    [JSON] = {"--json", ANY},
+    [DRY_RUN] = {"--dry-run", ANY},
+    [HELP] = {"--help", ANY},
+    [H] = {"-h", ANY},
+};
+
+struct line {
+    const char *words[4], *values[OPTION_COUNT];
+    int n_words;
+    const char *wrong; /* an option that is unknown or lacks its value */
+};
+
+static struct line read_line(int argc, char **argv)
+{
+    struct line line = {0};
+    for (int i = 1; i < argc; i++) {
+        const char *arg = argv[i];
+        size_t len = strcspn(arg, "="), o = 0;
+        if (*arg != '-') {
+            if (line.n_words < 4)
+                line.words[line.n_words++] = arg;
+            continue;
+        }
+        while (o < OPTION_COUNT &&
+               (strncmp(arg, options[o].name, len) != 0 || options[o].name[len]))
+            o++;
+        if (o == OPTION_COUNT || (o < JSON ? !arg[len] && i + 1 == argc : arg[len] != 0))
+            line.wrong = arg;
+        else
+            line.values[o] = o >= JSON ? arg : arg[len] ? arg + len + 1 : argv[++i];
+    }
+    return line;
+}
+
+bool ctl_backup_is_meant(int argc, char **argv)
+{
+    const char *first = read_line(argc, argv).words[0];
+    return first && (strcmp(first, "backup") == 0 || strcmp(first, "restore") == 0);
+}
+
+static int complain(const char *what, const char *of)
+{
+    fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl backup --help\".\n", what, of);
+    return EXIT_ARGUMENTS;
+}
+
+static bool read_number(const char *text, double min, double max, double *out)
+{
+    char *end;
+    *out = strtod(text, &end);
+    return !*end && *out >= min && *out <= max;
+}
+
+static bool read_name(const char *text, const char *schema, struct backup_name *out)
+{
+    const char *dot = strchr(text, '.'), *table = dot ? dot + 1 : text;
+    size_t schema_len = dot ? (size_t)(dot - text) : strlen(schema), table_len = strlen(table);
+    if (!schema_len || schema_len >= sizeof out->schema || !table_len ||
+        table_len >= sizeof out->table)
+        return false;
+    memcpy(out->schema, dot ? text : schema, schema_len);
+    memcpy(out->table, table, table_len);
+    return true;
+}
+
+static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
+{
+    double pace = 10, every = 5;
+    const char *database = values[DATABASE] ? values[DATABASE] : getenv("PGDATABASE");
+    const char *as = values[AS] ? values[AS] : values[TABLE];
+    for (int o = 0; o < OPTION_COUNT; o++)
+        if (values[o] && !(options[o].verbs & verb->kind))
+            return complain("this command does not take", options[o].name);
+    if (values[PACE] && !read_number(values[PACE], 1, 100, &pace))
+        return complain("--pace takes 1 to 100, not", values[PACE]);
+    if (values[EVERY] && !read_number(values[EVERY], 0.01, 3600, &every))
+        return complain("--every takes 0.01 to 3600 seconds, not", values[EVERY]);
+    if (values[AS_OF] && !(job->as_of = backup_text_parse_moment(values[AS_OF])))
+        return complain("--as-of takes date, time and zone, as '2026-12-19 14:31:07.811+01', not",
+                        values[AS_OF]);
+    if (values[TABLE] && !read_name(values[TABLE], "public", &job->table))
+        return complain("--table takes NAME or SCHEMA.NAME, not", values[TABLE]);
+    if (as && (!values[TABLE] || !read_name(as, job->table.schema, &job->as)))
+        return complain("--as goes with --table, and takes NAME or SCHEMA.NAME:", as);
+    job->pace_percent = (uint32_t)pace;
+    job->every_us = (uint64_t)(every * 1e6);
+    job->json = values[JSON];
+    job->dry_run = values[DRY_RUN];
+    job->link.database = database && *database ? database : "cairn";
+    return 0;
+}
+
+/* ---- the cluster ---- */
+
+/* A node that listens on all its addresses is reached by the name that its http port was. */
+static const char *find_sql(const struct ctl_node *node, const char *http, struct arena *arena)
+{
+    const char *port = strrchr(node->sql, ':');
+    const char *host = strncmp(http, "http://", 7) == 0 ? http + 7 : http,
+               *end = strrchr(host, ':');
+    bool is_any = strncmp(node->sql, "0.0.0.0:", 8) == 0 || strncmp(node->sql, "[::]:", 5) == 0;
+    return is_any && port && end ? arena_printf(arena, "%.*s%s", (int)(end - host), host, port)
+                                 : node->sql;
+}
+
+/* The node that has answered comes first. */
+static void list_nodes(const struct ctl_cluster *c, uint32_t first, const char *http,
+                       struct arena *arena, struct backup_link *link)
+{
+    const char **addresses = arena_array(arena, const char *, c->n_nodes);
+    for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
+        if (node->id == first)
+            link->turn = link->n_addresses;
+        if (*node->sql)
+            addresses[link->n_addresses++] =
+                find_sql(node, node->id == first ? http : node->rpc, arena);
+    }
+    link->addresses = addresses;
+    link->cluster = c->id;
+}
+
+static int connect_cluster(const char *urls, struct arena *arena, struct backup_link *link,
+                           struct err *err)
+{
+    struct ctl_cluster *cluster = arena_new(arena, struct ctl_cluster);
+    const char *env = getenv("CAIRN_URL"), *http = "";
+    char why[200] = "no address";
+    if (!urls)
+        urls = env && *env ? env : "http://127.0.0.1:7480";
+    for (const char *at = urls; *at && !link->cluster; at += strcspn(at, ","), at += *at == ',') {
+        struct buf in = {0};
+        http = arena_strndup(arena, at, strcspn(at, ","));
+        const char *status = ctl_ask(http, "/status", &in, why);
+        if (status && cluster_learn(cluster, status))
+            list_nodes(cluster, cluster_answer_of(status), http, arena, link);
+        else if (status)
+            snprintf(why, sizeof why, "it has not joined its cluster yet");
+        buf_done(&in);
+    }
+    if (link->cluster)
+        return backup_link_connect(link, err);
+    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", http, why);
+    return err_hint(err, "Name the http address of one that runs with --url http://HOST:PORT.");
+}
+
+/* ---- running ---- */
+
+static int run(const struct verb *verb, const char *dir, const char *urls, struct backup_job *job,
+               struct err *err)
+{
+    struct backup_chain *chain = &job->chain;
+    if (strstr(dir, "://")) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "S3 and other object stores are not supported");
+        return err_hint(err, "Back up to a directory and copy its files: they never change.");
+    }
+    int rc = backup_chain_open(chain, dir, verb->kind & WRITES && !job->dry_run, err);
+    if (!rc && !chain->n_files && !(verb->kind & WRITES)) {
+        *err = chain->broken;
+        rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
+    }
+    if (!rc && verb->kind != LOOK)
+        rc = connect_cluster(urls, &chain->arena, &job->link, err);
+    if (!rc)
+        rc = verb->run(job, err);
+    backup_link_done(&job->link);
+    backup_chain_close(chain);
+    return rc;
+}
+
+static int report_error(struct err *err, bool json)
+{
+    bool may_retry = backup_link_may_retry(err->code) || err->code == ERR_SNAPSHOT_TOO_OLD ||
+                     err->code == ERR_STATEMENT_COMPLETION_UNKNOWN;
+    const char *names[] = {"error", "detail", "hint"};
+    const char *texts[] = {err->message, err->detail, err->hint};
+    int status = err->code == ERR_CONNECTION_FAILURE ? EXIT_SILENT
+                 : may_retry                         ? EXIT_NOT_YET
+                                                     : EXIT_REFUSED;
+    if (status == EXIT_NOT_YET && !*err->hint)
+        err_hint(err, "Run the command again once \"cairnctl status\" says that all is served.");
+    backup_progress_clear();
+    fflush(stdout);
+    for (int i = 0; i < 3; i++)
+        if (*texts[i])
+            fprintf(stderr, "%s%s\n", i ? "" : "cairnctl: ", texts[i]);
+    for (int i = 0; json && i < 3; i++) {
+        printf("%c\"%s\":", i ? ',' : '{', names[i]);
+        backup_text_print_json(texts[i]);
+    }
+    if (json)
+        printf(",\"sqlstate\":\"%s\"}\n", err_sqlstate(err->code));
+    return status;
+}
+
+int ctl_backup_main(int argc, char **argv)
+{
+    struct line line = read_line(argc, argv);
+    const char **words = line.words + (line.words[0] && strcmp(line.words[0], "backup") == 0);
+    const struct verb *verb = NULL;
+    struct backup_job job = {0};
+    struct err err = {0};
+    bool wants_help = line.values[HELP] || line.values[H];
+    if (wants_help || !words[0]) {
+        fputs(usage, wants_help ? stdout : stderr);
+        return wants_help ? 0 : EXIT_ARGUMENTS;
+    }
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        verb = strcmp(verbs[i].name, words[0]) == 0 ? &verbs[i] : verb;
+    if (!verb)
+        return complain("unknown command", words[0]);
+    if (line.wrong)
+        return complain("unknown option, or one without its value:", line.wrong);
+    if (!words[1] || !*words[1])
+        return complain("a directory is missing after", words[0]);
+    if (words[2])
+        return complain("one argument too many:", words[2]);
+    if (read_values(line.values, verb, &job))
+        return EXIT_ARGUMENTS;
+    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */
+    return run(verb, words[1], line.values[URL], &job, &err) ? report_error(&err, job.json) : 0;
+}

@@ -1,0 +1,235 @@
+#include "server/sql/backup/backup_call.h"
+
+#include <stdio.h>
+
+#include "base/backup_wire.h"
+#include "server/sql/backup/backup_view.h"
+#include "server/sql/ddl/ddl_restore.h"
+#include "storage/kv_history.h"
+#include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
+
+_Static_assert((int)BACKUP_OBJECTS == CATALOG_OBJECT, "cairnctl sends this storage first");
+
+struct call {
+    struct task *task;
+    struct session *s;
+    struct buf request, answer;
+    struct kv_txn *keeper; /* holds the collection threshold; NULL before OPEN */
+    hlc_time ts;           /* of the last OPEN */
+    struct backup_view view;
+    struct ddl_restore *restore; /* NULL before PLAN */
+    bool has_begun, has_ended;
+};
+
+static int refuse_request(struct err *err)
+{
+    err_set(err, ERR_PROTOCOL_VIOLATION, "backup request is malformed or out of turn");
+    return err_hint(err, "cairn_backup() is for cairnctl: see \"cairnctl backup --help\".");
+}
+
+static void put_table(struct buf *out, const struct kv_schema *schema, const char *name)
+{
+    buf_put_le64(out, schema->id);
+    buf_put_le16(out, schema->n_shards);
+    buf_put_sized(out, name, strlen(name));
+}
+
+/* The catalog's storages beside its objects (names are made of those), then the tables, the newest
+ * first: they are the likeliest to go while a backup runs. */
+static void put_tables(struct call *c)
+{
+    put_table(&c->answer, catalog_storage_schema(CATALOG_COUNTER), "");
+    put_table(&c->answer, catalog_storage_schema(CATALOG_SEQUENCE), "");
+    for (size_t i = c->view.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
+        const struct cat_object *table = c->view.tables.entries[i].value;
+        char name[200];
+        snprintf(name, sizeof name, "%s.%s.%s", backup_view_name(&c->view, table->db_oid),
+                 backup_view_name(&c->view, table->namespace_oid), table->name);
+        put_table(&c->answer, table->relation->schema, name);
+    }
+}
+
+static int serve_hello(struct call *c)
+{
+    char cluster[33];
+    store_cluster_text(store_cluster_id(c->s->node->store), cluster);
+    buf_put_sized(&c->answer, cluster, strlen(cluster));
+    buf_put_le32(&c->answer, RPC_LEVEL);
+    return 0;
+}
+
+/* ---- backing up ---- */
+
+/* Above every commit that was acknowledged (docs/transactions.md, R1). */
+static int find_now(struct call *c, hlc_time *now, struct err *err)
+{
+    struct kv_txn_options options = {
+        .isolation = KV_REPEATABLE_READ, .read_only = true, .class_ = TASK_BACKGROUND};
+    struct kv_txn *txn = kv_txn_begin(c->s->node->kv, &options);
+    struct kv_read read;
+    int rc = kv_stmt_begin(c->task, txn, NULL, 0, NULL, &read, err);
+    kv_abort(c->task, txn);
+    if (!rc)
+        *now = read.read_ts;
+    return rc;
+}
+
+static int serve_open(struct call *c, struct buf_reader *in, struct err *err)
+{
+    struct kv_txn_options options = {.read_only = true, .class_ = TASK_BACKGROUND};
+    hlc_time floor = buf_take_le64(in), ts = buf_take_le64(in), now = 0, from = 0;
+    if (in->bad || c->restore)
+        return refuse_request(err);
+    if (!c->keeper)
+        c->keeper = kv_txn_begin(c->s->node->kv, &options);
+    kv_history_keep(c->keeper, floor ? floor : ts);
+    if (find_now(c, &now, err))
+        return err->code;
+    c->ts = ts ? ts : now;
+    floor = floor ? floor : c->ts;
+    if (c->ts > now || floor > c->ts)
+        return err_set(err, ERR_SERIALIZATION_FAILURE, "the cluster's clock is behind the backup");
+    kv_history_keep(c->keeper, floor);
+    backup_view_clear(c->task, &c->view);
+    if (backup_view_read(c->task, &c->view, c->keeper, floor, c->ts, &from, err))
+        return err->code;
+    buf_put_le64(&c->answer, c->ts);
+    buf_put_le64(&c->answer, from);
+    put_table(&c->answer, catalog_storage_schema(CATALOG_OBJECT), "");
+    put_tables(c);
+    return 0;
+}
+
+static int serve_read(struct call *c, struct buf_reader *in, struct err *err)
+{
+    storage_id id = buf_take_le64(in);
+    uint16_t shard = buf_take_le16(in);
+    const struct cat_object *table = intmap_get(&c->view.tables, id);
+    const struct kv_schema *schema = table ? table->relation->schema : NULL;
+    struct history_range range;
+    if (id >= CATALOG_OBJECT && id <= CATALOG_SEQUENCE)
+        schema = catalog_storage_schema(id);
+    if (!history_range_take(in, &range) || range.ts != c->ts || !schema ||
+        shard >= schema->n_shards)
+        return refuse_request(err);
+    return kv_history_read(c->task, c->keeper, schema, shard, &range, &c->answer, err);
+}
+
+/* ---- restoring ---- */
+
+static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
+{
+    char names[4][64] = {{0}}; /* schema, table, new schema, new name */
+    struct ddl_restore_wish wish = {
+        .objects = &c->view.objects, .schema = names[2], .name = names[3]};
+    for (int i = 0; i < 4; i++) {
+        size_t len;
+        const uint8_t *name = buf_take_sized(in, &len);
+        if (!name || len >= sizeof names[i] || c->restore || c->keeper)
+            return refuse_request(err);
+        memcpy(names[i], name, len);
+    }
+    if (*names[1] &&
+        !(wish.table = backup_view_table(&c->view, c->s->database, names[0], names[1]))) {
+        err_set(err, ERR_UNDEFINED_TABLE,
+                "the backup has no table \"%s.%s\" in database \"%s\" at that moment", names[0],
+                names[1], c->s->database);
+        return err_hint(err, "Name its database with --database, or another moment with --as-of.");
+    }
+    if (wish.table)
+        put_table(&c->answer, wish.table->relation->schema, wish.name);
+    else
+        put_tables(c);
+    return ddl_restore_open(c->task, c->s, &wish, &c->restore, err);
+}
+
+static int serve_restore(struct call *c, uint8_t request, struct buf_reader *in, struct err *err)
+{
+    if (!c->restore || c->has_begun == (request == BACKUP_ASK_BEGIN))
+        return refuse_request(err);
+    switch (request) {
+    case BACKUP_ASK_BEGIN:
+        c->has_begun = true;
+        return ddl_restore_begin(c->restore, err);
+    case BACKUP_ASK_ROWS:
+        return ddl_restore_rows(c->restore, buf_take_le64(in), in, err);
+    case BACKUP_ASK_INDEX:
+        return ddl_restore_index(c->restore, buf_take_le64(in), err);
+    case BACKUP_ASK_COMMIT:
+        c->has_ended = true;
+        return ddl_restore_check_whole(c->restore, err);
+    default:
+        return refuse_request(err);
+    }
+}
+
+/* ---- the conversation ---- */
+
+static int serve(struct call *c, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(c->request.data, c->request.len);
+    uint8_t request = buf_take_u8(&in);
+    switch (request) {
+    case BACKUP_ASK_HELLO:
+        return serve_hello(c);
+    case BACKUP_ASK_OPEN:
+        return serve_open(c, &in, err);
+    case BACKUP_ASK_READ:
+        return serve_read(c, &in, err);
+    case BACKUP_ASK_OBJECTS:
+        return c->restore || c->keeper ? refuse_request(err)
+                                       : backup_view_add(c->task, &c->view, &in, err);
+    case BACKUP_ASK_PLAN:
+        return serve_plan(c, &in, err);
+    default:
+        return serve_restore(c, request, &in, err);
+    }
+}
+
+static int take_turn(struct call *c, struct err *err)
+{
+    struct session_client *client = c->s->client;
+    buf_reset(&c->request);
+    buf_reset(&c->answer);
+    int rc = client->ops->copy_in_begin(c->task, client, COPY_BINARY, 0, err);
+    for (bool end = false; !rc && !end;)
+        rc = c->request.len > BACKUP_BYTES_MAX
+                 ? refuse_request(err)
+                 : client->ops->copy_in(c->task, client, &c->request, &end, err);
+    if (rc || task_check(c->task, err) || serve(c, err))
+        return err->code;
+    client->ops->copy_out_begin(client, COPY_BINARY, 0);
+    rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
+    if (!rc)
+        client->ops->copy_out_end(client);
+    return rc;
+}
+
+bool backup_call_is(const struct ast_node *stmt)
+{
+    const struct ast_func_call *f = ast_is(call_stmt, stmt) ? ast_to(call_stmt, stmt)->call : NULL;
+    return f && ast_count(f->name) == 1 && !ast_count(f->args) &&
+           strcmp(ast_string_at(f->name, 0), "cairn_backup") == 0;
+}
+
+int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
+{
+    struct call c = {.task = task, .s = u->s, .request = {.task = task}};
+    const struct cat_object *role = catalog_view_object(&u->s->view, u->s->role_oid);
+    if (!role || !role->role || !role->role->superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to back up or restore");
+    int rc = session_forbid_block(u->s, "CALL cairn_backup()", err);
+    backup_view_init(&c.view);
+    while (!rc && !c.has_ended)
+        rc = take_turn(&c, err);
+    if (c.restore)
+        ddl_restore_close(c.restore);
+    if (c.keeper)
+        kv_abort(task, c.keeper);
+    backup_view_clear(task, &c.view);
+    buf_done(&c.request);
+    buf_done(&c.answer);
+    snprintf(u->tag, sizeof u->tag, "CALL");
+    return rc;
+}

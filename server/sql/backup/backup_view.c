@@ -1,0 +1,150 @@
+#include "server/sql/backup/backup_view.h"
+
+#include "base/row.h"
+#include "base/task.h"
+#include "storage/kv_history.h"
+#include "storage/kv_schema.h"
+
+enum { COLUMN_BODY = 3, KEY_BYTES = 32, TICK_OBJECT = 100 };
+
+void backup_view_init(struct backup_view *view)
+{
+    intmap_init(&view->objects);
+    intmap_init(&view->tables);
+}
+
+void backup_view_clear(struct task *task, struct backup_view *view)
+{
+    for (size_t i = 0; i < view->objects.entry_count; i++, task_tick(task, 10))
+        cat_object_unref(view->objects.entries[i].value);
+    intmap_done(&view->objects);
+    intmap_done(&view->tables);
+    backup_view_init(view);
+}
+
+static int fail_malformed(struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED, "an object of the backup's catalog is malformed");
+}
+
+static const struct kv_schema *schema_of(const struct cat_object *obj)
+{
+    return obj && obj->relation ? obj->relation->schema : NULL;
+}
+
+static int decode_object(struct task *task, const struct history_version *v,
+                         struct cat_object **out, struct err *err)
+{
+    struct datum body;
+    task_tick(task, TICK_OBJECT + (uint32_t)(v->row_len / 16));
+    if (row_find(v->row, v->row_len, COLUMN_BODY, &body) != 1 || body.null ||
+        body.kind != PHYS_BYTES)
+        return fail_malformed(err);
+    return cat_object_decode(view_data(&body.u.bytes), body.u.bytes.len, v->ts, out, err);
+}
+
+static int add_object(struct backup_view *view, struct cat_object *obj, struct err *err)
+{
+    const struct kv_schema *schema = schema_of(obj);
+    if (intmap_get(&view->objects, obj->oid) || (schema && intmap_get(&view->tables, schema->id)))
+        return fail_malformed(err);
+    intmap_put(&view->objects, obj->oid, cat_object_ref(obj));
+    if (schema)
+        intmap_put(&view->tables, schema->id, obj);
+    return 0;
+}
+
+int backup_view_add(struct task *task, struct backup_view *view, struct buf_reader *versions,
+                    struct err *err)
+{
+    struct history_version v;
+    int rc = 0;
+    while (!rc && history_take(versions, &v)) {
+        struct cat_object *obj = NULL;
+        rc = decode_object(task, &v, &obj, err);
+        if (obj)
+            rc = add_object(view, obj, err);
+        cat_object_unref(obj);
+    }
+    return versions->bad ? fail_malformed(err) : rc;
+}
+
+/* Did the change from one form of a table to the next (NULL: none) take values away? */
+static bool has_lost_values(const struct kv_schema *old, const struct kv_schema *new)
+{
+    for (uint32_t i = 0; old && i < old->n_columns; i++)
+        if (!new || new->id != old->id || kv_schema_column(new, old->columns[i].id) < 0)
+            return true;
+    return false;
+}
+
+struct reading {
+    struct buf key; /* key, ts, object: of the version before, which is the newer one */
+    hlc_time ts;
+    struct cat_object *object;
+    hlc_time from;
+};
+
+static int take_version(struct task *task, struct backup_view *view, struct reading *r,
+                        const struct history_version *v, struct err *err)
+{
+    struct cat_object *obj = NULL;
+    bool is_newest = key_compare(v->key, v->key_len, r->key.data, r->key.len) != 0;
+    if (v->kind == HISTORY_PUT && decode_object(task, v, &obj, err))
+        return err->code;
+    if (!is_newest && r->ts > r->from && has_lost_values(schema_of(obj), schema_of(r->object)))
+        r->from = r->ts;
+    cat_object_unref(r->object);
+    r->object = obj;
+    r->ts = v->ts;
+    buf_reset(&r->key);
+    buf_put(&r->key, v->key, v->key_len);
+    return is_newest && obj ? add_object(view, obj, err) : 0;
+}
+
+int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
+                     hlc_time floor, hlc_time ts, hlc_time *from, struct err *err)
+{
+    const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
+    struct reading r = {.from = floor};
+    struct buf page = {0};
+    uint8_t flags = 0;
+    int rc = 0;
+    buf_reserve(&r.key, KEY_BYTES);
+    while (!rc && !(flags & HISTORY_LAST)) {
+        struct history_range range = {0, floor, ts, r.ts, r.key.data, r.key.len};
+        struct history_version v;
+        rc = kv_history_read(task, txn, schema, 0, &range, &page, err);
+        struct buf_reader in = buf_reader_of(page.data, page.len);
+        flags |= buf_take_u8(&in);
+        while (!rc && history_take(&in, &v))
+            rc = take_version(task, view, &r, &v, err);
+        if (!rc && in.bad)
+            rc = fail_malformed(err);
+    }
+    if (!rc)
+        *from = flags & HISTORY_COLLECTED ? ts : r.from;
+    cat_object_unref(r.object);
+    buf_done(&r.key);
+    buf_done(&page);
+    return rc;
+}
+
+const char *backup_view_name(const struct backup_view *view, uint32_t oid)
+{
+    const struct cat_object *obj = intmap_get(&view->objects, oid);
+    return obj ? obj->name : "";
+}
+
+const struct cat_object *backup_view_table(const struct backup_view *view, const char *database,
+                                           const char *schema, const char *name)
+{
+    for (size_t i = 0; i < view->tables.entry_count; i++) {
+        const struct cat_object *table = view->tables.entries[i].value;
+        if (strcmp(table->name, name) == 0 &&
+            strcmp(backup_view_name(view, table->namespace_oid), schema) == 0 &&
+            strcmp(backup_view_name(view, table->db_oid), database) == 0)
+            return table;
+    }
+    return NULL;
+}

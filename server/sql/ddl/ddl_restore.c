@@ -1,0 +1,325 @@
+#include "server/sql/ddl/ddl_restore.h"
+
+#include <stdlib.h>
+
+#include "base/history.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/host/sequence.h"
+#include "storage/kv_schema.h"
+
+enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
+
+/* A storage that waits for its rows. */
+struct target {
+    const struct kv_schema *schema;
+    const struct cat_object *table; /* the overlay's; NULL: a storage of the catalog */
+};
+
+struct ddl_restore {
+    struct ddl d;
+    struct arena arena;
+    struct ddl_restore_wish wish;
+    uint32_t namespace_oid; /* of one table */
+    struct intmap targets;  /* by the id in the backup */
+};
+
+/* ---- may it be done? ---- */
+
+static int refuse_used(struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "cannot restore a whole backup into a cluster where something was created or dropped");
+    return err_hint(err, "Start nodes on empty directories, or restore one table with --table.");
+}
+
+/* within: locks the counter; NULL: only looks. */
+static int check_unused(struct ddl_restore *r, struct kv_txn *within, struct err *err)
+{
+    struct ddl *d = &r->d;
+    struct datum key = datum_i64(CATALOG_COUNTER_OID), next;
+    struct row_update u = {.node = d->s->node,
+                           .storage = CATALOG_COUNTER,
+                           .key = &key,
+                           .n_key = 1,
+                           .column_ids = {2},
+                           .n_columns = 1,
+                           .within = within,
+                           .options = session_kv_options(d->s),
+                           .looks = true};
+    bool found;
+    if (row_update_begin(d->task, &u, &next, &found, err))
+        return err->code;
+    row_update_cancel(d->task, &u);
+    if (!found || next.u.i64 != CATALOG_OID_FIRST_FREE)
+        return refuse_used(err);
+    /* What was dropped here does not come back (node_catalog.h, invariant 3). */
+    for (size_t i = 0; i < r->wish.objects->entry_count; i++) {
+        const struct cat_object *obj = r->wish.objects->entries[i].value;
+        if (obj->oid < CATALOG_OID_FIRST_FREE && !catalog_find(d->view->catalog, obj->oid))
+            return refuse_used(err);
+    }
+    return 0;
+}
+
+static int check_name(struct ddl_restore *r, struct err *err)
+{
+    struct ast_range_var place = {.schema = r->wish.schema, .name = r->wish.name};
+    if (!*place.name || place.name[utf8_valid_prefix(place.name, strlen(place.name))])
+        return err_set(err, ERR_INVALID_NAME, "the table's new name is empty or not UTF-8");
+    int rc = ddl_namespace_for(&r->d, &place, &r->namespace_oid, err);
+    if (rc || !ddl_name_taken(&r->d, r->namespace_oid, place.name))
+        return rc;
+    err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", place.name);
+    return err_hint(err, "Give the restored table another name with --as.");
+}
+
+int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_wish *wish,
+                     struct ddl_restore **out, struct err *err)
+{
+    if (s->txn.read_only)
+        return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
+                       "cannot restore in a read-only transaction");
+    struct ddl_restore *r = mem_zalloc(1, sizeof *r);
+    arena_init(&r->arena, &s->account);
+    intmap_init(&r->targets);
+    r->d = (struct ddl){.task = task, .s = s, .arena = &r->arena};
+    r->wish = *wish;
+    r->wish.schema = arena_strdup(&r->arena, wish->schema);
+    r->wish.name = arena_strdup(&r->arena, wish->name);
+    s->txn.isolation = KV_READ_COMMITTED;
+    s->txn.ran_statement = true;
+    int rc = ddl_begin(&r->d, err);
+    if (!rc)
+        rc = wish->table ? check_name(r, err) : check_unused(r, NULL, err);
+    if (rc)
+        ddl_restore_close(r);
+    else
+        *out = r;
+    return rc;
+}
+
+void ddl_restore_close(struct ddl_restore *r)
+{
+    intmap_done(&r->targets);
+    ddl_done(&r->d);
+    free(r);
+}
+
+/* ---- objects ---- */
+
+static void add_target(struct ddl_restore *r, storage_id id, const struct cat_object *table)
+{
+    struct target *t = arena_new(&r->arena, struct target);
+    *t = (struct target){table ? table->relation->schema : catalog_storage_schema(id), table};
+    intmap_put(&r->targets, id, t);
+}
+
+static int put_object(struct ddl_restore *r, struct cat_object *take_obj, struct err *err)
+{
+    task_tick(r->d.task, TICK_OBJECT);
+    if (take_obj->relation && take_obj->relation->schema) {
+        storage_id id = take_obj->relation->schema->id;
+        if (ddl_create_storages(&r->d, take_obj, false, err)) {
+            cat_object_unref(take_obj);
+            return err->code;
+        }
+        add_target(r, id, take_obj);
+    }
+    return ddl_put(&r->d, NULL, take_obj, err);
+}
+
+/* The objects that a cluster begins with go first: the backup may have their names for others. */
+static int put_cluster(struct ddl_restore *r, struct err *err)
+{
+    struct ddl *d = &r->d;
+    const struct catalog *first = d->view->catalog;
+    const struct intmap *objects = r->wish.objects;
+    const struct cat_object *obj;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (obj = catalog_next(first, &at));)
+        if (!intmap_get(objects, obj->oid))
+            rc = ddl_lock_object(d, obj->oid, KV_ACCESS_EXCLUSIVE, err);
+    if (!rc)
+        rc = check_unused(r, d->txn, err);
+    for (uint64_t at = 0; !rc && (obj = catalog_next(first, &at));)
+        rc = ddl_put(d, obj, NULL, err);
+    for (size_t i = 0; !rc && i < objects->entry_count; i++)
+        rc = put_object(r, cat_object_copy(objects->entries[i].value), err);
+    add_target(r, CATALOG_COUNTER, NULL);
+    add_target(r, CATALOG_SEQUENCE, NULL);
+    return rc;
+}
+
+/* Columns, NOT NULL, keys and indexes stay. */
+static void cut_ties(struct cat_object *table)
+{
+    struct cat_relation *rel = table->relation;
+    uint32_t kept = 0;
+    for (struct cat_column *c = rel->columns; c < rel->columns + rel->n_columns; c++) {
+        c->default_expr = c->generated_expr = NULL;
+        c->has_default = false;
+        c->identity = 0;
+        c->sequence_oid = 0;
+    }
+    for (uint32_t i = 0; i < rel->n_constraints; i++)
+        if (rel->constraints[i].kind == 'p' || rel->constraints[i].kind == 'u')
+            rel->constraints[kept++] = rel->constraints[i];
+    rel->n_constraints = kept;
+    rel->n_referenced_by = rel->n_depends = table->n_column_comments = 0;
+    table->comment = NULL;
+}
+
+/* A new OID and name for an index and its constraint. A constraint without a name has not had its
+ * turn: its OID is still the backup's, which a new one may equal. */
+static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                       struct err *err)
+{
+    struct cat_relation *rel = table->relation;
+    int32_t *attnums = arena_array(d->arena, int32_t, x->n_keys + 1);
+    for (uint32_t i = 0; i < x->n_keys; i++)
+        attnums[i] = x->keys[i].attnum;
+    const char *columns = x->primary ? NULL : ddl_join_names(d, table, attnums, x->n_keys);
+    const char *label = x->primary ? "pkey" : x->constraint_oid ? "key" : "idx";
+    x->name = arena_strdup(
+        table->arena, ddl_choose_name(d, table->namespace_oid, table->name, columns, label, table));
+    int rc = ddl_oid(d, &x->oid, err);
+    for (uint32_t i = 0; !rc && i < rel->n_constraints; i++) {
+        struct cat_constraint *c = &rel->constraints[i];
+        if (*c->name || c->oid != x->constraint_oid)
+            continue;
+        rc = ddl_oid(d, &c->oid, err);
+        c->name = x->name;
+        c->index_oid = x->oid;
+        x->constraint_oid = c->oid;
+        break;
+    }
+    return rc;
+}
+
+static int put_table(struct ddl_restore *r, struct err *err)
+{
+    struct ddl *d = &r->d;
+    struct cat_object *table = cat_object_copy(r->wish.table);
+    struct cat_relation *rel = table->relation;
+    table->db_oid = d->s->db_oid;
+    table->owner = d->s->role_oid;
+    table->namespace_oid = r->namespace_oid;
+    table->name = arena_strdup(table->arena, r->wish.name);
+    cut_ties(table);
+    for (uint32_t i = 0; i < rel->n_constraints; i++)
+        rel->constraints[i].name = "";
+    for (uint32_t i = 0; i < rel->n_indexes; i++)
+        rel->indexes[i].name = "";
+    int rc = ddl_oid(d, &table->oid, err);
+    for (uint32_t i = 0; !rc && i < rel->n_indexes; i++)
+        rc = renew_index(d, table, &rel->indexes[i], err);
+    if (!rc)
+        return put_object(r, table, err);
+    cat_object_unref(table);
+    return rc;
+}
+
+int ddl_restore_begin(struct ddl_restore *r, struct err *err)
+{
+    return r->wish.table ? put_table(r, err) : put_cluster(r, err);
+}
+
+/* ---- rows ---- */
+
+static int fail_rows(storage_id id, const char *what, struct err *err)
+{
+    return err_set(err, ERR_DATA_CORRUPTED, "rows of storage %llu of the backup %s",
+                   (unsigned long long)id, what);
+}
+
+/* Some of the versions as a write, in the columns that the schema has. False: they do not fit. */
+static bool take_rows(struct task *task, struct buf_reader *versions, struct arena *arena,
+                      struct kv_write *write)
+{
+    const struct kv_schema *schema = write->schema;
+    uint32_t rows_max = 1 + VALUES_AT_ONCE / (schema->n_columns + 16u), n_values = 0;
+    struct bytes_view *keys = arena_array(arena, struct bytes_view, rows_max);
+    struct vec *columns = arena_array(arena, struct vec, schema->n_columns);
+    struct datum *values = arena_array(arena, struct datum, schema->n_columns);
+    uint32_t *places = arena_array(arena, uint32_t, schema->n_columns);
+    struct history_version v;
+    for (uint32_t c = 0; c < schema->n_columns; c++) {
+        if (kv_schema_is_key(schema, c))
+            continue;
+        vec_alloc(&columns[n_values], schema->columns[c].kind, rows_max, arena);
+        columns[n_values].dec_scale = schema->columns[c].dec_scale;
+        places[n_values++] = c;
+    }
+    write->keys = keys;
+    write->columns = columns;
+    while (write->n_rows < rows_max && history_take(versions, &v)) {
+        if (v.kind != HISTORY_PUT ||
+            !kv_schema_row_decode(schema, v.key, (uint32_t)v.key_len, v.row, (uint32_t)v.row_len,
+                                  values, arena))
+            return false;
+        for (uint32_t i = 0; i < n_values; i++) {
+            const struct datum *value = &values[places[i]];
+            if (!value->null && value->kind != columns[i].kind)
+                return false;
+            vec_put_slowly(task, &columns[i], write->n_rows, value, arena);
+        }
+        keys[write->n_rows++] = view_of(v.key, (uint32_t)v.key_len);
+        task_tick(task, schema->n_columns);
+    }
+    return !versions->bad;
+}
+
+static int write_rows(struct ddl *d, const struct target *t, storage_id id,
+                      struct buf_reader *versions, struct arena *arena, struct err *err)
+{
+    struct kv_write write = {
+        .schema = t->schema, .op = t->table ? KV_INSERT : KV_PUT, .read_ts = HLC_MAX};
+    if (!take_rows(d->task, versions, arena, &write))
+        return fail_rows(id, "do not fit their table", err);
+    uint8_t *results = arena_array(arena, uint8_t, write.n_rows);
+    int rc = t->table ? kv_bulk_write(d->task, d->txn, &write, results, err)
+                      : kv_write(d->task, d->txn, &write, results, err);
+    if (!rc && memchr(results, KV_ROW_EXISTS, write.n_rows))
+        return fail_rows(id, "have the same key", err);
+    return rc;
+}
+
+int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *versions,
+                     struct err *err)
+{
+    const struct target *t = intmap_get(&r->targets, id);
+    int rc = 0;
+    if (!t)
+        return fail_rows(id, "are not expected", err);
+    while (!rc && buf_reader_left(versions)) {
+        struct arena arena;
+        arena_init(&arena, &r->d.s->account);
+        rc = write_rows(&r->d, t, id, versions, &arena, err);
+        arena_done(&arena);
+    }
+    return rc;
+}
+
+int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err)
+{
+    const struct target *t = intmap_remove(&r->targets, id);
+    int rc = 0;
+    if (!t)
+        return fail_rows(id, "are not expected", err);
+    for (uint32_t i = 0; !rc && t->table && i < t->table->relation->n_indexes; i++) {
+        const struct cat_index *x = &t->table->relation->indexes[i];
+        if (!x->primary && x->valid)
+            rc = ddl_fill_index(&r->d, t->table, x, err);
+    }
+    return rc;
+}
+
+int ddl_restore_check_whole(const struct ddl_restore *r, struct err *err)
+{
+    for (size_t i = 0; i < r->targets.entry_count; i++)
+        if (r->targets.entries[i].value)
+            return fail_rows(r->targets.entries[i].key, "have not come", err);
+    return 0;
+}

@@ -1,0 +1,151 @@
+#!/bin/sh
+# Backups of three nodes under load, DDL and kill -9, restored into one node and into five, whole and by table, to a chosen moment.
+. "$(dirname "$0")/common.sh"
+HERE=$(dirname "$0")/backups
+start_cluster "$1"
+BAK=$DIR/backup
+q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+look() { sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1; }
+ends() { # STATUS TEXT ARGUMENT...: how cairnctl ends, and something it says
+    want=$1 text=$2
+    shift 2
+    for _ in 1 2 3 4 5; do # on a busy machine a leader may change under a restore
+        status "$@" >"$DIR/said" 2>&1
+        got=$?
+        [ "$got" -eq 6 ] || break
+    done
+    check "cairnctl $*" "$want $text" "$got $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
+}
+as_of() { sed -n 's/.*"as_of":"\([^"]*\)".*/\1/p' | tail -n 1; }
+# After all commits so far and before all to come, even where a new leader's timestamps are ahead of the time of day.
+moment() {
+    now=$(status backup create "$DIR/none" --dry-run --json | as_of)
+    while [ "$(date +%s%6N)" -le "$(date -d "$now" +%s%6N)" ]; do sleep 0.05; done
+    echo "$now"
+}
+begin() { # a cairnctl beside the script
+    "$BUILD/cairnctl" "$@" --json >"$DIR/beside" 2>"$DIR/beside.err" &
+    CTL=$!
+    STARTED="$STARTED $CTL"
+}
+finish_beside() {
+    wait "$CTL"
+    got=$?
+    STARTED=$(echo "$STARTED " | sed "s/ $CTL / /")
+    check "$1: $(cat "$DIR/beside.err")" 0 "$got"
+}
+await() { until "$@" || grep -q '"error"' "$DIR/beside" || ! kill -0 "$CTL" 2>/dev/null; do sleep 0.02; done; }
+is_under_way() { [ -s "$BAK/partial" ] || [ -s "$DIR/beside" ]; }
+has_lines() { [ "$(wc -l <"$DIR/beside")" -ge "$1" ]; }
+await_round() { await has_lines $(($(wc -l <"$DIR/beside") + 2)); }
+new_cluster() {
+    stop_cluster
+    check "no node has failed" "" "$(fault_reports)"
+    rm -rf "$DIR/nodes"
+    NODES=$1 start_cluster "$BUILD"
+}
+big() { q "SELECT count(*), md5(string_agg(id || pad, '' ORDER BY id)) FROM $1"; }
+
+q "CREATE TABLE cut AS SELECT 1 AS a; CREATE TABLE narrow AS SELECT 1 AS a, 2 AS b"
+sql "$(node_url 1)" -f "$HERE/fill.sql"
+q "CREATE TABLE big (id int PRIMARY KEY, pad text); INSERT INTO big SELECT i, repeat(md5(i::text), 5) FROM generate_series(1, 20000) i"
+make_tables
+
+ends 2 'date, time and zone' restore "$BAK" --as-of '2026-01-01 10:00:00'
+ends 2 'does not take' backup create "$BAK" --table big
+ends 5 'no backup' backup ls "$BAK"
+ends 5 'not supported' backup create s3://bucket
+ends 0 'would back up all rows' backup create "$BAK" --dry-run
+check "a dry run makes nothing" "" "$(ls -d "$BAK" 2>/dev/null)"
+check "superusers only" 1 "$(PGUSER=clerk status backup create "$BAK" 2>&1 | grep -c 'must be superuser')"
+check "by hand" 1 "$(printf '\007x' | q 'CALL cairn_backup()' | grep -c 'out of turn')"
+check "no room" "1 lock" "$( (ulimit -f 100 && status backup create "$BAK") 2>&1 | grep -c 'Make room') $(ls "$BAK")"
+
+# The first backup stands still in the middle of `big`, while tables that it has not read lose rows and columns.
+begin backup create "$BAK" --url "$(node_http 1)"
+await is_under_way
+kill -STOP "$CTL" 2>/dev/null
+q "TRUNCATE cut; INSERT INTO cut VALUES (3); ALTER TABLE narrow DROP b"
+kill -CONT "$CTL" 2>/dev/null
+finish_beside "a backup beside DDL"
+ends 0 'restored public.cut2' restore "$BAK" --table cut --as cut2
+ends 0 'restored public.narrow2' restore "$BAK" --table narrow --as narrow2
+check "before the DDL or after it" t "$(q "SELECT c::text || n::text IN ('(1)(1,2)', '(3)(1)') FROM cut2 c, narrow2 n")"
+
+ends 0 'whole as of' backup create "$BAK" --pace 100
+q "DELETE FROM big WHERE id % 1000 IN (0, 1); UPDATE big SET pad = 'new' WHERE id = 77"
+echo rubbish >"$BAK/partial"
+ends 0 ' 41 changed rows' backup create "$BAK" --pace 100
+BIG_EARLY=$(big big)
+
+# Every moment, under load.
+WRITERS=4 start_load
+victim=$(leader_of big)
+begin backup archive "$BAK" --every 0.2 --pace 100 --url "$(node_http "$victim")"
+await has_lines 1
+ends 5 'another cairnctl' backup create "$BAK"
+next_write "$(date +%s%N)" >/dev/null
+kill -STOP "$CTL" # both commits go into one file
+q "INSERT INTO shop.orders (customer, note) VALUES (4, 'first')"
+BETWEEN=$(moment)
+LOOK_BETWEEN=$(look)
+q "INSERT INTO shop.orders (customer, note) VALUES (4, 'second'); DELETE FROM keyed; ALTER TABLE kinds RENAME f TO g"
+q "ALTER TABLE kinds RENAME g TO f"
+q "UPDATE big SET pad = pad || 'spilled'"
+kill -CONT "$CTL"
+await_round
+kill -STOP "$CTL"
+q "INSERT INTO cut VALUES (4)"
+UNREAD=$(moment)
+q "DROP TABLE cut"
+kill -CONT "$CTL"
+await_round
+kill_node "$victim" # the leader, and the node that cairnctl talks to
+await_round
+start_node "$victim"
+stop_load
+wait_healthy
+kill -TERM "$CTL"
+finish_beside "the archive ends with a last round"
+LOOK_LAST=$(look)
+BIG_LAST=$(big big)
+
+ends 0 'every byte' backup verify "$BAK"
+ends 0 '"moments":[{"from"' backup ls "$BAK" --json
+ends 5 'Nearest for --as-of' restore "$BAK" --table cut --as-of "$UNREAD"
+ends 5 'none before' restore "$BAK" --as-of '2020-01-01T00:00:00Z'
+ends 5 'has no table' restore "$BAK" --table cut
+ends 0 '1 rows' restore "$BAK" --table cut --as-of "$BETWEEN"
+ends 5 'already exists' restore "$BAK" --table shop.customer
+ends 0 'restored shop.again' restore "$BAK" --table shop.customer --as again
+check "its keys" 1 "$(q "INSERT INTO shop.again VALUES (9, 'c1')" | grep -c '"again_name_key"')"
+check "it is tied to nothing" "$LOOK_LAST" "$(q 'ALTER TABLE shop.again DROP CONSTRAINT again_name_key; DROP TABLE shop.again' && look)"
+ends 0 '3 rows' restore "$BAK" --database other --table bulk --as bulk2
+ends 5 'something was created' restore "$BAK"
+
+new_cluster 5
+ends 5 'directory of its own' backup create "$BAK"
+ends 0 'restored as of' restore "$BAK"
+check "five nodes" "$LOOK_LAST $BIG_LAST" "$(look) $(big big)"
+check_load lost,0,4,5
+round_is "every acknowledged row, through each of five nodes" $?
+check "sequences and OIDs go on" t "$(q "CREATE TABLE more (id serial); INSERT INTO shop.orders (customer) VALUES (1) RETURNING id > 11")"
+check "foreign keys hold" 1 "$(q "DELETE FROM shop.customer" | grep -c 'violates foreign key')"
+
+new_cluster 1
+cp -r "$BAK" "$DIR/bad"
+printf 'harm' | dd of="$DIR/bad/0000000001.backup" bs=1 seek=300000 conv=notrunc 2>/dev/null
+ends 5 '0000000001.backup is damaged' backup verify "$DIR/bad"
+ends 5 'Nothing was restored' restore "$DIR/bad"
+ends 0 'would restore' restore "$BAK" --dry-run
+ends 0 "restored as of $BETWEEN" restore "$BAK" --as-of "$BETWEEN"
+check "exactly the first commit" "$LOOK_BETWEEN $BIG_EARLY" "$(look) $(big big)"
+check "transactions of several groups are whole" "0|0" \
+    "$(q "SELECT count(*) - (SELECT sum(n) FROM tally), count(*) - (SELECT count(*) FROM acked JOIN spread USING (id)) FROM spread")"
+
+new_cluster 1
+ends 0 'restored as of' restore "$HERE/format-1"
+check "format 1" "$(cat "$HERE/format-1.out")" "$(look)"
+stop_cluster
+ends 1 'no node answered' restore "$BAK"
+end_rounds

@@ -1,0 +1,74 @@
+/* Fuzzes what lies behind a backup's sums and what travels with it: an index names only its own
+ * bytes, and versions that are read are written and read again the same. */
+#include <assert.h>
+
+#include "client/backup/backup_file.h"
+#include "client/backup/backup_link.h"
+#include "tests/fuzz/fuzz_main.h"
+
+enum { ENTRY_BYTES = 8 + BACKUP_SUM_BYTES };
+
+static void try_index(const uint8_t *data, size_t size)
+{
+    struct arena arena;
+    struct backup_file file = {0};
+    arena_init(&arena, NULL);
+    uint64_t end = backup_index_decode(data, size, &arena, &file);
+    for (const struct backup_run *run = file.runs; end && run; run = run->next) {
+        assert(run->blocks + (size_t)run->n_blocks * ENTRY_BYTES <= data + size);
+        assert(run->offset + run->n_blocks <= (run->next ? run->next->offset : end));
+    }
+    arena_done(&arena);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct history_version v, again;
+    struct history_range range;
+    struct backup_table table;
+    struct buf out = {0};
+    struct buf_reader in = buf_reader_of(data, size);
+    for (; history_take(&in, &v); buf_reset(&out)) {
+        history_put(&out, &v);
+        struct buf_reader back = buf_reader_of(out.data, out.len);
+        assert(history_take(&back, &again) && history_compare(&v, &again) == 0);
+        assert(v.row_len == again.row_len && memcmp(v.row, again.row, v.row_len) == 0);
+    }
+    in = buf_reader_of(data, size);
+    if (history_range_take(&in, &range))
+        history_range_put(&out, &range);
+    assert(out.len <= size);
+    for (in = buf_reader_of(data, size); backup_table_take(&in, &table);)
+        assert(strlen(table.name) < size);
+    try_index(data, size);
+    buf_done(&out);
+    return 0;
+}
+
+static void draw_index(struct prng *prng, struct buf *out)
+{
+    memset(buf_extend(out, 84), 1, 84);
+    for (uint64_t runs = prng_below(prng, 4); runs-- > 0;) {
+        uint32_t n = (uint32_t)prng_below(prng, 3);
+        memset(buf_extend(out, 19), BACKUP_BASE, 19);
+        buf_put_le32(out, n);
+        memset(buf_extend(out, (size_t)n * ENTRY_BYTES), 1, (size_t)n * ENTRY_BYTES);
+    }
+}
+
+void fuzz_draw(struct prng *prng, struct buf *out)
+{
+    static const uint8_t bytes[200] = "some bytes";
+    if (prng_below(prng, 2)) {
+        draw_index(prng, out);
+        return;
+    }
+    for (uint64_t n = 1 + prng_below(prng, 5); n-- > 0;) {
+        struct history_version v = {
+            .kind = (uint8_t)(1 + prng_below(prng, 3)), .key = bytes, .row = bytes};
+        v.ts = prng_next(prng);
+        v.key_len = 1 + prng_below(prng, 20);
+        v.row_len = v.kind == HISTORY_PUT ? prng_below(prng, sizeof bytes) : 0;
+        history_put(out, &v);
+    }
+}

@@ -1,0 +1,179 @@
+/* A backup's files without a cluster: a drawn history read at any time, every byte flipped, files
+ * cut, lost and swapped; moments as they are typed. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/prng.h"
+#include "client/backup/backup.h"
+#include "client/backup/backup_merge.h"
+#include "client/backup/backup_text.h"
+
+enum { KEYS = 20, STEP = 3, FILES = 2 * BACKUP_MERGE_WAYS + 5, STORAGE = 100 };
+
+static char dir[200];
+static uint8_t kinds[FILES * STEP + 1][KEYS]; /* by timestamp; 0: not written then */
+
+static void write_file(struct backup_chain *chain, struct prng *prng)
+{
+    struct err err;
+    struct backup_file file = {.ts = (chain->n_files + 1) * STEP,
+                               .from = chain->n_files * STEP + 1};
+    struct backup_writer w = {.file = &file};
+    assert_int_equal(backup_chain_begin(chain, &file, &err), 0);
+    backup_writer_begin_run(&w, STORAGE, 0);
+    for (int k = 0; k < KEYS; k++) {
+        for (hlc_time ts = file.ts; ts >= file.from; ts--) {
+            uint8_t key = (uint8_t)k, kind = prng_below(prng, 3) ? HISTORY_PUT : HISTORY_DELETE;
+            struct history_version v = {kind,           ts, &key,
+                                        (uint8_t *)&ts, 1,  kind == HISTORY_PUT ? 8 : 0};
+            if (chain->n_files && prng_below(prng, 1 + k * k))
+                continue;
+            kinds[ts][k] = kind;
+            assert_int_equal(backup_writer_add(&w, &v, &err), 0);
+        }
+    }
+    enum backup_run_kind kind = chain->n_files ? BACKUP_CHANGES : BACKUP_BASE;
+    assert_int_equal(backup_writer_end_run(&w, kind, &err), 0);
+    assert_int_equal(backup_writer_finish(&w, &err), 0);
+    assert_int_equal(backup_chain_commit(chain, &err), 0);
+    backup_chain_end(chain, &file);
+    backup_writer_done(&w);
+}
+
+static void make_chain(struct backup_chain *chain, size_t n_files)
+{
+    struct err err;
+    struct prng prng;
+    const char *tmp = getenv("TMPDIR");
+    prng_init(&prng, 1);
+    memset(kinds, 0, sizeof kinds);
+    snprintf(dir, sizeof dir, "%s/backup-XXXXXX", tmp ? tmp : P_tmpdir);
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(backup_chain_open(chain, dir, true, &err), 0);
+    while (chain->n_files < n_files)
+        write_file(chain, &prng);
+}
+
+static void remove_chain(struct backup_chain *chain)
+{
+    for (size_t i = 0; i < chain->n_files; i++)
+        unlink(chain->files[i]->path);
+    unlink(arena_printf(&chain->arena, "%s/lock", dir));
+    backup_chain_close(chain);
+    assert_int_equal(rmdir(dir), 0);
+}
+
+static void check_moment(const struct backup_chain *chain, hlc_time moment)
+{
+    const struct backup_run *run =
+        backup_chain_run(chain, chain->files[(moment - 1) / STEP], STORAGE, 0);
+    const struct history_version *row;
+    struct backup_merge *merge;
+    struct err err;
+    assert_int_equal(backup_merge_open(run, moment, &merge, &err), 0);
+    for (int k = 0; k < KEYS; k++) {
+        hlc_time ts = moment;
+        while (!kinds[ts][k])
+            ts--;
+        if (kinds[ts][k] == HISTORY_DELETE)
+            continue;
+        assert_int_equal(backup_merge_next(merge, &row, &err), 0);
+        assert_true(row && *row->key == k && load_le64(row->row) == ts);
+    }
+    assert_int_equal(backup_merge_next(merge, &row, &err), 0);
+    assert_null(row);
+    backup_merge_close(merge);
+}
+
+static void test_every_moment(void **state)
+{
+    struct backup_chain chain;
+    make_chain(&chain, FILES);
+    for (hlc_time moment = 1; moment <= FILES * STEP; moment++)
+        check_moment(&chain, moment);
+    remove_chain(&chain);
+}
+
+static int verify(void)
+{
+    struct backup_job job = {0};
+    struct err err;
+    assert_int_equal(backup_chain_open(&job.chain, dir, false, &err), 0);
+    int rc = backup_verify(&job, &err);
+    backup_chain_close(&job.chain);
+    return rc;
+}
+
+static void test_every_byte(void **state)
+{
+    struct backup_chain chain;
+    make_chain(&chain, 3);
+    for (size_t i = 0; i < chain.n_files; i++) {
+        int fd = open(chain.files[i]->path, O_RDWR);
+        for (off_t at = 0; at < (off_t)chain.files[i]->size_bytes; at++) {
+            uint8_t byte;
+            assert_int_equal(pread(fd, &byte, 1, at), 1);
+            assert_int_equal(pwrite(fd, &(uint8_t){byte ^ 1 << at % 8}, 1, at), 1);
+            assert_int_not_equal(verify(), 0);
+            assert_int_equal(pwrite(fd, &byte, 1, at), 1);
+        }
+        close(fd);
+    }
+    assert_int_equal(verify(), 0);
+    remove_chain(&chain);
+}
+
+static void test_lost_and_cut(void **state)
+{
+    struct backup_chain chain;
+    make_chain(&chain, 3);
+    unlink(chain.files[1]->path);
+    assert_int_equal(verify(), ERR_IO_ERROR);
+    rename(chain.files[2]->path, chain.files[1]->path);
+    assert_int_equal(verify(), ERR_DATA_CORRUPTED);
+    unlink(chain.files[1]->path);
+    off_t size = (off_t)chain.files[0]->size_bytes;
+    for (off_t len = size + 1; len >= 0; len--) {
+        assert_int_equal(truncate(chain.files[0]->path, len), 0);
+        assert_int_equal(verify(), len == size ? 0 : ERR_DATA_CORRUPTED);
+    }
+    remove_chain(&chain);
+}
+
+static void test_typed_moments(void **state)
+{
+    static const char *const same[] = {
+        "2026-12-19 13:31:07.81+00", "2026-12-19T13:31:07.8100009Z", "2026-12-19 13:31:07.810 UTC",
+        "2026-12-19 19:01:07.81+05:30", "2026-12-19 05:31:07.81 -0800"};
+    static const char *const none[] = {"",
+                                       "14:31:07Z",
+                                       "2026-12-19 13:31:07",
+                                       "2026-02-30 00:00:00Z",
+                                       "1969-01-01 00:00:00Z",
+                                       "9999-01-01 00:00:00Z",
+                                       "2026-12-19 13:31:07+01 x"};
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++)
+        assert_string_equal(backup_text_moment(backup_text_parse_moment(same[i])).s,
+                            "2026-12-19 13:31:07.810000+00");
+    for (size_t i = 0; i < sizeof none / sizeof *none; i++)
+        assert_int_equal(backup_text_parse_moment(none[i]), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_moment),
+        cmocka_unit_test(test_every_byte),
+        cmocka_unit_test(test_lost_and_cut),
+        cmocka_unit_test(test_typed_moments),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
