@@ -115,6 +115,11 @@ void rpc_set_level_min(struct rpc *rpc, uint32_t level)
     atomic_store(&rpc->level_min, level);
 }
 
+mono_ns rpc_claimed_at(struct rpc *rpc)
+{
+    return atomic_load(&rpc->claimed_at);
+}
+
 /* ---- the end ---- */
 
 static void break_conns(struct rpc_core *rc, const char *why)
@@ -279,7 +284,7 @@ struct rpc_version rpc_version_of(struct rpc *rpc, node_id id)
     const struct rpc_version *known = intmap_get(&rpc->versions, id);
     struct rpc_version v = known ? *known : (struct rpc_version){0};
     lock_give(&rpc->versions_lock);
-    return v;
+    return v.level < atomic_load(&rpc->level_min) ? (struct rpc_version){0} : v;
 }
 
 void rpc_version_note(struct rpc *rpc, const struct rpc_hello *theirs)

@@ -132,6 +132,8 @@ void rpc_set_cluster(struct rpc *rpc, const uint8_t cluster_id[16]);
 void rpc_set_self(struct rpc *rpc, node_id self);
 /* Programs below this level are turned away at hello from now on: they would misread the logs. */
 void rpc_set_level_min(struct rpc *rpc, uint32_t level);
+/* When a node of another cluster last took this one for one of theirs; 0 = never. */
+mono_ns rpc_claimed_at(struct rpc *rpc);
 /* Closes everything on all cores; calls in flight fail. */
 void rpc_stop(struct task *task, struct rpc *rpc);
 void rpc_destroy(struct rpc *rpc);
@@ -145,8 +147,8 @@ void rpc_peer_down(struct rpc *rpc, node_id id, bool down);
 /* Nothing was heard of it for long: the connections it made end, and what is served over them. Any
  * core. */
 void rpc_peer_silent(struct rpc *rpc, node_id id);
-/* What it said when it was last met; {0} before. Ourselves: what the configuration says. Any core.
- */
+/* What it said when it was last met; {0} before, and if that program is turned away now.
+ * Ourselves: what the configuration says. Any core. */
 struct rpc_version rpc_version_of(struct rpc *rpc, node_id id);
 
 enum { RPC_WHY_MAX = 160 };

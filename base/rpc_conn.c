@@ -733,6 +733,8 @@ static int judge_hello(struct rpc_conn *conn, const struct rpc_hello *theirs, st
     struct rpc_hello mine;
     own_hello(conn->rc->rpc, conn, &mine);
     int rc = check_hello(conn->rc->rpc, &mine, theirs, err);
+    if (rc && theirs->target && memcmp(mine.cluster_id, theirs->cluster_id, 16) != 0)
+        atomic_store(&conn->rc->rpc->claimed_at, env_mono_ns(conn->rc->rpc->env));
     if (!rc && theirs->target && mine.self && theirs->target != mine.self)
         rc = err_set(err, ERR_PROTOCOL_VIOLATION, "this is node %u, not node %u", mine.self,
                      theirs->target);

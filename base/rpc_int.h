@@ -170,6 +170,7 @@ struct rpc {
     _Atomic uint32_t self;
     _Atomic uint64_t cluster_lo, cluster_hi;
     _Atomic uint32_t level_min;
+    _Atomic mono_ns claimed_at;
     struct rpc_method methods[RPC_METHOD_MAX];
     struct rpc_core **cores;
     struct lock versions_lock;

@@ -110,7 +110,8 @@ static void take_group(struct ctl_cluster *c, struct ctl_node *node, const char 
 void cluster_take(struct ctl_cluster *c, const char *status)
 {
     struct ctl_node *node = find_node(c, cluster_answer_of(status));
-    if (!node)
+    char id[sizeof c->id];
+    if (!node || (*json_text(status, "cluster", id, sizeof id) && strcmp(id, c->id) != 0))
         return;
     node->answered = node->alive = true;
     node->ready = json_true(status, "ready");
@@ -128,7 +129,7 @@ void cluster_take(struct ctl_cluster *c, const char *status)
 void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *status)
 {
     struct ctl_node *node = find_node(c, id);
-    if (!node)
+    if (!node || (node->leaving && !node->alive)) /* that is its successor */
         return;
     node->answered = node->alive = true;
     node->troubles = json_member(status, "troubles");
@@ -223,6 +224,8 @@ static void summarise(struct ctl_cluster *c, const struct tally *t, size_t group
     if (groups[CTL_DOWN])
         snprintf(part, sizeof part, ", %zu of %zu groups serve nothing", groups[CTL_DOWN],
                  c->n_groups);
+    else if (c->state == CTL_DOWN && (groups[CTL_DEGRADED] || t->down))
+        snprintf(part, sizeof part, ", too few of them serve");
     else if (groups[CTL_DEGRADED])
         snprintf(part, sizeof part, ", %zu of %zu groups miss a replica; everything is served",
                  groups[CTL_DEGRADED], c->n_groups);
@@ -257,6 +260,8 @@ void cluster_judge(struct ctl_cluster *c)
     }
     c->state = t.down || t.starting || t.silent || t.troubled ? CTL_DEGRADED : CTL_OK;
     if (t.idle > (c->n_nodes - 1) / 2) /* too few are left to do the others' work */
+        c->state = CTL_DOWN;
+    if (t.idle && t.idle + t.down + t.starting == c->n_nodes)
         c->state = CTL_DOWN;
     for (size_t i = 0; i < c->n_groups; i++) {
         judge_group(c, &c->groups[i]);

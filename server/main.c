@@ -67,7 +67,8 @@ static const char help_text[] =
     "  --settings FILE        for every node, as with start\n"
     "  --no-shell             do not open a shell; stop with SIGTERM or Ctrl-C\n"
     "\n"
-    "Exit codes: 0 stopped, 1 could not start, 2 wrong arguments, 70 the store failed.\n";
+    "Exit codes: 0 stopped, 1 could not start, 2 wrong arguments, 3 the node has left its "
+    "cluster, 70 the store failed.\n";
 
 struct options {
     const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover;
@@ -169,7 +170,8 @@ static void say_why(const struct err *err)
 
 static void note_failed(void *arg, const struct err *err)
 {
-    ((struct server *)arg)->exit_code = 1;
+    struct server *server = arg;
+    server->exit_code = server->node.failed_for_good ? 3 : 1;
     say_why(err);
 }
 

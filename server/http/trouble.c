@@ -11,10 +11,13 @@
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"
 
+#define CLAIM_NS UINT64_C(5000000000) /* who claims a node tries again every second */
+
 const char *trouble_name(enum trouble_kind kind)
 {
-    static const char *const names[TROUBLE_KINDS] = {"waiting", "starting", "majority", "clock",
-                                                     "disk_full", "damage", "joining", "draining"};
+    static const char *const names[TROUBLE_KINDS] = {"waiting", "starting",  "majority",
+                                                     "clock",   "disk_full", "damage",
+                                                     "joining", "draining",  "claimed"};
     return names[kind];
 }
 
@@ -47,7 +50,9 @@ static void list_start(struct task *task, struct sql_node *node, struct troubles
         snprintf(one->text, sizeof one->text, "waits for %s to %s the cluster: %s",
                  missing[i].address, missing[i].joins ? "join" : "form", missing[i].why);
     }
-    if (!n)
+    bool joins =
+        node->store && !node_set_has(store_nodes_serving(node->store), store_node_id(node->store));
+    if (!n && !joins)
         snprintf(add(t, TROUBLE_STARTING)->text, sizeof t->list->text, "loads its tables");
 }
 
@@ -58,8 +63,10 @@ static void describe_majority(struct task *task, struct sql_node *node, struct t
     for (uint32_t id = 0; (id = node_set_next(counted, id));)
         alive += store_node_alive(node->store, id);
     size_t len = (size_t)snprintf(one->text, sizeof one->text,
-                                  "no majority: this node reaches %u of %u nodes, itself included",
-                                  alive, count);
+                                  "no majority: this node reaches %u of %u nodes%s", alive, count,
+                                  node_set_has(counted, store_node_id(node->store))
+                                      ? ", itself included"
+                                      : " that hold copies");
     for (uint32_t id = 0; len + 1 < sizeof one->text && (id = node_set_next(counted, id));) {
         char why[RPC_WHY_MAX];
         if (store_node_alive(node->store, id))
@@ -74,17 +81,26 @@ static void list_standing(struct task *task, struct sql_node *node, struct troub
 {
     uint32_t self = store_node_id(node->store), held;
     uint32_t moving = store_groups_moving(node->store, &held);
-    bool counts = node_set_has(store_nodes_counted(node->store), self);
+    bool serves = node_set_has(store_nodes_serving(node->store), self);
+    mono_ns claimed = rpc_claimed_at(node->rpc);
     if (store_node_drains(node->store, self))
         snprintf(add(t, TROUBLE_DRAINING)->text, sizeof t->list->text,
                  "is %s; to take that back: cairnctl node recommission %u",
                  node_set_has(store_nodes_leaving(node->store), self) ? "leaving"
                                                                       : "drained until it restarts",
                  self);
-    else if (!counts)
+    else if (!serves && !moving)
+        snprintf(add(t, TROUBLE_JOINING)->text, sizeof t->list->text,
+                 "joins the cluster: waits until the others know it and have all their copies");
+    else if (!serves)
         snprintf(add(t, TROUBLE_JOINING)->text, sizeof t->list->text,
                  "joins the cluster: %u of its %u groups are here", held - moving, held);
-    if (counts && !store_has_quorum(node->store))
+    if (claimed && env_mono_ns(node->env) - claimed < CLAIM_NS &&
+        store_nodes(node->store) == node_set_of(self) && !store_roster_version(node->store))
+        snprintf(add(t, TROUBLE_CLAIMED)->text, sizeof t->list->text,
+                 "is a cluster of its own, but another has a node at this address; to be that one, "
+                 "start on an empty directory with --join naming one of the others");
+    if (serves && !store_has_quorum(node->store))
         describe_majority(task, node, add(t, TROUBLE_MAJORITY));
 }
 
@@ -186,7 +202,8 @@ void trouble_watch(struct task *task, struct sql_node *node, bool seen[TROUBLE_K
     for (size_t i = 0; i < n; i++) {
         here[list[i].kind] = true;
         if (!seen[list[i].kind])
-            log_event(node->log, LOG_ERROR, "trouble", LOG_TEXT("kind", trouble_name(list[i].kind)),
+            log_event(node->log, list[i].kind == TROUBLE_DRAINING ? LOG_INFO : LOG_ERROR, "trouble",
+                      LOG_TEXT("kind", trouble_name(list[i].kind)),
                       LOG_TEXT("reason", list[i].text));
     }
     for (int kind = 0; kind < TROUBLE_KINDS; kind++) {

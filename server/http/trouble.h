@@ -9,8 +9,9 @@
  *     clock       this machine's clock is off by more than max_clock_offset_ms: it must not serve
  *     disk_full   nothing can be written here
  *     damage      a file cannot be read: the node serves, but for the rows in it
- *     joining     it is new, or was taken for dead: it serves once it has its copies
+ *     joining     it is new: it serves once it has its copies
  *     draining    it is drained or leaves: it serves, but clients should go elsewhere
+ *     claimed     it is a cluster of its own at the address of another cluster's node
  */
 #ifndef CAIRN_SERVER_HTTP_TROUBLE_H
 #define CAIRN_SERVER_HTTP_TROUBLE_H
@@ -26,6 +27,7 @@ enum trouble_kind {
     TROUBLE_DAMAGE,
     TROUBLE_JOINING,
     TROUBLE_DRAINING,
+    TROUBLE_CLAIMED,
     TROUBLE_KINDS
 };
 

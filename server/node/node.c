@@ -313,12 +313,13 @@ static bool has_left(const struct node *node)
     return !node_set_has(store_nodes(node->store), store_node_id(node->store));
 }
 
-/* A node that joins, or was taken for dead, serves once it has its copies and counts. */
-static int wait_to_count(struct task *task, struct node *node, struct err *err)
+/* A node that joins serves once it has its copies and the others know it. */
+static int wait_to_serve(struct task *task, struct node *node, struct err *err)
 {
     uint32_t self = store_node_id(node->store);
-    for (uint32_t turn = 1; !node_set_has(store_nodes_counted(node->store), self); turn++) {
+    for (uint32_t turn = 1; !node_set_has(store_nodes_serving(node->store), self); turn++) {
         if (has_left(node)) {
+            node->failed_for_good = true;
             err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                     "this is the store of node %u, which has left its cluster", self);
             return err_hint(err, "Start with an empty directory to join as a new node.");
@@ -339,7 +340,7 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
 {
     bool told = false;
     for (;;) {
-        int rc = wait_to_count(task, node, err);
+        int rc = wait_to_serve(task, node, err);
         if (!rc)
             rc = catalog_store_bootstrap(task, node->sql.kv, err);
         if (!rc)
@@ -359,7 +360,7 @@ static int open_catalog(struct task *task, struct node *node, struct err *err)
 {
     int rc = load_catalog(task, node, err);
     if (!rc)
-        rc = wait_to_count(task, node, err); /* by now it has heard from the others */
+        rc = wait_to_serve(task, node, err); /* by now it has heard from the others */
     if (rc)
         return rc;
     ddl_node_start(&node->sql, task->core);

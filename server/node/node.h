@@ -69,6 +69,7 @@ struct node {
     _Atomic bool stop_asked;
     _Atomic bool is_ready;
     bool kv_started, ddl_ready, failed;
+    bool failed_for_good;        /* no later start will do better: the node has left its cluster */
     bool behind;                 /* main fiber: ddl_check_storages was left to be asked again */
     struct listener **listeners; /* one a core */
     struct http *http;

@@ -666,7 +666,8 @@ static int load_generation(struct task *task, struct manifest *m, uint64_t gener
         code = err_set(err, ERR_DATA_CORRUPTED,
                        "manifest generation %llu is damaged at offset %llu in both copies",
                        (unsigned long long)generation, (unsigned long long)whole->len);
-        err_hint(err, "Take this node out of the cluster and let it be refilled from its peers.");
+        err_hint(err, "Start this node on an empty directory, with --join naming another: it gets "
+                      "its copies anew.");
     }
     buf_done(&copies[0].data);
     buf_done(&copies[1].data);

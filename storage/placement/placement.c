@@ -252,24 +252,34 @@ bool placement_may_ask_again(int code)
            code == ERR_QUERY_CANCELED;
 }
 
-int placement_check_newcomer(struct task *task, struct placement *p, const struct store_node *node,
-                             struct err *err)
+/* The nonce of the process at an address; 0, and why, when none answers. */
+static uint64_t ask_who(struct task *task, struct placement *p, const char *address,
+                        struct err *why)
 {
     struct buf msg = {0};
     struct bootstrap_stand stand = {0};
     struct question q = {.placement = p,
-                         .address = node->rpc,
+                         .address = address,
                          .msg = &msg,
                          .timeout_ns = ASK_TIMEOUT_MS * MS,
                          .stand = &stand};
     bootstrap_put_ask(&msg, p->nonce, &p->list);
     ask_one(task, &q);
     buf_done(&msg);
-    if (stand.answered && stand.nonce == node->nonce)
+    *why = q.err;
+    return stand.nonce;
+}
+
+int placement_check_newcomer(struct task *task, struct placement *p, const struct store_node *node,
+                             struct err *err)
+{
+    struct err why;
+    uint64_t nonce = ask_who(task, p, node->rpc, &why);
+    if (nonce && nonce == node->nonce)
         return 0;
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "node %u does not find this one at %s: %.200s", p->config.dir->identity.node_id,
-            node->rpc, stand.answered ? "another node answers there" : q.err.message);
+            node->rpc, nonce ? "another node answers there" : why.message);
     return err_hint(err, "Give an address that all nodes can reach with --rpc.");
 }
 
@@ -370,20 +380,27 @@ static int check_list(const struct placement *p, struct err *err)
     return err_hint(err, "Restart with the same list, or with none.");
 }
 
-/* Alone, the address is nobody's business and may change. */
-static int check_address(const struct placement *p, const char *known_as, struct err *err)
+/* Alone, the address is nobody's business and may change. Behind a forwarded port a node may not
+ * reach itself: then its list is believed. */
+static int check_address(struct task *task, struct placement *p, const char *known_as,
+                         struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
-    if (p->self >= 0 || strcmp(p->rpc, known_as) == 0 || is_any_host(p->rpc) ||
-        node_set_count(store_identity_known(id)) == 1)
+    if (strcmp(p->rpc, known_as) == 0 || node_set_count(store_identity_known(id)) == 1)
         return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "the cluster knows node %u at %s, not at %s",
-            id->node_id, known_as, p->rpc);
+    uint64_t nonce = ask_who(task, p, known_as, err);
+    if (!nonce && p->config.log)
+        log_event(p->config.log, LOG_WARN, "own_address_silent", LOG_TEXT("known_as", known_as),
+                  LOG_TEXT("listens", p->rpc));
+    if (nonce ? nonce == p->nonce : p->self >= 0 || is_any_host(p->rpc))
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "the cluster knows node %u at %s%s, not at %s",
+            id->node_id, known_as, nonce ? ", where another process runs" : "", p->rpc);
     return err_hint(err, "Start it there, or with an empty directory to join as a new node.");
 }
 
 /* Once the cluster is formed the list only says whom to ask; without --join the roster does. */
-static int adopt_identity(struct placement *p, struct err *err)
+static int adopt_identity(struct task *task, struct placement *p, struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
     const char *known_as = id->nodes[id->node_id - 1].rpc;
@@ -394,7 +411,7 @@ static int adopt_identity(struct placement *p, struct err *err)
                 memcpy(p->list.addresses[p->list.count++], id->nodes[i].rpc, STORE_ADDRESS_MAX);
     }
     p->self = join_list_find(&p->list, known_as);
-    return id->complete ? check_address(p, known_as, err) : check_list(p, err);
+    return id->complete ? check_address(task, p, known_as, err) : check_list(p, err);
 }
 
 static int run_round(struct task *task, struct placement *p, struct bootstrap_stand *stands,
@@ -404,7 +421,9 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
     int rc = ask_all(task, p, stands, err);
     if (!rc && p->self < 0)
         rc = find_self(p, stands, err);
-    if (rc)
+    /* Where nodes have come and gone the list may be out of date, and name anybody. */
+    *done = p->config.dir->identity.roster.version != 0;
+    if (rc || *done)
         return rc;
     for (;;) {
         fill_own_stand(p, &me);
@@ -432,7 +451,7 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
 int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
 {
     p->runtime = task_core(task)->runtime;
-    int rc = p->config.dir->has_identity ? adopt_identity(p, err) : 0;
+    int rc = p->config.dir->has_identity ? adopt_identity(task, p, err) : 0;
     struct bootstrap_stand *stands = calloc(STORE_NODES_MAX, sizeof *stands);
     if (!stands && !rc)
         rc = err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
@@ -450,7 +469,9 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
         complain(p);
     }
     for (uint32_t i = 0; stands && i < p->list.count; i++)
-        p->met |= stands[i].nonce != p->nonce ? node_set_of(stands[i].node_id) : 0;
+        if (stands[i].nonce != p->nonce &&
+            memcmp(stands[i].cluster_id, p->config.dir->identity.cluster_id, 16) == 0)
+            p->met |= node_set_of(stands[i].node_id);
     memset(p->missing, 0, STORE_NODES_MAX * sizeof *p->missing);
     free(stands);
     return rc;
@@ -526,7 +547,7 @@ static int tell_rpc(struct placement *p, struct err *err)
         int rc = join_address_split(id->nodes[i].rpc, host, sizeof host, &port, err);
         if (rc)
             return rc;
-        if (id->nodes[i].id != id->node_id)
+        if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
     rpc_set_level_min(p->config.rpc, id->roster.version ? STORE_ROSTER_LEVEL : 0);

@@ -78,10 +78,15 @@ static void move_copies(struct store_identity *id, const struct roster_sight *si
         if (!from && node_set_count(*holders) == PLACE_REPLICAS)
             continue;
         uint32_t to = choose_taker(id, sight, *holders);
-        if (!to)
+        /* Two copies stop with either node: one becomes three at once. */
+        bool is_single = !from && node_set_count(*holders) == 1;
+        uint32_t also = is_single ? choose_taker(id, sight, *holders | node_set_of(to)) : 0;
+        if (!to || (is_single && !also))
             continue;
-        *holders = (*holders & ~node_set_of(from)) | node_set_of(to);
+        *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
         say(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
+        if (also)
+            say(out, " and %u", also);
         if (from)
             say(out, ", %u %s", from,
                 node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
@@ -89,43 +94,54 @@ static void move_copies(struct store_identity *id, const struct roster_sight *si
     }
 }
 
-static bool may_go_aside(const struct store_identity *id, const struct roster_sight *sight,
-                         uint32_t node)
+enum standing { ASIDE, SPARE, COUNTS, GONE };
+
+/* For the first of the nodes. False: there is none. */
+static bool set_standing(struct store_roster *r, node_set nodes, enum standing to,
+                         struct roster_outcome *out)
 {
-    node_set rest = store_identity_counted(id) & ~node_set_of(node);
-    bool is_due = node_set_has(id->roster.leaving, node) ||
-                  (node_set_has(sight->dead, node) && node_set_count(rest) >= PLACE_REPLICAS);
-    return is_due && node_set_is_majority(sight->alive, rest);
+    static const char *const words[] = {[ASIDE] = "serves no more: its copies are elsewhere",
+                                        [SPARE] = "is a spare: no copy belongs there",
+                                        [COUNTS] = "counts: it has its copies",
+                                        [GONE] = "has left"};
+    uint32_t node = node_set_next(nodes, 0);
+    node_set it = node_set_of(node);
+    r->aside = (r->aside & ~it) | (to == ASIDE ? it : 0);
+    r->spare = (r->spare & ~it) | (to == SPARE ? it : 0);
+    r->gone |= to == GONE ? it : 0;
+    r->leaving &= ~r->gone;
+    if (node)
+        say(out, "node %u %s", node, words[to]);
+    return node != 0;
 }
 
+static bool uncount(struct store_roster *r, node_set nodes, struct roster_outcome *out)
+{
+    return set_standing(r, nodes & r->leaving, ASIDE, out) || set_standing(r, nodes, SPARE, out);
+}
+
+/* Those count who hold copies, so that the nodes have a majority when the groups have. The silent
+ * go before their successors come, the living after: neither way is a majority harder to get, and
+ * when a successor says `ready`, the next disk may be lost. */
 static bool recount(struct store_identity *id, const struct roster_sight *sight,
                     struct roster_outcome *out)
 {
     struct store_roster *r = &id->roster;
-    uint32_t node = node_set_next(r->aside & ~r->leaving & sight->in_place, 0);
-    if (node) {
-        r->aside &= ~node_set_of(node);
-        say(out, "node %u counts and serves: it has all that belongs there", node);
+    node_set counted = store_identity_counted(id), holding = 0, needless = 0;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        holding |= r->holders[i];
+    for (uint32_t node = 0; (node = node_set_next(counted & ~holding, node));)
+        if (node_set_is_majority(sight->alive, counted & ~node_set_of(node)))
+            needless |= node_set_of(node);
+    if (needless & ~sight->alive)
+        return is_settled(id, sight) && uncount(r, needless & ~sight->alive, out);
+    if (set_standing(r, sight->in_place & holding & ~counted, COUNTS, out) ||
+        set_standing(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
         return true;
-    }
-    while (is_settled(id, sight) && (node = node_set_next(r->leaving | sight->dead, node))) {
-        node_set it = node_set_of(node);
-        if (count_copies(id, node))
-            continue;
-        if (r->aside & r->leaving & it) {
-            r->aside &= ~it;
-            r->leaving &= ~it;
-            r->gone |= it;
-            say(out, "node %u has left", node);
-            return true;
-        }
-        if (!(r->aside & it) && may_go_aside(id, sight, node)) {
-            r->aside |= it;
-            say(out, "node %u counts no more: its copies are elsewhere", node);
-            return true;
-        }
-    }
-    return false;
+    node_set going = r->leaving & ~holding;
+    return is_settled(id, sight) &&
+           (uncount(r, needless, out) || set_standing(r, going & r->spare, ASIDE, out) ||
+            set_standing(r, going & r->aside, GONE, out));
 }
 
 void roster_tend(struct store_identity *id, const struct roster_sight *sight,
@@ -135,17 +151,28 @@ void roster_tend(struct store_identity *id, const struct roster_sight *sight,
     *out = (struct roster_outcome){0};
     spell_out(id);
     move_copies(id, sight, out);
-    if (!out->changed && sight->has_spread)
+    if (!out->changed && sight->has_spread && id->roster.version)
         out->changed = recount(id, sight, out);
     id->roster.version += out->changed;
 }
 
 /* ---- orders ---- */
 
+/* As a container without a volume does, which would use up all numbers within a minute. */
+static bool keeps_joining(const struct store_identity *id, const char *address)
+{
+    enum { IN_A_ROW = 5 };
+    uint32_t n = 0;
+    while (n < id->n_nodes - id->roster.n_founders &&
+           strcmp(id->nodes[id->n_nodes - 1 - n].rpc, address) == 0)
+        n++;
+    return n >= IN_A_ROW;
+}
+
 /* What forgot its votes never votes under its old name: an empty store at a known address is a new
  * node, and the old one leaves. */
-static int admit(struct store_identity *id, const struct roster_order *order,
-                 struct roster_outcome *out, struct err *err)
+static int admit(struct store_identity *id, const struct roster_sight *sight,
+                 const struct roster_order *order, struct roster_outcome *out, struct err *err)
 {
     node_set known = store_identity_known(id), before = 0;
     out->done = true;
@@ -162,6 +189,11 @@ static int admit(struct store_identity *id, const struct roster_order *order,
                 STORE_NODES_MAX);
         return err_hint(err, "Nodes that have left keep theirs. Restore into a new cluster.");
     }
+    if (sight->joined_lately && keeps_joining(id, order->node.rpc))
+        return err_set(
+            err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "this node keeps coming back empty, and is let in once in ten minutes: is its "
+            "directory on a disk that lasts?");
     if (node_set_count(known) == 1) { /* alone, its address was nobody's business */
         memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
         before = 0;
@@ -213,7 +245,10 @@ static int make_fewer(struct store_identity *id, uint32_t node, struct err *err)
     node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
     if (node_set_count(rest) >= PLACE_REPLICAS)
         return 0;
-    if (node_set_count(counted) >= PLACE_REPLICAS || !(rest & counted)) {
+    /* Where one node is still becoming three, that may be given up. */
+    bool has_three = node_set_count(id->roster.holders[0]) == PLACE_REPLICAS &&
+                     (node_set_count(counted) > 1 || !(counted & rest));
+    if (has_three || !(rest & store_identity_serving(id))) {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "no node could take the copies of node %u: %u would be left", node,
                 node_set_count(rest));
@@ -221,8 +256,8 @@ static int make_fewer(struct store_identity *id, uint32_t node, struct err *err)
                              "leaving.");
     }
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
-        if (id->roster.holders[i] != node_set_of(node))
-            id->roster.holders[i] &= ~node_set_of(node);
+        if (id->roster.holders[i] & rest & counted)
+            id->roster.holders[i] &= rest & counted;
     return 0;
 }
 
@@ -236,16 +271,15 @@ static void describe_leaving(const struct store_identity *id, const struct roste
         awaited |= holders & ~sight->alive & ~node_set_of(out->node);
         if (!node_set_has(holders, out->node) || choose_taker(id, sight, holders))
             continue;
-        say(out, "no node that is up has room for its copy of group %u; start one with --join",
-            i + 1);
+        say(out, "no other node can take its copy of group %u; start one with --join", i + 1);
         return;
     }
-    if (!out->changed && !count_copies(id, out->node) && is_settled(id, sight))
+    if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
         say(out, "its copies are elsewhere, the other nodes are being told");
     else if (awaited)
         say(out, "its copies are made anew, but node %u is down", node_set_next(awaited, 0));
     else
-        say(out, "its copies are made anew on other nodes");
+        say(out, "its copies, and what it leads, move to other nodes");
 }
 
 static int dismiss(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
@@ -270,7 +304,7 @@ static int recommission(struct store_identity *id, const struct roster_sight *si
         if (strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "node %u is down, and node %u has taken its address", node->id, i + 1);
+                "node %u is down, and node %u has joined at its address since", node->id, i + 1);
         return err_hint(err, "If its store still exists, start that first.");
     }
     out->changed = node->drained_epoch || node_set_has(id->roster.leaving, node->id);
@@ -298,7 +332,7 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
     *out = (struct roster_outcome){.node = order->node.id};
     spell_out(id);
     if (order->verb == ROSTER_JOIN)
-        rc = admit(id, order, out, err);
+        rc = admit(id, sight, order, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))

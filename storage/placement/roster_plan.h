@@ -1,14 +1,15 @@
 /* roster_plan.h: what the next roster is. Pure: a roster and what is seen of the nodes go in.
  *
- *                 answers, has its copies           leaves or is dead, its copies are elsewhere
- *     joins ──> aside ───────────────────> counts ────────────────────────────────> aside ──> gone
- *                 ^                                                                   │    leaves
- *                 └─────────────────────────── was dead, answers again ───────────────┘
+ *                       has its copies           leaves, its copies are elsewhere
+ *     joins ──> aside ─────────────────> counts ─────────────────────────────────> aside ──> gone
+ *                 │                       ^  │ has none any more                     ^
+ *                 │          has got some │  v                                       │
+ *                 └──── needs none ─────> spare ────────────── leaves ───────────────┘
  *
  * Orders only say what is wanted, and may be given twice. roster_tend takes the steps, one a call.
  *
  * Invariants (docs/members.md)
- * 1. Who counts, or is gone, changes by one node a roster, and only once the last has spread.
+ * 1. One node a roster goes along one of these arrows, and only once the last has spread.
  * 2. A copy is given up only for one on a node that answers; only an order makes them fewer.
  * 3. No step leaves a majority of those that count silent.
  * 4. Nobody is gone without an order: an operator's, or an empty store's at the same address.
@@ -25,6 +26,7 @@ struct roster_sight {
     node_set in_place; /* alive, have this roster, and their groups are where it wants them */
     node_set leading;  /* some group, or may: they have an older roster */
     bool has_spread;   /* nobody holds a lease by an older roster (M4) */
+    bool joined_lately;
     uint32_t epochs[STORE_NODES_MAX + 1];
 };
 

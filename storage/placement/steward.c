@@ -14,6 +14,7 @@ enum {
     /* Support that was promised has run out, and the locks of who lost it with it
      * (docs/transactions.md, S13). */
     SPREAD_MS = 1700,
+    JOINED_LATELY_MS = 600000,
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
 };
@@ -28,6 +29,7 @@ struct steward {
     struct task *fiber;
     /* Counted in its own turns, so that standing still itself makes nobody look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
+    mono_ns joined_at; /* when it last let a node in; 0 = never */
     uint32_t spread_version;
     mono_ns spread_at; /* since then a majority has had that version; 0 = not seen yet */
 };
@@ -41,6 +43,7 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
     mono_ns now = env_mono_ns(store_env(store));
     node_set current = 0, known = store_identity_known(&s->dir->identity);
     *sight = (struct roster_sight){0};
+    sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
     for (uint32_t node = 0; (node = node_set_next(known, node));) {
         struct store_report report = store_report_of(store, node);
         node_set it = node_set_of(node);
@@ -155,8 +158,10 @@ static void obey(struct task *task, void *arg)
     if (o->rc)
         return;
     roster_outcome_put(&o->out->msg, &outcome);
-    if (o->order.verb == ROSTER_JOIN)
-        store_identity_encode(&s->dir->identity, &o->out->payload);
+    if (o->order.verb != ROSTER_JOIN)
+        return;
+    s->joined_at = env_mono_ns(task->env);
+    store_identity_encode(&s->dir->identity, &o->out->payload);
 }
 
 /* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */

@@ -47,7 +47,7 @@ static void stay_alone(struct store_identity *id, void *env)
     if (!r->version)
         r->n_founders = id->n_nodes;
     r->version += VERSION_LEAP;
-    r->aside = r->leaving = 0;
+    r->aside = r->spare = r->leaving = 0;
     r->gone = node_set_upto(id->n_nodes) & ~self;
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         r->holders[i] = self;

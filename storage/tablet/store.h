@@ -155,8 +155,9 @@ struct group *store_group(const struct store *store, uint32_t group_id);
 /* ---- the roster (docs/members.md) ---- */
 
 uint32_t store_roster_version(const struct store *store);
-/* All that are not gone; those of them that count for a majority of nodes, and may serve. */
+/* All that are not gone; those of them that may serve; those of these that make majorities. */
 node_set store_nodes(const struct store *store);
+node_set store_nodes_serving(const struct store *store);
 node_set store_nodes_counted(const struct store *store);
 node_set store_nodes_leaving(const struct store *store);
 /* It is drained or leaves: it shall lead nothing. */
@@ -187,8 +188,8 @@ int store_roster_propose(struct task *task, struct store *store, const struct st
 bool store_node_alive(const struct store *store, uint32_t node);
 /* Boot epoch last heard of; 0 = never heard. */
 uint32_t store_node_epoch(const struct store *store, uint32_t node);
-/* Does this node count, and have the support of a majority of those that do (may it go on planning
- * statements, holding catalog leases)? */
+/* May this node serve, and has it the support of a majority of those that count (may it go on
+ * planning statements, holding catalog leases)? */
 bool store_has_quorum(const struct store *store);
 /* The same, without a moment of having none since then (store_clock_us): what was read then is
  * still what a quorum would let this node go by. */
@@ -228,7 +229,7 @@ struct store_group_status {
     uint64_t state_bytes;
     uint8_t n_replicas; /* that vote */
     uint32_t nodes[STORE_REPLICAS_MAX];
-    node_set coming; /* where it belongs too, and does not vote yet */
+    node_set coming; /* where it belongs too, and does not vote or count yet */
     uint32_t n_tablets;
     struct store_tablet_status *tablets; /* in the arena; by storage and shard */
 };

@@ -20,6 +20,7 @@ static void put_roster(struct buf *out, const struct store_identity *id)
     buf_put_le32(out, id->roster.version);
     buf_put_le32(out, id->roster.n_founders);
     buf_put_le64(out, id->roster.aside);
+    buf_put_le64(out, id->roster.spare);
     buf_put_le64(out, id->roster.leaving);
     buf_put_le64(out, id->roster.gone);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
@@ -73,9 +74,10 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
     r->version = buf_take_le32(in);
     r->n_founders = buf_take_le32(in);
     r->aside = buf_take_le64(in);
+    r->spare = buf_take_le64(in);
     r->leaving = buf_take_le64(in);
     r->gone = buf_take_le64(in);
-    node_set named = r->aside | r->leaving;
+    node_set named = r->aside | r->spare | r->leaving;
     for (uint32_t i = 0; i <= id->n_data_groups; i++) {
         named |= r->holders[i] = buf_take_le64(in);
         if (!r->holders[i] || node_set_count(r->holders[i]) > PLACE_REPLICAS)
@@ -83,7 +85,7 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
     }
     return r->version && r->n_founders && r->n_founders <= id->n_nodes &&
            !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
-           store_identity_counted(id);
+           !(r->aside & r->spare) && store_identity_counted(id);
 }
 
 static bool decode_body(struct buf_reader *in, uint32_t format, struct store_identity *id)

@@ -11,7 +11,7 @@
  *      0  8 bytes "CAIRNSTO"     8  u32 format version         12  u32 crc32c of everything from 16
  *     16  u8[16] cluster id     32  u32 node id               36  u32 boot epoch
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
- *     49  format 2: u32 version of the roster, u32 founders, u64 aside, leaving, gone,
+ *     49  format 2: u32 version of the roster, u32 founders, u64 aside, spare, leaving, gone,
  *                   per group u64 holders
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
  *                   format 2: u64 nonce, u32 drained epoch
@@ -63,6 +63,7 @@ struct store_roster {
     uint32_t version;    /* 0: as the cluster was formed, and all below is zero */
     uint32_t n_founders; /* the groups began on these (place.h) */
     node_set aside;      /* count for no majority of nodes and serve no statements */
+    node_set spare;      /* serve, but do not count; none of them is aside */
     node_set leaving;    /* are to go */
     node_set gone;       /* for ever; in no other set */
     node_set holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
@@ -84,9 +85,14 @@ static inline node_set store_identity_known(const struct store_identity *id)
     return node_set_upto(id->n_nodes) & ~id->roster.gone;
 }
 
-static inline node_set store_identity_counted(const struct store_identity *id)
+static inline node_set store_identity_serving(const struct store_identity *id)
 {
     return store_identity_known(id) & ~id->roster.aside;
+}
+
+static inline node_set store_identity_counted(const struct store_identity *id)
+{
+    return store_identity_serving(id) & ~id->roster.spare;
 }
 
 struct store_dir {

@@ -189,7 +189,9 @@ static uint64_t quorum_end(const struct store *store)
 {
     node_set counted = store_nodes_counted(store), self = node_set_of(store->node);
     uint64_t end = counted == self ? UINT64_MAX : 0;
-    for (uint32_t node = 0; counted & self && (node = node_set_next(counted & ~self, node));) {
+    if (!(store_nodes_serving(store) & self))
+        return 0;
+    for (uint32_t node = 0; (node = node_set_next(counted & ~self, node));) {
         uint64_t until = store->peers[node].counts_until_us;
         node_set as_long = self;
         for (uint32_t other = 0; (other = node_set_next(counted, other));)

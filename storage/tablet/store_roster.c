@@ -28,6 +28,7 @@ void store_roster_publish(struct store *store)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
     atomic_store(&store->n_nodes, id->n_nodes);
     atomic_store(&store->known, store_identity_known(id));
+    atomic_store(&store->serving, store_identity_serving(id));
     atomic_store(&store->counted, store_identity_counted(id));
     atomic_store(&store->leaving, roster->leaving);
     atomic_store(&store->roster_version, roster->version);

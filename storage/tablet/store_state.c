@@ -161,6 +161,11 @@ node_set store_nodes(const struct store *store)
     return atomic_load(&store->known);
 }
 
+node_set store_nodes_serving(const struct store *store)
+{
+    return atomic_load(&store->serving);
+}
+
 node_set store_nodes_counted(const struct store *store)
 {
     return atomic_load(&store->counted);

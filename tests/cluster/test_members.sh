@@ -23,6 +23,11 @@ for n in 2 3; do
     machine $n
     start_node $n
     serves $n
+    [ $n = 3 ] && break
+    kill_node 2
+    eventually lie_on 1
+    eventually sql "$(node_url 1)" -c 'CREATE TABLE IF NOT EXISTS beside_a_dead_spare ()'
+    start_node 2
 done
 eventually lie_on '1 2 3'
 stop_load
@@ -56,7 +61,7 @@ eventually grep -q left_cluster "$(node_store 1).log"
 stop_node 1 2>/dev/null
 start_node 1
 wait "$(node_pid 1)"
-check 'its store stays out' '1 1' "$? $(grep -c 'node 1, which has left' "$(node_store 1).log")"
+check 'its store stays out' '3 1' "$? $(grep -c 'node 1, which has left' "$(node_store 1).log")"
 
 rm -rf "$(node_store 1)"
 start_node 1
@@ -65,7 +70,6 @@ echo 'node_dead_timeout = 3000' >>"$DIR/settings"
 kill_node 2
 kill -HUP "$(node_pid 1)" "$(node_pid 3)" "$(node_pid 4)"
 eventually lie_on '4 5 6'
-eventually grep -q 'node 2 counts no more' "$DIR"/nodes/*.log
 start_node 2
 serves 2
 check 'a node without copies' '0 node 2 has left the cluster' "$(ctl node decommission 2 --wait)"

@@ -42,4 +42,14 @@ mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/e4ac450-views.tar.gz" -C "$DIR/nodes" || exit 1
 NODES=1 start_cluster "$1"
 play "$URLS" "$stores/e4ac450-views.slt"
+stop_cluster
+
+# Format 2: the second node of a cluster whose first one has left.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format2.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'rows of format 2' '201|20301' "$(sql "$URLS" -c "INSERT INTO moved VALUES (201, 'new')" -c 'SELECT count(*), sum(id) FROM moved')"
+check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 150'")"
+check 'its roster' 'node 1 has left the cluster' "$(sql "$URLS" -c "SELECT cairn_node_replace(1) ->> 'text'")"
 end_rounds

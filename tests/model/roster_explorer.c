@@ -16,9 +16,9 @@ enum { NODES = 4, ROSTERS_MAX = 8, CHANGER = 0, SERVER = 1 };
 
 enum rule { KNOWN_FIRST, ONE_AT_A_TIME, ASIDE_FIRST, NO_NEWER, SPREAD, RUN_OUT, STRICT, RULES };
 static const struct rule_words rules[RULES] = {
-    {"known-first", "M2", "a node is known in one roster, and counts from a later one on"},
+    {"known-first", "M2", "a node is known in one roster, and serves from a later one on"},
     {"one-at-a-time", "M2", "who counts differs by one node from roster to roster"},
-    {"aside-first", "M2", "a node counts no more in one roster, and is gone in a later one"},
+    {"aside-first", "M2", "a node serves no more in one roster, and is gone in a later one"},
     {"no-newer", "M3", "support from a node with a newer roster does not count"},
     {"spread", "M4", "a step waits until a majority has the roster before it"},
     {"run-out", "M4", "and until what these promised under older ones has run out"},
@@ -29,7 +29,7 @@ enum violation { NONE, UNKNOWN, TAKEN_FOR_OUT, STUCK };
 static const char *const violations[] = {"none", "a node serves that is not told of changes",
                                          "a node serves that is taken for cut off", "stuck"};
 
-/* Steps: k known, c counts, a aside, g gone; each with its node. */
+/* Steps: k known, s serves as a spare, c counts, a aside, g gone; each with its node. */
 static const struct script {
     struct world world;
     int founders;
@@ -38,13 +38,16 @@ static const struct script {
     {{"replace", "a fourth node takes the third one's place", false, true, 574113}, 3, "k4c4a3g3"},
     {{"grow", "one node becomes three", false, true, 617015}, 1, "k2k3c2c3"},
     {{"shrink", "four nodes become two", false, true, 259227}, 4, "a4a3g4"},
-    {{"return", "one of four is set aside and returns, another goes", false, true, 288571},
-     4,
-     "a4c4a1"},
+    {{"spare", "a spare takes over from a dead node, which returns", false, true, 530357},
+     3,
+     "k4s4s3c4"},
+    {{"wiped", "a dead node counts no more before the new one does", false, true, 490621},
+     3,
+     "k4a3c4g3"},
 };
 
 struct roster {
-    unsigned known, counted;
+    unsigned known, serving, counted;
     bool waits; /* for the one before it to have spread */
 };
 
@@ -67,21 +70,20 @@ struct state {
 static bool is_merged(const bool *on, char before, char step)
 {
     if (before == 'k')
-        return step == 'c' && !on[KNOWN_FIRST];
+        return step != 'k' && !on[KNOWN_FIRST];
     return step == 'g' ? !on[ASIDE_FIRST] : !on[ONE_AT_A_TIME];
 }
 
 static void read_script(const struct script *script, struct model *m)
 {
     struct roster r = {.known = (1u << script->founders) - 1};
-    r.counted = r.known;
+    r.serving = r.counted = r.known;
     m->rosters[m->n_rosters++] = r;
     for (const char *at = script->steps; *at; at += 2) {
         unsigned node = 1u << (at[1] - '1');
-        if (*at == 'k' || *at == 'g')
-            r.known ^= node;
-        else
-            r.counted ^= node;
+        r.known = (r.known & ~node) | (*at != 'g' ? node : 0);
+        r.serving = (r.serving & ~node) | (*at == 's' || *at == 'c' ? node : 0);
+        r.counted = (r.counted & ~node) | (*at == 'c' ? node : 0);
         r.waits = *at != 'k';
         m->n_rosters -= at != script->steps && is_merged(m->on, at[-2], *at);
         m->rosters[m->n_rosters++] = r;
@@ -103,8 +105,8 @@ static unsigned supporters(const struct state *s, int who)
 
 static bool has_lease(const struct model *m, const struct state *s, int who)
 {
-    unsigned counted = m->rosters[s->version[s->watched[who]]].counted;
-    return counted >> s->watched[who] & 1 && is_majority(supporters(s, who), counted);
+    const struct roster *r = &m->rosters[s->version[s->watched[who]]];
+    return r->serving >> s->watched[who] & 1 && is_majority(supporters(s, who), r->counted);
 }
 
 static enum violation judge(const struct model *m, const struct state *s)

@@ -43,10 +43,15 @@ uint32_t members_settled(const struct store *store)
 {
     uint32_t held;
     struct store_route route;
-    for (uint32_t group = 1; store_route(store, group, &route); group++)
+    node_set holding = 0;
+    for (uint32_t group = 1; store_route(store, group, &route); group++) {
         if (route.n_replicas != PLACE_REPLICAS)
             return 0;
-    bool settled = store_nodes_counted(store) == store_nodes(store) &&
-                   !store_nodes_leaving(store) && !store_groups_moving(store, &held);
+        for (uint32_t i = 0; i < route.n_replicas; i++)
+            holding |= node_set_of(route.nodes[i]);
+    }
+    bool settled = store_nodes_serving(store) == store_nodes(store) &&
+                   store_nodes_counted(store) == holding && !store_nodes_leaving(store) &&
+                   !store_groups_moving(store, &held);
     return settled ? node_set_count(store_nodes(store)) : 0;
 }

@@ -7,7 +7,7 @@
 /* A fiber beside the clients; arg: struct cluster_work. Drains, decommissions, replaces and
  * recommissions any node at any time: what would do harm is for the cluster to refuse. */
 void members_operate(struct task *task, void *arg);
-/* How many nodes this store knows, if they all count and stay and its groups have come to rest on
+/* How many nodes this store knows, if they all serve and stay and its groups have come to rest on
  * three of them; else 0. */
 uint32_t members_settled(const struct store *store);
 

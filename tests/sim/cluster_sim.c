@@ -78,7 +78,7 @@ static void note_fail(void *arg, const struct err *err)
 {
     struct machine *m = arg;
     say(m->w, "node %u cannot start: %s", m->i + 1, err->message);
-    m->has_left = strstr(err->message, "has left its cluster") != NULL;
+    m->has_left = m->node->failed_for_good;
     if (m->w->calm)
         cluster_work_fail(m->w->work, "node %u cannot start: %s %s", m->i + 1,
                           err_sqlstate(err->code), err->message);

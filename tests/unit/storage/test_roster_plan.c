@@ -60,7 +60,8 @@ static bool step(void)
     roster_tend(&id, &sight, &outcome);
     node_set counted = store_identity_counted(&id), was = store_identity_counted(&before);
     node_set went = id.roster.gone & ~before.roster.gone;
-    assert_true(node_set_count(counted ^ was) + node_set_count(went) <= sight.has_spread);
+    node_set moved = (id.roster.aside ^ before.roster.aside) | (counted ^ was) | went;
+    assert_true(node_set_count(moved) <= sight.has_spread);
     assert_false(went & ~(before.roster.leaving & before.roster.aside));
     assert_true(!(was & ~counted) || node_set_is_majority(sight.alive, counted));
     for (uint32_t i = 0; i < GROUPS; i++) {
@@ -112,7 +113,7 @@ static void test_dead_node_returns(void **state)
     come_to_rest(0xb, 0);
     assert_int_equal(id.roster.version, 0);
     come_to_rest(0xb, 0x4);
-    assert_true(id.roster.aside == 0x4 && id.roster.holders[0] == 0xb && !id.roster.gone);
+    assert_true(id.roster.spare == 0x4 && id.roster.holders[0] == 0xb && !id.roster.gone);
     come_to_rest(0xf, 0);
     assert_true(!id.roster.aside && id.roster.holders[0] == 0xb);
 }
@@ -135,13 +136,41 @@ static void test_disk_was_only_not_mounted(void **state)
     assert_true(id.roster.gone == 0x8 && id.roster.holders[1] == 0x7);
 }
 
+/* Each as soon as the one before serves; also with a spare, whose own loss costs nothing. */
+static void test_disks_lost_in_turn(void **state)
+{
+    for (int spares = 0; spares < 2; spares++) {
+        node_set alive = UINT64_MAX;
+        found(3);
+        assert_int_equal(spares ? order(ROSTER_JOIN, 4, 4) : 0, 0);
+        come_to_rest(alive, 0);
+        assert_true(store_identity_counted(&id) == 0x7);
+        for (uint32_t lost = 3; lost >= 1; lost--) {
+            see(alive &= ~node_set_of(lost), 0);
+            assert_int_equal(order(ROSTER_JOIN, lost, lost), 0);
+            while (node_set_has(id.roster.aside, id.n_nodes)) {
+                assert_true(node_set_is_majority(alive, store_identity_counted(&id)));
+                see(alive, 0);
+                assert_true(step());
+            }
+            assert_false(store_identity_counted(&id) & ~alive);
+            assert_true(node_set_count(store_identity_counted(&id)) >= PLACE_REPLICAS);
+        }
+    }
+}
+
 static void test_numbers_run_out(void **state)
 {
     found(STORE_NODES_MAX - 1);
     assert_int_equal(order(ROSTER_JOIN, 100, 1), 0);
     assert_int_equal(order(ROSTER_JOIN, 101, 2), ERR_PROGRAM_LIMIT_EXCEEDED);
     come_to_rest(UINT64_MAX, 0);
-    assert_true(store_identity_counted(&id) == UINT64_MAX);
+    assert_true(store_identity_serving(&id) == UINT64_MAX);
+    found(3);
+    sight.joined_lately = true;
+    for (uint64_t nonce = 1; nonce <= 5; nonce++)
+        assert_int_equal(order(ROSTER_JOIN, 3, nonce), 0);
+    assert_int_equal(order(ROSTER_JOIN, 3, 6), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
 }
 
 int main(void)
@@ -150,6 +179,7 @@ int main(void)
         cmocka_unit_test(test_drawn_clusters),
         cmocka_unit_test(test_dead_node_returns),
         cmocka_unit_test(test_disk_was_only_not_mounted),
+        cmocka_unit_test(test_disks_lost_in_turn),
         cmocka_unit_test(test_numbers_run_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
