@@ -147,7 +147,9 @@ void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *colu
     uint32_t n = 0;
     row_begin(out);
     for (uint32_t c = 0; c < schema->n_columns && sorted; c++) {
-        sorted = c == 0 || schema->columns[c].id > last;
+        if (kv_schema_is_key(schema, c)) /* a hidden row number stands first, with a high id */
+            continue;
+        sorted = schema->columns[c].id >= last;
         last = schema->columns[c].id;
     }
     uint32_t below = 0; /* ids already written are < below */
