@@ -75,6 +75,7 @@ static void list_users(struct task *task, void *arg)
     struct users_call *call = arg;
     list_each(struct session, s, &sql_core_of(task->core)->sessions, link)
     {
+        object_give_turn(s, call->mark->oid);
         uint32_t weak = object_modes_held(s->txn.locks, call->mark->oid) & WEAK;
         if (!object_modes_conflict(weak, call->mark->mode))
             continue;
@@ -215,7 +216,6 @@ void object_locks_keep(struct task *task, struct sql_node *node)
 
 struct asked {
     bool clear, gone; /* gone: it has no lease any more */
-    bool queue;       /* others came first: this node's word is the one that counts */
     uint64_t number;
 };
 
@@ -293,7 +293,6 @@ static int mark_node(struct asking *a, uint32_t to, struct err *err)
             buf_put(&a->users, in.at, buf_reader_left(&in));
         if (said == 2 && is_first(a, to))
             take_queue(a, &in);
-        n->queue = a->before.len && is_first(a, to);
     }
     buf_done(&msg);
     buf_done(&answer);
@@ -321,7 +320,8 @@ static int wait_for_users(struct asking *a, struct object_wait *wait, struct err
         a->soft = true;
         for (uint32_t to = 0; (to = next_node(a->s->node, to));) {
             const struct asked *n = &a->nodes[to];
-            int rc = n->clear && !n->queue ? 0 : mark_node(a, to, err);
+            /* One that was clear too: who waited there may be next by now. */
+            int rc = n->gone ? 0 : mark_node(a, to, err);
             if (rc)
                 return rc;
             clear &= n->clear;

@@ -34,6 +34,7 @@ struct object_locks { /* session.txn.locks, in the transaction's arena */
     struct object_hold *held;
     uint64_t since_us;   /* store clock when it took its first: the lease must reach back to then */
     struct kv_txn_id id; /* of its marks; number 0: it has none */
+    uint64_t place;      /* in the queue for the weak lock of session.awaits; 0: none */
 };
 
 /* Weak modes, one an object (0: only known to the plan). *stale: nothing was taken, because an
@@ -85,6 +86,8 @@ struct object_node {
 struct object_locks *object_locks_need(struct session *s);
 struct object_hold *object_remember(struct session *s, uint32_t oid, uint8_t mode);
 uint32_t object_modes_held(const struct object_locks *l, uint32_t oid); /* bits */
+/* A session of this core that waits to use the object gets its lock, if it is next. */
+void object_give_turn(struct session *s, uint32_t oid);
 /* A wait for other transactions. */
 struct object_wait {
     mono_ns until; /* lock_timeout */

@@ -6,6 +6,7 @@
 
 struct mark {
     struct object_mark m;
+    uint64_t place;    /* in the queue: its first number */
     struct mark *next; /* of the same object */
     struct list_node link;
 };
@@ -90,7 +91,7 @@ uint64_t object_marks_put(struct object_marks *m, const struct kv_txn_id *owner,
         atomic_fetch_add_explicit(&m->count, 1, memory_order_release);
     }
     if (mark->m.until <= now)
-        mark->m.number = ++m->last_number;
+        mark->place = mark->m.number = ++m->last_number;
     mark->m.until = until;
     uint64_t number = mark->m.number;
     lock_give(&m->lock);
@@ -116,8 +117,9 @@ uint32_t object_marks_before(struct object_marks *m, const struct object_mark *m
     struct mark *own = find(m, &mark->owner, mark->oid, mark->mode);
     if (own)
         own->m.granted = false;
+    uint64_t place = own ? own->place : mark->number;
     for (struct mark *at = intmap_get(&m->by_oid, mark->oid); at && n < max; at = at->next)
-        if (at->m.number < mark->number && at->m.until > now &&
+        if (at->place < place && at->m.until > now &&
             kv_table_locks_conflict(at->m.mode, mark->mode) &&
             !object_txn_same(&at->m.owner, &mark->owner))
             out[n++] = at->m;
@@ -190,14 +192,44 @@ void object_marks_drop_old(struct object_marks *m, mono_ns now)
     lock_give(&m->lock);
 }
 
+static bool keeps_out(const struct object_mark *mark, const struct kv_txn_id *self, uint8_t mode,
+                      uint32_t held, mono_ns now)
+{
+    return mark->until > now && kv_table_locks_conflict(mark->mode, mode) &&
+           !object_modes_conflict(held, mark->mode) && !object_txn_same(&mark->owner, self);
+}
+
+uint64_t object_marks_place(struct object_marks *m)
+{
+    lock_take(&m->lock);
+    uint64_t place = ++m->last_number;
+    lock_give(&m->lock);
+    return place;
+}
+
+bool object_marks_take_turn(struct object_marks *m, const struct object_mark *waiter, uint32_t held,
+                            mono_ns now)
+{
+    bool is_next = true;
+    lock_take(&m->lock);
+    struct mark *first = intmap_get(&m->by_oid, waiter->oid);
+    for (struct mark *at = first; at && is_next; at = at->next)
+        if (keeps_out(&at->m, &waiter->owner, waiter->mode, held, now))
+            is_next = at->place > waiter->number && !at->m.granted;
+    for (struct mark *at = first; at && is_next; at = at->next)
+        if (keeps_out(&at->m, &waiter->owner, waiter->mode, held, now))
+            at->m.number = ++m->last_number;
+    lock_give(&m->lock);
+    return is_next;
+}
+
 bool object_marks_meet(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                        uint8_t mode, uint32_t held, mono_ns now, struct object_mark *met)
 {
     bool found = false;
     lock_take(&m->lock);
     for (struct mark *mark = intmap_get(&m->by_oid, oid); mark; mark = mark->next) {
-        if (mark->m.until <= now || !kv_table_locks_conflict(mark->m.mode, mode) ||
-            object_modes_conflict(held, mark->m.mode) || object_txn_same(&mark->m.owner, self))
+        if (!keeps_out(&mark->m, self, mode, held, now))
             continue;
         if (!found || mark->m.granted)
             *met = mark->m;

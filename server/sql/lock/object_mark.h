@@ -72,6 +72,12 @@ bool object_marks_await(struct object_marks *m, const struct kv_txn_id *owner, u
  * ask this node again they hear of it. False: somebody has it. */
 bool object_marks_pass(struct object_marks *m, const struct kv_txn_id *self, uint32_t oid,
                        uint8_t mode);
+/* For who begins to wait for a weak mode: behind all marks there are, ahead of all to come. */
+uint64_t object_marks_place(struct object_marks *m);
+/* True: only marks that wait behind the waiter's place (his `number`) keep him out. They get new
+ * numbers, so that no "nobody" said of them counts any more. */
+bool object_marks_take_turn(struct object_marks *m, const struct object_mark *waiter, uint32_t held,
+                            mono_ns now);
 /* One (oid) or all of the owner's (oid 0). */
 void object_marks_drop(struct object_marks *m, const struct kv_txn_id *owner, uint32_t oid,
                        uint8_t mode);

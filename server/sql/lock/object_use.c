@@ -176,6 +176,35 @@ static int wait_for_mark(struct task *task, struct session *s, uint32_t oid, uin
     return rc;
 }
 
+/* With a place in the queue: strong locks that follow each other do not keep it out for ever. */
+static int wait_for_turn(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
+                         struct err *err)
+{
+    bool had_locks = s->txn.locks;
+    struct object_locks *l = object_locks_need(s);
+    l->place = object_marks_place(&s->node->locks->marks);
+    int rc = wait_for_mark(task, s, oid, mode, err);
+    l->place = 0;
+    if (!had_locks && !l->n)
+        s->txn.locks = NULL; /* the lease need not reach back to a mere wait */
+    return rc;
+}
+
+void object_give_turn(struct session *s, uint32_t oid)
+{
+    struct object_locks *l = s->txn.locks;
+    if (!l || !l->place || s->awaits.oid != oid)
+        return;
+    struct object_mark waiter = {
+        .owner = id_of(s), .oid = oid, .mode = s->awaits.mode, .number = l->place};
+    if (!object_marks_take_turn(&s->node->locks->marks, &waiter, object_modes_held(l, oid),
+                                env_mono_ns(s->node->env)))
+        return;
+    l->place = 0;
+    object_remember(s, oid, waiter.mode);
+    object_wait_end(s); /* before it wakes it would close a circle with who waits for it now */
+}
+
 int object_use(struct task *task, struct session *s, const uint32_t *oids, const uint8_t *modes,
                uint32_t n, bool nowait, bool *stale, struct err *err)
 {
@@ -196,7 +225,7 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
             *stale = true;
             if (nowait)
                 return object_refuse_waiting(s, oids[i], err);
-            return wait_for_mark(task, s, oids[i], modes[i], err);
+            return wait_for_turn(task, s, oids[i], modes[i], err);
         }
         object_remember(s, oids[i], modes[i]);
     }
@@ -212,7 +241,7 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     struct node_catalog *nc = s->node->catalog;
     struct object_mark met;
     while (object_marks_any(&s->node->locks->marks) && meets(s, oid, mode, &met)) {
-        int rc = wait_for_mark(task, s, oid, mode, err);
+        int rc = wait_for_turn(task, s, oid, mode, err);
         if (rc)
             return rc;
     }
