@@ -320,7 +320,7 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
 
 static bool index_matches(const struct cat_index *x, const int32_t *attnums, uint32_t n)
 {
-    if (!x->unique || x->n_keys != n || x->predicate)
+    if (!x->unique || !x->valid || x->n_keys != n || x->predicate)
         return false;
     for (uint32_t i = 0; i < n; i++) {
         bool found = false;

@@ -137,6 +137,10 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     if (!x && !reverse)
         return err_set(err, ERR_INTERNAL_ERROR, "foreign key \"%s\" has no unique index to check",
                        c->name);
+    /* A parent is looked for in the snapshot too, which may be older than the index. */
+    if (!reverse && !x->primary && p->opt->tables_only &&
+        are_alike(self->relation, here, o, there, n))
+        x = NULL;
     struct plan_foreign_key f = {.oid = c->oid,
                                  .other_oid = other->oid,
                                  .reverse = reverse,
