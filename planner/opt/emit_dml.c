@@ -172,8 +172,19 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     return 0;
 }
 
+/* A generated column may follow any other. */
+static bool sets_any(const struct cat_relation *r, struct expr *const *set, const int32_t *columns,
+                     uint32_t n)
+{
+    for (uint32_t i = 0; set && i < n; i++)
+        if (set[row_position(r, columns[i])] || cat_column_at(r, columns[i])->generated_expr)
+            return true;
+    return false;
+}
+
+/* Those that the statement may break: the tables at the ends of the others are not locked. */
 static int emit_foreign_keys(struct planner *p, const struct cat_object *self, uint8_t command,
-                             struct plan_list *out, struct err *err)
+                             struct expr *const *set, struct plan_list *out, struct err *err)
 {
     uint32_t *items = NULL, n = 0, cap = 0;
     const struct cat_relation *r = self->relation;
@@ -181,18 +192,19 @@ static int emit_foreign_keys(struct planner *p, const struct cat_object *self, u
         const struct cat_constraint *c = &r->constraints[i];
         const struct cat_object *other =
             c->kind == 'f' ? catalog_view_object(p->opt->view, c->ref_table) : NULL;
-        if (!other)
+        if (!other || (command == PLAN_UPDATE && !sets_any(r, set, c->columns, c->n_columns)))
             continue;
         items = bind_grow(p->b, items, n, &cap, sizeof *items);
         int rc = emit_foreign_key(p, self, other, c, false, 0, &items[n++], err);
         if (rc)
             return rc;
     }
-    for (uint32_t i = 0; command != PLAN_INSERT && i < r->n_referenced_by; i++) {
+    for (uint32_t i = 0; (command == PLAN_DELETE || set) && i < r->n_referenced_by; i++) {
         const struct cat_object *other = catalog_view_object(p->opt->view, r->referenced_by[i]);
         for (uint32_t k = 0; other && k < other->relation->n_constraints; k++) {
             const struct cat_constraint *c = &other->relation->constraints[k];
-            if (c->kind != 'f' || c->ref_table != self->oid)
+            if (c->kind != 'f' || c->ref_table != self->oid ||
+                (command != PLAN_DELETE && !sets_any(r, set, c->ref_columns, c->n_columns)))
                 continue;
             items = bind_grow(p->b, items, n, &cap, sizeof *items);
             char action = command == PLAN_DELETE ? c->on_delete : c->on_update;
@@ -262,8 +274,8 @@ static int emit_indexes(struct planner *p, const struct rel *rel, const struct p
     return rc;
 }
 
-static int emit_target(struct planner *p, const struct rel *rel, uint8_t command, plan_off *out,
-                       struct err *err)
+static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
+                       struct expr *const *set, plan_off *out, struct err *err)
 {
     const struct cat_object *obj = rel->object;
     const struct cat_relation *r = obj->relation;
@@ -294,7 +306,7 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_checks(p, rel, row, &t.checks, err);
     if (rc == 0)
-        rc = emit_foreign_keys(p, obj, command, &t.foreign_keys, err);
+        rc = emit_foreign_keys(p, obj, command, set, &t.foreign_keys, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);
     return rc;
@@ -335,8 +347,8 @@ static int emit_insert(struct planner *p, struct pnode *n, const plan_off *kids,
     struct plan_insert x = {.bulk = n->bulk};
     emit_base(p, n, kids, &x.op);
     /* DO UPDATE may change a key others point at. */
-    int rc = emit_target(p, n->rel, q->conflict && q->conflict->set ? PLAN_UPDATE : PLAN_INSERT,
-                         &x.target, err);
+    struct expr *const *set = q->conflict ? q->conflict->set : NULL;
+    int rc = emit_target(p, n->rel, PLAN_INSERT, set, &x.target, err);
     if (rc == 0 && q->conflict) {
         const struct cat_relation *r = n->rel->object->relation;
         uint32_t *items = arena_array(p->arena, uint32_t, q->conflict->n_arbiters + 1);
@@ -377,7 +389,7 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     const struct query *q = n->query;
     struct plan_modify m = {.n_carried = (uint16_t)n->n_carried};
     emit_base(p, n, kids, &m.op);
-    int rc = emit_target(p, n->rel, q->command, &m.target, err);
+    int rc = emit_target(p, n->rel, q->command, q->set_exprs, &m.target, err);
     if (rc == 0 && q->command == PLAN_UPDATE) {
         m.key_changes = sets_key(n->rel, q->set_exprs);
         rc = emit_set(p, n->child[0], NULL, n->rel, q->set_exprs, &m.set, err);
