@@ -148,22 +148,31 @@ int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value)
     return 1;
 }
 
-int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value)
+int row_find_from(const void *row, size_t len, struct row_place *place, uint32_t column_id,
+                  struct datum *value)
 {
     struct row_reader r;
     if (!row_reader_init(&r, row, len))
         return -1;
+    if (place->offset && column_id >= place->id_min)
+        r.at = (const uint8_t *)row + place->offset;
     for (;;) {
         uint32_t id = 0;
         struct datum d;
         int got = row_next(&r, &id, &d);
         if (got <= 0)
             return got;
+        if (id > column_id)
+            return 0;
+        *place = (struct row_place){(uint32_t)(r.at - (const uint8_t *)row), id + 1};
         if (id == column_id) {
             *value = d;
             return 1;
         }
-        if (id > column_id)
-            return 0;
     }
+}
+
+int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value)
+{
+    return row_find_from(row, len, &(struct row_place){0}, column_id, value);
 }

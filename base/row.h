@@ -28,5 +28,12 @@ bool row_reader_init(struct row_reader *r, const void *row, size_t len);
 int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value);
 /* Finds one column: 1 found, 0 absent, -1 malformed. */
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value);
+/* The same from where the last search in this row ended, so that columns asked for in their order
+ * cost one pass together. Zero at first. */
+struct row_place {
+    uint32_t offset, id_min; /* all columns from this id on lie behind the offset */
+};
+int row_find_from(const void *row, size_t len, struct row_place *place, uint32_t column_id,
+                  struct datum *value);
 
 #endif

@@ -20,9 +20,15 @@ struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i)
 
 int kv_schema_column(const struct kv_schema *schema, uint32_t column_id)
 {
-    for (uint32_t c = 0; c < schema->n_columns; c++)
+    /* Behind the key ids mostly count the columns: one stands there, or before by those dropped. */
+    uint32_t n = schema->n_columns, c = n;
+    if (column_id < n && column_id + schema->n_key < n)
+        c = column_id + schema->n_key;
+    for (uint32_t left = n; left; left--) {
+        c = (c ? c : n) - 1;
         if (schema->columns[c].id == column_id)
             return (int)c;
+    }
     return -1;
 }
 
@@ -149,7 +155,7 @@ void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *colu
     for (uint32_t c = 0; c < schema->n_columns && sorted; c++) {
         if (kv_schema_is_key(schema, c)) /* a hidden row number stands first, with a high id */
             continue;
-        sorted = schema->columns[c].id >= last;
+        sorted = schema->columns[c].id > last;
         last = schema->columns[c].id;
     }
     uint32_t below = 0; /* ids already written are < below */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_schema.h"
 
 /* ---- opening ---- */
 
@@ -10,9 +11,8 @@ static struct scan_column describe_column(const struct kv_schema *schema, uint32
 {
     struct scan_column col = {.id = id, .key_part = -1, .kind = PHYS_INT32, .dec_scale = -1};
     col.absent = datum_null(PHYS_INT32);
-    for (uint16_t i = 0; i < schema->n_columns; i++) {
-        if (schema->columns[i].id != id)
-            continue;
+    int i = kv_schema_column(schema, id);
+    if (i >= 0) {
         col.kind = schema->columns[i].kind;
         col.dec_scale = schema->columns[i].dec_scale;
         col.absent = schema->columns[i].absent;
@@ -56,13 +56,9 @@ int lsm_scan_open(struct task *task, struct lsm_snapshot *snapshot,
                   const struct lsm_scan_spec *spec, struct lsm_scan **out, struct err *err)
 {
     for (uint16_t i = 0; i < spec->n_columns; i++)
-        for (uint16_t k = 0; k <= spec->schema->n_columns; k++) {
-            if (k == spec->schema->n_columns)
-                return err_set(err, ERR_INTERNAL_ERROR, "storage %llu has no column %u",
-                               (unsigned long long)spec->schema->id, spec->column_ids[i]);
-            if (spec->schema->columns[k].id == spec->column_ids[i])
-                break;
-        }
+        if (kv_schema_column(spec->schema, spec->column_ids[i]) < 0)
+            return err_set(err, ERR_INTERNAL_ERROR, "storage %llu has no column %u",
+                           (unsigned long long)spec->schema->id, spec->column_ids[i]);
     struct lsm_scan *scan = mem_zalloc(1, sizeof *scan);
     scan->snapshot = lsm_snapshot_ref(snapshot);
     scan->spec = *spec;

@@ -314,20 +314,29 @@ static bool key_value(struct lsm_scan *scan, const struct mem_node *n, int32_t p
     return true;
 }
 
+static int value_of_node(struct task *task, struct lsm_scan *scan, const struct mem_node *node,
+                         struct row_place *place, const struct scan_column *col,
+                         struct arena *arena, struct datum *out, struct err *err)
+{
+    if (col->key_part >= 0)
+        return key_value(scan, node, col->key_part, arena, out) ? 0 : malformed(scan, err);
+    uint32_t passed = col->id >= place->id_min ? col->id - place->id_min : col->id;
+    task_tick(task, (passed < node->row_len ? passed : node->row_len) / 8);
+    int got = row_find_from(mem_node_row(node), node->row_len, place, col->id, out);
+    if (got < 0 || (got > 0 && out->kind != col->kind))
+        return malformed(scan, err);
+    if (got == 0)
+        *out = col->absent;
+    return 0;
+}
+
 int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
                const struct scan_column *col, struct arena *arena, struct datum *out,
                struct err *err)
 {
     if (row->block)
         return value_of_block(task, scan, row, col, arena, out, err);
-    if (col->key_part >= 0)
-        return key_value(scan, row->node, col->key_part, arena, out) ? 0 : malformed(scan, err);
-    int got = row_find(mem_node_row(row->node), row->node->row_len, col->id, out);
-    if (got < 0 || (got > 0 && out->kind != col->kind))
-        return malformed(scan, err);
-    if (got == 0)
-        *out = col->absent;
-    return 0;
+    return value_of_node(task, scan, row->node, &(struct row_place){0}, col, arena, out, err);
 }
 
 /* A stretch of pending rows that are consecutive rows of one block. */
@@ -353,8 +362,8 @@ static bool gather_stretch(const struct scan_row *row, uint32_t n, const struct 
     return true;
 }
 
-static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column, struct batch *b,
-                         struct err *err)
+static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
+                         struct row_place *places, struct batch *b, struct err *err)
 {
     const struct scan_column *col = &scan->columns[column];
     struct vec *v = &b->cols[column];
@@ -367,7 +376,10 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
             continue;
         }
         struct datum d;
-        int code = scan_value(task, scan, &scan->pending[k], col, b->arena, &d, err);
+        const struct scan_row *row = &scan->pending[k];
+        int code = row->block
+                       ? value_of_block(task, scan, row, col, b->arena, &d, err)
+                       : value_of_node(task, scan, row->node, &places[k], col, b->arena, &d, err);
         if (code)
             return code;
         store_value(v, k, &d, b->arena);
@@ -420,8 +432,11 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
 {
     struct batch *b = begin_batch(scan, scan->n_pending, account);
     int code = 0;
-    for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++)
-        code = gather_column(task, scan, i, b, err);
+    struct row_place *places = arena_zalloc(b->arena, (b->n_rows + 1) * sizeof *places);
+    for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++) {
+        code = gather_column(task, scan, i, places, b, err);
+        task_tick(task, 1 + b->n_rows / 8);
+    }
     if (code) {
         batch_destroy(b);
         return code;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/row.h"
 #include "base/sort.h"
+#include "storage/kv_schema.h"
 #include "storage/sst/enc_build.h"
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
@@ -496,16 +497,14 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
         if (got < 0)
             return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu is malformed",
                            (unsigned long long)schema->id);
-        for (uint16_t i = 0; i < schema->n_columns; i++) {
-            if (schema->columns[i].id != id)
-                continue;
-            if (d.kind != schema->columns[i].kind)
-                return err_set(err, ERR_DATA_CORRUPTED,
-                               "column %u of storage %llu has kind %u, not %u", id,
-                               (unsigned long long)schema->id, d.kind, schema->columns[i].kind);
-            values[i] = d;
-            values[i].dec_scale = schema->columns[i].dec_scale;
-        }
+        int i = kv_schema_column(schema, id);
+        if (i < 0)
+            continue; /* dropped since */
+        if (d.kind != schema->columns[i].kind)
+            return err_set(err, ERR_DATA_CORRUPTED, "column %u of storage %llu has kind %u, not %u",
+                           id, (unsigned long long)schema->id, d.kind, schema->columns[i].kind);
+        values[i] = d;
+        values[i].dec_scale = schema->columns[i].dec_scale;
     }
 }
 

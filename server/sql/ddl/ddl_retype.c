@@ -207,7 +207,7 @@ static int check_constraints(struct ddl *d, uint32_t oid, int32_t attnum, struct
     int rc = 0;
     for (uint32_t i = 0; i < r->n_constraints && !rc; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (c->kind == 'c' && c->validated)
+        if (c->kind == 'c' && c->validated && has_column(c->columns, c->n_columns, attnum))
             rc = ddl_validate_check(d, table, c, err);
         else if (c->kind == 'f' && has_column(c->columns, c->n_columns, attnum))
             rc = ddl_recheck_foreign_key(d, table, c, err);

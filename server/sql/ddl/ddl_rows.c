@@ -188,10 +188,8 @@ static void make_row_key(const struct filler *f, const struct batch *b, uint32_t
 }
 
 /* The value of a non-key column of the target. */
-static struct datum column_value(const struct filler *f, const struct batch *b, uint32_t row,
-                                 const struct kv_column *column)
+static struct datum column_value(const struct vec *v, uint32_t row, const struct kv_column *column)
 {
-    const struct vec *v = source_column(f, b, column->id);
     if (!v)
         return column->absent.null ? datum_null((enum phys_kind)column->kind) : column->absent;
     return vec_datum(v, row);
@@ -330,10 +328,12 @@ static int fill_batch(struct filler *f, const struct batch *b, struct err *err)
         struct vec *v = &columns[n_cols++];
         vec_alloc(v, (enum phys_kind)f->schema->columns[c].kind, n, &arena);
         v->dec_scale = f->schema->columns[c].dec_scale;
+        const struct vec *source = source_column(f, b, f->schema->columns[c].id);
         for (uint32_t i = 0; i < n; i++) {
-            struct datum d = column_value(f, b, batch_row(b, i), &f->schema->columns[c]);
+            struct datum d = column_value(source, batch_row(b, i), &f->schema->columns[c]);
             vec_put(v, i, &d, &arena);
         }
+        task_tick(f->d->task, n / 8);
     }
     struct kv_write write = {
         .schema = f->schema, .op = KV_INSERT, .n_rows = n, .keys = keys, .columns = columns};

@@ -153,6 +153,7 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
         struct stat_column *c = &out->columns[out->n_columns++];
         stat_build(&sampling.columns[i], (double)rows, arena, c);
         widen_bounds(task, s, r, c, arena);
+        task_tick(task, 4 * sampling.rows);
         rc = task_check(task, err);
     }
     arena_done(&scratch);
