@@ -351,6 +351,8 @@ static int alter_sequence(struct ddl *d, const struct cat_object *obj,
         if (o.owner)
             rc = find_owner(d, o.owner, &q->owner_table, &q->owner_attnum, err);
     }
+    if (!rc && o.has_owner && ast_count(options) == 1) /* its values go on as they would have */
+        return ddl_put(d, obj, copy, err);
     int64_t next = 0;
     bool called;
     if (!rc)

@@ -266,10 +266,36 @@ static void init_row(struct sequence_row *row, struct session *s, const struct c
                                       .options = session_kv_options(s)};
 }
 
+/* The last first; never changed, so that a savepoint keeps a pointer. */
+struct sequence_held {
+    const struct sequence_held *older;
+    uint32_t oid;
+};
+
+static bool is_held(const struct session *s, uint32_t oid)
+{
+    const struct sequence_held *held = s->txn.sequences;
+    while (held && held->oid != oid)
+        held = held->older;
+    return held != NULL;
+}
+
+/* The row as the session's transaction has it from now on. */
+static void hold_row(struct sequence_row *row, struct session *s, const struct cat_object *obj)
+{
+    init_row(row, s, obj, session_kv(s));
+    if (is_held(s, obj->oid))
+        return;
+    struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
+    *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
+    s->txn.sequences = held;
+}
+
+/* Another name, owner or comment leaves the values outside of the transaction. */
 static struct kv_txn *changer_of(struct session *s, const struct catalog_view *view,
                                  const struct cat_object *obj)
 {
-    return catalog_find(view->catalog, obj->oid) == obj ? NULL : session_kv(s);
+    return !catalog_find(view->catalog, obj->oid) || is_held(s, obj->oid) ? session_kv(s) : NULL;
 }
 
 static struct datum called_of(bool called)
@@ -278,10 +304,10 @@ static struct datum called_of(bool called)
 }
 
 /* Waits for who changes the sequence. *now, a counted reference, is what it is afterwards. */
-static int use_sequence(struct task *task, struct session *s, const struct cat_object *obj,
-                        const struct kv_txn *changer, struct cat_object **now, struct err *err)
+static int use_sequence(struct task *task, struct session *s, const struct catalog_view *view,
+                        const struct cat_object *obj, struct cat_object **now, struct err *err)
 {
-    if (changer) {
+    if (catalog_find(view->catalog, obj->oid) != obj) { /* this transaction is who changes it */
         *now = cat_object_ref(obj);
         return 0;
     }
@@ -341,7 +367,7 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
         struct sequence_row row;
         struct kv_txn *changer = changer_of(s, view, obj);
         m->n_ahead = 0;
-        rc = use_sequence(task, s, obj, changer, &now, err);
+        rc = use_sequence(task, s, view, obj, &now, err);
         if (rc)
             return rc;
         init_row(&row, s, now, changer);
@@ -430,7 +456,7 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot execute setval() in a read-only transaction");
     struct kv_txn *changer = changer_of(s, view, obj);
-    rc = use_sequence(task, s, obj, changer, &now, err);
+    rc = use_sequence(task, s, view, obj, &now, err);
     if (rc)
         return rc;
     init_row(&row, s, now, changer);
@@ -468,7 +494,7 @@ int sequence_lock(struct task *task, struct session *s, const struct cat_object 
                   bool *called, struct err *err)
 {
     struct sequence_row row;
-    init_row(&row, s, obj, session_kv(s));
+    hold_row(&row, s, obj);
     for (;;) {
         struct datum values[2];
         bool found, again = false;
@@ -493,7 +519,7 @@ int sequence_restart(struct task *task, struct session *s, const struct cat_obje
 {
     struct sequence_row row;
     struct datum after[2] = {datum_i64(next), called_of(false)};
-    init_row(&row, s, obj, session_kv(s));
+    hold_row(&row, s, obj);
     return change_row(task, &row.update, after, err);
 }
 
@@ -501,6 +527,6 @@ int sequence_remove(struct task *task, struct session *s, const struct cat_objec
                     struct err *err)
 {
     struct sequence_row row;
-    init_row(&row, s, obj, session_kv(s));
+    hold_row(&row, s, obj);
     return change_row(task, &row.update, NULL, err);
 }

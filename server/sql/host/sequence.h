@@ -2,7 +2,7 @@
  *
  * A sequence's state is a row of CATALOG_SEQUENCE (database, OID: last value, whether it was handed
  * out), changed by transactions of their own: values come one after the other whichever node asks,
- * and the user's rollback gives none back. Only a transaction that has made or changed the sequence
+ * and the user's rollback gives none back. Only a transaction that has made or altered the sequence
  * draws from it within itself. There is no row until the first use: the sequence starts at its
  * start value. Several values may be taken at once (the rows of one INSERT); they are used up by
  * the statement that took them.
@@ -28,8 +28,8 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
                   const struct cat_object *obj, int64_t *last, bool *called,
                   struct err *err) MUST_CHECK;
 
-/* Part of the session's transaction, for DDL (docs/transactions.md, S23). Whoever calls them also
- * writes the sequence's object, by which nextval knows that it goes through the transaction. */
+/* Part of the session's transaction, for DDL (docs/transactions.md, S23). From then on nextval
+ * goes through the transaction. Whoever calls them also writes the sequence's object. */
 int sequence_lock(struct task *task, struct session *s, const struct cat_object *obj, int64_t *last,
                   bool *called, struct err *err) MUST_CHECK;
 int sequence_restart(struct task *task, struct session *s, const struct cat_object *obj,

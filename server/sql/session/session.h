@@ -160,6 +160,7 @@ struct session_savepoint {
     struct session_settings *settings, *settings_session;
     const struct foreign_modes *foreign_modes;
     const struct advisory_held *advisory;
+    const struct sequence_held *sequences;
     uint32_t locks; /* object_lock_count then */
     bool read_only;
 };
@@ -183,6 +184,7 @@ struct session_txn {
     /* server/sql/foreign's, in the arena: what SET CONSTRAINTS said; keys to look at again. */
     const struct foreign_modes *foreign_modes;
     struct foreign_wait *foreign_first, *foreign_last;
+    const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
     const struct advisory_held *advisory;       /* server/sql/advisory's: keys it has locked */
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */

@@ -125,6 +125,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
         return false;
     }
     s->txn.advisory = sp->advisory;
+    s->txn.sequences = sp->sequences;
     if (s->txn.overlay)
         catalog_overlay_rollback(s->txn.overlay, sp->seq);
     s->view_stamp++; /* what was planned since then may know changes that are undone */
@@ -239,6 +240,7 @@ static int savepoint_statement(struct task *task, struct session *s,
         sp->locks = object_lock_count(s);
         sp->settings = session_settings_ref(s->settings);
         sp->settings_session = session_settings_ref(s->settings_session);
+        sp->sequences = s->txn.sequences;
         sp->foreign_modes = s->txn.foreign_modes;
         sp->read_only = s->txn.read_only;
         s->txn.savepoints = sp;
