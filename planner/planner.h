@@ -41,6 +41,7 @@ struct planner_options {
     const struct stat_table *(*stats)(void *ctx, const struct cat_object *table);
     void *ctx;
     const char *role_name, *database_name, *session_role_name;
+    uint32_t keyless_table; /* OID: GROUP BY does without its primary key, but not inside views */
 };
 
 /* SELECT, INSERT, UPDATE, DELETE, VALUES, WITH. Anything else is the caller's. */

@@ -238,6 +238,8 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
     if (!rel || rel->kind != REL_TABLE || !rel->object->relation->n_indexes ||
         !rel->object->relation->indexes[0].primary)
         return false;
+    if (rel->object->oid == b->opt->keyless_table && !b->view_depth)
+        return false;
     const struct cat_index *pk = &rel->object->relation->indexes[0];
     for (uint32_t k = 0; k < pk->n_keys; k++) {
         bool found = false;

@@ -530,12 +530,12 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "constraint \"%s\" of relation \"%s\" does not exist", cmd->name, old->name);
     uint32_t oid = old->oid;
-    int rc = c->kind == 'f' ? 0
-                            : ddl_cut_pointing(d, oid, c->index_oid,
-                                               arena_printf(d->arena, "constraint %s on table %s",
-                                                            c->name, old->name),
-                                               arena_printf(d->arena, "index %s", c->name),
-                                               cmd->behavior == AST_DROP_CASCADE, err);
+    const char *what = arena_printf(d->arena, "constraint %s on table %s", c->name, old->name);
+    bool cascade = cmd->behavior == AST_DROP_CASCADE;
+    int rc = c->kind == 'p' ? ddl_drop_views(d, old, 0, what, cascade, err) : 0;
+    if (!rc && c->kind != 'f')
+        rc = ddl_cut_pointing(d, oid, c->index_oid, what,
+                              arena_printf(d->arena, "index %s", c->name), cascade, err);
     if (rc)
         return rc;
     old = catalog_view_object(d->view, oid);
@@ -630,7 +630,7 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
     const struct cat_column *c = cat_column_at(table->relation, attnum);
     const char *what =
         arena_printf(d->arena, "column %s of table %s", c->name, table->name); /* outlives it */
-    int rc = ddl_drop_views(d, table, c, cascade, err);
+    int rc = ddl_drop_views(d, table, attnum, what, cascade, err);
     if (!rc)
         rc = cut_generated(d, oid, attnum, what, cascade, err);
     if (!rc)

@@ -1,4 +1,4 @@
-/* ddl_view_use.c: which columns of a table the views over it use.
+/* ddl_view_use.c: which columns of a table the views over it use, and whether its primary key.
  *
  * A view's stored query spells out the columns each table had, under the names it knows them by
  * (planner/catalog/catalog.h, "Bound text"); one that nothing else in the query names may go or
@@ -8,6 +8,8 @@
 
 #include "parser/parser.h"
 #include "server/sql/ddl/ddl_int.h"
+
+enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
 
 struct column_name {
     struct column_name *next;
@@ -65,9 +67,27 @@ static int find_use(struct ast_node *node, void *arg)
     return u->found ? -1 : 0;
 }
 
+static bool is_badly_grouped(struct ddl *d, const char *query, uint32_t keyless_table)
+{
+    struct planner_options options = d->po;
+    struct parse_result parsed;
+    struct cat_column *columns;
+    struct err ignored;
+    const char *bound;
+    uint32_t *depends, n_columns, n_depends;
+    options.text = query;
+    options.text_len = strlen(query);
+    options.keyless_table = keyless_table;
+    return !parse_sql(query, options.text_len, d->arena, NULL, &parsed, &ignored) &&
+           bind_view_query(&options, parsed.statements[0].node, d->arena, &bound, &columns,
+                           &n_columns, &depends, &n_depends, &ignored) == ERR_GROUPING_ERROR;
+}
+
 static bool view_uses(struct ddl *d, const struct cat_object *view, uint32_t oid, int32_t attnum)
 {
     const char *text = view->relation->view_query;
+    if (attnum == PRIMARY_KEY)
+        return is_badly_grouped(d, text, oid) && !is_badly_grouped(d, text, 0);
     struct use u = {.arena = d->arena, .oid = oid, .attnum = attnum};
     struct parse_result parsed;
     struct err ignored;
@@ -104,13 +124,13 @@ int ddl_check_views(struct ddl *d, const struct cat_object *table, const struct 
                       column->name);
 }
 
-int ddl_drop_views(struct ddl *d, const struct cat_object *table, const struct cat_column *column,
+int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t attnum, const char *what,
                    bool cascade, struct err *err)
 {
     const struct cat_object *view;
     uint32_t locked = 0;
     int rc = 0;
-    while (!rc && (view = find_view(d, table, column->attnum))) {
+    while (!rc && (view = find_view(d, table, attnum))) {
         if (view->oid != locked) { /* then it is looked for again */
             locked = view->oid;
             rc = ddl_lock_object(d, locked, KV_ACCESS_EXCLUSIVE, err);
@@ -118,10 +138,8 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, const struct c
         }
         if (!cascade) {
             err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                    "cannot drop column %s of table %s because other objects depend on it",
-                    column->name, table->name);
-            err_detail(err, "view %s depends on column %s of table %s", view->name, column->name,
-                       table->name);
+                    "cannot drop %s because other objects depend on it", what);
+            err_detail(err, "view %s depends on %s", view->name, what);
             return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
         }
         session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to view %s", view->name);
