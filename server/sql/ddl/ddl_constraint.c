@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/run/run.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
 
@@ -647,10 +648,13 @@ int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
     put_table(d, parent, &sql);
     buf_put_text(&sql, " AS p WHERE ");
     for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *key = cat_column_at(parent->relation, c->ref_columns[i]);
+        const struct cat_column *own = cat_column_at(table->relation, c->columns[i]);
         buf_put_text(&sql, i ? " AND p." : "p.");
-        system_def_name(&sql, cat_column_at(parent->relation, c->ref_columns[i])->name);
+        system_def_name(&sql, key->name);
         buf_put_text(&sql, " = c.");
-        system_def_name(&sql, cat_column_at(table->relation, c->columns[i])->name);
+        system_def_name(&sql, own->name);
+        buf_put_text(&sql, foreign_cast(own->type_oid, key->type_oid));
     }
     buf_put_text(&sql, ") LIMIT 1");
     bool any = false;

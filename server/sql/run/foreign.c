@@ -12,6 +12,7 @@
 #include "base/stack.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/run/run.h"
+#include "types/type/type.h"
 
 /* A row whose key goes may take others along, and they others: each is a statement inside the one
  * before, on a stack of its own. */
@@ -30,7 +31,7 @@ struct foreign_wait {
     bool reverse;
     uint32_t n;
     const uint32_t *types;
-    struct datum *key;
+    const struct datum *key;
 };
 
 struct key {
@@ -52,6 +53,13 @@ static bool find_key(struct session *s, uint32_t child_oid, uint32_t constraint_
     return false;
 }
 
+bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t typmod)
+{
+    if (from->type_oid == type)
+        return typmod < 0 || typmod == from->typmod;
+    return typmod < 0 && type_is_equal_alike(from->type_oid, type);
+}
+
 /* ---- SQL text ---- */
 
 static void put_table(struct session *s, const struct cat_object *table, struct buf *sql)
@@ -59,9 +67,7 @@ static void put_table(struct session *s, const struct cat_object *table, struct 
     system_def_relation(&s->view, table, true, sql);
 }
 
-/* A child's value is compared in its parent's type. These are the pairs for which = would take
- * another. */
-static const char *cast_to_parent(uint32_t type, uint32_t parent)
+const char *foreign_cast(uint32_t type, uint32_t parent)
 {
     if (type == parent)
         return "";
@@ -81,8 +87,8 @@ static void put_match(const struct key *k, const struct cat_object *table, const
         uint32_t parent = cat_column_at(k->parent->relation, c->ref_columns[i])->type_oid;
         buf_put_text(sql, i ? " AND " : "");
         system_def_name(sql, column->name);
-        buf_printf(sql, "%s = $%u%s", cast_to_parent(column->type_oid, parent), i + 1,
-                   cast_to_parent(types[i], parent));
+        buf_printf(sql, "%s = $%u%s", foreign_cast(column->type_oid, parent), i + 1,
+                   foreign_cast(types[i], parent));
     }
 }
 
@@ -152,43 +158,20 @@ static void remember(struct session *s, const struct exec_foreign *e)
 {
     struct session_txn *t = &s->txn;
     struct foreign_wait *w = arena_new(&t->arena, struct foreign_wait);
+    struct datum *key = arena_array(&t->arena, struct datum, e->n);
     *w = (struct foreign_wait){.child_oid = e->child_oid,
                                .constraint_oid = e->constraint_oid,
                                .reverse = e->reverse,
                                .n = e->n,
                                .types = arena_memdup(&t->arena, e->types, e->n * sizeof *e->types),
-                               .key = arena_array(&t->arena, struct datum, e->n)};
+                               .key = key};
     for (uint32_t i = 0; i < e->n; i++)
-        w->key[i] = datum_copy(&e->key[i], &t->arena);
+        key[i] = datum_copy(&e->key[i], &t->arena);
     if (t->foreign_last)
         t->foreign_last->next = w;
     else
         t->foreign_first = w;
     t->foreign_last = w;
-}
-
-int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
-                  struct err *err)
-{
-    struct session *s = ctx;
-    struct key k;
-    if (!event->action) {
-        *settled =
-            find_key(s, event->child_oid, event->constraint_oid, &k) && waits(s, k.constraint);
-        if (*settled)
-            remember(s, event);
-        return 0;
-    }
-    *settled = true;
-    if (s->txn.foreign_depth == ACTION_DEPTH_MAX)
-        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
-                       "foreign keys act through more than %d rows that point at each other",
-                       ACTION_DEPTH_MAX);
-    struct action a = {.task = task, .s = s, .event = event, .err = err};
-    s->txn.foreign_depth++;
-    int rc = stack_call_sized(STACK_SEGMENT_BYTES, run_action, &a, err);
-    s->txn.foreign_depth--;
-    return rc;
 }
 
 static int count_rows(void *ctx, struct batch *batch, struct err *err)
@@ -293,6 +276,17 @@ static int settle_one(struct task *task, struct session *s, const struct foreign
     return report(s, k, w, err);
 }
 
+/* It waits for others, and the view goes on meanwhile. */
+static int settle_held(struct task *task, struct session *s, const struct foreign_wait *w,
+                       const struct key *k, struct err *err)
+{
+    const struct cat_object *child = cat_object_ref(k->child), *parent = cat_object_ref(k->parent);
+    int rc = settle_one(task, s, w, k, err);
+    cat_object_unref(child);
+    cat_object_unref(parent);
+    return rc;
+}
+
 static int settle(struct task *task, struct session *s, bool at_commit, struct err *err)
 {
     if (!s->txn.foreign_first)
@@ -305,12 +299,7 @@ static int settle(struct task *task, struct session *s, bool at_commit, struct e
         if (!find_key(s, w->child_oid, w->constraint_oid, &k) ||
             (!at_commit && waits(s, k.constraint)))
             continue;
-        /* It waits for others, and the view goes on meanwhile. */
-        const struct cat_object *child = cat_object_ref(k.child),
-                                *parent = cat_object_ref(k.parent);
-        rc = settle_one(task, s, w, &k, err);
-        cat_object_unref(child);
-        cat_object_unref(parent);
+        rc = settle_held(task, s, w, &k, err);
     }
     s->txn.reads_latest = false;
     return rc;
@@ -319,6 +308,60 @@ static int settle(struct task *task, struct session *s, bool at_commit, struct e
 int foreign_settle(struct task *task, struct session *s, struct err *err)
 {
     return settle(task, s, true, err);
+}
+
+/* ---- what the executor tells ---- */
+
+static bool may_round(const struct key *k)
+{
+    const struct cat_constraint *c = k->constraint;
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        const struct cat_column *from = cat_column_at(k->parent->relation, c->ref_columns[i]);
+        const struct cat_column *to = cat_column_at(k->child->relation, c->columns[i]);
+        if (!foreign_keeps_values(from, to->type_oid, to->typmod))
+            return true;
+    }
+    return false;
+}
+
+/* A child's column may round the new key to the old one. Its UPDATE then changes no key and checks
+ * none. */
+static int check_followed(struct task *task, struct session *s, const struct exec_foreign *e,
+                          struct err *err)
+{
+    struct key k;
+    if (!find_key(s, e->child_oid, e->constraint_oid, &k) || !may_round(&k))
+        return 0;
+    if (k.constraint->deferrable && waits(s, k.constraint)) {
+        remember(s, e);
+        return 0;
+    }
+    struct foreign_wait w = {.reverse = true, .n = e->n, .types = e->types, .key = e->key};
+    return settle_held(task, s, &w, &k, err);
+}
+
+int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
+                  struct err *err)
+{
+    struct session *s = ctx;
+    struct key k;
+    if (!event->action) {
+        *settled =
+            find_key(s, event->child_oid, event->constraint_oid, &k) && waits(s, k.constraint);
+        if (*settled)
+            remember(s, event);
+        return 0;
+    }
+    *settled = true;
+    if (s->txn.foreign_depth == ACTION_DEPTH_MAX)
+        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
+                       "foreign keys act through more than %d rows that point at each other",
+                       ACTION_DEPTH_MAX);
+    struct action a = {.task = task, .s = s, .event = event, .err = err};
+    s->txn.foreign_depth++;
+    int rc = stack_call_sized(STACK_SEGMENT_BYTES, run_action, &a, err);
+    s->txn.foreign_depth--;
+    return !rc && event->action == 'c' && event->new_key ? check_followed(task, s, event, err) : rc;
 }
 
 /* ---- SET CONSTRAINTS ---- */

@@ -239,6 +239,11 @@ void portal_take_params(struct session *s, struct portal *p);
 /* exec_env.foreign; ctx is the session. */
 int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                   struct err *err) MUST_CHECK;
+/* A child's value is compared in its parent's type: the cast to write behind it where = would take
+ * another, else "". */
+const char *foreign_cast(uint32_t type, uint32_t parent);
+/* Is it sure that a cast to the type rounds or cuts no value of the column? */
+bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t typmod);
 /* Looks at all keys that were put off, before the commit. */
 int foreign_settle(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 int foreign_set_modes(struct task *task, struct session *s,
