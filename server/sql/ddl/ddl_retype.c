@@ -11,6 +11,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/run/run.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
 
@@ -364,9 +365,12 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     }
     if (!rc)
         rc = lock_other_ends(d, old, c->attnum, err);
+    bool rewrites = cmd->expr || !is_same_stored(c, type, typmod);
+    if (!rc && rewrites && (cmd->expr || !foreign_keeps_values(c, type, typmod)))
+        rc = foreign_check_rewrite(d->task, d->s, old, c->attnum, err);
     if (rc)
         return rc;
-    t->rewrites |= cmd->expr || !is_same_stored(c, type, typmod);
+    t->rewrites |= rewrites;
     t->values[t->n++] = (struct ddl_value){
         .attnum = c->attnum,
         .retyped = true,

@@ -310,6 +310,32 @@ int foreign_settle(struct task *task, struct session *s, struct err *err)
     return settle(task, s, true, err);
 }
 
+static bool has_column(const struct cat_constraint *c, int32_t attnum)
+{
+    for (uint32_t i = 0; i < c->n_columns; i++)
+        if (c->columns[i] == attnum)
+            return true;
+    return false;
+}
+
+int foreign_check_rewrite(struct task *task, struct session *s, const struct cat_object *table,
+                          int32_t attnum, struct err *err)
+{
+    int rc = 0;
+    s->txn.reads_latest = true;
+    for (const struct foreign_wait *w = s->txn.foreign_first; w && !rc; w = w->next) {
+        struct key k;
+        if (w->child_oid == table->oid && find_key(s, w->child_oid, w->constraint_oid, &k) &&
+            !k.constraint->validated && has_column(k.constraint, attnum))
+            rc = settle_held(task, s, w, &k, err);
+    }
+    s->txn.reads_latest = false;
+    if (rc != ERR_FOREIGN_KEY_VIOLATION)
+        return rc;
+    return err_set(err, ERR_OBJECT_IN_USE,
+                   "cannot ALTER TABLE \"%s\" because it has pending trigger events", table->name);
+}
+
 /* ---- what the executor tells ---- */
 
 static bool may_round(const struct key *k)

@@ -244,6 +244,10 @@ int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event
 const char *foreign_cast(uint32_t type, uint32_t parent);
 /* Is it sure that a cast to the type rounds or cuts no value of the column? */
 bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t typmod);
+/* Before a column gets other values. 55006 if a violation that waits would get lost: it is
+ * remembered by its value, and a NOT VALID key is not checked anew. */
+int foreign_check_rewrite(struct task *task, struct session *s, const struct cat_object *table,
+                          int32_t attnum, struct err *err) MUST_CHECK;
 /* Looks at all keys that were put off, before the commit. */
 int foreign_settle(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 int foreign_set_modes(struct task *task, struct session *s,
