@@ -187,14 +187,34 @@ node_id kv_self(struct kv *kv)
     return kv->self;
 }
 
-/* The tablet of a shard when this core holds a replica of it; NULL otherwise. */
-static struct lsm *local_tablet(struct kv *kv, const struct kv_schema *schema, uint32_t shard)
+struct pinning {
+    struct store *store;
+    uint32_t group;
+    storage_id storage;
+    uint16_t shard;
+    struct lsm_snapshot *snapshot;
+};
+
+/* On the group's core; no wait. */
+static void pin_here(struct task *task, void *arg)
 {
-    uint32_t group = kv_group_of(kv, schema, shard);
-    struct group *local = store_group(kv->store, group);
-    return local && store_group_core(kv->store, group) == core_running()
-               ? group_tablet(local, schema->id, (uint16_t)shard)
-               : NULL;
+    struct pinning *p = arg;
+    struct group *local = store_group(p->store, p->group);
+    struct lsm *lsm = local ? group_tablet(local, p->storage, p->shard) : NULL;
+    p->snapshot = lsm ? lsm_snapshot_take(lsm) : NULL;
+}
+
+/* A snapshot of a shard, which any core may read; NULL when this node holds no replica of it. */
+static struct lsm_snapshot *pin_tablet(struct task *task, struct kv *kv,
+                                       const struct kv_schema *schema, uint32_t shard)
+{
+    struct pinning p = {.store = kv->store,
+                        .group = kv_group_of(kv, schema, shard),
+                        .storage = schema->id,
+                        .shard = (uint16_t)shard};
+    if (store_group(kv->store, p.group))
+        core_call(task, store_group_core(kv->store, p.group), task->cls, pin_here, &p);
+    return p.snapshot;
 }
 
 int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,
@@ -213,10 +233,9 @@ int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,
                                 .ctx = ctx};
     int code = 0;
     for (uint32_t i = 0; !code && i < schema->n_shards; i += step) {
-        struct lsm *lsm = local_tablet(kv, schema, i);
-        if (!lsm)
+        struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, i);
+        if (!snapshot)
             continue;
-        struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
         code = lsm_sample(task, snapshot, &sample, err);
         lsm_snapshot_release(snapshot);
     }
@@ -229,10 +248,9 @@ int kv_zone(struct task *task, struct kv *kv, const struct kv_schema *schema, ui
     int code = 0;
     *out = (struct kv_zone){0};
     for (uint32_t i = 0; !code && i < schema->n_shards; i++) {
-        struct lsm *lsm = local_tablet(kv, schema, i);
-        if (!lsm)
+        struct lsm_snapshot *snapshot = pin_tablet(task, kv, schema, i);
+        if (!snapshot)
             continue;
-        struct lsm_snapshot *snapshot = lsm_snapshot_take(lsm);
         code = lsm_zone_add(task, snapshot, column_id, arena, out, err);
         lsm_snapshot_release(snapshot);
     }

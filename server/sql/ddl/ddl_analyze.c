@@ -23,7 +23,7 @@ static int analyze_table(struct ddl *d, const struct cat_object *table, struct e
     if (bug_if(!copy, err))
         return err->code;
     struct stat_table *t = arena_new(copy->arena, struct stat_table);
-    int rc = session_sample_table(d->task, d->s, table, ANALYZE_ROWS, copy->arena, t, err);
+    int rc = session_sample_table(d->task, d->s, table, ANALYZE_ROWS, true, copy->arena, t, err);
     if (rc) {
         cat_object_unref(copy);
         return rc;

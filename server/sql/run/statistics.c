@@ -15,7 +15,7 @@
 #include "server/sql/run/run.h"
 #include "types/type/type.h"
 
-enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 2000, ROUNDS_MAX = 8 };
+enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 2000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
 
 struct entry {
     struct arena arena;
@@ -80,25 +80,87 @@ struct sampling {
     struct arena *arena; /* of the values */
     uint32_t n_columns, rows, capacity;
     struct stat_sample *columns;
+    uint64_t scanned, stride; /* by a scan: rows met; one run in so many is taken */
 };
 
-static int take_batch(void *ctx, struct batch *b, struct err *err)
+static void take_rows(struct sampling *s, struct batch *b, uint32_t first, uint32_t n)
 {
-    struct sampling *s = ctx;
-    uint32_t live = batch_count(b);
-    if (s->rows + live > s->capacity)
-        live = s->capacity - s->rows;
+    if (s->rows + n > s->capacity)
+        n = s->capacity - s->rows;
     for (uint32_t c = 0; c < s->n_columns; c++) {
         struct stat_sample *column = &s->columns[c];
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
-        for (uint32_t i = 0; i < live; i++) {
+        for (uint32_t i = first; i < first + n; i++) {
             struct datum d = vec_datum(&b->cols[c], batch_row(b, i));
             column->values[column->n++] = d.null ? d : datum_copy(&d, s->arena);
         }
     }
-    s->rows += live;
+    s->rows += n;
+}
+
+static int take_batch(void *ctx, struct batch *b, struct err *err)
+{
+    take_rows(ctx, b, 0, batch_count(b));
     batch_destroy(b);
     return 0;
+}
+
+/* Every other run goes, and half as many are taken from now on. */
+static void halve_runs(struct sampling *s)
+{
+    s->rows /= 2;
+    s->stride *= 2;
+    for (uint32_t c = 0; c < s->n_columns; c++) {
+        struct datum *values = s->columns[c].values;
+        for (size_t at = RUN_ROWS; at < s->rows; at += RUN_ROWS)
+            memcpy(values + at, values + 2 * at, RUN_ROWS * sizeof *values);
+        s->columns[c].n = s->rows;
+    }
+}
+
+static void take_runs(struct sampling *s, struct batch *b)
+{
+    for (uint32_t at = 0, live = batch_count(b); at < live;) {
+        uint32_t n = RUN_ROWS - (uint32_t)(s->scanned % RUN_ROWS);
+        if (n > live - at)
+            n = live - at;
+        if (s->scanned / RUN_ROWS % s->stride == 0) {
+            if (s->rows == s->capacity - s->capacity % (2 * RUN_ROWS))
+                halve_runs(s);
+            take_rows(s, b, at, n);
+        }
+        at += n;
+        s->scanned += n;
+    }
+}
+
+/* Only a replica knows where to cut a table into equal parts. Without one all rows are read, and
+ * runs of neighbours are kept at even distances. */
+static int sample_by_scan(struct task *task, struct session *s, const struct kv_schema *schema,
+                          const uint32_t *ids, struct sampling *sampling, struct err *err)
+{
+    struct kv_scan_spec spec = {
+        .schema = schema, .column_ids = ids, .n_columns = (uint16_t)sampling->n_columns};
+    struct kv_txn *txn = session_kv(s);
+    struct kv_read read;
+    struct kv_scan *scan;
+    int rc = kv_read_latest(task, txn, &schema, 1, &read, err);
+    if (!rc)
+        rc = kv_scan_open(task, s->node->kv, txn, &read, &spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!rc) {
+        struct batch *b;
+        rc = kv_scan_next(task, scan, BATCH_ROWS, &b, err);
+        if (rc || !b)
+            break;
+        take_runs(sampling, b);
+        task_tick(task, batch_count(b));
+        batch_destroy(b);
+        rc = task_check(task, err);
+    }
+    kv_scan_close(task, scan);
+    return rc;
 }
 
 /* The ends of the histogram: the sample rarely has the least and the greatest value. */
@@ -122,8 +184,8 @@ static void widen_bounds(struct task *task, struct session *s, const struct cat_
 }
 
 int session_sample_table(struct task *task, struct session *s, const struct cat_object *table,
-                         uint32_t rows_max, struct arena *arena, struct stat_table *out,
-                         struct err *err)
+                         uint32_t rows_max, bool may_scan, struct arena *arena,
+                         struct stat_table *out, struct err *err)
 {
     const struct cat_relation *r = table->relation;
     struct arena scratch;
@@ -146,6 +208,11 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
                  : 0;
     uint64_t rows, bytes;
     kv_size_est(s->node->kv, r->schema, &rows, &bytes);
+    if (!rc && may_scan && sampling.n_columns && !sampling.rows) {
+        sampling.stride = rows / rows_max / 2 + 1;
+        rc = sample_by_scan(task, s, r->schema, ids, &sampling, err);
+        rows = sampling.scanned > rows ? sampling.scanned : rows;
+    }
     *out = (struct stat_table){.rows = rows,
                                .sampled = sampling.rows,
                                .columns = arena_array(arena, struct stat_column, r->n_columns + 1)};
@@ -168,7 +235,7 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
     arena_init(&arena, NULL);
     struct entry *e = arena_new(&arena, struct entry);
     e->storage = table->relation->storage;
-    if (session_sample_table(task, s, table, SAMPLE_ROWS, &arena, &e->table, &ignored))
+    if (session_sample_table(task, s, table, SAMPLE_ROWS, false, &arena, &e->table, &ignored))
         e->table.n_columns = 0;
     e->arena = arena;
     struct stat_cache *c = s->sql_core->stats;
