@@ -139,6 +139,7 @@ enum kv_retry kv_txn_retry(const struct kv_txn *txn); /* about the last error */
 void kv_txn_note_error(struct kv_txn *txn, const struct err *err);
 void kv_txn_set_deadline(struct kv_txn *txn, uint64_t deadline_ns, uint64_t lock_timeout_ns);
 void kv_txn_set_deadlock(struct kv_txn *txn, uint64_t deadlock_ns);
+bool kv_txn_set_isolation(struct kv_txn *txn, enum kv_isolation level); /* false: it has read */
 
 /* Both free txn, whatever they return. commit_ts may be NULL; 0 for a transaction that wrote
  * nothing. */

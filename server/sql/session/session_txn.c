@@ -94,13 +94,13 @@ static int set_isolation(struct session *s, const char *word, bool of_session, s
     }
     uint8_t level = repeatable ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
     if (level != s->txn.isolation) {
-        if (s->txn.ran_statement || s->txn.kv)
-            return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
-                           "SET TRANSACTION ISOLATION LEVEL must be called before any query");
-        if (s->txn.savepoints)
+        if (!s->txn.ran_statement && s->txn.savepoints)
             return err_set(
                 err, ERR_ACTIVE_SQL_TRANSACTION,
                 "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
+        if (s->txn.ran_statement || (s->txn.kv && !kv_txn_set_isolation(s->txn.kv, level)))
+            return err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                           "SET TRANSACTION ISOLATION LEVEL must be called before any query");
     }
     s->txn.isolation = level;
     s->txn.uncommitted = strcasecmp(word, "read uncommitted") == 0;

@@ -464,7 +464,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     struct session *s = u->s;
     if (s->txn.read_only && !ddl_may_read_only(u->node))
         return refuse_change(u->node, err);
-    s->txn.ran_statement = true;
+    s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
     for (int attempt = 0;; attempt++) {

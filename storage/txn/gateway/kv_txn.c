@@ -75,6 +75,14 @@ void kv_txn_set_deadline(struct kv_txn *txn, uint64_t deadline_ns, uint64_t lock
     txn->options.lock_timeout_ns = lock_timeout_ns;
 }
 
+bool kv_txn_set_isolation(struct kv_txn *txn, enum kv_isolation level)
+{
+    if (txn->statements)
+        return false;
+    txn->options.isolation = level;
+    return true;
+}
+
 void kv_txn_set_deadlock(struct kv_txn *txn, uint64_t deadlock_ns)
 {
     txn->options.deadlock_ns = deadlock_ns ? deadlock_ns : TXN_DEADLOCK_NS;
