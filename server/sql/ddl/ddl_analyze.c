@@ -1,7 +1,9 @@
 /* ddl_analyze.c: ANALYZE: statistics of a table, stored with its descriptor.
  *
  * They are part of the object: committed with the transaction, published to every node, and plans
- * made without them are void. Writers go on meanwhile (SHARE UPDATE EXCLUSIVE). */
+ * made without them are void. Writers go on meanwhile (SHARE UPDATE EXCLUSIVE).
+ *
+ * VACUUM takes the same lock and has nothing to do under it: storage cleans up after itself. */
 #include <string.h>
 
 #include "server/sql/ddl/ddl_int.h"
@@ -9,7 +11,7 @@
 
 enum { ANALYZE_ROWS = 30000 };
 
-bool ddl_analyzes(const struct ast_vacuum_stmt *stmt)
+static bool analyzes(const struct ast_vacuum_stmt *stmt)
 {
     for (uint32_t i = 0; i < ast_count(stmt->options); i++)
         if (strcmp(ast_to(def_elem, stmt->options->items[i])->name, "analyze") == 0)
@@ -47,6 +49,11 @@ static bool skips_locked(const struct ast_vacuum_stmt *stmt)
     return skips;
 }
 
+static const char *name_work(const struct ddl *d)
+{
+    return d->result->build.vacuums ? "vacuum" : "analyze";
+}
+
 /* One that goes before its turn is passed over. */
 static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
 {
@@ -59,11 +66,11 @@ static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
         kv_unlock_since(d->task, d->txn, seq); /* some of its gates may have closed */
         object_unlock_to(d->task, d->s, n_locks);
         session_notice(d->s, "WARNING", ERR_LOCK_NOT_AVAILABLE,
-                       "skipping analyze of \"%s\" --- lock not available", table->name);
+                       "skipping %s of \"%s\" --- lock not available", name_work(d), table->name);
         return 0;
     }
     table = rc ? NULL : catalog_view_object(d->view, oid);
-    return table ? analyze_table(d, table, err) : rc;
+    return table && d->result->build.analyzes ? analyze_table(d, table, err) : rc;
 }
 
 int ddl_analyze_next(struct ddl *d, struct err *err)
@@ -95,8 +102,8 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
         table = catalog_view_relation(d->view, rv->schema, rv->name);
         if (table && !table->relation->schema) {
             session_notice(d->s, "WARNING", ERR_WARNING,
-                           "skipping \"%s\" --- cannot analyze non-tables or special system tables",
-                           rv->name);
+                           "skipping \"%s\" --- cannot %s non-tables or special system tables",
+                           rv->name, name_work(d));
             continue;
         }
         /* Who may give the name to another table is waited for. */
@@ -115,6 +122,8 @@ int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *e
     struct err in_block;
     ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
     d->nowait = b->skip_locked = skips_locked(stmt);
+    b->vacuums = stmt->is_vacuum;
+    b->analyzes = analyzes(stmt);
     buf_reset(&b->after);
     int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
     if (!rc)

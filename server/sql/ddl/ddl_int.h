@@ -175,7 +175,6 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
 int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *err) MUST_CHECK;
 /* BUILD_ANALYZE */
 int ddl_analyze_next(struct ddl *d, struct err *err) MUST_CHECK;
-bool ddl_analyzes(const struct ast_vacuum_stmt *stmt); /* ANALYZE, VACUUM ANALYZE */
 
 /* ---- columns and constraints (ddl_table.c, ddl_constraint.c) --------------------------------- */
 

@@ -36,6 +36,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_comment_stmt:
     case AST_lock_stmt:
     case AST_reindex_stmt:
+    case AST_vacuum_stmt:
     case AST_refresh_stmt:
     case AST_cluster_stmt:
     case AST_create_domain_stmt:
@@ -50,8 +51,6 @@ bool ddl_handles(const struct ast_node *stmt)
         return true;
     case AST_select_stmt:
         return ast_to(select_stmt, stmt)->into != NULL;
-    case AST_vacuum_stmt:
-        return ddl_analyzes(ast_to(vacuum_stmt, stmt));
     default:
         return false;
     }

@@ -366,22 +366,6 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
     return 0;
 }
 
-static int vacuum(struct utility_run *u, const struct ast_vacuum_stmt *stmt, struct err *err)
-{
-    struct session *s = u->s;
-    int rc = session_forbid_block(s, "VACUUM", err);
-    if (rc)
-        return rc;
-    for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
-        const struct ast_range_var *rv =
-            ast_to(vacuum_relation, stmt->relations->items[i])->relation;
-        if (!catalog_view_relation(&s->view, rv->schema, rv->name))
-            return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s\" does not exist", rv->name);
-    }
-    snprintf(u->tag, sizeof u->tag, "VACUUM");
-    return 0;
-}
-
 static int deallocate(struct utility_run *u, const struct ast_deallocate_stmt *stmt,
                       struct err *err)
 {
@@ -419,8 +403,6 @@ static int close_cursor(struct task *task, struct utility_run *u, const struct a
 static int maintain(struct task *task, struct utility_run *u, struct err *err)
 {
     switch (ast_tag_of(u->node)) {
-    case AST_vacuum_stmt:
-        return vacuum(u, ast_to(vacuum_stmt, u->node), err);
     case AST_checkpoint_stmt:
         snprintf(u->tag, sizeof u->tag, "CHECKPOINT");
         return 0;
