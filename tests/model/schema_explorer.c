@@ -5,7 +5,7 @@
 #include "tests/model/explorer.h"
 #include "tests/model/schema_model.h"
 
-enum { LIVE_MAX = 2000000 }; /* states up to which the edges are kept too */
+enum { LIVE_MAX = 2200000 }; /* states up to which the edges are kept too */
 
 static const struct rule_words rules[] = {
 #define RULE(symbol, name, where, text) {name, where, text},

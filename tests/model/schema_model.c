@@ -94,6 +94,9 @@ void schema_moves(const void *model, const void *from, struct taker *taker)
     struct moves mv = {model, from, taker};
     for (int i = 0; i < mv.model->txns; i++)
         moves_txn(&mv, i);
+    for (int i = 0; i < mv.model->txns; i++)
+        if (mv.from->t[i].phase == RUNNING && !mv.from->t[i].orphan)
+            move_turn(&mv, i);
     move_deadlock(&mv);
     moves_trouble(&mv);
 }

@@ -96,6 +96,8 @@ void move_statement(struct moves *mv, int i);
 /* It waits only for others that wait for the table, too, and goes ahead of them. False: it is not
  * so. */
 bool move_pass(struct moves *mv, int i);
+/* It came before those whose marks are in its way, and has its turn (S2). */
+void move_turn(struct moves *mv, int i);
 void move_commit_rows(struct moves *mv, int i);
 void index_row(const struct model *m, struct state *s, int i, int group);
 bool lost_gate(const struct model *m, const struct state *s, int i, int group);

@@ -64,7 +64,7 @@ static void move_start(struct moves *mv, int i, char op, int group)
 }
 
 /* Without their marks those who wait ask its node again, at CONFIRM the latest (S8). */
-bool move_pass(struct moves *mv, int i)
+static bool go_ahead(struct moves *mv, int i, bool marks_stay)
 {
     const struct model *m = mv->model;
     const struct state *s = mv->from;
@@ -78,12 +78,26 @@ bool move_pass(struct moves *mv, int i)
     for (int o = 0; o < m->txns; o++) {
         if (has(way, o) && s->t[o].held[k] & conflicts(weak_mode(op[0])) & STRONG)
             return false;
+        uint8_t *mark = &n.n[node_of(m, i)].mark[k][o];
         if (has(way, o))
-            n.n[node_of(m, i)].mark[k][o] = 0;
+            *mark = marks_stay ? (uint8_t)((*mark & MARK_MODE) | MARK_STALE) : 0;
     }
     if (way)
         leave(mv, &n, i, op[0], op[1] - '0');
     return way;
+}
+
+/* The model keeps no order, so it may at any time; the marks stay, under other numbers. Only
+ * CONFIRM notices that, and locks without gates have none. */
+void move_turn(struct moves *mv, int i)
+{
+    if (mv->model->on[RULE_GATE])
+        go_ahead(mv, i, true);
+}
+
+bool move_pass(struct moves *mv, int i)
+{
+    return go_ahead(mv, i, false);
 }
 
 /* ---- and arrives at the leader ---- */
