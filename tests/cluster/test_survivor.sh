@@ -20,11 +20,18 @@ sql "$(node_url 2)" -c 'CREATE TABLE kept WITH (tablets = 3) AS SELECT generate_
 eventually status status
 start_load
 next_write "$(date +%s%N)" >/dev/null
+# A block that is open meanwhile, and ends once the file is gone.
+sql "$(node_url 1)" -c BEGIN -c "\\! touch $DIR/begun; while [ -e $DIR/begun ]; do sleep 0.1; done" -c ROLLBACK &
+block=$!
+eventually test -e "$DIR/begun"
 kill_node 2
 kill_node 3
 kill -KILL "$LOAD_PID"
 LOAD_PID=
 eventually is_refused
+rm "$DIR/begun"
+wait "$block"
+check 'ROLLBACK needs no majority' 0 $?
 stop_node 1
 
 recover yes

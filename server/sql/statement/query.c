@@ -120,6 +120,28 @@ static void drop_unnamed(struct session *s)
     s->unnamed = NULL;
 }
 
+static bool is_rollback(struct task *task, struct session *s, const char *text, size_t len)
+{
+    struct arena arena;
+    struct parse_result parsed;
+    struct err ignored;
+    arena_init(&arena, &s->account);
+    bool is = !statement_parse(task, s, &arena, text, len, &parsed, &ignored) &&
+              parsed.count == 1 && ast_is(transaction_stmt, parsed.statements[0].node) &&
+              ast_to(transaction_stmt, parsed.statements[0].node)->kind == AST_TRANS_ROLLBACK;
+    arena_done(&arena);
+    return is;
+}
+
+/* A block can be given up without a catalog: also at a node that is cut off. */
+static int refresh_view(struct task *task, struct session *s, const char *text, size_t len,
+                        struct err *err)
+{
+    int rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, err);
+    bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR;
+    return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;
+}
+
 void session_query(struct task *task, struct session *s, const char *text, size_t len)
 {
     struct err err;
@@ -127,7 +149,7 @@ void session_query(struct task *task, struct session *s, const char *text, size_
     session_activity_begin(task, s, text, len);
     drop_unnamed(s);
     session_close_portal(task, s, "");
-    int rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, &err);
+    int rc = refresh_view(task, s, text, len, &err);
     struct prepared *known =
         !rc && s->txn.block != TXN_FAILED ? prepared_known(s, text, len, NULL, 0, "") : NULL;
     if (!rc && known) {
@@ -197,7 +219,7 @@ static int analyze_utility(struct task *task, struct session *s, struct prepared
 {
     if (s->txn.block == TXN_FAILED)
         return 0;
-    int rc = session_view_refresh(task, s, err);
+    int rc = refresh_view(task, s, p->whole, p->whole_len, err);
     if (!rc && utility_query(p->node)) {
         txn_enter(s, false);
         rc = infer_params(task, s, p, err);
@@ -238,7 +260,7 @@ int session_parse(struct task *task, struct session *s, const char *name, const 
     if (*name && hashmap_get(&s->prepared, name, strlen(name)))
         return err_set(err, ERR_DUPLICATE_PREPARED_STATEMENT,
                        "prepared statement \"%s\" already exists", name);
-    int rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, err);
+    int rc = refresh_view(task, s, text, len, err);
     if (rc)
         return rc;
     struct prepared *p =
@@ -403,7 +425,7 @@ int session_bind(struct task *task, struct session *s, const struct session_bind
             return rc;
     }
     txn_enter(s, false);
-    rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, err);
+    rc = refresh_view(task, s, pr->whole, pr->whole_len, err);
     return rc ? rc : bind_portal(task, s, pr, b, err);
 }
 
