@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -62,6 +63,12 @@ static int connect_to(const struct url *url, char why[WHY_MAX])
     }
     freeaddrinfo(list);
     return fd;
+}
+
+const char *ctl_ask_urls(const char *given)
+{
+    const char *env = getenv("CAIRN_URL");
+    return given ? given : env && *env ? env : "http://127.0.0.1:7480";
 }
 
 const char *ctl_ask(const char *address, const char *path, struct buf *in, char why[WHY_MAX])

@@ -7,7 +7,8 @@
 #include "client/backup/backup.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_ask.h"
-#include "client/cairnctl_cluster.h"
+#include "client/cairnctl_exit.h"
+#include "client/cairnctl_sql.h"
 
 static const char usage[] =
     "A backup is a directory on this machine, filled through any node while the cluster works.\n"
@@ -36,7 +37,6 @@ static const char usage[] =
     "Somebody forgot a WHERE at 14:31:08\n"
     "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as orders_before\n";
 
-enum { EXIT_SILENT = 1, EXIT_ARGUMENTS = 2, EXIT_REFUSED = 5, EXIT_NOT_YET = 6 };
 enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE, ANY = 15 };
 
 static const struct verb {
@@ -107,7 +107,7 @@ bool ctl_backup_is_meant(int argc, char **argv)
 static int complain(const char *what, const char *of)
 {
     fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl backup --help\".\n", what, of);
-    return EXIT_ARGUMENTS;
+    return CTL_WRONG_ARGUMENTS;
 }
 
 static bool read_number(const char *text, double min, double max, double *out)
@@ -132,7 +132,6 @@ static bool read_name(const char *text, const char *schema, struct backup_name *
 static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
 {
     double pace = 10, every = 5;
-    const char *database = values[DATABASE] ? values[DATABASE] : getenv("PGDATABASE");
     const char *as = values[AS] ? values[AS] : values[TABLE];
     for (int o = 0; o < OPTION_COUNT; o++)
         if (values[o] && !(options[o].verbs & verb->kind))
@@ -152,67 +151,63 @@ static int read_values(const char *const *values, const struct verb *verb, struc
     job->every_us = (uint64_t)(every * 1e6);
     job->json = values[JSON];
     job->dry_run = values[DRY_RUN];
-    job->link.database = database && *database ? database : "cairn";
     return 0;
 }
 
 /* ---- the cluster ---- */
 
-/* A node that listens on all its addresses is reached by the name that its http port was. */
-static const char *find_sql(const struct ctl_node *node, const char *http, struct arena *arena)
+struct contacts {
+    struct ctl_cluster cluster;
+    const struct ctl_node *nodes[CTL_NODES_MAX]; /* those that have told their SQL address */
+    const char *database;
+};
+
+static struct pg_conn *connect_node(const void *ctx, size_t at)
 {
-    const char *port = strrchr(node->sql, ':');
-    const char *host = strncmp(http, "http://", 7) == 0 ? http + 7 : http,
-               *end = strrchr(host, ':');
-    bool is_any = strncmp(node->sql, "0.0.0.0:", 8) == 0 || strncmp(node->sql, "[::]:", 5) == 0;
-    return is_any && port && end ? arena_printf(arena, "%.*s%s", (int)(end - host), host, port)
-                                 : node->sql;
+    const struct contacts *c = ctx;
+    return ctl_sql_connect(&c->cluster, c->nodes[at], c->database);
 }
 
 /* The node that has answered comes first. */
-static void list_nodes(const struct ctl_cluster *c, uint32_t first, const char *http,
-                       struct arena *arena, struct backup_link *link)
+static void list_nodes(struct contacts *c, struct backup_link *link)
 {
-    const char **addresses = arena_array(arena, const char *, c->n_nodes);
-    for (const struct ctl_node *node = c->nodes; node < c->nodes + c->n_nodes; node++) {
-        if (node->id == first)
-            link->turn = link->n_addresses;
+    *link = (struct backup_link){.cluster = c->cluster.id, .connect = connect_node, .ctx = c};
+    for (int i = 0; i < c->cluster.n_nodes; i++) {
+        const struct ctl_node *node = &c->cluster.nodes[i];
+        if (node->id == c->cluster.first)
+            link->turn = link->n_nodes;
         if (*node->sql)
-            addresses[link->n_addresses++] =
-                find_sql(node, node->id == first ? http : node->rpc, arena);
+            c->nodes[link->n_nodes++] = node;
     }
-    link->addresses = addresses;
-    link->cluster = c->id;
 }
 
-static int connect_cluster(const char *urls, struct arena *arena, struct backup_link *link,
+static int connect_cluster(const char *const *values, struct arena *arena, struct backup_link *link,
                            struct err *err)
 {
-    struct ctl_cluster *cluster = arena_new(arena, struct ctl_cluster);
-    const char *env = getenv("CAIRN_URL"), *http = "";
+    struct contacts *c = arena_new(arena, struct contacts);
+    const char *at = ctl_ask_urls(values[URL]);
     char why[200] = "no address";
-    if (!urls)
-        urls = env && *env ? env : "http://127.0.0.1:7480";
-    for (const char *at = urls; *at && !link->cluster; at += strcspn(at, ","), at += *at == ',') {
+    c->database = values[DATABASE];
+    for (; *at && !link->cluster; at += strcspn(at, ","), at += *at == ',') {
         struct buf in = {0};
-        http = arena_strndup(arena, at, strcspn(at, ","));
-        const char *status = ctl_ask(http, "/status", &in, why);
-        if (status && cluster_learn(cluster, status))
-            list_nodes(cluster, cluster_answer_of(status), http, arena, link);
+        snprintf(c->cluster.url, sizeof c->cluster.url, "%.*s", (int)strcspn(at, ","), at);
+        const char *status = ctl_ask(c->cluster.url, "/status", &in, why);
+        if (status && cluster_learn(&c->cluster, status))
+            list_nodes(c, link);
         else if (status)
             snprintf(why, sizeof why, "it has not joined its cluster yet");
         buf_done(&in);
     }
     if (link->cluster)
         return backup_link_connect(link, err);
-    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", http, why);
+    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", c->cluster.url, why);
     return err_hint(err, "Name the http address of one that runs with --url http://HOST:PORT.");
 }
 
 /* ---- running ---- */
 
-static int run(const struct verb *verb, const char *dir, const char *urls, struct backup_job *job,
-               struct err *err)
+static int run(const struct verb *verb, const char *dir, const char *const *values,
+               struct backup_job *job, struct err *err)
 {
     struct backup_chain *chain = &job->chain;
     if (strstr(dir, "://")) {
@@ -225,7 +220,7 @@ static int run(const struct verb *verb, const char *dir, const char *urls, struc
         rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
     }
     if (!rc && verb->kind != LOOK)
-        rc = connect_cluster(urls, &chain->arena, &job->link, err);
+        rc = connect_cluster(values, &chain->arena, &job->link, err);
     if (!rc)
         rc = verb->run(job, err);
     backup_link_done(&job->link);
@@ -239,10 +234,10 @@ static int report_error(struct err *err, bool json)
                      err->code == ERR_STATEMENT_COMPLETION_UNKNOWN;
     const char *names[] = {"error", "detail", "hint"};
     const char *texts[] = {err->message, err->detail, err->hint};
-    int status = err->code == ERR_CONNECTION_FAILURE ? EXIT_SILENT
-                 : may_retry                         ? EXIT_NOT_YET
-                                                     : EXIT_REFUSED;
-    if (status == EXIT_NOT_YET && !*err->hint)
+    int status = err->code == ERR_CONNECTION_FAILURE ? CTL_NO_ANSWER
+                 : may_retry                         ? CTL_NOT_YET
+                                                     : CTL_REFUSED;
+    if (status == CTL_NOT_YET && !*err->hint)
         err_hint(err, "Run the command again once \"cairnctl status\" says that all is served.");
     backup_progress_clear();
     fflush(stdout);
@@ -268,7 +263,7 @@ int ctl_backup_main(int argc, char **argv)
     bool wants_help = line.values[HELP] || line.values[H];
     if (wants_help || !words[0]) {
         fputs(usage, wants_help ? stdout : stderr);
-        return wants_help ? 0 : EXIT_ARGUMENTS;
+        return wants_help ? 0 : CTL_WRONG_ARGUMENTS;
     }
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
         verb = strcmp(verbs[i].name, words[0]) == 0 ? &verbs[i] : verb;
@@ -281,7 +276,7 @@ int ctl_backup_main(int argc, char **argv)
     if (words[2])
         return complain("one argument too many:", words[2]);
     if (read_values(line.values, verb, &job))
-        return EXIT_ARGUMENTS;
+        return CTL_WRONG_ARGUMENTS;
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */
-    return run(verb, words[1], line.values[URL], &job, &err) ? report_error(&err, job.json) : 0;
+    return run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
 }

@@ -29,6 +29,7 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
     const char *nodes = json_member(status, "nodes");
     json_text(status, "cluster", c->id, sizeof c->id);
     json_text(status, "version", c->version, sizeof c->version);
+    c->first = cluster_answer_of(status);
     for (const char *n = json_next(nodes, NULL); n && c->n_nodes < CTL_NODES_MAX;
          n = json_next(nodes, n)) {
         struct ctl_node *node = &c->nodes[c->n_nodes++];
@@ -41,6 +42,20 @@ bool cluster_learn(struct ctl_cluster *c, const char *status)
         node->leaving = json_true(n, "leaving");
     }
     return c->n_nodes > 0;
+}
+
+const char *cluster_sql_address(const struct ctl_cluster *c, const struct ctl_node *node,
+                                char out[CTL_ADDRESS_BYTES])
+{
+    bool is_any = strncmp(node->sql, "0.0.0.0:", 8) == 0 || strncmp(node->sql, "[::]:", 5) == 0;
+    const char *url = strncmp(c->url, "http://", 7) == 0 ? c->url + 7 : c->url;
+    const char *host = node->id == c->first ? url : node->rpc;
+    const char *end = strrchr(host, ':'), *port = strrchr(node->sql, ':');
+    if (is_any && end && port)
+        snprintf(out, CTL_ADDRESS_BYTES, "%.*s%s", (int)(end - host), host, port);
+    else
+        snprintf(out, CTL_ADDRESS_BYTES, "%s", node->sql);
+    return out;
 }
 
 /* ---- an answer ---- */

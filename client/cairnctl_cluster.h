@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { CTL_NODES_MAX = 256, CTL_REPLICAS_MAX = 9 };
+enum { CTL_NODES_MAX = 256, CTL_REPLICAS_MAX = 9, CTL_ADDRESS_BYTES = 300 };
 
 /* From best to worst; the exit status of `cairnctl status` is made of it. */
 enum ctl_state {
@@ -35,7 +35,7 @@ struct ctl_node {
     bool alive;    /* somebody believes so */
     bool answered; /* itself, from here */
     bool ready, leaving;
-    char why[200]; /* it cannot be reached, says the first that answered */
+    char why[200];        /* it cannot be reached, says the first that answered */
     const char *troubles; /* JSON array: what keeps it from its work, in its own words */
     uint64_t uptime_us, memory_bytes;
     uint32_t sessions, leads;
@@ -63,6 +63,8 @@ struct ctl_group {
 
 struct ctl_cluster {
     char id[40], version[40];
+    char url[CTL_ADDRESS_BYTES]; /* where the first answer came from; set by who asked */
+    uint32_t first;              /* the node that gave it */
     int n_nodes;
     struct ctl_node nodes[CTL_NODES_MAX];
     size_t n_groups;
@@ -78,12 +80,16 @@ bool cluster_learn(struct ctl_cluster *c, const char *status);
 uint32_t cluster_answer_of(const char *status);
 void cluster_take(struct ctl_cluster *c, const char *status);
 /* The node answers, but has not joined its cluster yet. */
-void cluster_take_starting(struct ctl_cluster *c, uint32_t node, const char *status);
+void cluster_take_starting(struct ctl_cluster *c, uint32_t id, const char *status);
 /* Has a replica that answered not yet applied what was committed in the first round? */
 bool cluster_is_behind(const struct ctl_cluster *c, uint32_t node);
 void cluster_judge(struct ctl_cluster *c);
 void cluster_done(struct ctl_cluster *c);
 
 const struct ctl_node *cluster_node(const struct ctl_cluster *c, uint32_t id); /* NULL = none */
+/* host:port of the node's SQL port as seen from here, in `out`. One that listens on all its
+ * addresses is where it has answered, or else where the other nodes find it. */
+const char *cluster_sql_address(const struct ctl_cluster *c, const struct ctl_node *node,
+                                char out[CTL_ADDRESS_BYTES]);
 
 #endif

@@ -90,12 +90,12 @@ static void free_answers(struct answers *a)
 }
 
 /* The first of the addresses that answers; complains about each when none does. */
-static const char *ask_first(const char *urls, struct buf *in)
+static const char *ask_first(const char *urls, struct buf *in, char address[CTL_ADDRESS_BYTES])
 {
     char complaints[2000] = "";
     for (const char *at = urls; *at; at += strcspn(at, ","), at += *at == ',') {
-        char address[300], why[200];
-        snprintf(address, sizeof address, "%.*s", (int)strcspn(at, ","), at);
+        char why[200];
+        snprintf(address, CTL_ADDRESS_BYTES, "%.*s", (int)strcspn(at, ","), at);
         const char *status = ctl_ask(address, "/status", in, why);
         if (status)
             return status;
@@ -465,7 +465,9 @@ static int run_status(const struct ctl_cluster *c, const struct options *o)
         print_groups(c, o);
         print_tables(c, o);
     }
-    return c->state == CTL_OK ? 0 : c->state == CTL_DEGRADED ? 3 : 4;
+    return c->state == CTL_OK         ? CTL_DONE
+           : c->state == CTL_DEGRADED ? CTL_NOT_HEALTHY
+                                      : CTL_UNAVAILABLE;
 }
 
 /* ---- tablet ls ---- */
@@ -511,7 +513,7 @@ static int run_tablets(const struct ctl_cluster *c, const struct options *o)
 static int complain(const char *what, const char *of)
 {
     fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl --help\".\n", what, of);
-    return 2;
+    return CTL_WRONG_ARGUMENTS;
 }
 
 /* words: what is not an option, at most three. */
@@ -546,13 +548,9 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
 static int ask_and_print(const struct options *o, bool tablets, struct answers *answers)
 {
     static struct ctl_cluster cluster;
-    const char *env = getenv("CAIRN_URL");
-    const char *first = ask_first(o->url        ? o->url
-                                  : env && *env ? env
-                                                : "http://127.0.0.1:7480",
-                                  add_answer(answers));
+    const char *first = ask_first(ctl_ask_urls(o->url), add_answer(answers), cluster.url);
     if (!first)
-        return 1;
+        return CTL_NO_ANSWER;
     if (o->json && !o->order.verb) {
         fputs(first, stdout);
         return 0;
@@ -565,7 +563,7 @@ static int ask_and_print(const struct options *o, bool tablets, struct answers *
         const char *list = json_member(first, "troubles");
         for (const char *t = json_next(list, NULL); t; t = json_next(list, t))
             fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
-        return 4;
+        return CTL_UNAVAILABLE;
     }
     if (o->order.verb)
         return ctl_node_order(&cluster, &o->order);
@@ -615,7 +613,7 @@ int main(int argc, char **argv)
         return rc;
     if (n_words == 0) {
         fputs(usage, stderr);
-        return 2;
+        return CTL_WRONG_ARGUMENTS;
     }
     if (strcmp(words[0], "node") == 0)
         return run_node(&o, words[1], words[2]);

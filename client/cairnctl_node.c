@@ -2,11 +2,11 @@
 
 #include <libpq-fe.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "client/cairnctl_json.h"
+#include "client/cairnctl_sql.h"
 
 enum { ANSWER_MAX = 1000, ASK_AGAIN_MS = 250, MISSES_MAX = 8 };
 
@@ -14,22 +14,6 @@ bool ctl_is_node_verb(const char *word)
 {
     return strcmp(word, "drain") == 0 || strcmp(word, "decommission") == 0 ||
            strcmp(word, "replace") == 0 || strcmp(word, "recommission") == 0;
-}
-
-/* A node that listens on every interface is where the other nodes find it. */
-static PGconn *connect_to(const struct ctl_node *node)
-{
-    bool any = strncmp(node->sql, "0.0.0.0:", 8) == 0 || strncmp(node->sql, "[::]:", 5) == 0;
-    const char *host = any ? node->rpc : node->sql;
-    const char *host_end = strrchr(host, ':'), *port = strrchr(node->sql, ':');
-    char url[300];
-    if (!host_end || !port)
-        return NULL;
-    snprintf(url, sizeof url,
-             "postgresql://%s%.*s%s/%s?connect_timeout=3&application_name=cairnctl",
-             getenv("PGUSER") ? "" : "cairn@", (int)(host_end - host), host, port,
-             getenv("PGDATABASE") ? "" : "cairn");
-    return PQconnectdb(url);
 }
 
 /* answer: the function's, or why there is none. */
@@ -72,7 +56,7 @@ static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node
                               const struct ctl_order *order, bool dry_run, char answer[ANSWER_MAX])
 {
     char id[sizeof c->id];
-    PGconn *conn = connect_to(node);
+    PGconn *conn = ctl_sql_connect(c, node, NULL);
     enum ctl_exit status = call(conn, order, true, answer);
     if (is_answer(status) && strcmp(json_text(answer, "cluster", id, sizeof id), c->id) != 0) {
         snprintf(answer, ANSWER_MAX, "%s is a node of another cluster from here\n", node->sql);
@@ -92,7 +76,7 @@ static enum ctl_exit ask_any(const struct ctl_cluster *c, const struct ctl_order
     snprintf(answer, ANSWER_MAX, "no node is up\n");
     for (int i = 0; i < 2 * c->n_nodes && status == CTL_UNAVAILABLE; i++) {
         const struct ctl_node *node = &c->nodes[i % c->n_nodes];
-        if (node->alive && (node->id == order->node) == (i >= c->n_nodes))
+        if (node->alive && *node->sql && (node->id == order->node) == (i >= c->n_nodes))
             status = ask_node(c, node, order, dry_run, answer);
     }
     return status;

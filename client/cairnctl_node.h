@@ -5,8 +5,7 @@
 #define CAIRN_CLIENT_CAIRNCTL_NODE_H
 
 #include "client/cairnctl_cluster.h"
-
-enum ctl_exit { CTL_DONE = 0, CTL_UNAVAILABLE = 4, CTL_REFUSED = 5, CTL_NOT_YET };
+#include "client/cairnctl_exit.h"
 
 struct ctl_order {
     const char *verb;

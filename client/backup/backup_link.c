@@ -3,7 +3,6 @@
 #include <libpq-fe.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static int fail_connection(const struct backup_link *l, struct err *err)
 {
@@ -96,7 +95,7 @@ int backup_link_finish(struct backup_link *l, struct err *err)
     return expect(l, PGRES_COMMAND_OK, err);
 }
 
-static int greet(struct backup_link *l, const char *address, struct err *err)
+static int greet(struct backup_link *l, struct err *err)
 {
     size_t len;
     if (!PQsendQuery(l->conn, "CALL cairn_backup()"))
@@ -104,39 +103,32 @@ static int greet(struct backup_link *l, const char *address, struct err *err)
     backup_link_request(l, BACKUP_ASK_HELLO);
     int rc = backup_link_ask(l, err);
     if (rc == ERR_FEATURE_NOT_SUPPORTED)
-        return err_set(err, rc, "the node at %s runs a version without backups: upgrade it",
-                       address);
+        return err_set(err, rc, "the node at %s:%s runs a version without backups: upgrade it",
+                       PQhost(l->conn), PQport(l->conn));
     if (rc)
         return rc;
     struct buf_reader in = buf_reader_of(l->answer.data, l->answer.len);
     const uint8_t *cluster = buf_take_sized(&in, &len);
     l->level = buf_take_le32(&in);
     if (in.bad || len != strlen(l->cluster) || memcmp(cluster, l->cluster, len) != 0)
-        return err_set(err, ERR_CONNECTION_FAILURE, "from here, %s is a node of another cluster",
-                       address);
+        return err_set(err, ERR_CONNECTION_FAILURE, "from here, %s:%s is a node of another cluster",
+                       PQhost(l->conn), PQport(l->conn));
     return 0;
 }
 
-static int connect_to(struct backup_link *l, const char *address, struct err *err)
+static int connect_next(struct backup_link *l, struct err *err)
 {
-    static const char rest[] = "application_name=cairnctl&connect_timeout=5&keepalives_idle=10&"
-                               "keepalives_interval=5&options=-c%20statement_timeout%3D0";
-    const char *user = getenv("PGUSER");
-    char uri[600];
-    snprintf(uri, sizeof uri, "postgresql://%s?%s", address, rest);
-    const char *keys[] = {"dbname", "dbname", "user", NULL};
-    const char *values[] = {uri, l->database, user && *user ? user : "cairn", NULL};
     PQfinish(l->conn);
     l->awaits = false;
-    l->conn = PQconnectdbParams(keys, values, true);
-    return PQstatus(l->conn) == CONNECTION_OK ? greet(l, address, err) : fail_connection(l, err);
+    l->conn = l->connect(l->ctx, l->turn++ % l->n_nodes);
+    return PQstatus(l->conn) == CONNECTION_OK ? greet(l, err) : fail_connection(l, err);
 }
 
 int backup_link_connect(struct backup_link *l, struct err *err)
 {
     int rc = err_set(err, ERR_CONNECTION_FAILURE, "no node has told its SQL address");
-    for (size_t i = 0; i < l->n_addresses && backup_link_may_retry(rc); i++)
-        rc = connect_to(l, l->addresses[l->turn++ % l->n_addresses], err);
+    for (size_t i = 0; i < l->n_nodes && backup_link_may_retry(rc); i++)
+        rc = connect_next(l, err);
     return rc;
 }
 

@@ -11,9 +11,10 @@
 
 struct backup_link {
     /* Whom to call. Nodes are taken in turn; one of another cluster is passed over. */
-    const char *cluster, *database;
-    const char *const *addresses; /* host:port of SQL */
-    size_t n_addresses, turn;
+    const char *cluster;
+    struct pg_conn *(*connect)(const void *ctx, size_t at); /* at < n_nodes */
+    const void *ctx;
+    size_t n_nodes, turn;
     /* A node that says nothing for so long is given up; 0: never. Doubles each time, in case it is
      * the request that takes long. */
     int silence_ms_max;

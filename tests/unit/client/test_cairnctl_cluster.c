@@ -142,13 +142,27 @@ static void test_in_trouble(void **state)
     }
 }
 
+static void test_sql_addresses(void **state)
+{
+    static const char status[] = "{\"node\":2,\"nodes\":["
+                                 "{\"id\":1,\"rpc\":\"[::1]:5\",\"sql\":\"[::]:1\"},"
+                                 "{\"id\":2,\"rpc\":\"inner:5\",\"sql\":\"0.0.0.0:2\"},"
+                                 "{\"id\":3,\"rpc\":\"inner:6\",\"sql\":\"own:3\"}]}";
+    static struct ctl_cluster c = {.url = "http://outer:80/"};
+    char address[CTL_ADDRESS_BYTES];
+    assert_true(cluster_learn(&c, status));
+    assert_string_equal(cluster_sql_address(&c, &c.nodes[0], address), "[::1]:1");
+    assert_string_equal(cluster_sql_address(&c, &c.nodes[1], address), "outer:2");
+    assert_string_equal(cluster_sql_address(&c, &c.nodes[2], address), "own:3");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_well),      cmocka_unit_test(test_one_node_down),
         cmocka_unit_test(test_one_node_left), cmocka_unit_test(test_no_leader_yet),
         cmocka_unit_test(test_catching_up),   cmocka_unit_test(test_killed_a_moment_ago),
-        cmocka_unit_test(test_in_trouble),
+        cmocka_unit_test(test_in_trouble),    cmocka_unit_test(test_sql_addresses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
