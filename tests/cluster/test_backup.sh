@@ -24,6 +24,7 @@ moment() {
     echo "$now"
 }
 begin() { # a cairnctl beside the script
+    : >"$DIR/beside" # the child empties it too, but perhaps after the first look
     "$BUILD/cairnctl" "$@" --json >"$DIR/beside" 2>"$DIR/beside.err" &
     CTL=$!
     STARTED="$STARTED $CTL"
