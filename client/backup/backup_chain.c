@@ -54,17 +54,16 @@ static int sync_dir(const char *dir, struct err *err)
 
 static int lock_dir(struct backup_chain *c, struct err *err)
 {
-    const char *path = arena_printf(&c->arena, "%s/lock", c->dir);
     bool is_new = mkdir(c->dir, 0700) == 0;
     if (!is_new && errno != EEXIST)
         return backup_fail_system("make the directory", c->dir, err);
     if (is_new && sync_dir(arena_printf(&c->arena, "%s/..", c->dir), err))
         return err->code;
-    c->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    c->lock_fd = open(c->lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (c->lock_fd >= 0 && flock(c->lock_fd, LOCK_EX | LOCK_NB) == 0)
         return 0;
     if (errno != EWOULDBLOCK)
-        return backup_fail_system("lock", path, err);
+        return backup_fail_system("lock", c->lock, err);
     err_set(err, ERR_OBJECT_IN_USE, "another cairnctl is writing to %s", c->dir);
     return err_hint(err, "Wait for it, stop it, or take another directory.");
 }
@@ -76,6 +75,7 @@ int backup_chain_open(struct backup_chain *c, const char *dir, bool writes, stru
     arena_init(&c->arena, NULL);
     intmap_init(&c->shards);
     c->partial = arena_printf(&c->arena, "%s/partial", dir);
+    c->lock = arena_printf(&c->arena, "%s/lock", dir);
     if (writes && lock_dir(c, err))
         return err->code;
     DIR *listing = opendir(dir);
@@ -117,8 +117,34 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
     return run && run->kind != BACKUP_CUT ? run : NULL;
 }
 
+static bool is_in_place(const struct backup_file *f)
+{
+    struct stat st;
+    return stat(f->path, &st) == 0 && (uint64_t)st.st_size == f->size_bytes;
+}
+
+static bool has_lock(const struct backup_chain *c)
+{
+    struct stat held, named;
+    return fstat(c->lock_fd, &held) == 0 && stat(c->lock, &named) == 0 &&
+           held.st_dev == named.st_dev && held.st_ino == named.st_ino;
+}
+
+/* Invariant 4. Who tidies up takes the oldest files or all; verify looks at those between. */
+static int check_in_place(const struct backup_chain *c, struct err *err)
+{
+    if (has_lock(c) &&
+        (!c->n_files || (is_in_place(c->files[0]) && is_in_place(c->files[c->n_files - 1]))))
+        return 0;
+    err_set(err, ERR_IO_ERROR, "files of %s were removed or replaced during the backup", c->dir);
+    return err_hint(err, "Each file needs all before it: put them back, or begin a new directory.");
+}
+
 int backup_chain_begin(struct backup_chain *c, struct backup_file *file, struct err *err)
 {
+    file->fd = -1;
+    if (check_in_place(c, err))
+        return err->code;
     if (c->n_files)
         memcpy(file->sum_before, c->files[c->n_files - 1]->sum, BACKUP_SUM_BYTES);
     unlink(c->partial);
@@ -130,6 +156,8 @@ int backup_chain_begin(struct backup_chain *c, struct backup_file *file, struct 
 int backup_chain_commit(struct backup_chain *c, struct err *err)
 {
     const char *path = name_next(c);
+    if (check_in_place(c, err))
+        return err->code;
     if (rename(c->partial, path))
         return backup_fail_system("rename", c->partial, err);
     return sync_dir(c->dir, err) ? err->code : load_next(c, path, err);
@@ -140,5 +168,6 @@ void backup_chain_end(struct backup_chain *c, struct backup_file *file)
     if (file->fd >= 0)
         close(file->fd);
     file->fd = -1;
-    unlink(c->partial);
+    if (has_lock(c))
+        unlink(c->partial);
 }

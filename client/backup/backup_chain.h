@@ -5,6 +5,7 @@
  *    changes. So readers need no lock, and an interrupted writer leaves nothing that counts.
  * 2. One writer at a time, by a lock on the file "lock" that ends with its process.
  * 3. `files` ends before the first that is missing, damaged in its index, or another backup's.
+ * 4. A writer stops once its lock, its first file or its last is no longer in the directory.
  */
 #ifndef CAIRN_CLIENT_BACKUP_CHAIN_H
 #define CAIRN_CLIENT_BACKUP_CHAIN_H
@@ -13,7 +14,7 @@
 #include "client/backup/backup_file.h"
 
 struct backup_chain {
-    const char *dir, *partial;
+    const char *dir, *partial, *lock;
     int lock_fd;
     struct arena arena;
     struct backup_file **files;

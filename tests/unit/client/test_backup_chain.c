@@ -66,7 +66,7 @@ static void remove_chain(struct backup_chain *chain)
 {
     for (size_t i = 0; i < chain->n_files; i++)
         unlink(chain->files[i]->path);
-    unlink(arena_printf(&chain->arena, "%s/lock", dir));
+    unlink(chain->lock);
     backup_chain_close(chain);
     assert_int_equal(rmdir(dir), 0);
 }
@@ -148,6 +148,24 @@ static void test_lost_and_cut(void **state)
     remove_chain(&chain);
 }
 
+static void test_tidied_under_a_writer(void **state)
+{
+    for (int i = 0; i < 3; i++) {
+        struct backup_chain chain;
+        struct backup_file file = {0};
+        struct err err;
+        make_chain(&chain, 2);
+        assert_int_equal(backup_chain_begin(&chain, &file, &err), 0);
+        unlink(i < 2 ? chain.files[i]->path : chain.lock);
+        assert_int_equal(backup_chain_commit(&chain, &err), ERR_IO_ERROR);
+        backup_chain_end(&chain, &file);
+        assert_int_equal(backup_chain_begin(&chain, &file, &err), ERR_IO_ERROR);
+        /* Without the lock it may be another writer's. */
+        assert_int_equal(unlink(chain.partial) == 0, i == 2);
+        remove_chain(&chain);
+    }
+}
+
 static void test_typed_moments(void **state)
 {
     static const char *const same[] = {
@@ -170,9 +188,8 @@ static void test_typed_moments(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_moment),
-        cmocka_unit_test(test_every_byte),
-        cmocka_unit_test(test_lost_and_cut),
+        cmocka_unit_test(test_every_moment),  cmocka_unit_test(test_every_byte),
+        cmocka_unit_test(test_lost_and_cut),  cmocka_unit_test(test_tidied_under_a_writer),
         cmocka_unit_test(test_typed_moments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
