@@ -6,7 +6,8 @@
  * (u8); another form takes another number. Integers are little endian; range, page and versions are
  * those of history.h.
  *
- *     HELLO    nothing                             -> cluster (sized text), u32 level (rpc.h)
+ *     HELLO    nothing                             -> cluster (sized text), u32 level (rpc.h),
+ *                                                     u64 ts of the node's start
  *     OPEN     u64 floor (0: ts), u64 ts (0: now)  -> u64 ts, u64 from, table x n
  *     READ     u64 storage, u16 shard, range       -> page
  *

@@ -4,6 +4,10 @@
  * to page. By its *history*: the leader still has every version since the last file, and sends just
  * those. Or by *comparing*: tombstones may have been collected, so it sends the rows that are newer
  * and the keys of the others; a key that only the backup has was deleted.
+ *
+ * History does not tell of writes that the cluster has lost (--recover, --accept-loss, stores put
+ * back from a snapshot). No node runs through such a loss, so history is trusted only through one
+ * that has run since the last file.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -28,7 +32,7 @@ struct round {
     struct backup_writer writer;
     struct buf tables; /* as OPEN lists them */
     uint32_t n_tables;
-    char lost[200]; /* a table that DDL was quicker at */
+    char lost[200]; /* a table that DDL or a restart was quicker at */
     uint64_t shown_us;
 };
 
@@ -48,6 +52,11 @@ static void sleep_us(uint64_t us)
 }
 
 /* ---- asking, of whichever node is there ---- */
+
+static void note_lost(struct round *r, const struct shard *s)
+{
+    snprintf(r->lost, sizeof r->lost, "%s", *s->table->name ? s->table->name : "the catalog");
+}
 
 static int ask_open(struct round *r, struct err *err)
 {
@@ -82,6 +91,8 @@ static int ask_patiently(struct round *r, const struct shard *s, struct err *err
             rc = ask_open(r, err);
         if (!rc && s)
             rc = ask_page(r, s, err);
+        if (!rc && s && r->job->link.boot_ts > r->file.ts)
+            note_lost(r, s);
         if (!rc || (r->is_archive ? is_stopping : backup_clock_us() > until))
             break;
         backup_progress(&r->shown_us, "waiting for the cluster: %s", err->message);
@@ -169,7 +180,7 @@ static int copy_pages(struct round *r, struct shard *s, struct err *err)
         if (flags & HISTORY_COLLECTED)
             s->range.floor = r->file.from = r->file.ts;
         if (flags & (HISTORY_NARROWED | HISTORY_DROPPED))
-            snprintf(r->lost, sizeof r->lost, "%s", s->table->name);
+            note_lost(r, s);
         if (take_page(r, s, flags, &in, err))
             return err->code;
         backup_progress(&r->shown_us, "%llu rows, %s written; reading %s",
@@ -220,7 +231,8 @@ static int open_round(struct round *r, struct err *err)
     r->file.from = buf_take_le64(&in);
     r->file.level = link->level;
     snprintf(r->file.cluster, sizeof r->file.cluster, "%s", link->cluster);
-    r->floor = r->floor ? r->floor : r->file.ts;
+    if (!r->floor || link->boot_ts > r->floor)
+        r->floor = r->file.from = r->file.ts;
     buf_put(&r->tables, in.at, buf_reader_left(&in));
     while (backup_table_take(&in, &table))
         r->n_tables += *table.name != 0;

@@ -110,6 +110,7 @@ static int greet(struct backup_link *l, struct err *err)
     struct buf_reader in = buf_reader_of(l->answer.data, l->answer.len);
     const uint8_t *cluster = buf_take_sized(&in, &len);
     l->level = buf_take_le32(&in);
+    l->boot_ts = buf_take_le64(&in);
     if (in.bad || len != strlen(l->cluster) || memcmp(cluster, l->cluster, len) != 0)
         return err_set(err, ERR_CONNECTION_FAILURE, "from here, %s:%s is a node of another cluster",
                        PQhost(l->conn), PQport(l->conn));

@@ -8,6 +8,7 @@
 
 #include "base/backup_wire.h"
 #include "base/buf.h"
+#include "base/hlc.h"
 
 struct backup_link {
     /* Whom to call. Nodes are taken in turn; one of another cluster is passed over. */
@@ -20,8 +21,9 @@ struct backup_link {
     int silence_ms_max;
 
     struct pg_conn *conn;
-    uint32_t level; /* of the node */
-    bool awaits;    /* an answer */
+    uint32_t level;   /* of the node */
+    hlc_time boot_ts; /* when it started */
+    bool awaits;      /* an answer */
     struct buf request, answer;
 };
 

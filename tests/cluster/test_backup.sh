@@ -147,6 +147,27 @@ check "transactions of several groups are whole" "0|0" \
 new_cluster 1
 ends 0 'restored as of' restore "$HERE/format-1"
 check "format 1" "$(cat "$HERE/format-1.out")" "$(look)"
+
+# The store is put back to an older state under an archive.
+new_cluster 1
+q "CREATE TABLE kept AS SELECT 1 AS a"
+stop_cluster
+cp -r "$DIR/nodes" "$DIR/older"
+start_node 1
+eventually q "TABLE kept"
+q "INSERT INTO kept VALUES (2)"
+moment >/dev/null
+begin backup archive "$DIR/across" --every 0.2 --url "$(node_http 1)"
+await has_lines 1
+stop_node 1
+rm -r "$DIR/nodes"
+mv "$DIR/older" "$DIR/nodes"
+start_node 1
+eventually q "TABLE kept"
+await_round
+kill -TERM "$CTL"
+finish_beside "an archive across lost writes"
+ends 0 ': 1 rows' restore "$DIR/across" --table kept --as kept2
 stop_cluster
 ends 1 'no node answered' restore "$BAK"
 end_rounds
