@@ -2,8 +2,10 @@
 
 #include "base/row.h"
 #include "base/task.h"
+#include "planner/catalog/physical.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
+#include "types/type/type.h"
 
 enum { COLUMN_BODY = 3, KEY_BYTES = 32, TICK_OBJECT = 100 };
 
@@ -54,6 +56,40 @@ static int add_object(struct backup_view *view, struct cat_object *obj, struct e
     return 0;
 }
 
+static bool has_column(const struct cat_relation *r, int32_t attnum)
+{
+    const struct cat_column *c = cat_column_at(r, attnum);
+    return c && !c->dropped;
+}
+
+static bool is_sound_index(const struct cat_relation *r, const struct cat_index *x)
+{
+    for (uint32_t i = 0; i < x->n_keys; i++)
+        if (x->keys[i].attnum ? !has_column(r, x->keys[i].attnum) : !x->keys[i].expr)
+            return false;
+    for (uint32_t i = 0; i < x->n_include; i++)
+        if (!has_column(r, x->include[i]))
+            return false;
+    return x->n_keys && (!x->primary || x == r->indexes);
+}
+
+bool backup_view_is_sound(const struct cat_relation *r)
+{
+    if (!r->schema)
+        return r->kind != 'r' && (r->kind != 'S' || r->sequence);
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        const struct cat_column *c = &r->columns[i];
+        bool has_type = c->dropped || c->type_oid >= CATALOG_OID_FIRST || type_info(c->type_oid);
+        if (!has_type || c->attnum <= (i ? c[-1].attnum : 0) || c->attnum >= CATALOG_ROWID)
+            return false;
+    }
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (!is_sound_index(r, &r->indexes[i]))
+            return false;
+    return r->kind == 'r' && r->schema->id > CATALOG_SEQUENCE &&
+           r->hidden_rowid == !phys_primary(r);
+}
+
 int backup_view_add(struct task *task, struct backup_view *view, struct buf_reader *versions,
                     struct err *err)
 {
@@ -62,7 +98,9 @@ int backup_view_add(struct task *task, struct backup_view *view, struct buf_read
     while (!rc && history_take(versions, &v)) {
         struct cat_object *obj = NULL;
         rc = decode_object(task, &v, &obj, err);
-        if (obj)
+        if (obj && obj->relation && !backup_view_is_sound(obj->relation))
+            rc = fail_malformed(err);
+        else if (obj)
             rc = add_object(view, obj, err);
         cat_object_unref(obj);
     }

@@ -16,7 +16,9 @@ struct backup_view {
 void backup_view_init(struct backup_view *view);
 /* Empty again, and without memory. */
 void backup_view_clear(struct task *task, struct backup_view *view);
-/* versions: one an object. */
+/* Do its kind, columns and indexes fit each other, as all that builds and fills tables believes? */
+bool backup_view_is_sound(const struct cat_relation *r);
+/* versions: one an object. XX001 unless relations are sound. */
 int backup_view_add(struct task *task, struct backup_view *view, struct buf_reader *versions,
                     struct err *err) MUST_CHECK;
 /* The objects as of ts. *from: when, at or after floor, a table or a column last went. */
