@@ -151,6 +151,8 @@ static void dump_ours(struct side *s)
     }
     const struct func_info *f = func_table(&n);
     for (uint32_t i = 0; i < n; i++) {
+        if (strncmp(f[i].name, "cairn_", 6) == 0)
+            continue; /* our own */
         int at = snprintf(line, sizeof line, "func %u %s %c %c %s %s %u %u %u %u", f[i].oid,
                           f[i].name, f[i].kind, f[i].volatility, yes(f[i].flags & FUNC_STRICT),
                           yes(f[i].flags & FUNC_RETSET), f[i].variadic, f[i].result, f[i].n_args,
