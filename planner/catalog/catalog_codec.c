@@ -153,6 +153,16 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         (void)!kv_schema_decode(x->schema.data, x->schema.len, arena, &out->schema, &ignored);
 }
 
+static bool has_columns_of(const struct cat_relation *r, const struct cat_index *x)
+{
+    for (uint32_t i = 0; i < x->n_keys + x->n_include; i++) {
+        int32_t attnum = i < x->n_keys ? x->keys[i].attnum : x->include[i - x->n_keys];
+        if (!cat_column_at(r, attnum))
+            return false;
+    }
+    return true;
+}
+
 static void restore_schema(struct arena *arena, const struct cat_relation *r, struct cat_index *x)
 {
     const struct kv_schema *table = r->schema;
@@ -319,9 +329,14 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
         if (rc)
             return rc;
     }
-    for (uint32_t i = 0; i < rel->n_indexes; i++)
-        if (!rel->indexes[i].schema && rel->schema && r->indexes[i]->schema.len)
-            restore_schema(arena, rel, &rel->indexes[i]);
+    for (uint32_t i = 0; i < rel->n_indexes; i++) {
+        if (rel->indexes[i].schema || !rel->schema || !r->indexes[i]->schema.len)
+            continue;
+        const struct cat_index *primary = phys_primary(rel);
+        if (!has_columns_of(rel, &rel->indexes[i]) || (primary && !has_columns_of(rel, primary)))
+            return err_set(err, ERR_DATA_CORRUPTED, "an index names a column that its table lacks");
+        restore_schema(arena, rel, &rel->indexes[i]);
+    }
     *out = rel;
     return 0;
 }
