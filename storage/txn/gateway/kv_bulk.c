@@ -32,7 +32,7 @@ static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
 static int send_bulk(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                      uint32_t filling, struct bulk *bulk, uint8_t *results, struct err *err)
 {
-    struct buf body = {0}, bytes = {0};
+    struct buf body = {.task = task}, bytes = {0};
     struct txn_result result = {0};
     struct txn_call call;
     assert(bulk->n && filling);
@@ -113,8 +113,10 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
         struct bulk *bulk =
             find_bulk(bulks, &n, kv_group_of(txn->kv, schema, shard), write->n_rows, &arena);
         bulk->body.task = task;
+        size_t before = bulk->body.len;
         put_bulk_row(write, i, shard, bulk);
-        if (bulk->body.len >= BULK_BYTES)
+        code = kv_check_row_size(bulk->body.len - before, err);
+        if (!code && bulk->body.len >= BULK_BYTES)
             code = send_bulk(task, txn, p->schema, p->bulk_seq, bulk, results, err);
     }
     for (uint32_t i = 0; i < n; i++) {

@@ -184,6 +184,15 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     return code;
 }
 
+int kv_check_row_size(uint64_t size_bytes, struct err *err)
+{
+    const uint64_t most = GROUP_COMMAND_BYTES_MAX - (4 << 20);
+    if (size_bytes <= most)
+        return 0;
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "row is too big: size %llu, maximum size %llu",
+                   (unsigned long long)size_bytes, (unsigned long long)most);
+}
+
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id)
 {
     struct kv_private *p = txn->privates;

@@ -24,6 +24,8 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    const struct buf *body, const struct kv_read *read, struct txn_result *result,
                    struct err *err) MUST_CHECK;
+/* 54000 for a row that would not fit into one entry, with what may go there before it. */
+int kv_check_row_size(uint64_t size_bytes, struct err *err) MUST_CHECK;
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
 /* Table locks closed with a sequence number >= since are no longer counted on. */

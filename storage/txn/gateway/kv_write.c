@@ -128,7 +128,7 @@ static void put_row(const struct kv_write *write, uint32_t i, uint16_t shard, st
 
 enum { WIDE_ROW = 4096 }; /* a thousand of these are long */
 
-static int write_share(struct task *task, const struct share_work *work, const struct share *share,
+static int write_slice(struct task *task, const struct share_work *work, const struct share *share,
                        struct err *err)
 {
     struct kv_txn *txn = work->txn;
@@ -162,6 +162,46 @@ static int write_share(struct task *task, const struct share_work *work, const s
     buf_done(&body);
     buf_done(&result.body);
     return code;
+}
+
+/* Of its values that have no fixed size; all others together are small beside a request. */
+static uint64_t weigh_row(const struct kv_write *write, uint32_t row)
+{
+    uint64_t bytes = write->keys[row].len;
+    bool has_values = write->op == KV_INSERT || write->op == KV_PUT;
+    for (uint32_t c = 0, n = 0; has_values && c < write->schema->n_columns; c++) {
+        if (kv_schema_is_key(write->schema, c))
+            continue;
+        const struct vec *column = &write->columns[n++];
+        if (column->kind != PHYS_BYTES)
+            continue;
+        struct datum value = vec_datum(column, row);
+        bytes += value.null ? 0 : value.u.bytes.len;
+    }
+    return bytes;
+}
+
+/* A batch of long rows is more than a message or an entry holds. */
+static int write_share(struct task *task, const struct share_work *work, const struct share *share,
+                       struct err *err)
+{
+    enum { SLICE_BYTES = 8 << 20 };
+    struct share slice = {.group = share->group, .rows = share->rows, .shards = share->shards};
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < share->n; i++) {
+        uint64_t more = weigh_row(work->write, share->rows[i]);
+        int code = kv_check_row_size(more, err);
+        if (!code && slice.n && bytes + more > SLICE_BYTES) {
+            code = write_slice(task, work, &slice, err);
+            slice = (struct share){share->group, 0, share->rows + i, share->shards + i};
+            bytes = 0;
+        }
+        if (code)
+            return code;
+        slice.n++;
+        bytes += more;
+    }
+    return write_slice(task, work, &slice, err);
 }
 
 static int check_writable(struct kv_txn *txn, struct err *err)

@@ -66,6 +66,8 @@ static int send_once(struct task *task, struct kv *kv, node_id to, const struct 
     };
     int code = rpc_call(task, kv->rpc, &rpc, &reply, &lost);
     buf_done(&message);
+    if (code == ERR_PROGRAM_LIMIT_EXCEEDED) /* no other node would take it */
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s", lost.message);
     if (code) {
         *maybe = code != ERR_CONNECTION_DOES_NOT_EXIST;
         result->status = *maybe ? TXN_UNSURE : TXN_ELSEWHERE;
