@@ -452,9 +452,7 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
 {
     p->runtime = task_core(task)->runtime;
     int rc = p->config.dir->has_identity ? adopt_identity(task, p, err) : 0;
-    struct bootstrap_stand *stands = calloc(STORE_NODES_MAX, sizeof *stands);
-    if (!stands && !rc)
-        rc = err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    struct bootstrap_stand *stands = mem_zalloc(STORE_NODES_MAX, sizeof *stands);
     uint64_t wait_ms = WAIT_MS_MIN, complain_at = env_mono_ns(task->env) + COMPLAIN_MS * MS;
     bool done = false;
     while (!rc) {
@@ -468,7 +466,7 @@ int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
         complain_at += COMPLAIN_MS * MS;
         complain(p);
     }
-    for (uint32_t i = 0; stands && i < p->list.count; i++)
+    for (uint32_t i = 0; i < p->list.count; i++)
         if (stands[i].nonce != p->nonce &&
             memcmp(stands[i].cluster_id, p->config.dir->identity.cluster_id, 16) == 0)
             p->met |= node_set_of(stands[i].node_id);
