@@ -27,8 +27,10 @@ passed=0
 failed=0
 
 stop_cluster() {
-    # shellcheck disable=SC2086
-    [ -n "$DEMO_PID$STARTED" ] && kill -TERM $DEMO_PID $STARTED 2>/dev/null
+    # The id of a node that has ended may be somebody else's by now.
+    for p in $DEMO_PID $STARTED; do
+        grep -qs "^PPid:[[:space:]]*$$\$" "/proc/$p/status" && kill -TERM "$p" 2>/dev/null
+    done
     for p in $DEMO_PID $STARTED; do
         wait "$p" 2>/dev/null
     done
