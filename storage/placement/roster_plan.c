@@ -300,8 +300,10 @@ static int recommission(struct store_identity *id, const struct roster_sight *si
                         struct roster_outcome *out, struct err *err)
 {
     struct store_node *node = &id->nodes[out->node - 1];
-    for (uint32_t i = node->id; i < id->n_nodes && !node_set_has(sight->alive, node->id); i++) {
-        if (strcmp(id->nodes[i].rpc, node->rpc) != 0)
+    for (uint32_t i = node->id; i < id->n_nodes; i++) {
+        /* For a moment both seem alive: support outlasts its node. */
+        bool is_back = node_set_has(sight->alive, node->id) && !node_set_has(sight->alive, i + 1);
+        if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                 "node %u is down, and node %u has joined at its address since", node->id, i + 1);

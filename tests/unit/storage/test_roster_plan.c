@@ -128,6 +128,8 @@ static void test_disk_was_only_not_mounted(void **state)
     see(0xb, 0);
     assert_true(step());
     assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    see(0xf, 0);
+    assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     see(0x7, 0);
     assert_int_equal(order(ROSTER_DECOMMISSION, 4, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
     assert_int_equal(order(ROSTER_RECOMMISSION, 3, 0), 0);
