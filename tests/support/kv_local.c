@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "storage/kv_level.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"
 
@@ -302,6 +303,11 @@ static void open_gates(struct kv_txn *txn, uint32_t since)
             *at = (*at)->next;
         else
             at = &(*at)->next;
+}
+
+int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *err)
+{
+    return 0;
 }
 
 int kv_gates_known(struct kv *kv, struct err *err)

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "storage/kv_level.h"
+
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id)
 {
     if (!atomic_load(&kv->ready) || id > PLACE_DATA_GROUPS_MAX + 1)
@@ -34,17 +36,20 @@ void txn_background_done(struct kv *kv)
     assert(running); /* kv_node_stop waits for the last */
 }
 
-/* Programs of level 1 would stop at the log entry. */
-int kv_gates_known(struct kv *kv, struct err *err)
+int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *err)
 {
-    enum { KNOWN_SINCE = 2 };
     for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
-        uint32_t level = rpc_version_of(kv->rpc, node).level;
-        if (!level || level >= KNOWN_SINCE)
+        uint32_t known = rpc_version_of(kv->rpc, node).level;
+        if (!known || known >= level)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "cannot lock or change a table while node %u runs an older version of Cairn", node);
+                "cannot %s while node %u runs an older version of Cairn", what, node);
         return err_hint(err, "Upgrade that node first. Reading and writing rows goes on.");
     }
     return 0;
+}
+
+int kv_gates_known(struct kv *kv, struct err *err)
+{
+    return kv_level_known(kv, KV_LEVEL_GATES, "lock or change a table", err);
 }
