@@ -31,6 +31,7 @@ struct sorting {
     void *ctx;
     sort_tick_fn *tick;
     size_t moved; /* since the last tick */
+    bool over;
 };
 
 static void note_moved(struct sorting *s, size_t n)
@@ -39,8 +40,8 @@ static void note_moved(struct sorting *s, size_t n)
     if (s->moved < TICK_ELEMENTS)
         return;
     s->moved = 0;
-    if (s->tick)
-        s->tick(TICK_UNITS);
+    if (s->tick && s->tick(TICK_UNITS))
+        s->over = true;
 }
 
 static void move_run(struct sorting *s, void **to, void **from, size_t n)
@@ -69,17 +70,19 @@ static void merge_runs(struct sorting *s, void **from, void **to, size_t lo, siz
 
 static void sort_runs(struct sorting *s, void **items, size_t count, void **scratch)
 {
-    for (size_t lo = 0; lo < count; lo += RUN) {
+    for (size_t lo = 0; lo < count && !s->over; lo += RUN) {
         insert_run(items + lo, count - lo < RUN ? count - lo : RUN, s->compare, s->ctx);
         note_moved(s, RUN);
     }
     void **from = items, **to = scratch;
     for (size_t width = RUN; width < count; width *= 2) {
-        for (size_t lo = 0; lo < count; lo += 2 * width) {
+        for (size_t lo = 0; lo < count && !s->over; lo += 2 * width) {
             size_t mid = lo + width < count ? lo + width : count;
             size_t hi = mid + width < count ? mid + width : count;
             merge_runs(s, from, to, lo, mid, hi);
         }
+        if (s->over)
+            break; /* `from` is whole */
         void **swap = from;
         from = to;
         to = swap;
@@ -116,11 +119,12 @@ void sort_stable(void *items, size_t count, size_t size, sort_compare_fn *compar
     }
     sort_runs(&s, pointers, count, pointers + count);
     char *out = mem_alloc(count * size);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !s.over; i++) {
         memcpy(out + i * size, pointers[i], size);
         note_moved(&s, 1);
     }
-    for (size_t i = 0; i < count; i += TICK_ELEMENTS) {
+    bool whole = !s.over; /* once begun, the way back is gone to its end */
+    for (size_t i = 0; i < count && whole; i += TICK_ELEMENTS) {
         size_t part = count - i < TICK_ELEMENTS ? count - i : TICK_ELEMENTS;
         memcpy(bytes + i * size, out + i * size, part * size);
         note_moved(&s, part);

@@ -6,18 +6,20 @@
  * returns <0, 0, >0 and must be a total order; equal elements keep their order.
  *
  * Who sorts what a user decides the size of says how to give way: compare does it for comparing,
- * tick for moving (compute_over and compute_tick of compute.h). Others pass NULL.
+ * tick for moving (both by compute_over of compute.h). Others pass NULL.
  */
 #ifndef CAIRN_BASE_SORT_H
 #define CAIRN_BASE_SORT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 typedef int sort_compare_fn(const void *a, const void *b, void *ctx);
 
-/* Work done, in units of task.h. */
-typedef void sort_tick_fn(uint32_t units);
+/* Work done, in units of task.h. True: nobody wants the result any more. The sort then ends soon,
+ * with every item there once, in any order. */
+typedef bool sort_tick_fn(uint32_t units);
 
 void sort_stable(void *items, size_t count, size_t size, sort_compare_fn *compare, void *ctx,
                  sort_tick_fn *tick);

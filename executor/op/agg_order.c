@@ -80,7 +80,7 @@ int agg_order_step(struct agg_order *o, const struct agg_call *call, uint32_t at
     struct arena scratch;
     int rc = 0;
     arena_init(&scratch, call->arena->account);
-    sort_stable(o->rows, o->n, sizeof *o->rows, compare_rows, NULL, compute_tick);
+    sort_stable(o->rows, o->n, sizeof *o->rows, compare_rows, NULL, compute_over);
     for (size_t i = 0; rc == 0 && i < o->n; i += BATCH_ROWS) {
         uint32_t n = o->n - i < BATCH_ROWS ? (uint32_t)(o->n - i) : BATCH_ROWS;
         rc = step_rows(o->rows + i, n, call, at, &scratch, err);

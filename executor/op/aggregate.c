@@ -365,6 +365,7 @@ static int put_results(struct agg_op *a, uint32_t from, uint32_t n, struct batch
 {
     const struct plan_col *cols = plan_at(&a->op.x->plan->plan, a->op.plan->cols, struct plan_col);
     for (uint32_t k = 0; k < a->n_groups; k++) {
+        compute_tick(n / 4 + 1);
         vec_alloc(&out->cols[k], (enum phys_kind)cols[k].kind, n, out->arena);
         for (uint32_t i = 0; i < n; i++)
             vec_put_value(&out->cols[k], i, cols[k].type_oid,
@@ -372,6 +373,7 @@ static int put_results(struct agg_op *a, uint32_t from, uint32_t n, struct batch
     }
     for (uint32_t c = 0; c < a->n_calls; c++) {
         struct vec *v = &out->cols[a->n_groups + c];
+        compute_tick(n / 4 + 1);
         if (a->plan->mode == PLAN_AGG_PARTIAL) {
             agg_serialise(&a->calls[c].call, a->states + from, a->calls[c].at, n, v, out->arena);
             continue;

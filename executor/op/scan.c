@@ -207,7 +207,7 @@ static int make_spans(struct scan_op *s, struct err *err)
     for (uint32_t i = 0; i < made; i++)
         all[i].base = s->bytes.data;
     if (made > 1)
-        sort_stable(all, made, sizeof *all, compare_spans, NULL, compute_tick);
+        sort_stable(all, made, sizeof *all, compare_spans, NULL, compute_over);
     struct kv_span *spans = arena_array(&s->arena, struct kv_span, made + 1);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < made; i++) {

@@ -105,7 +105,7 @@ static int shrink(struct sort_op *s, struct err *err)
 {
     if (!s->keep || s->n < s->keep * 2 + 8192)
         return 0;
-    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_tick);
+    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_over);
     struct batch_list old = s->store;
     struct sort_row *rows = s->rows;
     struct arena keys = s->keys;
@@ -185,7 +185,7 @@ static int write_run(struct sort_op *s, struct err *err)
     uint32_t block = fit < 1 ? 1 : fit > BATCH_ROWS ? BATCH_ROWS : (uint32_t)fit;
     struct spill *run = spill_create(s->op.x);
     int rc = 0;
-    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_tick);
+    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_over);
     for (uint64_t i = 0; rc == 0 && i < s->n; i += block) {
         uint32_t n = s->n - i < block ? (uint32_t)(s->n - i) : block;
         struct batch *b = pick_rows(s, s->rows + i, n, true);
@@ -222,7 +222,7 @@ static int fill_sort(struct sort_op *s, struct err *err)
         rc = write_run(s, err);
     if (rc)
         return rc;
-    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_tick);
+    sort_stable(s->rows, s->n, sizeof *s->rows, compare_rows, NULL, compute_over);
     s->op.actual.memory_bytes = s->keys.total_bytes + s->n * sizeof *s->rows;
     s->sorted = true;
     return 0;

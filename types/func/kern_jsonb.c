@@ -120,7 +120,7 @@ uint32_t json_sort_names(struct array names, struct arena *arena, struct bytes_v
     while (array_next(&names, &name))
         if (!name.null)
             sorted[all++] = name.u.bytes;
-    sort_stable(sorted, all, sizeof *sorted, order_names, NULL, compute_tick);
+    sort_stable(sorted, all, sizeof *sorted, order_names, NULL, compute_over);
     for (uint32_t i = 0; i < all; i++) {
         compute_tick(1);
         if (n == 0 || view_compare(&sorted[n - 1], &sorted[i]) != 0)

@@ -69,9 +69,9 @@ static int merge_objects(struct func_call *call, uint32_t row, struct jsonb a, s
     for (int side = 0; side < 2; side++) {
         uint32_t n;
         struct jsonb_value *items = take_items(side ? b : a, 0, arena, &n);
-        for (uint32_t i = 0; i < 2 * n; i++) {
+        for (uint32_t i = 0; i < 2 * n && !compute_over(1); i += 2) {
             jsonb_build_add(&out, &items[i]);
-            compute_byte(i);
+            jsonb_build_add(&out, &items[i + 1]);
         }
     }
     int rc = jsonb_build_end(&out, err);

@@ -387,7 +387,7 @@ static void sort_items(const struct contain *c, struct buf *out)
         struct jsonb item = jsonb_item(c->a, i);
         buf_put(out, &item, sizeof item);
     }
-    sort_stable(out->data, n, sizeof(struct jsonb), order_items, NULL, compute_tick);
+    sort_stable(out->data, n, sizeof(struct jsonb), order_items, NULL, compute_over);
 }
 
 static int contain_item(const struct contain *c, const struct buf *sorted, struct jsonb want)

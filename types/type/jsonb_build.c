@@ -213,9 +213,8 @@ static uint32_t order_pairs(const struct pair *pairs, uint32_t n, struct pair *o
         order[i] = &pairs[i];
         compute_byte(i);
     }
-    sort_pointers((void **)order, n, compare_pairs, NULL, compute_tick);
-    for (uint32_t i = 0; i < n; i++) {
-        compute_tick(1);
+    sort_pointers((void **)order, n, compare_pairs, NULL, compute_over);
+    for (uint32_t i = 0; i < n && !compute_over(1); i++) {
         const struct jsonb_value *key = &order[i]->key, *last = kept ? &out[kept - 1].key : NULL;
         if (!last || last->len != key->len || (key->len && memcmp(last->at, key->at, key->len)))
             out[kept++] = *order[i];

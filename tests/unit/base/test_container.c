@@ -133,12 +133,12 @@ static void test_sort(void **state)
     }
 }
 
-static size_t ticks;
+static size_t ticks, ticks_wanted = SIZE_MAX;
 
-static void count_tick(uint32_t units)
+static bool count_tick(uint32_t units)
 {
     assert_in_range(units, 1, 10000);
-    ticks++;
+    return ++ticks > ticks_wanted;
 }
 
 /* Runs in order are moved without a comparison: it is told all the same, piece by piece. */
@@ -157,6 +157,34 @@ static void test_sort_gives_way(void **state)
     assert_int_equal(rows[0].at, N - 1);
     assert_int_equal(rows[N - 1].at, N - 2);
     assert_true(ticks >= 10 * (N / PIECE));
+    free(rows);
+}
+
+/* Broken off at any moment, it compares little more and loses no item. */
+static void test_sort_ends_early(void **state)
+{
+    enum { N = 30000 };
+    struct row *rows = mem_alloc(N * sizeof *rows);
+    void **pointers = mem_alloc(N * sizeof *pointers);
+    for (ticks_wanted = 0; ticks_wanted < 60; ticks_wanted++) {
+        uint8_t seen[N] = {0};
+        size_t calls = 0;
+        for (uint32_t i = 0; i < N; i++) {
+            rows[i] = (struct row){i * 7919 % N, i};
+            pointers[i] = &rows[i];
+        }
+        ticks = 0;
+        sort_stable(rows, N, sizeof *rows, compare_rows, &calls, count_tick);
+        ticks = 0;
+        sort_pointers(pointers, N, compare_rows, &calls, count_tick);
+        assert_true(ticks_wanted > 0 || calls < N);
+        for (uint32_t i = 0; i < N; i++)
+            seen[((struct row *)pointers[i])->at]++;
+        for (uint32_t i = 0; i < N; i++)
+            assert_int_equal(seen[i], 1);
+    }
+    ticks_wanted = SIZE_MAX;
+    free(pointers);
     free(rows);
 }
 
@@ -189,6 +217,7 @@ int main(void)
                                        cmocka_unit_test(test_list),
                                        cmocka_unit_test(test_sort),
                                        cmocka_unit_test(test_sort_gives_way),
+        cmocka_unit_test(test_sort_ends_early),
                                        cmocka_unit_test(test_prng)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
