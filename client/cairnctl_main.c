@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "client/backup/backup_text.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_backup.h"
 #include "client/cairnctl_cluster.h"
 #include "client/cairnctl_json.h"
-#include "client/cairnctl_node.h"
+#include "client/cairnctl_order.h"
 #include "client/cairnsql_print.h"
 
 static const char usage[] =
@@ -27,24 +27,27 @@ static const char usage[] =
     "  cairnctl node replace N         the same for a dead one, as soon as a node can take them\n"
     "  cairnctl node recommission N    takes each of these back, until the node has left\n"
     "                                  A node is added by starting it: cairnd start --join\n"
+    "  cairnctl upgrade check          which versions run, and whether it can be finalised\n"
+    "  cairnctl upgrade finalize       new features from now on, and no way back\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
     "\n"
     "  --url ADDRESS[,ADDRESS...]      http address of any node (cairnd start --http); the first "
     "that answers is\n"
     "                                  taken. Default: $CAIRN_URL, else http://127.0.0.1:7480\n"
     "  --plain                         rows alone, fields parted by tabs: for scripts\n"
-    "  --json                          the answer of the first node as it came\n"
+    "  --json                          the answer or the error as a line of JSON\n"
     "  --dry-run                       say what would be done, or why not, and do nothing\n"
-    "  --wait                          tell how it goes until it is done\n"
+    "  --wait                          tell how it goes until it is done; status: until healthy\n"
+    "  --timeout SECONDS               but no longer; the exit status says how it stands then\n"
     "\n"
-    "Exit status of status\n"
+    "Exit status of status (with --json and no --wait: 0 or 1, the rest is in \"verdict\")\n"
     "  0  healthy: every node up, every replica in place\n"
     "  1  no node answered\n"
     "  2  wrong arguments\n"
     "  3  degraded: everything is served, a node or a replica is missing\n"
     "  4  unavailable: a group has no leader or no quorum and its tables cannot be used, or most "
     "nodes refuse work\n"
-    "Of what changes something: 0 done, 1, 2 and 4 as above, 5 refused, 6 under way\n"
+    "Of the other commands: 0 done, 1, 2 and 4 as above, 5 refused, 6 under way\n"
     "\n"
     "Words\n"
     "  node     one cairnd process with its store\n"
@@ -54,18 +57,20 @@ static const char usage[] =
     "\n"
     "Examples\n"
     "  cairnctl status --url http://127.0.0.1:7632            the first node of `cairnd demo`\n"
-    "  until cairnctl status >/dev/null; do sleep 1; done     wait until all is well\n"
+    "  cairnctl status --wait --timeout 60                    wait until all is well\n"
     "  cairnctl tablet ls orders --plain | cut -f5 | sort -u  nodes that lead a part of orders\n";
 
 struct options {
     const char *url, *table;
     bool plain, json, dry_run, wait;
-    struct ctl_order order; /* of `node` */
+    const char *timeout;
+    uint64_t until_ms;      /* of --wait */
+    struct ctl_order order; /* of `node` and `upgrade` */
 };
 
 /* ---- asking ---- */
 
-enum { ROUNDS_MAX = 10, ROUND_MS = 100 };
+enum { ROUNDS_MAX = 10, ROUND_MS = 100, LOOK_AGAIN_MS = 250 };
 
 /* What nodes answered: kept until the end, since the cluster points into it. */
 struct answers {
@@ -89,23 +94,18 @@ static void free_answers(struct answers *a)
     free(a->items);
 }
 
-/* The first of the addresses that answers; complains about each when none does. */
-static const char *ask_first(const char *urls, struct buf *in, char address[CTL_ADDRESS_BYTES])
+/* The first of the addresses that answers; NULL: none, and a complaint about each. */
+static const char *ask_first(const char *urls, struct buf *in, char address[CTL_ADDRESS_BYTES],
+                             struct buf *complaints)
 {
-    char complaints[2000] = "";
     for (const char *at = urls; *at; at += strcspn(at, ","), at += *at == ',') {
         char why[200];
         snprintf(address, CTL_ADDRESS_BYTES, "%.*s", (int)strcspn(at, ","), at);
         const char *status = ctl_ask(address, "/status", in, why);
         if (status)
             return status;
-        size_t len = strlen(complaints);
-        snprintf(complaints + len, sizeof complaints - len, "cairnctl: %s: %s\n", address, why);
+        buf_printf(complaints, "%s: %s; ", address, why);
     }
-    fprintf(stderr,
-            "%scairnctl: no node answered; name the http address of one that runs with --url "
-            "http://HOST:PORT\n",
-            complaints);
     return NULL;
 }
 
@@ -138,7 +138,7 @@ static void look_at(struct ctl_cluster *c, const char *first, struct answers *an
         }
         if (!again)
             break;
-        nanosleep(&(struct timespec){.tv_nsec = ROUND_MS * 1000000L}, NULL);
+        ctl_sleep_ms(ROUND_MS);
     }
     cluster_judge(c);
 }
@@ -454,9 +454,30 @@ static void print_tables(const struct ctl_cluster *c, const struct options *o)
         print_sheet(&s, o);
 }
 
-static int run_status(const struct ctl_cluster *c, const struct options *o)
+static enum ctl_exit exit_of(const struct ctl_cluster *c)
 {
-    if (o->plain) {
+    return c->state == CTL_OK         ? CTL_DONE
+           : c->state == CTL_DEGRADED ? CTL_NOT_HEALTHY
+                                      : CTL_UNAVAILABLE;
+}
+
+/* The first node's answer with the verdict on all of them; the object stays open. */
+static void begin_json(const struct ctl_cluster *c, const char *first)
+{
+    static const char *const states[] = {"healthy", "degraded", "unavailable"};
+    const char *end = strrchr(first, '}');
+    printf("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":", end ? (int)(end - first) : 0, first,
+           states[c->state]);
+    backup_text_print_json(c->summary);
+    printf("}");
+}
+
+static int run_status(const struct ctl_cluster *c, const char *first, const struct options *o)
+{
+    if (o->json) {
+        begin_json(c, first);
+        printf("}\n");
+    } else if (o->plain) {
         printf("%s\n", c->summary);
     } else {
         printf("%s\ncluster %s, version %s\n\n", c->summary, c->id, c->version);
@@ -465,9 +486,7 @@ static int run_status(const struct ctl_cluster *c, const struct options *o)
         print_groups(c, o);
         print_tables(c, o);
     }
-    return c->state == CTL_OK         ? CTL_DONE
-           : c->state == CTL_DEGRADED ? CTL_NOT_HEALTHY
-                                      : CTL_UNAVAILABLE;
+    return o->json && !o->wait ? CTL_DONE : exit_of(c);
 }
 
 /* ---- tablet ls ---- */
@@ -478,6 +497,30 @@ static bool is_meant(const struct part *p, const char *name)
     snprintf(full, sizeof full, "%s.%s", p->schema, p->table);
     return !name || strcmp(name, p->table) == 0 || strcmp(name, p->index) == 0 ||
            strcmp(name, full) == 0;
+}
+
+static int print_tablets_json(const struct ctl_cluster *c, const char *first, const char *table)
+{
+    size_t n, shown = 0;
+    struct part *parts = list_parts(c, &n);
+    begin_json(c, first);
+    printf(",\"tablets\":[");
+    for (size_t i = 0; i < n; i++) {
+        const struct part *p = &parts[i];
+        char name[CELL + 64];
+        if (!is_meant(p, table))
+            continue;
+        printf("%s{\"table\":", shown++ ? "," : "");
+        backup_text_print_json(table_name(p, name));
+        printf(",\"index\":");
+        backup_text_print_json(p->index);
+        printf(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu}",
+               (unsigned long long)p->shard, p->group->id, p->group->leader,
+               (unsigned long long)p->rows, (unsigned long long)p->bytes);
+    }
+    printf("]}\n");
+    free(parts);
+    return CTL_DONE;
 }
 
 static int run_tablets(const struct ctl_cluster *c, const struct options *o)
@@ -533,6 +576,10 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
             o->url = argv[++i];
         else if (strncmp(argv[i], "--url=", 6) == 0)
             o->url = argv[i] + 6;
+        else if (strcmp(argv[i], "--timeout") == 0)
+            o->timeout = i + 1 < argc ? argv[++i] : "";
+        else if (strncmp(argv[i], "--timeout=", 10) == 0)
+            o->timeout = argv[i] + 10;
         else if (argv[i][0] == '-')
             return complain(strcmp(argv[i], "--url") ? "unknown option"
                                                      : "an address is missing after",
@@ -545,53 +592,136 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
     return 0;
 }
 
-static int ask_and_print(const struct options *o, bool tablets, struct answers *answers)
+static int read_timeout(struct options *o)
 {
-    static struct ctl_cluster cluster;
-    const char *first = ask_first(ctl_ask_urls(o->url), add_answer(answers), cluster.url);
-    if (!first)
-        return CTL_NO_ANSWER;
-    if (o->json && !o->order.verb) {
-        fputs(first, stdout);
+    char *end;
+    o->until_ms = UINT64_MAX;
+    if (!o->timeout)
         return 0;
+    double seconds = strtod(o->timeout, &end);
+    if (!o->wait || end == o->timeout || *end || !(seconds >= 0 && seconds < 1e9))
+        return complain("--timeout goes with --wait, and takes seconds:", o->timeout);
+    o->until_ms = ctl_clock_ms() + (uint64_t)(seconds * 1000);
+    return 0;
+}
+
+/* ---- running ---- */
+
+/* One look at the cluster. */
+struct look {
+    struct ctl_cluster cluster;
+    struct answers answers;
+    const char *first; /* NULL: nobody answered */
+    bool has_joined;
+    struct buf complaints;
+};
+
+static void look_done(struct look *l)
+{
+    cluster_done(&l->cluster);
+    free_answers(&l->answers);
+    buf_done(&l->complaints);
+    memset(l, 0, sizeof *l);
+}
+
+/* An order needs a node; `status` and `tablet ls` wait for health. */
+static bool take_look(const struct options *o, struct look *l)
+{
+    l->first =
+        ask_first(ctl_ask_urls(o->url), add_answer(&l->answers), l->cluster.url, &l->complaints);
+    l->has_joined = l->first && cluster_learn(&l->cluster, l->first);
+    if (!l->has_joined || o->order.verb)
+        return l->has_joined;
+    look_at(&l->cluster, l->first, &l->answers);
+    return l->cluster.state == CTL_OK;
+}
+
+static int report_no_cluster(const struct options *o, struct look *l)
+{
+    if (!l->first) {
+        buf_put(&l->complaints, "no node answered", sizeof "no node answered");
+        ctl_print_error((const char *)l->complaints.data,
+                        "Name the http address of one that runs with --url http://HOST:PORT.",
+                        "08006", o->json);
+        return CTL_NO_ANSWER;
     }
-    if (!cluster_learn(&cluster, first)) {
-        fprintf(stderr,
-                "cairnctl: the node is up but has not joined its cluster yet (are enough of "
-                "the others running?)\n");
-        char text[500];
-        const char *list = json_member(first, "troubles");
-        for (const char *t = json_next(list, NULL); t; t = json_next(list, t))
-            fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
-        return CTL_UNAVAILABLE;
+    if (o->json && !o->order.verb) {
+        fputs(l->first, stdout);
+        return o->wait ? CTL_UNAVAILABLE : CTL_DONE;
     }
-    if (o->order.verb)
-        return ctl_node_order(&cluster, &o->order);
-    look_at(&cluster, first, answers);
-    int rc = tablets ? run_tablets(&cluster, o) : run_status(&cluster, o);
-    cluster_done(&cluster);
-    return rc;
+    ctl_print_error("the node is up but has not joined its cluster yet (are enough of the others "
+                    "running?)",
+                    "", "57P03", o->json);
+    char text[500];
+    const char *list = json_member(l->first, "troubles");
+    for (const char *t = json_next(list, NULL); t; t = json_next(list, t))
+        fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
+    return CTL_UNAVAILABLE;
 }
 
 static int run(const struct options *o, bool tablets)
 {
-    struct answers answers = {0};
-    int rc = ask_and_print(o, tablets, &answers);
-    free_answers(&answers);
+    static struct look l;
+    char told[sizeof l.cluster.summary] = "";
+    while (!take_look(o, &l) && o->wait && !o->order.verb && ctl_clock_ms() < o->until_ms) {
+        const char *now = l.has_joined ? l.cluster.summary
+                          : l.first    ? "the node has not joined its cluster yet"
+                                       : "no node answers";
+        if (strcmp(now, told) != 0)
+            fprintf(stderr, "waiting: %s\n", now);
+        snprintf(told, sizeof told, "%s", now);
+        look_done(&l);
+        ctl_sleep_ms(LOOK_AGAIN_MS);
+    }
+    int rc;
+    if (!l.has_joined)
+        rc = report_no_cluster(o, &l);
+    else if (o->order.verb)
+        rc = ctl_order_give(&l.cluster, &o->order);
+    else if (!tablets)
+        rc = run_status(&l.cluster, l.first, o);
+    else
+        rc = o->json ? print_tablets_json(&l.cluster, l.first, o->table)
+                     : run_tablets(&l.cluster, o);
+    look_done(&l);
     return rc;
 }
 
-static int run_node(struct options *o, const char *verb, const char *number)
+/* The commands that are SQL functions. */
+static const struct ctl_order orders[] = {
+    {"node", "drain", .has_node = true},      {"node", "decommission", .has_node = true},
+    {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
+    {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
+};
+
+static int run_order(struct options *o, const char *const words[3])
 {
-    if (!verb || !ctl_is_node_verb(verb))
-        return complain("drain, decommission, replace or recommission must follow", "node");
-    if (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")])
-        return complain("a node's number, as in cairnctl status, must follow", verb);
-    o->order = (struct ctl_order){.verb = verb,
-                                  .node = (uint32_t)atoi(number),
-                                  .dry_run = o->dry_run,
-                                  .wait = o->wait,
-                                  .json = o->json};
+    char verbs[200] = "";
+    const char *number = words[2];
+    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
+        size_t len = strlen(verbs);
+        if (strcmp(orders[i].noun, words[0]) != 0)
+            continue;
+        if (words[1] && strcmp(orders[i].verb, words[1]) == 0)
+            o->order = orders[i];
+        snprintf(verbs + len, sizeof verbs - len, "%s%s", len ? ", " : "one of ", orders[i].verb);
+    }
+    if (!*verbs)
+        return complain("unknown command", words[0]);
+    if (!o->order.verb) {
+        snprintf(verbs + strlen(verbs), sizeof verbs - strlen(verbs), " must follow");
+        return complain(verbs, words[0]);
+    }
+    if (!o->order.has_node && number)
+        return complain("one argument too many:", number);
+    if (o->order.has_node &&
+        (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")]))
+        return complain("a node's number, as in cairnctl status, must follow", words[1]);
+    o->order.node = number ? (uint32_t)strtoul(number, NULL, 10) : 0;
+    o->order.dry_run = o->dry_run;
+    o->order.wait = o->wait;
+    o->order.json = o->json;
+    o->order.until_ms = o->until_ms;
     return run(o, false);
 }
 
@@ -609,21 +739,17 @@ int main(int argc, char **argv)
         }
     }
     int rc = read_options(argc, argv, &o, words, &n_words);
-    if (rc)
-        return rc;
+    if (rc || read_timeout(&o))
+        return CTL_WRONG_ARGUMENTS;
     if (n_words == 0) {
         fputs(usage, stderr);
         return CTL_WRONG_ARGUMENTS;
     }
-    if (strcmp(words[0], "node") == 0)
-        return run_node(&o, words[1], words[2]);
-    if (o.dry_run || o.wait)
-        return complain("--dry-run and --wait are for what changes something, not for", words[0]);
     if (n_words == 1 && strcmp(words[0], "status") == 0)
         return run(&o, false);
     if (n_words >= 2 && strcmp(words[0], "tablet") == 0 && strcmp(words[1], "ls") == 0) {
         o.table = words[2];
         return run(&o, true);
     }
-    return complain("unknown command", words[0]);
+    return run_order(&o, words);
 }

@@ -2,6 +2,11 @@
  *
  * A log entry, stored record or message that an older program would misread has a level
  * (base/rpc.h). Whoever is about to write the first of its kind asks here.
+ *
+ * The cluster has a level too, durable in every store's identity. It is born with that of its
+ * program and keeps it when the nodes are upgraded, so each may go back; finalising raises it
+ * (docs/compatibility.md). Programs up to level 5 keep none: their forms are used unless a node is
+ * known to be older.
  */
 #ifndef CAIRN_STORAGE_KV_LEVEL_H
 #define CAIRN_STORAGE_KV_LEVEL_H
@@ -13,8 +18,10 @@ enum {
     KV_LEVEL_OBJECTS = 6, /* the catalog holds types, routines, triggers, indexes on expressions */
 };
 
-/* Does every node know the forms of this level? Else 55000: "cannot `what` while node n runs an
- * older version of Cairn". */
-int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *err) MUST_CHECK;
+/* May forms of this level be written? Else 55000: "cannot `what` before the upgrade is finalised".
+ * A node that is alone is finalised by the question, so only ask for what a user has ordered; work
+ * that nobody ordered looks at store_level. */
+int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,
+                   struct err *err) MUST_CHECK;
 
 #endif

@@ -63,7 +63,15 @@ static int ask_open(struct round *r, struct err *err)
     struct buf *request = backup_link_request(&r->job->link, BACKUP_ASK_OPEN);
     buf_put_le64(request, r->floor);
     buf_put_le64(request, r->file.ts);
-    return backup_link_ask(&r->job->link, err);
+    if (backup_link_ask(&r->job->link, err))
+        return err->code;
+    /* Afterwards: an upgrade may have been finalised since, and the moment hold its forms. */
+    struct buf opened = r->job->link.answer;
+    r->job->link.answer = (struct buf){0};
+    int rc = backup_link_greet(&r->job->link, err);
+    buf_done(&r->job->link.answer);
+    r->job->link.answer = opened;
+    return rc;
 }
 
 static int ask_page(struct round *r, const struct shard *s, struct err *err)

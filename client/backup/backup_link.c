@@ -95,11 +95,9 @@ int backup_link_finish(struct backup_link *l, struct err *err)
     return expect(l, PGRES_COMMAND_OK, err);
 }
 
-static int greet(struct backup_link *l, struct err *err)
+int backup_link_greet(struct backup_link *l, struct err *err)
 {
     size_t len;
-    if (!PQsendQuery(l->conn, "CALL cairn_backup()"))
-        return fail_connection(l, err);
     backup_link_request(l, BACKUP_ASK_HELLO);
     int rc = backup_link_ask(l, err);
     if (rc == ERR_FEATURE_NOT_SUPPORTED)
@@ -122,7 +120,9 @@ static int connect_next(struct backup_link *l, struct err *err)
     PQfinish(l->conn);
     l->awaits = false;
     l->conn = l->connect(l->ctx, l->turn++ % l->n_nodes);
-    return PQstatus(l->conn) == CONNECTION_OK ? greet(l, err) : fail_connection(l, err);
+    if (PQstatus(l->conn) != CONNECTION_OK || !PQsendQuery(l->conn, "CALL cairn_backup()"))
+        return fail_connection(l, err);
+    return backup_link_greet(l, err);
 }
 
 int backup_link_connect(struct backup_link *l, struct err *err)

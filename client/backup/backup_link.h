@@ -21,13 +21,15 @@ struct backup_link {
     int silence_ms_max;
 
     struct pg_conn *conn;
-    uint32_t level;   /* of the node */
+    uint32_t level;   /* of the cluster, at the last greeting */
     hlc_time boot_ts; /* when it started */
     bool awaits;      /* an answer */
     struct buf request, answer;
 };
 
 int backup_link_connect(struct backup_link *l, struct err *err) MUST_CHECK;
+/* Asks again what connecting has asked. */
+int backup_link_greet(struct backup_link *l, struct err *err) MUST_CHECK;
 void backup_link_done(struct backup_link *l);
 
 /* Begins a request; the caller appends the rest. */

@@ -123,7 +123,7 @@ int backup_restore(struct backup_job *job, struct err *err)
     if (r.file->level > job->link.level)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "the backup is of a later version of Cairn (level %u) than this cluster "
-                       "(level %u): upgrade the cluster",
+                       "(level %u): upgrade the cluster, and finalise that",
                        r.file->level, job->link.level);
     if (send_all(&r, err))
         return err_detail(err, "Nothing was restored.");

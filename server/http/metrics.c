@@ -4,7 +4,7 @@
 
 #include "base/metric.h"
 #include "raft/raft.h"
-#include "server/http/trouble.h"
+#include "server/sql/status/trouble.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
 #include "storage/wal/wal.h"

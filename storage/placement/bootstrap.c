@@ -139,6 +139,7 @@ void bootstrap_put_stand(struct buf *out, const struct bootstrap_stand *stand,
     buf_put_sized(out, stand->rpc, strlen(stand->rpc));
     buf_put_sized(out, stand->sql, strlen(stand->sql));
     buf_put_sized(out, stand->http, strlen(stand->http));
+    buf_put_le32(out, stand->level);
 }
 
 void bootstrap_put_offer(struct buf *out, const struct store_identity *identity)
@@ -192,6 +193,7 @@ int bootstrap_take_stand(const void *msg, size_t len, const struct join_list *li
     store_text_take(&in, s.rpc, sizeof s.rpc);
     store_text_take(&in, s.sql, sizeof s.sql);
     store_text_take(&in, s.http, sizeof s.http);
+    s.level = buf_reader_left(&in) ? buf_take_le32(&in) : 0;
     if (in.bad)
         return refuse_message(err);
     *out = s;

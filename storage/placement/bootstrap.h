@@ -22,7 +22,7 @@
  *
  *     ASK     u8 version=1, u8 kind=1, u64 nonce, list
  *     STAND u8 version, u8 kind=2, u64 nonce, u8 has identity, u8 complete, u8[16] cluster id, u32
- *     node id, list, sized rpc, sql, http address of the answering node
+ *     node id, list, sized rpc, sql, http address of the answering node, u32 level of its program
  *     OFFER   u8 version, u8 kind=3, sized identity (store_dir.h) of the receiving node
  *     (list = varint count, sized addresses; nonce: drawn at start, tells a node its own address in
  *     the list)
@@ -41,6 +41,7 @@ struct bootstrap_stand {
     uint64_t nonce;
     uint8_t cluster_id[16];
     uint32_t node_id;
+    uint32_t level; /* of its program; 0: one that does not say */
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
 };
 

@@ -45,6 +45,7 @@ static void fill_own_stand(const struct placement *p, struct bootstrap_stand *me
 {
     const struct store_identity *id = &p->config.dir->identity;
     *me = (struct bootstrap_stand){.answered = true, .same_list = true, .nonce = p->nonce};
+    me->level = RPC_LEVEL;
     me->has_identity = p->config.dir->has_identity;
     me->complete = me->has_identity && id->complete;
     if (me->has_identity) {
@@ -179,10 +180,13 @@ static void set_identity(struct store_identity *id, void *arg)
     id->node_id = (uint32_t)p->self + 1;
     id->n_data_groups = p->config.n_data_groups;
     id->n_nodes = p->list.count;
+    id->level = RPC_LEVEL; /* born at that of its oldest program */
     for (uint32_t i = 0; i < p->list.count; i++) {
         struct store_node *node = &id->nodes[i];
         bool own = (int)i == p->self;
         node->id = i + 1;
+        if (!own && f->stands[i].level < id->level)
+            id->level = f->stands[i].level > STORE_LEVEL_UNWRITTEN ? f->stands[i].level : 0;
         snprintf(node->rpc, sizeof node->rpc, "%s", p->list.addresses[i]);
         snprintf(node->sql, sizeof node->sql, "%s", own ? p->sql : f->stands[i].sql);
         snprintf(node->http, sizeof node->http, "%s", own ? p->http : f->stands[i].http);
@@ -548,7 +552,8 @@ static int tell_rpc(struct placement *p, struct err *err)
         if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
-    rpc_set_level_min(p->config.rpc, id->roster.version ? STORE_ROSTER_LEVEL : 0);
+    rpc_set_level_min(p->config.rpc,
+                      id->level || id->roster.version ? store_identity_level(id) : 0);
     return 0;
 }
 

@@ -327,6 +327,35 @@ static int answer_for_gone(uint8_t verb, struct roster_outcome *out, struct err 
     return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
 }
 
+/* One that is down may come back with any program; one that is also to go need not come back. */
+static int finalize(struct store_identity *id, const struct roster_sight *sight,
+                    struct roster_outcome *out, struct err *err)
+{
+    node_set needed = find_staying(id) | sight->alive;
+    uint32_t level = store_identity_level(id);
+    for (uint32_t node = 0; (node = node_set_next(sight->alive, node));)
+        level = sight->levels[node] > level ? sight->levels[node] : level;
+    out->changed = level > store_identity_level(id);
+    for (uint32_t node = 0; out->changed && (node = node_set_next(needed, node));) {
+        bool is_alive = node_set_has(sight->alive, node);
+        if (is_alive && sight->levels[node] == level)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the upgrade cannot be finalised while node %u %s", node,
+                is_alive ? "runs an older version of Cairn" : "is down");
+        return is_alive ? err_hint(err, "Upgrade that node first.")
+                        : err_hint(err, "Start it, or give it up: cairnctl node replace %u", node);
+    }
+    if (out->changed)
+        id->level = level;
+    out->done = !out->changed && !(sight->alive & ~sight->current);
+    if (out->done)
+        say(out, "the cluster is finalised at level %u", level);
+    else
+        say(out, "the cluster goes to level %u: older versions will not open its stores", level);
+    return 0;
+}
+
 int roster_obey(struct store_identity *id, const struct roster_sight *sight,
                 const struct roster_order *order, struct roster_outcome *out, struct err *err)
 {
@@ -335,6 +364,8 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
     spell_out(id);
     if (order->verb == ROSTER_JOIN)
         rc = admit(id, sight, order, out, err);
+    else if (order->verb == ROSTER_FINALIZE)
+        rc = finalize(id, sight, out, err);
     else if (!out->node || out->node > id->n_nodes)
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
     else if (node_set_has(id->roster.gone, out->node))

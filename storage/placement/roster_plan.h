@@ -27,6 +27,8 @@ struct roster_sight {
     node_set leading;  /* some group, or may: they have an older roster */
     bool has_spread;   /* nobody holds a lease by an older roster (M4) */
     bool joined_lately;
+    node_set current;                     /* alive, and have this roster */
+    uint32_t levels[STORE_NODES_MAX + 1]; /* of the programs of those that are alive */
     uint32_t epochs[STORE_NODES_MAX + 1];
 };
 
@@ -37,6 +39,7 @@ enum roster_verb {
     ROSTER_DECOMMISSION,
     ROSTER_REPLACE,
     ROSTER_RECOMMISSION,
+    ROSTER_FINALIZE, /* the level of the nodes' programs becomes the cluster's (kv_level.h) */
     ROSTER_VERBS_END
 };
 

@@ -57,7 +57,9 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
         sight->in_place |= report.in_place ? it & current : 0;
         sight->leading |= report.leads ? it : it & ~current;
         sight->epochs[node] = store_node_epoch(store, node);
+        sight->levels[node] = rpc_version_of(s->rpc, node).level;
     }
+    sight->current = current;
     if (s->spread_version != version)
         s->spread_at = 0;
     s->spread_version = version;
@@ -67,13 +69,16 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
 }
 
 /* One that is down cannot be asked: it is turned away when it comes back with such a program. */
-static int check_versions(struct steward *s, node_set alive, struct err *err)
+static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
 {
+    bool finalizes = verb == ROSTER_FINALIZE; /* the steward of an older program does not know it */
+    uint32_t needed = finalizes ? RPC_LEVEL : STORE_ROSTER_LEVEL;
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
-        if (rpc_version_of(s->rpc, node).level >= STORE_ROSTER_LEVEL)
+        if (rpc_version_of(s->rpc, node).level >= needed)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "nodes cannot join, drain or leave while node %u runs an older version of Cairn",
+                "%s while node %u runs an older version of Cairn",
+                finalizes ? "the upgrade cannot be finalised" : "nodes cannot join, drain or leave",
                 node);
         return err_hint(err, "Upgrade that node first.");
     }
@@ -94,7 +99,7 @@ static int decide(struct task *task, struct steward *s, struct store *store,
     struct store_identity *next = mem_alloc(sizeof *next);
     *next = s->dir->identity;
     look(s, store, &sight);
-    int rc = check_versions(s, sight.alive, err);
+    int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
     if (!rc && order)
         rc = roster_obey(next, &sight, order, out, err);
     else if (!rc)
@@ -165,7 +170,7 @@ static void obey(struct task *task, void *arg)
 }
 
 /* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */
-static int pass_on(struct task *task, struct steward *s, const struct buf *msg,
+static int pass_on(struct task *task, struct steward *s, uint8_t verb, const struct buf *msg,
                    struct rpc_reply *reply, struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
@@ -179,7 +184,7 @@ static int pass_on(struct task *task, struct steward *s, const struct buf *msg,
         for (call.to = 0; (call.to = node_set_next(store_nodes(store), call.to));) {
             if (!store_node_alive(store, call.to))
                 continue;
-            int rc = check_versions(s, node_set_of(call.to), err);
+            int rc = check_versions(s, node_set_of(call.to), verb, err);
             if (!rc)
                 rc = rpc_call(task, s->rpc, &call, reply, err);
             if (!placement_may_ask_again(rc))
@@ -205,7 +210,7 @@ static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struc
     }
     struct rpc_reply reply = {0};
     struct buf msg = {.data = (uint8_t *)in->msg, .len = in->msg_len};
-    rc = pass_on(task, o.steward, &msg, &reply, err);
+    rc = pass_on(task, o.steward, o.order.verb, &msg, &reply, err);
     if (rc)
         return rc;
     buf_put(&out->msg, reply.msg, reply.msg_len);
@@ -220,7 +225,7 @@ int steward_order(struct task *task, struct steward *steward, const struct roste
     struct buf msg = {0};
     struct rpc_reply reply = {0};
     roster_order_put(&msg, order);
-    int rc = pass_on(task, steward, &msg, &reply, err);
+    int rc = pass_on(task, steward, order->verb, &msg, &reply, err);
     buf_done(&msg);
     if (rc)
         return rc;

@@ -155,6 +155,10 @@ struct group *store_group(const struct store *store, uint32_t group_id);
 /* ---- the roster (docs/members.md) ---- */
 
 uint32_t store_roster_version(const struct store *store);
+/* The cluster's (kv_level.h): no program below it is in, or ever will be again. */
+uint32_t store_level(const struct store *store);
+/* Raises it to this program's, durably, if this node is the only one. */
+int store_level_raise_alone(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 /* All that are not gone; those of them that may serve; those of these that make majorities. */
 node_set store_nodes(const struct store *store);
 node_set store_nodes_serving(const struct store *store);

@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/env.h"
+#include "base/rpc.h"
 
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};
 enum { IDENTITY_HEAD = 16, FORMAT_AT = 8, CRC_AT = 12, ROSTER_AT = 49, RESERVE_BYTES = 64 << 10 };
@@ -17,7 +18,6 @@ void store_text_put(struct buf *out, const char *text)
 
 static void put_roster(struct buf *out, const struct store_identity *id)
 {
-    buf_put_le32(out, id->roster.version);
     buf_put_le32(out, id->roster.n_founders);
     buf_put_le64(out, id->roster.aside);
     buf_put_le64(out, id->roster.spare);
@@ -31,7 +31,8 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
 {
     size_t at = out->len;
     buf_put(out, magic, sizeof magic);
-    buf_put_le32(out, identity->roster.version ? STORE_IDENTITY_VERSION : 1);
+    uint32_t format = identity->level ? 3 : identity->roster.version ? 2 : 1;
+    buf_put_le32(out, format);
     buf_put_le32(out, 0);
     buf_put(out, identity->cluster_id, 16);
     buf_put_le32(out, identity->node_id);
@@ -39,6 +40,10 @@ void store_identity_encode(const struct store_identity *identity, struct buf *ou
     buf_put_le32(out, identity->n_data_groups);
     buf_put_le32(out, identity->n_nodes);
     buf_put_u8(out, identity->complete);
+    if (format > 1)
+        buf_put_le32(out, identity->roster.version);
+    if (format > 2)
+        buf_put_le32(out, identity->level);
     if (identity->roster.version)
         put_roster(out, identity);
     for (uint32_t i = 0; i < identity->n_nodes; i++) {
@@ -71,7 +76,6 @@ void store_text_take(struct buf_reader *in, char *out, size_t size)
 static bool take_roster(struct buf_reader *in, struct store_identity *id)
 {
     struct store_roster *r = &id->roster;
-    r->version = buf_take_le32(in);
     r->n_founders = buf_take_le32(in);
     r->aside = buf_take_le64(in);
     r->spare = buf_take_le64(in);
@@ -83,7 +87,7 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
         if (!r->holders[i] || node_set_count(r->holders[i]) > PLACE_REPLICAS)
             return false;
     }
-    return r->version && r->n_founders && r->n_founders <= id->n_nodes &&
+    return r->n_founders && r->n_founders <= id->n_nodes &&
            !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
            !(r->aside & r->spare) && store_identity_counted(id);
 }
@@ -100,17 +104,21 @@ static bool decode_body(struct buf_reader *in, uint32_t format, struct store_ide
     id->n_nodes = buf_take_le32(in);
     uint8_t complete = buf_take_u8(in);
     id->complete = complete == 1;
+    bool has_roster = format > 1 && (id->roster.version = buf_take_le32(in)) != 0;
+    id->level = format > 2 ? buf_take_le32(in) : 0;
+    if (format > 2 ? id->level <= STORE_LEVEL_UNWRITTEN : format == 2 && !has_roster)
+        return false;
     if (id->n_nodes < 1 || id->n_nodes > STORE_NODES_MAX || id->node_id < 1 ||
         id->node_id > id->n_nodes || complete > 1 || id->n_data_groups > PLACE_DATA_GROUPS_MAX ||
-        (format > 1 && !take_roster(in, id)))
+        (has_roster && !take_roster(in, id)))
         return false;
     for (uint32_t i = 0; i < id->n_nodes; i++) {
         id->nodes[i].id = (uint32_t)buf_take_varint(in);
         store_text_take(in, id->nodes[i].rpc, STORE_ADDRESS_MAX);
         store_text_take(in, id->nodes[i].sql, STORE_ADDRESS_MAX);
         store_text_take(in, id->nodes[i].http, STORE_ADDRESS_MAX);
-        id->nodes[i].nonce = format > 1 ? buf_take_le64(in) : 0;
-        id->nodes[i].drained_epoch = format > 1 ? buf_take_le32(in) : 0;
+        id->nodes[i].nonce = has_roster ? buf_take_le64(in) : 0;
+        id->nodes[i].drained_epoch = has_roster ? buf_take_le32(in) : 0;
         if (id->nodes[i].id != i + 1)
             return false;
     }
@@ -133,9 +141,15 @@ int store_identity_decode(const void *data, size_t len, struct store_identity *o
     if (!id)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     bool ok = crc32c(0, in.at, buf_reader_left(&in)) == crc && decode_body(&in, version, id);
-    if (ok)
+    uint32_t level = id->level; /* what follows it may have a form of that level */
+    if (ok && level <= RPC_LEVEL)
         *out = *id;
     free(id);
+    if (level > RPC_LEVEL) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "store has level %u, this server knows %d", level,
+                RPC_LEVEL);
+        return err_hint(err, "It was finalised with a later version of Cairn: start that one.");
+    }
     return ok ? 0 : err_set(err, ERR_DATA_CORRUPTED, "store identity is damaged");
 }
 

@@ -11,13 +11,14 @@
  *      0  8 bytes "CAIRNSTO"     8  u32 format version         12  u32 crc32c of everything from 16
  *     16  u8[16] cluster id     32  u32 node id               36  u32 boot epoch
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
- *     49  format 2: u32 version of the roster, u32 founders, u64 aside, spare, leaving, gone,
- *                   per group u64 holders
+ *     49  from format 2 on: u32 version of the roster; format 3: u32 level of the cluster
+ *         with a roster: u32 founders, u64 aside, spare, leaving, gone, per group u64 holders
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
- *                   format 2: u64 nonce, u32 drained epoch
+ *                   with a roster: u64 nonce, u32 drained epoch
  *
  * The nodes and who holds which group are the roster (docs/members.md). As long as it is the one
- * the cluster was formed with, version 0, the file has format 1 and older programs can open it.
+ * the cluster was formed with, version 0, none is written. The file has the lowest format that
+ * can say what it holds, so that older programs open it until the level is raised (kv_level.h).
  * Rosters travel and are logged in the same bytes; node id and boot epoch mean nothing there.
  *
  * The boot epoch counts the starts of this store. It is raised durably before the store says a word
@@ -25,7 +26,7 @@
  *
  * Invariants
  * 1. Cluster id, node id, the number of data groups, once written, never change; `complete`, the
- *    number of nodes and the roster's version never go back.
+ *    number of nodes, the roster's version and the level never go back.
  * 2. IDENTITY is replaced atomically; a damaged one is DATA_CORRUPTED, never taken for a fresh
  *    store. A directory without IDENTITY but with a log is refused too.
  *
@@ -48,7 +49,8 @@ struct env;
 struct file;
 struct task;
 
-enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 2 };
+enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 3 };
+enum { STORE_LEVEL_UNWRITTEN = 5 }; /* programs up to this level keep none */
 
 struct store_node {
     uint32_t id;
@@ -75,10 +77,16 @@ struct store_identity {
     uint32_t boot_epoch;
     uint32_t n_data_groups;
     uint32_t n_nodes;
+    uint32_t level; /* of the cluster, above STORE_LEVEL_UNWRITTEN; else 0 */
     bool complete; /* every node of the cluster was seen to hold it: the groups may start */
     struct store_node nodes[STORE_NODES_MAX]; /* ids 1..n_nodes in order */
     struct store_roster roster;
 };
+
+static inline uint32_t store_identity_level(const struct store_identity *id)
+{
+    return id->level ? id->level : STORE_LEVEL_UNWRITTEN;
+}
 
 static inline node_set store_identity_known(const struct store_identity *id)
 {

@@ -96,7 +96,7 @@ struct store {
     struct hlc hlc;
     uint32_t node;
     /* Of the roster; written by core 0, the version last. */
-    _Atomic uint32_t n_nodes, roster_version;
+    _Atomic uint32_t n_nodes, level, roster_version;
     _Atomic node_set known, serving, counted, leaving;
     struct buf roster_bytes;       /* core 0: for who has an older one */
     struct buf roster_heard;       /* core 0: a newer one, for the keeper */

@@ -31,6 +31,7 @@ void store_roster_publish(struct store *store)
     atomic_store(&store->serving, store_identity_serving(id));
     atomic_store(&store->counted, store_identity_counted(id));
     atomic_store(&store->leaving, roster->leaving);
+    atomic_store(&store->level, store_identity_level(id));
     atomic_store(&store->roster_version, roster->version);
     buf_reset(&store->roster_bytes);
     store_identity_encode(id, &store->roster_bytes);
@@ -54,6 +55,15 @@ static void merge_roster(struct store_identity *id, void *arg)
     }
     id->n_nodes = news->n_nodes;
     id->roster = news->roster;
+    if (news->level > id->level) /* a node that was alone may have raised its own meanwhile */
+        id->level = news->level;
+}
+
+static void follow_identity(struct store *store)
+{
+    if (store->config.on_roster)
+        store->config.on_roster(store->config.roster_arg);
+    store_roster_publish(store);
 }
 
 static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
@@ -68,12 +78,43 @@ static int adopt(struct task *task, struct store *store, const struct buf *bytes
     if (!rc)
         rc = store_dir_update(task, store->dir, merge_roster, news, err);
     free(news);
-    if (rc)
-        return rc;
-    if (store->config.on_roster)
-        store->config.on_roster(store->config.roster_arg);
-    store_roster_publish(store);
-    return 0;
+    if (!rc)
+        follow_identity(store);
+    return rc;
+}
+
+/* ---- the level of a node that is alone ---- */
+
+struct raising {
+    struct store *store;
+    struct err *err;
+    int rc;
+};
+
+static void set_level_if_alone(struct store_identity *id, void *arg)
+{
+    if (store_identity_known(id) == node_set_of(id->node_id))
+        id->level = RPC_LEVEL;
+}
+
+static void raise_level(struct task *task, void *arg)
+{
+    struct raising *r = arg;
+    uint32_t before = store_level(r->store);
+    r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, NULL, r->err);
+    if (r->rc)
+        return;
+    follow_identity(r->store);
+    if (store_level(r->store) > before && r->store->log)
+        log_event(r->store->log, LOG_WARN, "finalised", LOG_U64("level", store_level(r->store)),
+                  LOG_TEXT("effect", "older versions of Cairn do not open this store any more"));
+}
+
+int store_level_raise_alone(struct task *task, struct store *store, struct err *err)
+{
+    struct raising r = {.store = store, .err = err};
+    core_call(task, store->runtime->cores[0], TASK_TXN, raise_level, &r);
+    return r.rc;
 }
 
 /* ---- group 1 ---- */

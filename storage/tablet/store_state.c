@@ -156,6 +156,11 @@ uint32_t store_roster_version(const struct store *store)
     return atomic_load(&store->roster_version);
 }
 
+uint32_t store_level(const struct store *store)
+{
+    return atomic_load(&store->level);
+}
+
 node_set store_nodes(const struct store *store)
 {
     return atomic_load(&store->known);

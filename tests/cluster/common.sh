@@ -7,6 +7,7 @@
 #   kill_node N                kill -9
 #   stop_node N                SIGTERM; returns when it has ended
 #   start_node N [OPTION...]   a dead node again, with the command a user would type
+#   status ARG..., ctl ARG...  cairnctl; the same, giving its exit status and last line
 #   leader_of TABLE            the node that leads the table's first tablet
 #   wait_healthy               until every node is alive and every replica has caught up
 #   eventually COMMAND...      until it succeeds; after some minutes the script fails
@@ -120,6 +121,12 @@ stop_node() {
         sleep 0.05
     done
 }
+# machine N: one more place for a node, in the form in which `cairnd demo` names its own.
+machine() {
+    port=$(free_port $(($$ + 37 * $1)))
+    echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
+        "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
+}
 start_node() {
     node=$1
     shift
@@ -134,6 +141,7 @@ start_node() {
 status() {
     "$BUILD/cairnctl" "$@" --url "$(node_http 1),$(node_http 2),$(node_http 3)"
 }
+ctl() { status "$@" >"$DIR/said" 2>&1; echo "$? $(tail -n 1 "$DIR/said")"; }
 leader_of() { status tablet ls "$1" --plain | awk -F '\t' 'NR == 1 { print $5 }'; }
 wait_healthy() {
     i=0

@@ -6,14 +6,7 @@
 NODES=1 start_cluster "$1"
 make_tables
 
-# machine N: one more place for a node, in the form in which `cairnd demo` names its own.
-machine() {
-    port=$(free_port $(($$ + 37 * $1)))
-    echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
-        "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
-}
 serves() { eventually sql "$(node_url "$1")" -c 'SELECT 1'; }
-ctl() { status "$@" >"$DIR/said" 2>&1; echo "$? $(tail -n 1 "$DIR/said")"; }
 lie_on() { [ "$(status tablet ls --plain | cut -f 6 | sort -u)" = "$1" ]; }
 
 check 'the only node stays' '5 First start another node with --join, or recommission one that is leaving.' \

@@ -57,6 +57,7 @@ void fuzz_draw(struct prng *prng, struct buf *out)
     assert(out->len == ORDER_BYTES);
     id->node_id = id->n_data_groups = 1;
     id->n_nodes = 4;
+    id->level = prng_below(prng, 2) ? STORE_LEVEL_UNWRITTEN + 1 : 0;
     id->roster = (struct store_roster){.version = (uint32_t)prng_below(prng, 5),
                                        .n_founders = 3,
                                        .aside = prng_below(prng, 15),

@@ -651,6 +651,16 @@ struct group *store_group(const struct store *store, uint32_t id)
     return id && id <= SIM_GROUPS ? store->node->groups[id] : NULL;
 }
 
+uint32_t store_level(const struct store *store)
+{
+    return RPC_LEVEL;
+}
+
+int store_level_raise_alone(struct task *task, struct store *store, struct err *err)
+{
+    abort(); /* it is never lower */
+}
+
 node_set store_nodes(const struct store *store)
 {
     return node_set_upto(store->node->sim->n_nodes);

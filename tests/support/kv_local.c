@@ -305,7 +305,8 @@ static void open_gates(struct kv_txn *txn, uint32_t since)
             at = &(*at)->next;
 }
 
-int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *err)
+int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,
+                   struct err *err)
 {
     return 0;
 }

@@ -55,7 +55,7 @@ static int serve_hello(struct call *c)
     char cluster[33];
     store_cluster_text(store_cluster_id(c->s->node->store), cluster);
     buf_put_sized(&c->answer, cluster, strlen(cluster));
-    buf_put_le32(&c->answer, RPC_LEVEL);
+    buf_put_le32(&c->answer, store_level(c->s->node->store));
     buf_put_le64(&c->answer, hlc_make(c->s->node->boot_us, 0));
     return 0;
 }

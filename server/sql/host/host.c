@@ -398,7 +398,7 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_PG_TABLESPACE_SIZE_NAME: /* storage knows databases, no places */
         answer_null(&a);
         return 0;
-    case HOST_NODE_DRAIN ... HOST_NODE_RECOMMISSION_DRY:
+    case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:
         return host_advisory_call(task, &a, func, err);

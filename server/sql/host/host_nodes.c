@@ -1,8 +1,14 @@
-/* host_nodes.c: cairn_node_drain() and its like: orders about the cluster's nodes
- * (docs/members.md). They count at once, whatever becomes of the transaction. */
+/* host_nodes.c: the verbs of cairnctl as functions: orders about the cluster's nodes
+ * (docs/members.md) and its level (docs/compatibility.md), and a node's status. Orders count at
+ * once, whatever becomes of the transaction. */
+#include <stdio.h>
+
 #include "server/sql/host/host_int.h"
+#include "server/sql/status/status.h"
 #include "storage/placement/steward.h"
 #include "storage/tablet/store.h"
+
+enum { SPREAD_TRIES = 100, SPREAD_TRY_NS = 50000000 };
 
 static uint8_t verb_of(enum host_func func)
 {
@@ -21,22 +27,120 @@ static uint8_t verb_of(enum host_func func)
     }
 }
 
-int host_nodes_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
+/* Ends the object that `take_json` has begun. The text is of fixed words and numbers. */
+static void answer_outcome(struct host_answer *a, const struct roster_outcome *outcome,
+                           struct buf *take_json)
 {
-    struct sql_node *node = a->host->session->node;
-    struct roster_order order = {.verb = verb_of(func),
+    char cluster[33];
+    store_cluster_text(store_cluster_id(a->host->session->node->store), cluster);
+    buf_printf(take_json, "\"changed\":%s,\"done\":%s,\"text\":\"%s\",\"cluster\":\"%s\"}",
+               outcome->changed ? "true" : "false", outcome->done ? "true" : "false", outcome->text,
+               cluster);
+    answer_buf(a, take_json);
+}
+
+static int order_node(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
+{
+    struct roster_order order = {.verb = verb,
                                  .dry_run = a->n_args > 1 && a->args[1].u.b,
                                  .node.id = (uint32_t)a->args[0].u.i32};
     struct roster_outcome outcome;
-    if (bug_if(!node->steward, err) || steward_order(task, node->steward, &order, &outcome, err))
+    if (steward_order(task, a->host->session->node->steward, &order, &outcome, err))
         return err->code;
     struct buf json = {0};
-    char cluster[33];
-    store_cluster_text(store_cluster_id(node->store), cluster);
-    /* The text is of fixed words and numbers. */
-    buf_printf(&json, "{\"node\":%u,\"changed\":%s,\"done\":%s,\"text\":\"%s\",\"cluster\":\"%s\"}",
-               outcome.node, outcome.changed ? "true" : "false", outcome.done ? "true" : "false",
-               outcome.text, cluster);
-    answer_buf(a, &json);
+    buf_printf(&json, "{\"node\":%u,", outcome.node);
+    answer_outcome(a, &outcome, &json);
     return 0;
+}
+
+/* ---- upgrades ---- */
+
+static void answer_levels(struct host_answer *a, const struct roster_outcome *outcome)
+{
+    struct sql_node *node = a->host->session->node;
+    struct buf json = {0};
+    buf_printf(&json, "{\"level\":%u,\"nodes\":[", store_level(node->store));
+    for (uint32_t id = 0, i = 0; (id = node_set_next(store_nodes(node->store), id)); i++)
+        buf_printf(&json, "%s{\"id\":%u,\"alive\":%s,\"level\":%u}", i ? "," : "", id,
+                   store_node_alive(node->store, id) ? "true" : "false",
+                   rpc_version_of(node->rpc, id).level);
+    buf_put_text(&json, "],");
+    answer_outcome(a, outcome, &json);
+}
+
+/* Waits a little for all nodes to have the new level: the next statement may need it. */
+static int finalize(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct session *s = a->host->session;
+    const struct cat_object *role = catalog_view_object(a->view, s->role_oid);
+    struct roster_order order = {.verb = ROSTER_FINALIZE, .dry_run = a->n_args && a->args[0].u.b};
+    struct roster_outcome outcome;
+    if (!role || !role->role || !role->role->superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalise an upgrade");
+    if (steward_order(task, s->node->steward, &order, &outcome, err))
+        return err->code;
+    bool changed = outcome.changed;
+    for (int i = 0; !order.dry_run && !outcome.done && i < SPREAD_TRIES; i++)
+        if (task_sleep(task, SPREAD_TRY_NS, err) ||
+            steward_order(task, s->node->steward, &order, &outcome, err))
+            return err->code;
+    outcome.changed = changed;
+    answer_levels(a, &outcome);
+    return 0;
+}
+
+/* Done: nothing stands in the way of finalising. */
+static int check_upgrade(struct task *task, struct host_answer *a, struct err *err)
+{
+    struct sql_node *node = a->host->session->node;
+    struct roster_order order = {.verb = ROSTER_FINALIZE, .dry_run = true};
+    struct roster_outcome outcome = {0};
+    int rc = steward_order(task, node->steward, &order, &outcome, err);
+    if (rc && rc != ERR_OBJECT_NOT_IN_PREREQUISITE_STATE)
+        return rc;
+    if (rc)
+        snprintf(outcome.text, sizeof outcome.text, "%.200s", err->message);
+    else if (outcome.changed)
+        snprintf(outcome.text, sizeof outcome.text,
+                 "every node is upgraded, and may go back to a version of level %u until: "
+                 "cairnctl upgrade finalize",
+                 store_level(node->store));
+    err_clear(err);
+    outcome.changed = false;
+    outcome.done = !rc;
+    answer_levels(a, &outcome);
+    return 0;
+}
+
+/* ---- status ---- */
+
+struct status_call {
+    struct sql_node *node;
+    struct buf json;
+};
+
+static void ask_status(struct task *task, void *arg)
+{
+    struct status_call *call = arg;
+    status_put(task, call->node, &call->json);
+}
+
+int host_nodes_call(struct task *task, struct host_answer *a, enum host_func func, struct err *err)
+{
+    struct status_call status = {.node = a->host->session->node};
+    if (bug_if(!status.node->steward, err))
+        return err->code;
+    switch (func) {
+    case HOST_UPGRADE_FINALIZE:
+    case HOST_UPGRADE_FINALIZE_DRY:
+        return finalize(task, a, err);
+    case HOST_UPGRADE_CHECK:
+        return check_upgrade(task, a, err);
+    case HOST_STATUS:
+        core_call(task, status.node->runtime->cores[0], TASK_BACKGROUND, ask_status, &status);
+        answer_buf(a, &status.json);
+        return 0;
+    default:
+        return order_node(task, a, verb_of(func), err);
+    }
 }

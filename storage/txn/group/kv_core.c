@@ -36,7 +36,7 @@ void txn_background_done(struct kv *kv)
     assert(running); /* kv_node_stop waits for the last */
 }
 
-int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *err)
+static int check_programs(struct kv *kv, uint32_t level, const char *what, struct err *err)
 {
     for (uint32_t node = 0; (node = node_set_next(store_nodes(kv->store), node));) {
         uint32_t known = rpc_version_of(kv->rpc, node).level;
@@ -49,7 +49,24 @@ int kv_level_known(struct kv *kv, uint32_t level, const char *what, struct err *
     return 0;
 }
 
+int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,
+                   struct err *err)
+{
+    assert(level <= RPC_LEVEL);
+    bool is_alone = node_set_count(store_nodes(kv->store)) == 1;
+    if (is_alone && store_level(kv->store) < level && store_level_raise_alone(task, kv->store, err))
+        return err->code;
+    if (check_programs(kv, level, what, err))
+        return err->code;
+    if (store_level(kv->store) >= level)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s before the upgrade is finalised",
+            what);
+    return err_hint(err, "Run \"cairnctl upgrade finalize\". There is no way back to the older "
+                         "version afterwards.");
+}
+
 int kv_gates_known(struct kv *kv, struct err *err)
 {
-    return kv_level_known(kv, KV_LEVEL_GATES, "lock or change a table", err);
+    return check_programs(kv, KV_LEVEL_GATES, "lock or change a table", err);
 }

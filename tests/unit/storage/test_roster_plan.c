@@ -175,6 +175,27 @@ static void test_numbers_run_out(void **state)
     assert_int_equal(order(ROSTER_JOIN, 3, 6), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
 }
 
+static void test_finalize(void **state)
+{
+    found(3);
+    sight.levels[1] = sight.levels[2] = 6;
+    sight.levels[3] = 5;
+    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    sight.levels[3] = 6;
+    sight.alive = sight.in_place = sight.current = 0x3;
+    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    assert_int_equal(order(ROSTER_REPLACE, 3, 0), 0);
+    assert_int_equal(id.level, 0);
+    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_true(id.level == 6 && outcome.changed && !outcome.done);
+    sight.current = 0x1;
+    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_true(!outcome.changed && !outcome.done);
+    sight.current = 0x3;
+    assert_int_equal(order(ROSTER_FINALIZE, 0, 0), 0);
+    assert_true(!outcome.changed && outcome.done);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +204,7 @@ int main(void)
         cmocka_unit_test(test_disk_was_only_not_mounted),
         cmocka_unit_test(test_disks_lost_in_turn),
         cmocka_unit_test(test_numbers_run_out),
+        cmocka_unit_test(test_finalize),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

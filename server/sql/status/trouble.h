@@ -13,8 +13,8 @@
  *     draining    it is drained or leaves: it serves, but clients should go elsewhere
  *     claimed     it is a cluster of its own at the address of another cluster's node
  */
-#ifndef CAIRN_SERVER_HTTP_TROUBLE_H
-#define CAIRN_SERVER_HTTP_TROUBLE_H
+#ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
+#define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 
 #include "server/sql/statement/sql.h"
 

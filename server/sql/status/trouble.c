@@ -1,4 +1,4 @@
-#include "server/http/trouble.h"
+#include "server/sql/status/trouble.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,0 +1,260 @@
+#include "server/sql/status/status.h"
+
+#include <stdlib.h>
+
+#include "raft/raft.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/session/activity.h"
+#include "server/sql/status/trouble.h"
+#include "storage/placement/placement.h"
+#include "storage/tablet/store.h"
+
+/* ---- JSON ---- */
+
+static void put_string(struct buf *out, const char *text)
+{
+    buf_put_u8(out, '"');
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++) {
+        if (*p == '"' || *p == '\\')
+            buf_printf(out, "\\%c", *p);
+        else if (*p < 0x20)
+            buf_printf(out, "\\u%04x", *p);
+        else
+            buf_put_u8(out, *p);
+    }
+    buf_put_u8(out, '"');
+}
+
+static void put_member(struct buf *out, const char *name, const char *value, bool first)
+{
+    buf_printf(out, "%s\"%s\":", first ? "" : ",", name);
+    put_string(out, value);
+}
+
+static void put_nodes(struct task *task, struct sql_node *node, struct arena *arena,
+                      struct buf *out)
+{
+    struct store_node *nodes;
+    size_t n;
+    struct err err;
+    buf_put_text(out, ",\"nodes\":[");
+    if (placement_nodes(task, node->placement, arena, &nodes, &n, &err))
+        n = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool alive = store_node_alive(node->store, nodes[i].id);
+        char why[RPC_WHY_MAX];
+        buf_printf(out, "%s{\"id\":%u,\"alive\":%s,\"self\":%s", i ? "," : "", nodes[i].id,
+                   alive ? "true" : "false",
+                   nodes[i].id == store_node_id(node->store) ? "true" : "false");
+        if (node_set_has(store_nodes_leaving(node->store), nodes[i].id))
+            buf_put_text(out, ",\"leaving\":true");
+        rpc_peer_why(task, node->rpc, nodes[i].id, why);
+        if (!alive && why[0])
+            put_member(out, "why", why, false);
+        buf_printf(out, ",\"level\":%u", rpc_version_of(node->rpc, nodes[i].id).level);
+        put_member(out, "rpc", nodes[i].rpc, false);
+        put_member(out, "sql", nodes[i].sql, false);
+        put_member(out, "http", nodes[i].http, false);
+        buf_put_u8(out, '}');
+    }
+    buf_put_u8(out, ']');
+}
+
+/* ---- whose a storage is ---- */
+
+struct owner {
+    uint64_t storage;
+    const struct cat_object *table;
+    const char *index; /* NULL = the table's own rows */
+};
+
+struct owners {
+    const struct catalog *catalog; /* holds the names */
+    struct owner *list;            /* by storage */
+    size_t n;
+};
+
+static int compare_owners(const void *a, const void *b)
+{
+    const struct owner *x = a, *y = b;
+    if (x->storage != y->storage)
+        return x->storage < y->storage ? -1 : 1;
+    return (x->index != NULL) - (y->index != NULL); /* a primary key lives in its table's storage */
+}
+
+static void list_owners(const struct catalog *catalog, struct arena *arena, struct owners *out)
+{
+    size_t room = 0;
+    *out = (struct owners){.catalog = catalog};
+    const struct cat_object *obj;
+    for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at));)
+        room += obj->relation ? 1 + obj->relation->n_indexes : 0;
+    out->list = arena_alloc(arena, (room + 1) * sizeof *out->list);
+    for (uint64_t at = 0; catalog && (obj = catalog_next(catalog, &at));) {
+        if (!obj->relation)
+            continue;
+        out->list[out->n++] = (struct owner){obj->relation->storage, obj, NULL};
+        for (uint32_t k = 0; k < obj->relation->n_indexes; k++)
+            out->list[out->n++] = (struct owner){obj->relation->indexes[k].storage, obj,
+                                                 obj->relation->indexes[k].name};
+    }
+    qsort(out->list, out->n, sizeof *out->list, compare_owners);
+}
+
+static const struct owner *find_owner(const struct owners *owners, uint64_t storage)
+{
+    size_t lo = 0, hi = owners->n;
+    while (lo < hi) {
+        size_t mid = (lo + hi) / 2;
+        if (owners->list[mid].storage < storage)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo < owners->n && owners->list[lo].storage == storage ? &owners->list[lo] : NULL;
+}
+
+static const char *object_name(const struct catalog *catalog, uint32_t oid)
+{
+    const struct cat_object *obj = catalog_find(catalog, oid);
+    return obj ? obj->name : "";
+}
+
+/* database, schema, table, and index when the storage is one's. */
+static void put_owner(const struct owners *owners, uint64_t storage, struct buf *out)
+{
+    static const char *const fixed[] = {"", "catalog objects", "catalog names", "catalog counters",
+                                        "sequences"};
+    const struct owner *owner = find_owner(owners, storage);
+    if (storage >= CATALOG_OBJECT && storage <= CATALOG_SEQUENCE) {
+        put_member(out, "table", fixed[storage], false);
+    } else if (owner) {
+        put_member(out, "database", object_name(owners->catalog, owner->table->db_oid), false);
+        put_member(out, "schema", object_name(owners->catalog, owner->table->namespace_oid), false);
+        put_member(out, "table", owner->table->name, false);
+        if (owner->index)
+            put_member(out, "index", owner->index, false);
+    }
+}
+
+static void put_group(const struct store_group_status *g, const struct owners *owners, bool first,
+                      struct buf *out)
+{
+    static const char *const roles[] = {[RAFT_FOLLOWER] = "follower",
+                                        [RAFT_PRECANDIDATE] = "pre-candidate",
+                                        [RAFT_CANDIDATE] = "candidate",
+                                        [RAFT_LEADER] = "leader"};
+    buf_printf(
+        out,
+        "%s{\"id\":%u,\"core\":%u,\"role\":\"%s\",\"leader\":%u,\"term\":%llu,\"applied\":%llu,"
+        "\"committed\":%llu,\"last\":%llu,\"checkpoint\":%llu,\"quarantined\":%s,\"replicas\":[",
+        first ? "" : ",", g->group_id, g->core,
+        g->role < sizeof roles / sizeof *roles ? roles[g->role] : "?", g->leader_node,
+        (unsigned long long)g->term, (unsigned long long)g->applied_index,
+        (unsigned long long)g->commit_index, (unsigned long long)g->last_index,
+        (unsigned long long)g->checkpoint_index, g->quarantine ? "true" : "false");
+    for (uint8_t i = 0; i < g->n_replicas; i++)
+        buf_printf(out, "%s%u", i ? "," : "", g->nodes[i]);
+    buf_put_text(out, "],\"coming\":[");
+    for (uint32_t id = 0, i = 0; (id = node_set_next(g->coming, id)); i++)
+        buf_printf(out, "%s%u", i ? "," : "", id);
+    buf_put_text(out, "],\"tablets\":[");
+    for (uint32_t i = 0; i < g->n_tablets; i++) {
+        const struct store_tablet_status *t = &g->tablets[i];
+        buf_printf(out, "%s{\"storage\":%llu,\"shard\":%u,\"rows\":%llu,\"bytes\":%llu",
+                   i ? "," : "", (unsigned long long)t->storage, t->shard,
+                   (unsigned long long)t->rows, (unsigned long long)t->bytes);
+        put_owner(owners, t->storage, out);
+        buf_put_u8(out, '}');
+    }
+    buf_put_text(out, "]}");
+}
+
+static void put_groups(struct task *task, struct sql_node *node, struct arena *arena,
+                       struct buf *out)
+{
+    struct store_group_status *groups;
+    size_t n;
+    struct err err;
+    buf_put_text(out, ",\"groups\":[");
+    if (store_status(task, node->store, arena, &groups, &n, &err))
+        n = 0;
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct owners owners;
+    list_owners(catalog, arena, &owners);
+    for (size_t i = 0; i < n; i++)
+        put_group(&groups[i], &owners, i == 0, out);
+    catalog_unref(catalog);
+    buf_put_u8(out, ']');
+}
+
+static void put_sessions(struct task *task, struct sql_node *node, struct arena *arena,
+                         struct buf *out)
+{
+    struct session_info *infos;
+    uint32_t n;
+    struct err err;
+    buf_put_text(out, ",\"sessions\":[");
+    if (activity_list(task, node, false, arena, &infos, &n, &err))
+        n = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        buf_printf(out, "%s{\"pid\":%u", i ? "," : "", infos[i].pid);
+        put_member(out, "database", infos[i].database, false);
+        put_member(out, "role", infos[i].role, false);
+        put_member(out, "application", infos[i].application_name, false);
+        put_member(out, "client", infos[i].client_address, false);
+        put_member(out, "state", infos[i].state, false);
+        buf_printf(out, ",\"statement_us\":%llu}", (unsigned long long)infos[i].statement_us);
+    }
+    buf_put_u8(out, ']');
+}
+
+static void put_troubles(struct task *task, struct sql_node *node, struct arena *arena,
+                         struct buf *out)
+{
+    struct trouble *list;
+    size_t n = trouble_list(task, node, arena, &list);
+    buf_put_text(out, ",\"troubles\":[");
+    for (size_t i = 0; i < n; i++) {
+        buf_put_text(out, i ? ",{" : "{");
+        put_member(out, "kind", trouble_name(list[i].kind), true);
+        put_member(out, "text", list[i].text, false);
+        buf_put_u8(out, '}');
+    }
+    buf_put_u8(out, ']');
+}
+
+void status_put(struct task *task, struct sql_node *node, struct buf *out)
+{
+    bool ready = atomic_load(&node->accepting);
+    struct env_memory memory;
+    env_memory(node->env, &memory);
+    buf_printf(
+        out,
+        "{\"version\":\"%s\",\"ready\":%s,\"uptime_us\":%llu,\"memory_bytes\":%llu,\"cores\":%u",
+        CAIRN_VERSION, ready ? "true" : "false",
+        (unsigned long long)(env_wall_us(node->env) - node->boot_us),
+        (unsigned long long)memory.resident_bytes, node->runtime->core_count);
+    struct arena arena;
+    arena_init(&arena, NULL);
+    put_troubles(task, node, &arena, out);
+    if (ready) {
+        char cluster[33];
+        store_cluster_text(store_cluster_id(node->store), cluster);
+        buf_printf(out, ",\"cluster\":\"%s\",\"node\":%u,\"epoch\":%u,\"quorum\":%s", cluster,
+                   store_node_id(node->store), store_boot_epoch(node->store),
+                   store_has_quorum(node->store) ? "true" : "false");
+        buf_printf(out, ",\"level\":%u", store_level(node->store));
+        struct store_scrub scrub;
+        store_scrub_get(node->store, &scrub);
+        buf_printf(out, ",\"scrub\":{\"files\":%llu,\"bytes\":%llu,\"damaged\":%llu}",
+                   (unsigned long long)scrub.files, (unsigned long long)scrub.bytes,
+                   (unsigned long long)scrub.damaged);
+        put_nodes(task, node, &arena, out);
+        put_groups(task, node, &arena, out);
+        put_sessions(task, node, &arena, out);
+    }
+    arena_done(&arena);
+    buf_put_u8(out, '}');
+}

@@ -1,0 +1,49 @@
+#!/bin/sh
+# A cluster of an older level keeps it, also as it grows, until it is finalised; a new one is born
+# finalised. upgrade.sh does it with the older program itself.
+. "$(dirname "$0")/common.sh"
+DIR=$(mktemp -d)
+unpack() {
+    rm -rf "$DIR/nodes"
+    mkdir -m 700 "$DIR/nodes"
+    tar -xzSf tests/cluster/stores/e4ac450.tar.gz -C "$DIR/nodes" || exit 1
+}
+format_of() { od -An -tu1 -j8 -N1 "$(node_store "$1")/IDENTITY" | tr -d ' '; }
+level() { sql "$(node_url "$1")" -c "SELECT cairn_upgrade_check() ->> 'level'"; }
+
+NODES=1 start_cluster "$1"
+program=$(level 1)
+check 'a new cluster' "0 the cluster is finalised at level $program" "$(ctl upgrade check)"
+check 'its format' 3 "$(format_of 1)"
+stop_cluster
+
+unpack
+NODES=1 start_cluster "$1"
+check 'an old store is left as it is' '5 1' "$(level 1) $(format_of 1)"
+for n in 2 3; do
+    machine $n
+    start_node $n
+done
+eventually status status --wait --timeout 1
+eventually sql "$(node_url 2)" -c 'SELECT 1'
+eventually sql "$(node_url 3)" -c 'SELECT 1'
+check 'nodes that join take its level' '5 2' "$(level 3) $(format_of 3)"
+check 'a dry run' '0 dry run' "$(ctl upgrade finalize --dry-run | cut -d : -f 1)"
+eventually status status
+stop_node 3
+is_held_up() { [ "$(ctl upgrade check)" = '6 the upgrade cannot be finalised while node 3 is down' ]; }
+eventually is_held_up
+check 'a node is down' '5 Start it, or give it up: cairnctl node replace 3' "$(ctl upgrade finalize)"
+check 'as JSON' 1 "$(status upgrade finalize --json 2>/dev/null | grep -c '^{"error":.*"sqlstate":"55000"}$')"
+check 'waiting ends' 6 "$(ctl upgrade check --wait --timeout 0.3 | cut -c 1)"
+check 'nothing has changed' 5 "$(level 1)"
+start_node 3
+eventually status upgrade check --wait
+check 'finalised' "0 the cluster is finalised at level $program" "$(ctl upgrade finalize --wait)"
+check 'in every store' '3 3 3' "$(format_of 1) $(format_of 2) $(format_of 3)"
+check 'twice' false "$(sql "$(node_url 2)" -c "SELECT cairn_upgrade_finalize() ->> 'changed'")"
+stop_node 2
+start_node 2
+eventually level 2
+check 'after a restart' "$program" "$(sql "$(node_url 2)" -c "SELECT cairn_status() ->> 'level'")"
+end_rounds

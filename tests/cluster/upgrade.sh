@@ -1,0 +1,60 @@
+#!/bin/sh
+# upgrade.sh NEW OLD: two build directories. A cluster of the old version is upgraded node by node
+# while clients write, taken back, upgraded again (ROUNDS times there and back) and finalised.
+# Tables change at every mixture. In the end the old version is refused.
+[ $# -eq 2 ] || { echo "usage: $0 NEW_BUILD_DIR OLD_BUILD_DIR" >&2; exit 2; }
+. "$(dirname "$0")/common.sh"
+new=$1 old=$2
+start_cluster "$old"
+BUILD=$new
+make_tables
+start_load
+
+changes=0
+switch_to() { # BUILD_DIR NODE
+    stop_node "$2"
+    BUILD=$1
+    start_node "$2"
+    BUILD=$new
+    eventually status status
+    for through in 1 2 3; do
+        changes=$((changes + 1))
+        eventually sql "$(node_url $through)" -1 \
+            -c "CREATE TABLE t$changes (id serial PRIMARY KEY, note text CHECK (note <> ''))" \
+            -c "INSERT INTO t$changes (note) VALUES ('x')" -c "CREATE INDEX ON t$changes (note)" \
+            -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
+    done
+}
+has_all_changes() {
+    for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
+}
+
+for round in $(seq "${ROUNDS:-1}"); do
+    for n in 1 2 3; do
+        check "before node $n, it cannot be finalised" 5 "$(ctl upgrade finalize | cut -c 1)"
+        switch_to "$new" $n
+    done
+    check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
+    check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
+    for n in 2 3 1; do
+        switch_to "$old" $n
+    done
+    check "round $round: the old version has every table" "$changes" "$(has_all_changes 1)"
+done
+for n in 3 1 2; do
+    switch_to "$new" $n
+done
+check 'finalised' '0 the cluster is finalised' "$(ctl upgrade finalize --wait | cut -c 1-26)"
+
+stop_node 2
+BUILD=$old
+start_node 2
+BUILD=$new
+wait "$(node_pid 2)"
+check 'the old version ends' 1 "$(tail -n 3 "$(node_store 2).log" | grep -c 'store has .*, this server knows')"
+start_node 2
+eventually status status
+check 'the new version has every table' "$changes" "$(has_all_changes 2)"
+stop_load && check_load 40001,57P01 >"$DIR/check"
+round_is "$(cat "$DIR/check")" $?
+end_rounds
