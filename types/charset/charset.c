@@ -226,7 +226,9 @@ static int take_utf8(const uint8_t *p, size_t len, size_t *used, struct buf *out
         good = utf8_valid_prefix(p + n, len - n < PIECE ? len - n : PIECE);
         buf_put(out, p + n, good);
         n += good;
-        compute_tick(COMPUTE_BYTES(good));
+        int late = compute_check(COMPUTE_BYTES(good), err);
+        if (late)
+            return late;
     }
     if (used)
         *used = n;

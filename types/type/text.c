@@ -112,7 +112,8 @@ static const uint8_t *find_bad(const uint8_t *data, size_t len)
         uint64_t w;
         if ((size_t)(p - data) / PAUSE_BYTES > pauses) {
             pauses = (size_t)(p - data) / PAUSE_BYTES;
-            compute_tick(COMPUTE_BYTES(PAUSE_BYTES));
+            if (compute_over(COMPUTE_BYTES(PAUSE_BYTES)))
+                return p; /* not known to be good */
         }
         const uint8_t *pause = data + (pauses + 1) * PAUSE_BYTES;
         while (end - p >= 8 && p < pause) {
@@ -144,6 +145,9 @@ int text_check(const uint8_t *data, size_t len, struct err *err)
     const uint8_t *bad = find_bad(data, len);
     if (!bad)
         return 0;
+    int late = compute_check(1, err);
+    if (late)
+        return late;
     /* As many bytes as the first one promises are shown. */
     uint32_t n = text_char_len(bad, data + len);
     char hex[4 * 5 + 1] = "";
