@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/stack.h"
+#include "executor/writers.h"
 
 /* ---- plans ---- */
 
@@ -369,6 +370,8 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     struct task *task = x->env.task;
     bool computes = compute_open(task);
     int rc = op_next(x->root, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
+    if (!rc && !*out && x->writers)
+        rc = writers_finish(x, err);
     if (!rc && (rc = compute_check(0, err))) {
         batch_destroy(*out);
         *out = NULL;
@@ -413,6 +416,7 @@ void exec_close(struct exec *x)
     struct task *task = x->env.task;
     bool computes = compute_open(task); /* much may have to be freed */
     op_close(x->root);
+    writers_close(x);
     for (uint32_t i = 0; x->subplans && i < x->plan->head->subplans.n; i++) {
         op_close(x->subplans[i].root);
         memo_close(x->subplans[i].memo);

@@ -75,6 +75,7 @@ struct exec {
     uint32_t n_spools;
     struct exec_subplan *subplans;
     struct program *programs;
+    struct writers *writers; /* writers.h; NULL until they share something */
     uint64_t affected;
     bool wrote;
     bool recorded; /* its pipelines go to env.log */

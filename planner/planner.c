@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "base/stack.h"
+#include "planner/bind/bind_dml.h"
 #include "planner/opt/opt.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -81,27 +82,9 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
 {
     struct binder b;
     struct query *q;
-    int rc;
     bind_init(&b, options, arena);
-    switch ((enum ast_tag)stmt->tag) {
-    case AST_select_stmt:
-        rc = bind_query(&b, NULL, stmt, false, &q, err);
-        break;
-    case AST_insert_stmt:
-        rc = bind_insert(&b, ast_to(insert_stmt, stmt), &q, err);
-        break;
-    case AST_update_stmt:
-        rc = bind_update(&b, ast_to(update_stmt, stmt), &q, err);
-        break;
-    case AST_delete_stmt:
-        rc = bind_delete(&b, ast_to(delete_stmt, stmt), &q, err);
-        break;
-    case AST_merge_stmt:
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "MERGE is not supported");
-    default:
-        return err_set(err, ERR_INTERNAL_ERROR, "%s cannot be planned",
-                       ast_info((enum ast_tag)stmt->tag)->name);
-    }
+    b.bind_writer = bind_statement;
+    int rc = bind_statement(&b, NULL, stmt, &q, err);
     return rc ? unless_over(rc, err) : plan_bound(&b, q, arena, out, err);
 }
 

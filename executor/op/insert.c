@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "executor/write_int.h"
+#include "executor/writers.h"
 #include "types/type/type.h"
 
 struct insert_op {
@@ -15,8 +16,6 @@ struct insert_op {
     struct program *set;
     struct program where;
     struct batch_list out;    /* RETURNING: rows as stored */
-    struct row_table touched; /* DO UPDATE: rows this statement wrote */
-    struct arena arena;
     uint32_t at;
     bool done, returns, bulk;
     uint8_t lock; /* enum kv_lock_mode of the rows it finds in the way */
@@ -204,12 +203,10 @@ static bool touch_key(struct insert_op *ins, struct bytes_view key, struct arena
 {
     struct vec keys;
     struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
-    bool added;
-    uint64_t hash;
+    bool added = true;
     vec_alloc(&keys, PHYS_BYTES, 1, arena);
     vec_put(&keys, 0, &d, arena);
-    keys_hash(&keys, 1, 1, &hash);
-    row_table_find(&ins->touched, &keys, 0, hash, true, &added);
+    writers_claim(ins->op.x, ins->target.plan->table_oid, &keys, 1, &added, true);
     return added;
 }
 
@@ -265,7 +262,7 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
             rc = note_update(ins, old, new_row, err);
         if (rc == 0)
             rc = return_rows(ins, new_row, true, err);
-        if (rc == 0)
+        if (rc == 0 && ins->plan->role.counts)
             x->affected++;
         batch_destroy(new_row);
     }
@@ -354,8 +351,9 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         struct batch written = *rows;
         written.sel = sel;
         written.n_sel = kept;
-        x->affected += kept;
-        if (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE)
+        if (ins->plan->role.counts)
+            x->affected += kept;
+        if (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE || ins->plan->role.shares)
             rc = touch_rows(ins, &written, err);
         if (rc == 0 && t->plan->foreign_keys.n)
             rc = batch_list_add(x, &ins->foreign.added, &written, "INSERT", err);
@@ -400,13 +398,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (rc)
             return rc;
     }
-    int rc = ins->done ? foreign_check(&ins->foreign, err) : 0;
-    if (rc || !ins->done)
-        return rc;
-    batch_list_clear(&ins->foreign.added);
-    batch_list_clear(&ins->foreign.removed);
-    batch_list_clear(&ins->moved);
-    return 0;
+    return ins->done ? writers_settle(&ins->foreign, ins->plan->role.shares, err) : 0;
 }
 
 static int next_insert(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -431,8 +423,6 @@ static void close_insert(struct op *op)
     batch_list_clear(&ins->foreign.added);
     batch_list_clear(&ins->foreign.removed);
     batch_list_clear(&ins->moved);
-    row_table_done(&ins->touched);
-    arena_done(&ins->arena);
 }
 
 static const struct op_vtable insert_vtable = {next_insert, NULL, close_insert};
@@ -483,11 +473,9 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     struct insert_op *ins = (struct insert_op *)*out;
     ins->plan = plan;
     ins->op.pure = false;
-    ins->returns = (x->plan->head->flags & PLAN_RETURNS_ROWS) != 0;
+    ins->returns = plan->role.returns;
     ins->foreign.t = &ins->target;
     ins->foreign.moved = &ins->moved;
-    arena_init(&ins->arena, x->env.account);
-    row_table_init(&ins->touched, 1, &ins->arena);
     rc = target_open(x, plan->target, &ins->target, err);
     if (rc == 0)
         order_indexes(ins);

@@ -1,4 +1,4 @@
-/* modify.c: UPDATE and DELETE, and locking rows for SELECT ... FOR UPDATE.
+/* modify.c: UPDATE and DELETE.
  *
  * All input is read before the first write. Each row is locked; if it changed since the statement's
  * snapshot (READ COMMITTED), the statement's qualification runs again on the new version with the
@@ -8,207 +8,10 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/relock.h"
 #include "executor/write_int.h"
+#include "executor/writers.h"
 #include "types/type/type.h"
-
-/* ---- re-check after a wait, shared with LOCK_ROWS ---- */
-
-enum { MOVES_MAX = 100 };
-
-struct relock {
-    struct exec *x;
-    const struct kv_schema *schema;
-    uint8_t mode, wait;
-    const char *table; /* of LOCK_ROWS */
-    const uint32_t *columns; /* columns of the batch that come from this relation ... */
-    const uint32_t *ids;     /* ... and their stable ids */
-    uint32_t n_columns;
-    uint32_t key; /* column with the key bytes */
-    const uint32_t *types;
-    const uint32_t *keys; /* KEY SHARE: of the columns, those that must not change */
-    uint32_t n_keys;
-};
-
-/* Puts the new version into row i. */
-static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
-                         struct batch *changed, uint32_t at)
-{
-    for (uint32_t c = 0; c < l->n_columns; c++) {
-        struct datum d = vec_datum(&changed->cols[c], at);
-        vec_put_value(&rows->cols[l->columns[c]], i, l->types[c], &d, rows->arena);
-    }
-}
-
-/* A row whose key changed: its new place is locked in turn, until it stands still. */
-static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
-                       bool *gone, bool *changed_out, struct err *err)
-{
-    for (int step = 0; step < MOVES_MAX; step++) {
-        struct bytes_view key =
-            view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
-        struct kv_lock_request request = {.schema = l->schema,
-                                          .read = &l->x->read,
-                                          .mode = l->mode,
-                                          .wait = l->wait,
-                                          .n_rows = 1,
-                                          .keys = &key,
-                                          .column_ids = l->ids,
-                                          .n_columns = (uint16_t)l->n_columns};
-        struct batch *changed = NULL;
-        uint8_t result;
-        int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, &result, &changed, err);
-        if (rc)
-            return rc;
-        if (result == KV_ROW_MOVED && changed) {
-            struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
-            where = compute_copy_datum(&next, rows->arena);
-            batch_destroy(changed);
-            continue;
-        }
-        *gone = result == KV_ROW_GONE || result == KV_ROW_SKIPPED;
-        if (result == KV_ROW_CHANGED && changed) {
-            struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
-            take_version(l, rows, i, changed, 0);
-            vec_put(&rows->cols[l->key], i, &kd, rows->arena);
-            *changed_out = true;
-        }
-        batch_destroy(changed);
-        return 0;
-    }
-    return err_set(err, ERR_SERIALIZATION_FAILURE,
-                   "could not serialize access due to concurrent update");
-}
-
-/* KEY SHARE does not mind what has become of other columns: the row is as the snapshot shows it. */
-static bool has_same_keys(const struct relock *l, const struct batch *rows, uint32_t i,
-                          const struct batch *changed, uint32_t at)
-{
-    for (uint32_t k = 0; k < l->n_keys; k++) {
-        uint32_t c = l->keys[k];
-        struct datum a = vec_datum(&rows->cols[l->columns[c]], i),
-                     b = vec_datum(&changed->cols[c], at);
-        if (a.null != b.null || (!a.null && type_compare(l->types[c], &a, &b)))
-            return false;
-    }
-    return true;
-}
-
-/* The rows `of` were locked as under READ COMMITTED. Those whose keys are what they were count as
- * unchanged; REPEATABLE READ has its own word about the others. */
-static int judge_keys(const struct relock *l, const struct kv_lock_request *locked,
-                      const struct batch *rows, const uint32_t *of, const struct batch *changed,
-                      uint8_t *results, struct err *err)
-{
-    struct kv_lock_request one = *locked;
-    int rc = 0;
-    one.read = &l->x->read;
-    one.n_rows = 1;
-    for (uint32_t k = 0; k < locked->n_rows && !rc; k++) {
-        struct batch *none = NULL;
-        if (results[k] == KV_ROW_CHANGED && has_same_keys(l, rows, of[k], changed, k))
-            results[k] = KV_ROW_OK;
-        if (results[k] == KV_ROW_OK || results[k] == KV_ROW_SKIPPED ||
-            one.read->isolation == KV_READ_COMMITTED)
-            continue;
-        one.keys = &locked->keys[k];
-        rc = kv_lock(l->x->env.task, l->x->env.txn, &one, &results[k], &none, err);
-        batch_destroy(none);
-    }
-    return rc;
-}
-
-/* Locks all rows of a dense batch; live[i] cleared for rows that are gone; changed[i] set for rows
- * with a new version in place. */
-static int lock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,
-                     struct err *err)
-{
-    uint32_t n = rows->n_rows, m = 0;
-    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, n + 1);
-    uint32_t *of = arena_array(rows->arena, uint32_t, n + 1);
-    uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
-    for (uint32_t i = 0; i < n; i++) {
-        if (!live[i] || vec_is_null(&rows->cols[l->key], i)) /* null: an outer join's empty side */
-            continue;
-        keys[m] = ((struct bytes_view *)rows->cols[l->key].data)[i];
-        of[m++] = i;
-    }
-    if (m == 0)
-        return 0;
-    struct kv_read read = l->x->read;
-    if (l->mode == KV_LOCK_KEY_SHARE)
-        read.isolation = KV_READ_COMMITTED;
-    struct kv_lock_request request = {.schema = l->schema,
-                                      .read = &read,
-                                      .mode = l->mode,
-                                      .wait = l->wait,
-                                      .n_rows = m,
-                                      .keys = keys,
-                                      .column_ids = l->ids,
-                                      .n_columns = (uint16_t)l->n_columns};
-    struct batch *changed = NULL;
-    int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
-    if (!rc && l->mode == KV_LOCK_KEY_SHARE)
-        rc = judge_keys(l, &request, rows, of, changed, results, err);
-    for (uint32_t k = 0; rc == 0 && k < m; k++) {
-        uint32_t i = of[k];
-        switch ((enum kv_row_result)results[k]) {
-        case KV_ROW_CHANGED:
-            take_version(l, rows, i, changed, k);
-            changed_out[i] = true;
-            break;
-        case KV_ROW_MOVED: {
-            bool gone = false;
-            struct datum d = vec_datum(&changed->cols[l->n_columns], k),
-                         where = compute_copy_datum(&d, rows->arena);
-            changed_out[i] = true;
-            rc = follow_move(l, rows, i, where, &gone, &changed_out[i], err);
-            live[i] = !gone;
-            break;
-        }
-        case KV_ROW_GONE:
-        case KV_ROW_SKIPPED:
-            live[i] = false;
-            break;
-        default:
-            break;
-        }
-    }
-    batch_destroy(changed);
-    if (rc == ERR_LOCK_NOT_AVAILABLE && l->wait == KV_NOWAIT)
-        return err_set(err, ERR_LOCK_NOT_AVAILABLE,
-                       "could not obtain lock on row in relation \"%s\"", l->table);
-    return rc;
-}
-
-/* Rows with a new version must still qualify. */
-static int recheck(struct exec *x, struct program *p, struct batch *rows, bool *live,
-                   const bool *changed, struct err *err)
-{
-    uint32_t n = 0, seen;
-    uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
-    if (!p->exec)
-        return 0;
-    for (uint32_t i = 0; i < rows->n_rows; i++)
-        if (live[i] && changed[i])
-            sel[n++] = (uint16_t)i;
-    if (n == 0)
-        return 0;
-    struct batch view = *rows;
-    view.sel = sel;
-    view.n_sel = n;
-    int rc = program_filter(x, p, &view, BATCH_ROWS, &seen, err);
-    if (rc)
-        return rc;
-    for (uint32_t i = 0, k = 0; i < n; i++) {
-        if (k < view.n_sel && view.sel[k] == sel[i])
-            k++;
-        else
-            live[sel[i]] = false;
-    }
-    return 0;
-}
-
-/* ---- UPDATE, DELETE ---- */
 
 struct modify_op {
     struct op op;
@@ -236,6 +39,14 @@ static void drop_repeats(struct modify_op *m, struct batch *rows, bool *live)
         row_table_find(&m->touched, keys, i, hashes[i], true, &added);
         live[i] = added;
     }
+}
+
+/* Nor is one that another part of the statement has changed. */
+static void claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note)
+{
+    if (m->plan->role.shares)
+        writers_claim(m->op.x, m->target.plan->table_oid, &rows->cols[m->target.n_row],
+                      rows->n_rows, live, note);
 }
 
 static struct batch *keep_live(struct modify_op *m, struct batch *rows, const bool *live)
@@ -325,11 +136,13 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
     bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
          *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
     drop_repeats(m, rows, live);
-    int rc = lock_rows(&m->lock, rows, live, changed, err);
+    claim_rows(m, rows, live, false);
+    int rc = relock_rows(&m->lock, rows, live, changed, err);
     if (rc == 0)
-        rc = recheck(x, &m->recheck, rows, live, changed, err);
+        rc = relock_recheck(x, &m->recheck, rows, live, changed, err);
     if (rc)
         return rc;
+    claim_rows(m, rows, live, true);
     kept = keep_live(m, rows, live);
     if (kept->n_rows == 0) {
         batch_destroy(kept);
@@ -382,17 +195,16 @@ static int finish_modify(struct modify_op *m, struct err *err)
     batch_list_clear(&m->in);
     int rc = write_all(m, err);
     if (rc == 0)
-        rc = foreign_check(&m->foreign, err);
+        rc = writers_settle(&m->foreign, m->plan->role.shares, err);
     for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++) {
-        m->op.x->affected += m->old_rows.batches[b]->n_rows;
+        if (m->plan->role.counts)
+            m->op.x->affected += m->old_rows.batches[b]->n_rows;
         if (m->returns && !m->op.by_row)
             rc = add_output(m, m->old_rows.batches[b], m->update ? m->new_rows.batches[b] : NULL,
                             err);
     }
     batch_list_clear(&m->old_rows);
     batch_list_clear(&m->new_rows);
-    batch_list_clear(&m->foreign.added);
-    batch_list_clear(&m->foreign.removed);
     return rc;
 }
 
@@ -473,8 +285,8 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     struct modify_op *m = (struct modify_op *)*out;
     m->plan = plan;
     m->op.pure = false;
-    m->update = x->plan->head->command == PLAN_UPDATE;
-    m->returns = (x->plan->head->flags & PLAN_RETURNS_ROWS) != 0;
+    m->update = plan->command == PLAN_UPDATE;
+    m->returns = plan->role.returns;
     m->foreign.t = &m->target;
     m->foreign.moved = m->update ? &m->foreign.added : NULL;
     arena_init(&m->arena, x->env.account);
@@ -504,84 +316,4 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     for (uint32_t i = 0; rc == 0 && i < plan->set.n; i++)
         op_runs(&m->op, &m->set[i]);
     return rc ? rc : program_open(x, plan->recheck, &m->recheck, err);
-}
-
-/* ---- LOCK_ROWS ---- */
-
-struct lock_op {
-    struct op op;
-    uint32_t n_rels;
-    struct relock *rels;
-    struct program recheck;
-};
-
-static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
-{
-    struct lock_op *l = (struct lock_op *)op;
-    struct batch *in;
-    int rc = op_next(op->child[0], rows_max, &in, err);
-    if (rc || !in)
-        return rc;
-    struct batch *rows = batch_slice(op->x, in, 0, batch_count(in));
-    batch_destroy(in);
-    bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
-         *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
-    memset(live, 1, rows->n_rows);
-    for (uint32_t r = 0; rc == 0 && r < l->n_rels; r++)
-        rc = lock_rows(&l->rels[r], rows, live, changed, err);
-    if (rc == 0)
-        rc = recheck(op->x, &l->recheck, rows, live, changed, err);
-    if (rc) {
-        batch_destroy(rows);
-        return rc;
-    }
-    op->x->wrote = true;
-    uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < rows->n_rows; i++)
-        if (live[i])
-            sel[n++] = (uint16_t)i;
-    rows->sel = sel;
-    rows->n_sel = n;
-    *out = rows;
-    return 0;
-}
-
-static const struct op_vtable lock_vtable = {next_locked, NULL, NULL};
-
-int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct op **out,
-                      struct err *err)
-{
-    if (!x->env.txn)
-        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not lock");
-    int rc = op_new(x, &plan->op, sizeof(struct lock_op), &lock_vtable, out, err);
-    if (rc)
-        return rc;
-    struct lock_op *l = (struct lock_op *)*out;
-    const struct plan *bytes = &x->plan->plan;
-    const struct plan_col *cols = plan_at(bytes, plan->op.cols, struct plan_col);
-    l->op.pure = false;
-    l->n_rels = plan->rels.n;
-    l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
-    for (uint32_t i = 0; i < l->n_rels; i++) {
-        const struct plan_lock_rel *r =
-            plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);
-        uint32_t *types = op_alloc(x, sizeof *types * (r->columns.n + 1));
-        for (uint32_t c = 0; c < r->columns.n; c++)
-            types[c] = cols[plan_list_get(bytes, r->columns, c)].type_oid;
-        l->rels[i] = (struct relock){
-            .x = x,
-            .schema = x->plan->schemas[r->schema],
-            .mode = r->mode,
-            .wait = r->wait,
-            .table = plan_str(bytes, r->table_name),
-            .key = r->key,
-            .columns = r->columns.n ? plan_at(bytes, r->columns.at, uint32_t) : NULL,
-            .ids = r->column_ids.n ? plan_at(bytes, r->column_ids.at, uint32_t) : NULL,
-            .keys = r->keys.n ? plan_at(bytes, r->keys.at, uint32_t) : NULL,
-            .n_keys = r->keys.n,
-            .n_columns = r->columns.n,
-            .types = types};
-    }
-    return program_open(x, plan->recheck, &l->recheck, err);
 }

@@ -175,12 +175,25 @@ struct spool *exec_spool(struct exec *x, uint32_t slot)
 struct with_op {
     struct op op;
     uint16_t slot;
-    bool varies;
+    bool varies, writes;
 };
+
+/* What writes runs to its end, however little of it was read. Its readers have ended by now. */
+static int run_out(struct op *writer, struct err *err)
+{
+    for (;;) {
+        struct batch *b;
+        int rc = op_next(writer, BATCH_ROWS, &b, err);
+        if (rc || !b)
+            return rc;
+        batch_destroy(b);
+    }
+}
 
 static int next_with(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    return op_next(op->child[1], op_want(op->child[1], rows_max), out, err);
+    int rc = op_next(op->child[1], op_want(op->child[1], rows_max), out, err);
+    return rc || *out || !((struct with_op *)op)->writes ? rc : run_out(op->child[0], err);
 }
 
 static void rewind_with(struct op *op)
@@ -206,7 +219,8 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
     w->varies = plan->varies;
     w->op.keeps_first = !plan->varies;
     exec_spool(x, plan->slot)->source = w->op.child[0];
-    w->op.pure = w->op.child[1]->pure;
+    w->writes = plan->writes;
+    w->op.pure = w->op.child[1]->pure && !plan->writes;
     return 0;
 }
 

@@ -1,4 +1,6 @@
 /* bind_dml.c: INSERT, UPDATE, DELETE. */
+#include "planner/bind/bind_dml.h"
+
 #include <string.h>
 
 #include "parser/parser.h"
@@ -57,8 +59,8 @@ int bind_default_of(struct binder *b, const struct cat_object *table,
 
 /* ---- the target ---- */
 
-static int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char *verb,
-                           struct rel **out, struct err *err)
+int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char *verb,
+                    struct rel **out, struct err *err)
 {
     int rc = bind_table_rel(b, rv, out, err);
     if (rc)
@@ -373,9 +375,6 @@ static int find_arbiters(struct binder *b, const struct scope *s, const struct r
     return 0;
 }
 
-static int bind_set_list(struct binder *b, struct scope *s, const struct ast_list *list,
-                         struct rel *target, struct expr ***out, struct err *err);
-
 static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
                             const struct ast_on_conflict *c, struct rel *target, struct err *err)
 {
@@ -406,45 +405,51 @@ static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
     return rc;
 }
 
-int bind_insert(struct binder *b, const struct ast_insert_stmt *stmt, struct query **out,
-                struct err *err)
+int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_stmt *stmt,
+                     struct rel *target, struct query *q, struct err *err)
 {
-    struct query *q = arena_new(b->arena, struct query);
-    struct scope s = {.query = q};
-    q->command = PLAN_INSERT;
-    int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
-    struct rel *target = NULL, *source = NULL;
+    struct rel *source = NULL;
     const struct cat_column **columns;
     uint32_t n_columns;
-    if (rc == 0)
-        rc = bind_dml_target(b, stmt->relation, "insert into", &target, err);
-    if (rc == 0)
-        rc = bind_insert_columns(b, target, stmt->columns, &columns, &n_columns, err);
+    int rc = bind_insert_columns(b, target, stmt->columns, &columns, &n_columns, err);
     if (rc)
         return rc;
-    q->target_rel = target->number;
-    struct scope named = {.query = q};
-    rc = scope_add_rel(b, &named, target, true, err);
-    if (rc)
-        return rc;
-    s.level = &named;
     const struct ast_select_stmt *sel =
         ast_is(select_stmt, stmt->query) ? ast_to(select_stmt, stmt->query) : NULL;
     if (sel && ast_count(sel->values) && !sel->order_by && !sel->limit && !sel->offset &&
         !sel->with && !sel->locking)
-        rc = bind_insert_values(b, &s, stmt, sel, target, columns, n_columns, &source, err);
+        rc = bind_insert_values(b, s, stmt, sel, target, columns, n_columns, &source, err);
     else if (stmt->query)
-        rc = bind_insert_query(b, &s, stmt, n_columns, &source, err);
+        rc = bind_insert_query(b, s, stmt, n_columns, &source, err);
     if (rc == 0 && source && (source->kind != REL_VALUES || source->n_rows > 1))
         q->from = bind_leaf(b, source);
-    q->has_srf = s.has_srf;
+    q->has_srf = s->has_srf;
+    return rc ? rc : make_insert_row(b, q, target, source, columns, stmt, err);
+}
+
+static int bind_insert(struct binder *b, struct scope *parent, const struct ast_insert_stmt *stmt,
+                       struct query **out, struct err *err)
+{
+    struct query *q = arena_new(b->arena, struct query);
+    struct scope s = {.parent = parent, .query = q};
+    q->command = PLAN_INSERT;
+    int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
+    struct rel *target = NULL;
     if (rc == 0)
-        rc = make_insert_row(b, q, target, source, columns, stmt, err);
+        rc = bind_dml_target(b, stmt->relation, "insert into", &target, err);
+    if (rc)
+        return rc;
+    q->target_rel = target->number;
+    struct scope named = {.query = q};
+    s.level = &named;
+    rc = scope_add_rel(b, &named, target, true, err);
+    if (rc == 0)
+        rc = bind_insert_rows(b, &s, stmt, target, q, err);
     if (rc == 0 && stmt->on_conflict)
         rc = bind_on_conflict(b, &s, q, stmt->on_conflict, target, err);
     if (rc)
         return rc;
-    struct scope returning = {.query = q, .ctes = s.ctes};
+    struct scope returning = {.parent = parent, .query = q, .ctes = s.ctes};
     rc = scope_add_rel(b, &returning, target, true, err);
     *out = q;
     b->inserted = target;
@@ -541,8 +546,8 @@ static int set_several(struct binder *b, struct scope *s, const struct ast_multi
     return rc;
 }
 
-static int bind_set_list(struct binder *b, struct scope *s, const struct ast_list *list,
-                         struct rel *target, struct expr ***out, struct err *err)
+int bind_set_list(struct binder *b, struct scope *s, const struct ast_list *list,
+                  struct rel *target, struct expr ***out, struct err *err)
 {
     uint32_t width = row_width(target->object->relation);
     struct expr **row = *out = arena_array(b->arena, struct expr *, width + 1);
@@ -580,11 +585,11 @@ static int join_sources(struct binder *b, struct scope *s, struct query *q, stru
     return 0;
 }
 
-int bind_update(struct binder *b, const struct ast_update_stmt *stmt, struct query **out,
-                struct err *err)
+static int bind_update(struct binder *b, struct scope *parent, const struct ast_update_stmt *stmt,
+                       struct query **out, struct err *err)
 {
     struct query *q = arena_new(b->arena, struct query);
-    struct scope s = {.query = q};
+    struct scope s = {.parent = parent, .query = q};
     struct rel *target = NULL;
     q->command = PLAN_UPDATE;
     int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
@@ -603,11 +608,11 @@ int bind_update(struct binder *b, const struct ast_update_stmt *stmt, struct que
     return rc ? rc : bind_set_list(b, &s, stmt->targets, target, &q->set_exprs, err);
 }
 
-int bind_delete(struct binder *b, const struct ast_delete_stmt *stmt, struct query **out,
-                struct err *err)
+static int bind_delete(struct binder *b, struct scope *parent, const struct ast_delete_stmt *stmt,
+                       struct query **out, struct err *err)
 {
     struct query *q = arena_new(b->arena, struct query);
-    struct scope s = {.query = q};
+    struct scope s = {.parent = parent, .query = q};
     struct rel *target = NULL;
     q->command = PLAN_DELETE;
     int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
@@ -621,4 +626,37 @@ int bind_delete(struct binder *b, const struct ast_delete_stmt *stmt, struct que
         rc = bind_locked_where(b, &s, q, stmt->where, err);
     *out = q;
     return rc ? rc : bind_returning(b, &s, q, stmt->returning, err);
+}
+
+int bind_statement(struct binder *b, struct scope *parent, const struct ast_node *stmt,
+                   struct query **out, struct err *err)
+{
+    switch ((enum ast_tag)stmt->tag) {
+    case AST_select_stmt:
+        return bind_query(b, parent, stmt, false, out, err);
+    case AST_insert_stmt:
+        return bind_insert(b, parent, ast_to(insert_stmt, stmt), out, err);
+    case AST_update_stmt:
+        return bind_update(b, parent, ast_to(update_stmt, stmt), out, err);
+    case AST_delete_stmt:
+        return bind_delete(b, parent, ast_to(delete_stmt, stmt), out, err);
+    case AST_merge_stmt:
+        if (!parent)
+            return bind_merge(b, ast_to(merge_stmt, stmt), out, err);
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "MERGE not supported in WITH query");
+        return bind_error(b, stmt, err);
+    default:
+        return err_set(err, ERR_INTERNAL_ERROR, "%s cannot be planned",
+                       ast_info((enum ast_tag)stmt->tag)->name);
+    }
+}
+
+bool bind_writes_in_with(const struct ast_node *query)
+{
+    const struct ast_with_clause *with =
+        ast_is(select_stmt, query) ? ast_to(select_stmt, query)->with : NULL;
+    for (uint32_t i = 0; with && i < ast_count(with->ctes); i++)
+        if (!ast_is(select_stmt, ast_to(common_table_expr, with->ctes->items[i])->query))
+            return true;
+    return false;
 }

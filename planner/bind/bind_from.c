@@ -204,6 +204,11 @@ static bool has_cte(const struct scope *s, const struct cte *cte)
 static int bind_cte_rel(struct binder *b, struct scope *s, struct cte *cte,
                         const struct ast_range_var *rv, struct rel **out, struct err *err)
 {
+    if (cte->query && cte->query->in_with && !cte->query->n_returning) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "WITH query \"%s\" does not have a RETURNING clause", cte->name);
+        return bind_error(b, &rv->node, err);
+    }
     struct rel *rel = bind_new_rel(b, REL_CTE, rv->alias ? rv->alias->name : rv->name);
     rel->cte = cte;
     cte->n_refs++;

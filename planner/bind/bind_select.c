@@ -657,11 +657,8 @@ static int bind_query_here(void *arg)
     struct query_args *a = arg;
     struct binder *b = a->b;
     struct err *err = a->err;
-    if (!ast_is(select_stmt, a->stmt)) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "a data-modifying statement in WITH or FROM is not supported");
-        return bind_error(b, a->stmt, err);
-    }
+    if (bug_if(!ast_is(select_stmt, a->stmt), err))
+        return err->code;
     const struct ast_select_stmt *stmt = ast_to(select_stmt, a->stmt);
     struct query *q = arena_new(b->arena, struct query);
     struct scope scope = {.parent = a->parent,

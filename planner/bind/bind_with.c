@@ -14,7 +14,7 @@ static uint32_t count_columns(const struct query *q)
 static int name_columns(struct binder *b, struct cte *cte, const struct query *q,
                         const struct ast_common_table_expr *def, struct err *err)
 {
-    uint32_t n = count_columns(q);
+    uint32_t n = q->in_with ? q->n_returning : count_columns(q);
     if (ast_count(def->columns) > n) {
         err_set(err, ERR_INVALID_COLUMN_REFERENCE,
                 "WITH query \"%s\" has %u columns available but %u columns specified", def->name, n,
@@ -24,7 +24,7 @@ static int name_columns(struct binder *b, struct cte *cte, const struct query *q
     cte->n_columns = n;
     cte->columns = arena_array(b->arena, struct rel_column, n + 1);
     for (uint32_t i = 0; i < n; i++) {
-        const struct target *t = &q->targets[i];
+        const struct target *t = q->in_with ? &q->returning[i] : &q->targets[i];
         cte->columns[i] = (struct rel_column){
             .name = i < ast_count(def->columns) ? ast_string_at(def->columns, i) : t->name,
             .type = t->expr->type,
@@ -47,6 +47,11 @@ static void push_cte(struct binder *b, struct scope *s, struct cte *cte)
 static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
                           const struct ast_common_table_expr *def, struct err *err)
 {
+    if (!ast_is(select_stmt, def->query)) {
+        err_set(err, ERR_INVALID_RECURSION,
+                "recursive query \"%s\" must not contain data-modifying statements", def->name);
+        return bind_error(b, &def->node, err);
+    }
     int rc = recursion_check(b, def, err);
     if (rc)
         return rc;
@@ -97,6 +102,25 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
     return 0;
 }
 
+/* One that writes runs once, whether it is read or not: it counts as read. */
+static int bind_writer(struct binder *b, struct scope *s, struct cte *cte,
+                       const struct ast_common_table_expr *def, struct err *err)
+{
+    if (s->parent || b->view_depth || !b->bind_writer) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "WITH clause containing a data-modifying statement must be at the top level");
+        return bind_error(b, &def->node, err);
+    }
+    b->n_queries++;
+    int rc = b->bind_writer(b, s, def->query, &cte->query, err);
+    if (rc)
+        return rc;
+    cte->query->in_with = cte->query->shares = s->query->shares = true;
+    cte->materialize = true;
+    cte->n_refs = 1;
+    return 0;
+}
+
 int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *with,
               struct err *err)
 {
@@ -123,7 +147,9 @@ int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *w
             if (rc)
                 return rc;
         } else {
-            rc = bind_query(b, s, def->query, false, &cte->query, err);
+            rc = ast_is(select_stmt, def->query)
+                     ? bind_query(b, s, def->query, false, &cte->query, err)
+                     : bind_writer(b, s, cte, def, err);
             if (rc == 0)
                 rc = name_columns(b, cte, cte->query, def, err);
             if (rc)

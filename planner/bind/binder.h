@@ -14,6 +14,8 @@
 #include "planner/planner.h"
 #include "types/func/agg.h"
 
+struct scope;
+
 struct binder {
     const struct planner_options *opt;
     const struct catalog_view *view;
@@ -30,6 +32,9 @@ struct binder {
     uint32_t *locks;   /* enum kv_table_lock of each */
     uint32_t n_depends, cap_depends;
     uint32_t view_depth;
+    /* Binds what writes within the statement's WITH (bind_statement); NULL: nothing may. */
+    int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,
+                       struct query **out, struct err *err);
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
     const struct cat_object *bound_table; /* \x01c<attnum> columns belong to it */
@@ -341,12 +346,6 @@ struct ast_node *recursion_start(struct binder *b, const struct ast_select_stmt 
 int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *with,
               struct err *err);
 /* bind_dml.c */
-int bind_insert(struct binder *b, const struct ast_insert_stmt *stmt, struct query **out,
-                struct err *err);
-int bind_update(struct binder *b, const struct ast_update_stmt *stmt, struct query **out,
-                struct err *err);
-int bind_delete(struct binder *b, const struct ast_delete_stmt *stmt, struct query **out,
-                struct err *err);
 /* Gives rel every column of the table's full row first (visible ones in order), then hidden row id
  * and key bytes. */
 int bind_default_of(struct binder *b, const struct cat_object *table,

@@ -10,6 +10,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_dml.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/bound_sql.h"
 
@@ -253,6 +254,7 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
     struct query *q;
     bind_init(&b, options, arena);
     b.records_refs = true;
+    b.bind_writer = bind_statement; /* for CREATE TABLE AS */
     int rc = bind_query(&b, NULL, query, false, &q, err);
     if (rc)
         return rc;

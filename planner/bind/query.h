@@ -143,6 +143,16 @@ struct on_conflict {
     struct expr *where;
 };
 
+/* MERGE: FROM joins source and target, `recheck` is that join's condition, `set_exprs` what its
+ * UPDATEs write and `targets` what its INSERTs do. */
+enum { MERGE_SLOTS = 3 }; /* spools: of the rows with their choice, and of two writers */
+struct merge {
+    struct expr *choice;                      /* number of the WHEN a row takes; 0: no action */
+    struct expr *chosen;                      /* the column that holds it */
+    struct expr *deletes, *updates, *inserts; /* conditions on `chosen`; NULL: no such action */
+    uint32_t slot;                            /* the first */
+};
+
 struct query {
     uint8_t command;        /* enum plan_command */
     struct join_node *from; /* NULL = one empty row */
@@ -190,6 +200,9 @@ struct query {
     struct on_conflict *conflict;
     uint32_t n_returning;
     struct target *returning;
+    struct merge *merge;
+    bool in_with; /* its rows do not count for the command tag */
+    bool shares;  /* the statement writes in more places than this one */
 };
 
 struct plan_list_u32 {

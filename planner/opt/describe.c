@@ -367,7 +367,7 @@ static const char *plain_title(const struct pnode *n)
     case PLAN_OP_EXCHANGE:
         return "Gather";
     case PLAN_OP_LOCK_ROWS:
-        return "LockRows";
+        return n->locks->merge ? "Merge" : "LockRows";
     case PLAN_OP_SOURCE:
         return "Copy Source";
     default:

@@ -1,4 +1,4 @@
-/* dml.c: INSERT, UPDATE, DELETE: the operator that writes, over the query that says what. */
+/* dml.c: INSERT, UPDATE, DELETE, MERGE: the operator that writes, over the query that says what. */
 #include <string.h>
 
 #include "planner/opt/opt.h"
@@ -48,16 +48,9 @@ static uint32_t row_exprs(struct planner *p, const struct rel *rel, struct expr 
     return n;
 }
 
-static int plan_insert(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+static struct pnode *make_insert(struct planner *p, struct query *q, struct pnode *source)
 {
     struct rel *rel = p->b->rels[q->target_rel];
-    struct pnode *source;
-    struct expr **terms = NULL; /* COPY's WHERE */
-    uint32_t n_terms = 0, cap = 0;
-    split_terms(p->arena, q->where, &terms, &n_terms, &cap);
-    int rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
-    if (rc)
-        return rc;
     struct expr **row = arena_array(p->arena, struct expr *, q->n_targets + 1);
     for (uint32_t i = 0; i < q->n_targets; i++)
         row[i] = q->targets[i].expr;
@@ -76,10 +69,7 @@ static int plan_insert(struct planner *p, struct query *q, struct pnode **out, s
     n->rel = rel;
     n->n_order = 0;
     node_price(p, n);
-    p->writes = true;
-    *out = finish(p, q, n);
-    plan_ctes_of(p, q, out);
-    return 0;
+    return finish(p, q, n);
 }
 
 static void join_terms_of(struct planner *p, const struct join_node *j, struct expr ***terms,
@@ -103,32 +93,35 @@ void recheck_terms(struct planner *p, const struct query *q, struct expr ***term
     join_terms_of(p, q->from, terms, n, &cap);
 }
 
-static int plan_modify(struct planner *p, struct query *q, struct pnode **out, struct err *err)
+/* The target's row and key, then the columns of others that the statement needs beside them. */
+static struct pnode *carry(struct planner *p, const struct query *q, struct pnode *source,
+                           struct carried *carried)
+{
+    const struct rel *rel = p->b->rels[q->target_rel];
+    for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
+        if (q->set_exprs[i])
+            expr_walk(q->set_exprs[i], add_carried, carried);
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        expr_walk(q->returning[i].expr, add_carried, carried);
+    struct expr **input = arena_array(p->arena, struct expr *, rel->n_columns + carried->n + 1);
+    uint32_t n = row_exprs(p, rel, input, true);
+    for (uint32_t i = 0; i < carried->n; i++)
+        if (!q->merge || !expr_equal(carried->items[i], q->merge->chosen))
+            input[n++] = carried->items[i];
+    return node_project(p, source, input, n);
+}
+
+static struct pnode *make_modify(struct planner *p, struct query *q, struct pnode *source)
 {
     struct rel *rel = p->b->rels[q->target_rel];
-    struct expr **terms = NULL;
-    uint32_t n_terms = 0, cap = 0;
-    split_terms(p->arena, q->where, &terms, &n_terms, &cap);
-    struct pnode *source;
-    int rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
-    if (rc)
-        return rc;
     struct carried carried = {.p = p, .target = rel->number};
+    struct expr **terms;
+    uint32_t n_terms;
     recheck_terms(p, q, &terms, &n_terms);
     for (uint32_t i = 0; i < n_terms; i++)
         expr_walk(terms[i], add_carried, &carried);
-    for (uint32_t i = 0; q->set_exprs && i < rel->n_visible; i++)
-        if (q->set_exprs[i])
-            expr_walk(q->set_exprs[i], add_carried, &carried);
-    for (uint32_t i = 0; i < q->n_returning; i++)
-        expr_walk(q->returning[i].expr, add_carried, &carried);
-    struct expr **input = arena_array(p->arena, struct expr *, rel->n_columns + carried.n + 1);
-    uint32_t n = row_exprs(p, rel, input, true);
-    for (uint32_t i = 0; i < carried.n; i++)
-        input[n++] = carried.items[i];
-    source = node_project(p, source, input, n);
-    struct pnode *m = node_new(p, PLAN_OP_MODIFY, source, NULL);
-    struct expr **outs = arena_array(p->arena, struct expr *, n + 1);
+    struct pnode *m = node_new(p, PLAN_OP_MODIFY, carry(p, q, source, &carried), NULL);
+    struct expr **outs = arena_array(p->arena, struct expr *, rel->n_columns + carried.n + 1);
     m->n_outs = row_exprs(p, rel, outs, false);
     for (uint32_t i = 0; i < carried.n; i++)
         outs[m->n_outs++] = carried.items[i];
@@ -140,16 +133,82 @@ static int plan_modify(struct planner *p, struct query *q, struct pnode **out, s
     m->n_terms = n_terms;
     m->n_order = 0;
     node_price(p, m);
-    p->writes = true;
-    *out = finish(p, q, m);
-    plan_ctes_of(p, q, out);
-    return 0;
+    return finish(p, q, m);
+}
+
+/* ---- MERGE ---- */
+
+/* The pairs of source and target that have an action, locked, with their choice. */
+static struct pnode *make_choices(struct planner *p, struct query *q, struct pnode *pairs)
+{
+    struct carried carried = {.p = p, .target = q->target_rel};
+    expr_walk(q->merge->choice, add_carried, &carried);
+    expr_walk(q->recheck, add_carried, &carried);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, add_carried, &carried);
+    struct pnode *rows = carry(p, q, pairs, &carried);
+    struct pnode *n = node_new(p, PLAN_OP_LOCK_ROWS, rows, NULL);
+    n->outs = arena_array(p->arena, struct expr *, rows->n_outs + 1);
+    memcpy(n->outs, rows->outs, rows->n_outs * sizeof *n->outs);
+    n->outs[rows->n_outs] = q->merge->chosen;
+    n->n_outs = rows->n_outs + 1;
+    n->locks = q;
+    n->n_order = 0;
+    node_price(p, n);
+    return n;
+}
+
+/* The writer of one kind of action, over the choices that `pick` lets through. */
+static struct pnode *make_action(struct planner *p, const struct query *q, uint8_t command,
+                                 const struct pnode *choices, struct expr *pick)
+{
+    struct query *part = arena_new(p->arena, struct query);
+    *part = (struct query){.command = command,
+                           .target_rel = q->target_rel,
+                           .n_targets = q->n_targets,
+                           .targets = q->targets,
+                           .set_exprs = command == PLAN_UPDATE ? q->set_exprs : NULL,
+                           .shares = true};
+    struct pnode *scan = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    scan->slot = q->merge->slot;
+    scan->rows = choices->rows;
+    scan->outs = choices->outs;
+    scan->n_outs = choices->n_outs;
+    node_price(p, scan);
+    struct pnode *rows = node_filter(p, scan, arena_memdup(p->arena, &pick, sizeof pick), 1);
+    return command == PLAN_INSERT ? make_insert(p, part, rows) : make_modify(p, part, rows);
+}
+
+/* Rows go first, then change, then come: a key that one frees, another may take. */
+static struct pnode *make_merge(struct planner *p, struct query *q, struct pnode *pairs)
+{
+    static const uint8_t commands[MERGE_SLOTS] = {PLAN_DELETE, PLAN_UPDATE, PLAN_INSERT};
+    const struct merge *merge = q->merge;
+    struct expr *picks[MERGE_SLOTS] = {merge->deletes, merge->updates, merge->inserts};
+    struct pnode *choices = make_choices(p, q, pairs), *all = NULL;
+    for (uint32_t i = 0; i < MERGE_SLOTS; i++) {
+        struct pnode *writer = picks[i] ? make_action(p, q, commands[i], choices, picks[i]) : NULL;
+        if (writer)
+            all = all ? plan_spool(p, merge->slot + i, writer, writer->query, all) : writer;
+    }
+    return all ? plan_spool(p, merge->slot, choices, NULL, all) : choices;
 }
 
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
+    struct pnode *source;
+    struct expr **terms = NULL; /* of an INSERT: COPY's WHERE */
+    uint32_t n_terms = 0, cap = 0;
+    split_terms(p->arena, q->where, &terms, &n_terms, &cap);
     int rc = plan_cte_bodies(p, q, err);
+    if (rc == 0)
+        rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
     if (rc)
         return rc;
-    return q->command == PLAN_INSERT ? plan_insert(p, q, out, err) : plan_modify(p, q, out, err);
+    *out = q->command == PLAN_INSERT  ? make_insert(p, q, source)
+           : q->command == PLAN_MERGE ? make_merge(p, q, source)
+                                      : make_modify(p, q, source);
+    p->writes = true;
+    plan_ctes_of(p, q, out);
+    return 0;
 }

@@ -557,7 +557,8 @@ static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, 
 static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out)
 {
     struct plan_recursive r = {.slot = (uint16_t)n->slot, .distinct = n->distinct};
-    struct plan_with w = {.slot = (uint16_t)n->slot, .varies = n->varies};
+    struct plan_with w = {
+        .slot = (uint16_t)n->slot, .varies = n->varies, .writes = n->query != NULL};
     struct plan_cte_scan c = {.slot = (uint16_t)n->slot};
     emit_base(p, n, kids, &r.op);
     w.op = c.op = r.op;

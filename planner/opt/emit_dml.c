@@ -340,11 +340,17 @@ static int emit_set(struct planner *p, const struct pnode *left, const struct pn
     return 0;
 }
 
+static struct plan_role role_of(const struct query *q)
+{
+    return (struct plan_role){
+        .returns = q->n_returning > 0, .counts = !q->in_with, .shares = q->shares};
+}
+
 static int emit_insert(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                        struct err *err)
 {
     const struct query *q = n->query;
-    struct plan_insert x = {.bulk = n->bulk};
+    struct plan_insert x = {.role = role_of(q), .bulk = n->bulk};
     emit_base(p, n, kids, &x.op);
     /* DO UPDATE may change a key others point at. */
     struct expr *const *set = q->conflict ? q->conflict->set : NULL;
@@ -387,7 +393,8 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
                        struct err *err)
 {
     const struct query *q = n->query;
-    struct plan_modify m = {.n_carried = (uint16_t)n->n_carried};
+    struct plan_modify m = {
+        .role = role_of(q), .command = q->command, .n_carried = (uint16_t)n->n_carried};
     emit_base(p, n, kids, &m.op);
     int rc = emit_target(p, n->rel, q->command, q->set_exprs, &m.target, err);
     if (rc == 0 && q->command == PLAN_UPDATE) {
@@ -462,13 +469,22 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
     struct plan_lock_rows x = {{0}, {0}, 0};
     struct lock_rels l = {.p = p, .child = n->child[0], .err = err};
     emit_base(p, n, kids, &x.op);
-    emit_lock_rels(&l, n->locks->from);
+    struct merge *merge = n->locks->merge;
+    struct expr **terms = NULL;
+    uint32_t n_terms = 0, cap = 0;
+    if (merge) {
+        struct rel target = *p->b->rels[n->locks->target_rel];
+        target.lock = KV_LOCK_NO_KEY_UPDATE; /* who needs more asks for it */
+        l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
+        emit_lock_rel(&l, &target);
+        split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
+    } else {
+        emit_lock_rels(&l, n->locks->from);
+        recheck_terms(p, n->locks, &terms, &n_terms);
+    }
     if (l.rc)
         return l.rc;
     x.rels = plan_put_list(&p->pb, l.items, l.n);
-    struct expr **terms = NULL;
-    uint32_t n_terms = 0;
-    recheck_terms(p, n->locks, &terms, &n_terms);
     int rc =
         n_terms ? emit_program(p, n->child[0], NULL, terms, n_terms, true, &x.recheck, err) : 0;
     if (rc == 0)

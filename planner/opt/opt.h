@@ -237,6 +237,9 @@ struct pnode *plan_srf(struct planner *p, struct expr *const *exprs, uint32_t n_
 /* Plans materialised CTEs, first; later puts their spools above the plan that reads them. */
 int plan_cte_bodies(struct planner *p, struct query *q, struct err *err);
 void plan_ctes_of(struct planner *p, struct query *q, struct pnode **node);
+/* `reader` with `body` in a spool. writer: the body's query if it writes, else NULL. */
+struct pnode *plan_spool(struct planner *p, uint32_t slot, struct pnode *body, struct query *writer,
+                         struct pnode *reader);
 /* dml.c */
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err);
 /* emit.c */

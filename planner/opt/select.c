@@ -557,13 +557,29 @@ int plan_cte_bodies(struct planner *p, struct query *q, struct err *err)
         struct cte *cte = q->ctes[i];
         if (!cte->materialize || cte->n_refs == 0)
             continue;
-        int rc = cte->recursive ? plan_recursive(p, cte, &cte->body, err)
-                                : plan_query(p, cte->query, false, &cte->body, err);
+        int rc = cte->query->in_with ? plan_dml(p, cte->query, &cte->body, err)
+                 : cte->recursive    ? plan_recursive(p, cte, &cte->body, err)
+                                     : plan_query(p, cte->query, false, &cte->body, err);
         if (rc)
             return rc;
         cte->rows = cte->body->rows;
     }
     return 0;
+}
+
+struct pnode *plan_spool(struct planner *p, uint32_t slot, struct pnode *body, struct query *writer,
+                         struct pnode *reader)
+{
+    struct pnode *w = node_new(p, PLAN_OP_WITH, body, reader);
+    w->slot = slot;
+    w->query = writer;
+    w->outs = reader->outs;
+    w->n_outs = reader->n_outs;
+    w->order = reader->order;
+    w->n_order = reader->n_order;
+    w->rows = reader->rows;
+    node_price(p, w);
+    return w;
 }
 
 void plan_ctes_of(struct planner *p, struct query *q, struct pnode **node)
@@ -573,16 +589,8 @@ void plan_ctes_of(struct planner *p, struct query *q, struct pnode **node)
         struct cte *cte = q->ctes[i];
         if (!cte->materialize || cte->n_refs == 0)
             continue;
-        struct pnode *w = node_new(p, PLAN_OP_WITH, cte->body, *node);
-        w->slot = cte->slot;
-        w->varies = cte_varies(cte);
-        w->outs = (*node)->outs;
-        w->n_outs = (*node)->n_outs;
-        w->order = (*node)->order;
-        w->n_order = (*node)->n_order;
-        w->rows = (*node)->rows;
-        node_price(p, w);
-        *node = w;
+        *node = plan_spool(p, cte->slot, cte->body, cte->query->in_with ? cte->query : NULL, *node);
+        (*node)->varies = cte_varies(cte);
     }
 }
 

@@ -82,7 +82,7 @@ enum plan_join_type {
 
 enum plan_setop_kind { PLAN_INTERSECT, PLAN_INTERSECT_ALL, PLAN_EXCEPT, PLAN_EXCEPT_ALL };
 enum plan_conflict { PLAN_CONFLICT_ERROR, PLAN_CONFLICT_NOTHING, PLAN_CONFLICT_UPDATE };
-enum plan_command { PLAN_SELECT, PLAN_INSERT, PLAN_UPDATE, PLAN_DELETE };
+enum plan_command { PLAN_SELECT, PLAN_INSERT, PLAN_UPDATE, PLAN_DELETE, PLAN_MERGE };
 
 enum plan_flags {
     PLAN_READ_ONLY = 1,    /* no operator writes or locks */

@@ -273,6 +273,7 @@ struct plan_with {
     struct plan_op op;
     uint16_t slot;
     bool varies; /* with $outer values: new ones start children[0] over */
+    bool writes; /* children[0] runs to its end after children[1], whoever has read it */
 };
 struct plan_cte_scan {
     struct plan_op op;

@@ -76,12 +76,20 @@ struct plan_target {
     struct plan_list generated; /* offsets of struct plan_generated */
 };
 
+/* What a writing operator is to its statement. */
+struct plan_role {
+    bool returns; /* it gives the rows it has written */
+    bool counts;  /* they count for the command tag */
+    bool shares;  /* other operators write too (executor/writers.h) */
+};
+
 /* INSERT. Child gives full rows (defaults already projected; generated columns are nulls and the
  * hidden row id is missing: the operator makes them). RETURNING is a PROJECT above: the operator's
  * output is the full row as stored. */
 struct plan_insert {
     struct plan_op op;
     plan_off target; /* struct plan_target */
+    struct plan_role role;
     uint16_t on_conflict;
     struct plan_list arbiters; /* positions into target->indexes; none = any (NOTHING only) */
     struct plan_list set; /* DO UPDATE: programs, one per full-row position (old row ++ excluded
@@ -98,6 +106,8 @@ struct plan_insert {
 struct plan_modify {
     struct plan_op op;
     plan_off target;
+    struct plan_role role;
+    uint8_t command; /* PLAN_UPDATE or PLAN_DELETE */
     uint16_t n_carried;
     bool key_changes; /* UPDATE may change key columns: locks UPDATE instead of NO KEY UPDATE */
     struct plan_list
@@ -123,6 +133,9 @@ struct plan_lock_rows {
     struct plan_op op;
     struct plan_list rels; /* offsets of struct plan_lock_rel */
     plan_off recheck;
+    /* MERGE: an int4 program, the number of the WHEN that a row takes, which is one more output
+     * column. Rows with 0 are dropped and not locked; rels is the target, recheck the join's ON. */
+    plan_off choice;
 };
 
 #endif

@@ -148,6 +148,8 @@ static void visit_query(struct planner *p, struct query *q, visit_expr *visit, v
         visit(arg, &q->set_exprs[i]);
     if (q->conflict)
         visit_conflict(p, q, visit, arg);
+    if (q->merge)
+        visit(arg, &q->merge->choice);
 }
 
 static void change_from(struct change_all *c, struct join_node *j)

@@ -82,7 +82,9 @@ void mark_used(struct planner *p, struct query *q)
         mark(p, q->conflict->set[i]);
     if (q->conflict)
         mark(p, q->conflict->where);
-    if (q->command == PLAN_UPDATE || q->command == PLAN_DELETE) {
+    if (q->merge)
+        mark(p, q->merge->choice);
+    if (q->command != PLAN_SELECT && q->command != PLAN_INSERT) {
         /* The whole old row and its key: the operator writes full rows and keeps the indexes. */
         struct rel *rel = p->b->rels[q->target_rel];
         for (uint32_t i = 0; i < rel->n_columns; i++)

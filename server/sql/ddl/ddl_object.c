@@ -3,6 +3,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
@@ -70,6 +71,9 @@ static int shape_view(struct ddl *d, struct cat_object *obj, const struct ast_vi
     const char *bound;
     struct cat_column *columns;
     uint32_t n, n_depends, *depends;
+    if (bind_writes_in_with(stmt->query))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "views must not contain data-modifying statements in WITH");
     int rc = bind_view_query(&d->po, stmt->query, d->arena, &bound, &columns, &n, &depends,
                              &n_depends, err);
     if (!rc)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "types/type/type.h"
 
@@ -513,6 +514,10 @@ static int load_rows(struct ddl *d, const struct cat_object *table, struct ast_n
         arena_strdup(d->arena, catalog_view_namespace_name(d->view, table->namespace_oid));
     insert->relation->name = arena_strdup(d->arena, table->name);
     insert->query = query;
+    if (bind_writes_in_with(query)) { /* which stands at the top */
+        insert->with = ast_to(select_stmt, query)->with;
+        ast_to(select_stmt, query)->with = NULL;
+    }
     return session_run_nested(d->task, d->s, &insert->node, d->text, NULL, NULL, affected, err);
 }
 

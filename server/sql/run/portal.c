@@ -175,7 +175,7 @@ static void take_view(struct session *s, struct portal *p)
 
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan, struct err *err)
 {
-    static const char *const names[] = {"SELECT", "INSERT", "UPDATE", "DELETE"};
+    static const char *const names[] = {"SELECT", "INSERT", "UPDATE", "DELETE", "MERGE"};
     static const char *const locks[] = {"", " FOR KEY SHARE", " FOR SHARE", " FOR NO KEY UPDATE",
                                         " FOR UPDATE"};
     if (!s->txn.read_only || plan->flags & PLAN_READ_ONLY)
@@ -788,6 +788,9 @@ void portal_tag(const struct portal *p, uint64_t rows, char tag[96])
         break;
     case PLAN_DELETE:
         snprintf(tag, 96, "DELETE %llu", (unsigned long long)n);
+        break;
+    case PLAN_MERGE:
+        snprintf(tag, 96, "MERGE %llu", (unsigned long long)n);
         break;
     }
 }

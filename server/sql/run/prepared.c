@@ -15,6 +15,7 @@ bool statement_is_plannable(const struct ast_node *node)
     case AST_insert_stmt:
     case AST_update_stmt:
     case AST_delete_stmt:
+    case AST_merge_stmt:
         return true;
     default:
         return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/bind/bind_dml.h"
 #include "server/sql/statement/statement.h"
 
 /* A prepared statement out of a part of the message: for now with its tree and text, so that errors
@@ -67,6 +68,9 @@ int cursor_declare(struct task *task, struct utility_run *u,
                        "DECLARE CURSOR can only be used in transaction blocks");
     if (!ast_is(select_stmt, stmt->query))
         return err_set(err, ERR_INVALID_CURSOR_DEFINITION, "DECLARE CURSOR must specify a SELECT");
+    if (bind_writes_in_with(stmt->query))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "DECLARE CURSOR must not contain data-modifying statements in WITH");
     struct portal *p;
     int rc = portal_create(task, s, stmt->name, &p, err);
     if (rc)

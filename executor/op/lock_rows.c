@@ -1,0 +1,183 @@
+/* lock_rows.c: SELECT ... FOR UPDATE, and the part of MERGE that says what becomes of each row. */
+#include <string.h>
+
+#include "executor/relock.h"
+
+struct lock_op {
+    struct op op;
+    uint32_t n_rels;
+    struct relock *rels;
+    struct program recheck;
+    struct program choice;   /* MERGE */
+    struct row_table merged; /* its target's rows that have an action */
+};
+
+static void select_rows(struct batch *rows, const bool *picked)
+{
+    uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
+    rows->sel = sel;
+    rows->n_sel = 0;
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        if (picked[i])
+            sel[rows->n_sel++] = (uint16_t)i;
+}
+
+static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
+                    struct err *err)
+{
+    int rc = 0;
+    for (uint32_t r = 0; rc == 0 && r < l->n_rels; r++)
+        rc = relock_rows(&l->rels[r], rows, live, changed, err);
+    return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
+}
+
+/* ---- MERGE ---- */
+
+/* chosen[i] for the rows that are asked; live[i]: it is an action. */
+static int choose(struct lock_op *l, const struct batch *rows, const bool *asked, int32_t *chosen,
+                  bool *live, struct err *err)
+{
+    const uint32_t type = TYPE_INT4;
+    struct batch view = *rows;
+    struct vec answers;
+    uint32_t n_ok;
+    select_rows(&view, asked);
+    int rc =
+        view.n_sel ? programs_eval(l->op.x, &l->choice, 1, &type, &view, &answers, &n_ok, err) : 0;
+    for (uint32_t k = 0; rc == 0 && k < view.n_sel; k++) {
+        uint32_t i = view.sel[k];
+        chosen[i] = vec_datum(&answers, i).u.i32;
+        live[i] = chosen[i] != 0;
+    }
+    return rc;
+}
+
+static void put_null(struct vec *v, uint32_t row, struct arena *arena)
+{
+    struct datum null = {.kind = v->kind, .dec_scale = v->dec_scale, .null = true};
+    vec_put(v, row, &null, arena);
+}
+
+static void unmatch(const struct relock *target, struct batch *rows, uint32_t row)
+{
+    for (uint32_t c = 0; c < target->n_columns; c++)
+        put_null(&rows->cols[target->columns[c]], row, rows->arena);
+    put_null(&rows->cols[target->key], row, rows->arena);
+}
+
+static int refuse_repeats(struct lock_op *l, const struct batch *rows, const bool *live,
+                          struct err *err)
+{
+    const struct vec *keys = &rows->cols[l->rels[0].key];
+    uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
+    keys_hash(keys, 1, rows->n_rows, hashes);
+    for (uint32_t i = 0; i < rows->n_rows; i++) {
+        bool added = true;
+        if (live[i] && !vec_is_null(keys, i))
+            row_table_find(&l->merged, keys, i, hashes[i], true, &added);
+        if (added)
+            continue;
+        err_set(err, ERR_CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
+        return err_hint(err,
+                        "Ensure that not more than one source row matches any one target row.");
+    }
+    return 0;
+}
+
+/* Only rows with an action are locked. One that has changed by then chooses again: as the row it is
+ * now, or as none if it is gone or matches no longer. */
+static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
+                      struct err *err)
+{
+    uint32_t n = rows->n_rows;
+    struct vec *cols = arena_array(rows->arena, struct vec, rows->n_cols + 1);
+    vec_alloc(&cols[rows->n_cols], PHYS_INT32, n, rows->arena);
+    int32_t *chosen = cols[rows->n_cols].data;
+    int rc = choose(l, rows, live, chosen, live, err);
+    if (rc == 0)
+        rc = lock_all(l, rows, live, changed, err);
+    for (uint32_t i = 0; rc == 0 && i < n; i++) {
+        if (!chosen[i] || live[i])
+            continue;
+        unmatch(&l->rels[0], rows, i);
+        changed[i] = true;
+    }
+    if (rc == 0)
+        rc = choose(l, rows, changed, chosen, live, err);
+    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
+    rows->cols = cols;
+    rows->n_cols++;
+    return rc ? rc : refuse_repeats(l, rows, live, err);
+}
+
+/* ---- the operator ---- */
+
+static int next_locked(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct lock_op *l = (struct lock_op *)op;
+    struct batch *in;
+    int rc = op_next(op->child[0], rows_max, &in, err);
+    if (rc || !in)
+        return rc;
+    struct batch *rows = batch_slice(op->x, in, 0, batch_count(in));
+    batch_destroy(in);
+    bool *live = arena_array(rows->arena, bool, rows->n_rows + 1),
+         *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
+    memset(live, 1, rows->n_rows);
+    rc = l->choice.exec ? merge_rows(l, rows, live, changed, err)
+                        : lock_all(l, rows, live, changed, err);
+    if (rc) {
+        batch_destroy(rows);
+        return rc;
+    }
+    op->x->wrote = true;
+    select_rows(rows, live);
+    *out = rows;
+    return 0;
+}
+
+static void close_locked(struct op *op)
+{
+    row_table_done(&((struct lock_op *)op)->merged);
+}
+
+static const struct op_vtable lock_vtable = {next_locked, NULL, close_locked};
+
+int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct op **out,
+                      struct err *err)
+{
+    if (!x->env.txn)
+        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not lock");
+    int rc = op_new(x, &plan->op, sizeof(struct lock_op), &lock_vtable, out, err);
+    if (rc)
+        return rc;
+    struct lock_op *l = (struct lock_op *)*out;
+    const struct plan *bytes = &x->plan->plan;
+    const struct plan_col *cols = plan_at(bytes, plan->op.cols, struct plan_col);
+    l->op.pure = false;
+    l->n_rels = plan->rels.n;
+    l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
+    for (uint32_t i = 0; i < l->n_rels; i++) {
+        const struct plan_lock_rel *r =
+            plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);
+        uint32_t *types = op_alloc(x, sizeof *types * (r->columns.n + 1));
+        for (uint32_t c = 0; c < r->columns.n; c++)
+            types[c] = cols[plan_list_get(bytes, r->columns, c)].type_oid;
+        l->rels[i] = (struct relock){
+            .x = x,
+            .schema = x->plan->schemas[r->schema],
+            .mode = r->mode,
+            .wait = r->wait,
+            .table = plan_str(bytes, r->table_name),
+            .key = r->key,
+            .columns = r->columns.n ? plan_at(bytes, r->columns.at, uint32_t) : NULL,
+            .ids = r->column_ids.n ? plan_at(bytes, r->column_ids.at, uint32_t) : NULL,
+            .keys = r->keys.n ? plan_at(bytes, r->keys.at, uint32_t) : NULL,
+            .n_keys = r->keys.n,
+            .n_columns = r->columns.n,
+            .types = types};
+    }
+    row_table_init(&l->merged, 1, &x->arena);
+    rc = program_open(x, plan->choice, &l->choice, err);
+    return rc ? rc : program_open(x, plan->recheck, &l->recheck, err);
+}

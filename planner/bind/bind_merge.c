@@ -1,0 +1,238 @@
+/* bind_merge.c: MERGE.
+ *
+ * The source is joined with the target, and each pair chooses the first WHEN that fits it. All
+ * WHENs of one kind together are one DELETE, UPDATE or INSERT, whose values ask for that choice:
+ *
+ *     WHEN MATCHED AND c THEN UPDATE SET a = x     choice  CASE WHEN matched AND c THEN 1
+ *     WHEN MATCHED THEN UPDATE SET b = y                        WHEN matched THEN 2 ELSE 0 END
+ *                                                  a       CASE WHEN chosen = 1 THEN x ELSE a END
+ */
+#include "planner/bind/bind_dml.h"
+#include "planner/bind/binder.h"
+
+struct merging {
+    struct binder *b;
+    struct query *q;
+    struct rel *target;
+    struct scope both, source; /* what WHEN MATCHED sees, and WHEN NOT MATCHED */
+    uint32_t n;
+    const struct ast_merge_when **whens;
+    struct expr **is_chosen; /* by WHEN */
+    struct expr ***rows;     /* by WHEN: what its UPDATE or INSERT writes */
+};
+
+static struct expr *make_number(struct binder *b, uint32_t number)
+{
+    struct datum value = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)number};
+    return expr_const(b->arena, TYPE_INT4, -1, &value);
+}
+
+static int check_reachable(const struct merging *m, struct err *err)
+{
+    bool ended[2] = {false, false};
+    for (uint32_t i = 0; i < m->n; i++) {
+        const struct ast_merge_when *when = m->whens[i];
+        if (ended[when->matched])
+            return err_set(err, ERR_SYNTAX_ERROR,
+                           "unreachable WHEN clause specified after unconditional WHEN clause");
+        ended[when->matched] = !when->condition;
+    }
+    return 0;
+}
+
+static int find_target(struct merging *m, const struct ast_range_var *rv, struct err *err)
+{
+    int rc = bind_table_rel(m->b, rv, &m->target, err);
+    if (rc)
+        return rc;
+    const struct cat_object *obj = m->target->object;
+    if (obj->relation->kind == 'r')
+        return bind_dml_target(m->b, rv, "merge into", &m->target, err);
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", obj->name);
+    return err_detail(err, "This operation is not supported for %s.",
+                      obj->relation->kind == 'v'   ? "views"
+                      : obj->relation->kind == 'S' ? "sequences"
+                                                   : "materialized views");
+}
+
+static int bind_pairs(struct merging *m, const struct ast_merge_stmt *stmt, struct err *err)
+{
+    struct binder *b = m->b;
+    struct join_node *join = m->q->from = arena_new(b->arena, struct join_node);
+    int rc = bind_from_item(b, &m->both, stmt->source, &join->left, err);
+    if (rc)
+        return rc;
+    m->source = m->both;
+    m->source.level = &m->both;
+    if (scope_add_rel(b, &m->both, m->target, true, err)) {
+        err_set(err, ERR_DUPLICATE_ALIAS, "name \"%s\" specified more than once", m->target->alias);
+        return err_detail(err, "The name is used both as MERGE target table and data source.");
+    }
+    join->right = bind_leaf(b, m->target);
+    join->type = PLAN_JOIN_INNER;
+    for (uint32_t i = 0; i < m->n; i++)
+        if (m->whens[i]->action == AST_MERGE_INSERT)
+            join->type = PLAN_JOIN_LEFT;
+    rc = bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", &join->on, err);
+    return rc ? rc : bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", &m->q->recheck, err);
+}
+
+static int bind_condition(struct merging *m, const struct ast_merge_when *when, struct expr **out,
+                          struct err *err)
+{
+    struct binder *b = m->b;
+    struct expr *terms[2] = {expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1)};
+    terms[0]->sub = when->matched;
+    terms[0]->args[0] = rel_column_expr(b, m->target, m->target->n_columns - 1); /* its key */
+    int rc = when->condition ? bind_bool(b, when->matched ? &m->both : &m->source, when->condition,
+                                         CLAUSE_WHERE, "WHEN", &terms[1], err)
+                             : 0;
+    if (rc == 0)
+        *out = expr_and(b->arena, terms, when->condition ? 2 : 1);
+    return rc;
+}
+
+static int bind_inserted(struct merging *m, const struct ast_merge_when *when, struct expr ***out,
+                         struct err *err)
+{
+    struct arena *arena = m->b->arena;
+    struct ast_insert_stmt insert = {.columns = when->targets, .overriding = when->overriding};
+    struct query row = {0};
+    if (when->values) {
+        struct ast_select_stmt *select = ast_new(arena, select_stmt);
+        struct ast_node_list *values = ast_new(arena, node_list);
+        values->items = when->values;
+        select->values = ast_list_add(arena, NULL, values);
+        insert.query = &select->node;
+    }
+    int rc = bind_insert_rows(m->b, &m->source, &insert, m->target, &row, err);
+    if (rc)
+        return rc;
+    if (row.has_srf)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "set-returning functions are not allowed in MERGE");
+    *out = arena_array(arena, struct expr *, row.n_targets + 1);
+    for (uint32_t i = 0; i < row.n_targets; i++)
+        (*out)[i] = row.targets[i].expr;
+    return 0;
+}
+
+static int bind_whens(struct merging *m, struct err *err)
+{
+    struct binder *b = m->b;
+    struct merge *merge = m->q->merge;
+    struct expr *choice = merge->choice =
+        expr_new(b->arena, EXPR_CASE, TYPE_INT4, -1, m->n * 2 + 1);
+    choice->args[choice->n_args - 1] = make_number(b, 0);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < m->n; i++) {
+        const struct ast_merge_when *when = m->whens[i];
+        choice->args[i * 2 + 1] = make_number(b, when->action == AST_MERGE_NOTHING ? 0 : i + 1);
+        rc = bind_condition(m, when, &choice->args[i * 2], err);
+        if (rc == 0)
+            rc = resolve_oper_name(b, "=", merge->chosen, make_number(b, i + 1), &when->node,
+                                   &m->is_chosen[i], err);
+        if (rc == 0 && when->action == AST_MERGE_UPDATE)
+            rc = bind_set_list(b, &m->both, when->targets, m->target, &m->rows[i], err);
+        if (rc == 0 && when->action == AST_MERGE_INSERT)
+            rc = bind_inserted(m, when, &m->rows[i], err);
+    }
+    return rc;
+}
+
+/* Has one of the WHENs of this kind been chosen? NULL: there is none. */
+static struct expr *make_pick(const struct merging *m, enum ast_merge_action action)
+{
+    struct expr **terms = arena_array(m->b->arena, struct expr *, m->n);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < m->n; i++)
+        if (m->whens[i]->action == action)
+            terms[n++] = m->is_chosen[i];
+    return n ? expr_or(m->b->arena, terms, n) : NULL;
+}
+
+/* A column's value under all WHENs of this kind; NULL: none gives it one. */
+static struct expr *make_value(const struct merging *m, enum ast_merge_action action, uint32_t at)
+{
+    const struct rel_column *c = &m->target->columns[at];
+    struct expr *e = expr_new(m->b->arena, EXPR_CASE, c->type, c->typmod, m->n * 2 + 1);
+    bool stays = false;
+    e->n_args = 0;
+    for (uint32_t i = 0; i < m->n; i++) {
+        if (m->whens[i]->action != action)
+            continue;
+        stays |= !m->rows[i][at];
+        if (m->rows[i][at]) {
+            e->args[e->n_args++] = m->is_chosen[i];
+            e->args[e->n_args++] = m->rows[i][at];
+        }
+    }
+    if (!e->n_args)
+        return NULL;
+    if (stays)
+        e->args[e->n_args++] = rel_column_expr(m->b, m->target, at);
+    return e->n_args == 2 ? e->args[1] : e;
+}
+
+static void make_writers(const struct merging *m)
+{
+    struct query *q = m->q;
+    uint32_t width = row_width(m->target->object->relation);
+    q->merge->deletes = make_pick(m, AST_MERGE_DELETE);
+    q->merge->updates = make_pick(m, AST_MERGE_UPDATE);
+    q->merge->inserts = make_pick(m, AST_MERGE_INSERT);
+    q->set_exprs = arena_array(m->b->arena, struct expr *, width + 1);
+    q->targets = arena_array(m->b->arena, struct target, width + 1);
+    q->n_targets = q->merge->inserts ? width : 0;
+    for (uint32_t i = 0; i < width; i++) {
+        q->set_exprs[i] = make_value(m, AST_MERGE_UPDATE, i);
+        q->targets[i] = (struct target){.expr = make_value(m, AST_MERGE_INSERT, i),
+                                        .name = m->target->columns[i].name};
+    }
+}
+
+/* The column that holds the choice belongs to a relation which no FROM has. */
+static struct expr *make_chosen(struct binder *b)
+{
+    struct rel *rel = bind_new_rel(b, REL_VALUES, "*MERGE*");
+    rel->n_columns = 1;
+    rel->columns = arena_new(b->arena, struct rel_column);
+    rel->columns[0] = (struct rel_column){.name = "action", .type = TYPE_INT4, .typmod = -1};
+    return rel_column_expr(b, rel, 0);
+}
+
+int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query **out,
+               struct err *err)
+{
+    struct query *q = arena_new(b->arena, struct query);
+    struct merging m = {.b = b, .q = q, .both = {.query = q}, .n = ast_count(stmt->whens)};
+    m.whens = arena_array(b->arena, const struct ast_merge_when *, m.n);
+    m.is_chosen = arena_array(b->arena, struct expr *, m.n);
+    m.rows = arena_array(b->arena, struct expr **, m.n);
+    for (uint32_t i = 0; i < m.n; i++)
+        m.whens[i] = ast_to(merge_when, stmt->whens->items[i]);
+    if (stmt->with && stmt->with->recursive)
+        return err_set(err, ERR_SYNTAX_ERROR,
+                       "WITH RECURSIVE is not supported for MERGE statement");
+    q->command = PLAN_MERGE;
+    q->shares = true;
+    q->merge = arena_new(b->arena, struct merge);
+    q->merge->chosen = make_chosen(b);
+    q->merge->slot = b->n_ctes;
+    b->n_ctes += MERGE_SLOTS;
+    int rc = stmt->with ? bind_with(b, &m.both, stmt->with, err) : 0;
+    if (rc == 0)
+        rc = check_reachable(&m, err);
+    if (rc == 0)
+        rc = find_target(&m, stmt->relation, err);
+    if (rc == 0)
+        rc = bind_pairs(&m, stmt, err);
+    if (rc == 0)
+        rc = bind_whens(&m, err);
+    if (rc)
+        return rc;
+    q->target_rel = m.target->number;
+    make_writers(&m);
+    *out = q;
+    return 0;
+}
