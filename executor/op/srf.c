@@ -8,6 +8,7 @@
 
 #include "base/compute.h"
 #include "executor/exec_int.h"
+#include "types/func/func_rows.h"
 #include "types/func/json_rows.h"
 #include "types/func/regex_matches.h"
 #include "types/type/array.h"
@@ -15,7 +16,7 @@
 #include "types/type/record.h"
 #include "types/type/type.h"
 
-enum { VALUES_MAX = 2 }; /* of one row: json_each's key and value */
+enum { VALUES_MAX = FUNC_ROWS_VALUES_MAX }; /* of one row */
 
 /* generate_series(int4 | int8 | numeric | timestamp | timestamptz), unnest(anyarray),
  * generate_subscripts(anyarray, int) */
@@ -37,6 +38,7 @@ enum {
 struct generator {
     uint32_t func;
     bool running;
+    bool from_kernel; /* all its rows are in `array` */
     int64_t i, stop, step;
     bool done_after; /* the next addition would overflow */
     struct numeric n, n_stop, n_step;
@@ -177,8 +179,8 @@ static void close_generator(struct generator *g)
 }
 
 /* A null argument gives no rows. */
-static int start_generator(struct generator *g, uint32_t func, const struct datum *args, uint32_t n,
-                           struct err *err)
+static int start_generator(struct exec *x, struct generator *g, uint32_t func,
+                           const struct datum *args, uint32_t n, struct err *err)
 {
     close_generator(g);
     arena_reset(&g->arena);
@@ -203,6 +205,12 @@ static int start_generator(struct generator *g, uint32_t func, const struct datu
     case SRF_PARTITION_ANCESTORS:
         return 0; /* no table is a partition: no rows, as PostgreSQL has it */
     default:
+        g->from_kernel = func_rows_is(func);
+        if (g->from_kernel) {
+            int rc = func_rows_open(&g->array, func, x->expr_env.env, args, n, &g->arena, err);
+            g->running = rc == 0;
+            return rc;
+        }
         if (regex_rows_is(func))
             return start_regex(g, args, n, err);
         return json_rows_is(func) ? start_json(g, args, err) : start_array(g, func, args, err);
@@ -281,6 +289,10 @@ static int next_value(struct exec *x, struct generator *g, struct arena *arena, 
         break;
     }
     default:
+        if (g->from_kernel) {
+            *more = func_rows_next(&g->array, arena, out);
+            return 0;
+        }
         if (regex_rows_is(g->func))
             return regex_rows_next(&g->regex, arena, out, more, err);
         return json_rows_is(g->func) ? json_rows_next(&g->json, arena, out, more, err)
@@ -310,7 +322,7 @@ static int start_function(struct function_op *f, struct err *err)
     for (uint32_t k = 0; rc == 0 && k < f->plan->args.n && k < 8; k++)
         rc = program_scalar(f->op.x, &f->args[k], &scratch, &args[k], err);
     if (rc == 0)
-        rc = start_generator(&f->generator, f->plan->func_oid, args, f->plan->args.n, err);
+        rc = start_generator(f->op.x, &f->generator, f->plan->func_oid, args, f->plan->args.n, err);
     arena_done(&scratch);
     f->started = true;
     f->ordinal = 0;
@@ -384,7 +396,7 @@ static int check_known(uint32_t func, struct err *err)
                                      SRF_PARTITION_ANCESTORS,
                                      SRF_OPTIONS};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (known[i] == func || json_rows_is(func) || regex_rows_is(func))
+        if (known[i] == func || json_rows_is(func) || regex_rows_is(func) || func_rows_is(func))
             return 0;
     const struct func_info *f = func_info(func);
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "set-returning function %s is not supported",
@@ -455,8 +467,9 @@ static int open_row(struct project_set_op *p, struct err *err)
                 return rc;
             values[k] = vec_datum(&v, 0);
         }
-        int rc = start_generator(&p->generators[c], plan_list_get(&x->plan->plan, p->plan->srf, c),
-                                 values, p->n_args[c], err);
+        int rc = start_generator(x, &p->generators[c],
+                                 plan_list_get(&x->plan->plan, p->plan->srf, c), values,
+                                 p->n_args[c], err);
         if (rc)
             return rc;
     }

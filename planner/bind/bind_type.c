@@ -42,10 +42,8 @@ int bind_type_name(const struct planner_options *options, const struct ast_type_
     if (parts > 1 && strcmp(ast_string_at(name->names, parts - 2), "pg_catalog") != 0)
         return report_no_type(options, text, &name->node, err);
     static const char *const later[] = {
-        "jsonpath",  "xml",      "inet",    "cidr",      "macaddr",   "money",
-        "tsvector",  "tsquery",  "bit",     "varbit",    "point",     "line",
-        "box",       "circle",   "polygon", "path",      "lseg",      "int4range",
-        "int8range", "numrange", "tsrange", "tstzrange", "daterange", "macaddr8"};
+        "jsonpath", "xml",  "money", "tsvector", "tsquery", "bit",  "varbit",    "point",
+        "line",     "lseg", "box",   "circle",   "polygon", "path", "regconfig", "regdictionary"};
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
         if (strcmp(text, later[i]) == 0)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);

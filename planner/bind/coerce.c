@@ -21,6 +21,10 @@ static bool is_polymorphic(uint32_t type)
     case TYPE_ANYCOMPATIBLE:
     case TYPE_ANYCOMPATIBLEARRAY:
     case TYPE_ANYCOMPATIBLENONARRAY:
+    case TYPE_ANYRANGE:
+    case TYPE_ANYMULTIRANGE:
+    case TYPE_ANYCOMPATIBLERANGE:
+    case TYPE_ANYCOMPATIBLEMULTIRANGE:
         return true;
     default:
         return false;
@@ -39,6 +43,12 @@ static bool accepts_polymorphic(uint32_t from, uint32_t to)
     case TYPE_ANYNONARRAY:
     case TYPE_ANYCOMPATIBLENONARRAY:
         return !array;
+    case TYPE_ANYRANGE:
+    case TYPE_ANYCOMPATIBLERANGE:
+        return type_info(from) && type_info(from)->kind == 'r';
+    case TYPE_ANYMULTIRANGE:
+    case TYPE_ANYCOMPATIBLEMULTIRANGE:
+        return type_info(from) && type_info(from)->kind == 'm';
     case TYPE_ANYENUM:
         return false;
     default:

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "types/type/range.h"
+
 static bool is_preferred(uint32_t type, char category)
 {
     const struct type_info *t = type_info(type);
@@ -23,12 +25,21 @@ static char category_of(uint32_t type)
 static bool is_compatible_family(uint32_t declared)
 {
     return declared == TYPE_ANYCOMPATIBLE || declared == TYPE_ANYCOMPATIBLEARRAY ||
-           declared == TYPE_ANYCOMPATIBLENONARRAY;
+           declared == TYPE_ANYCOMPATIBLENONARRAY || declared == TYPE_ANYCOMPATIBLERANGE ||
+           declared == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
 bool resolve_is_exact_family(uint32_t declared)
 {
-    return declared == TYPE_ANYELEMENT || declared == TYPE_ANYARRAY || declared == TYPE_ANYNONARRAY;
+    return declared == TYPE_ANYELEMENT || declared == TYPE_ANYARRAY ||
+           declared == TYPE_ANYNONARRAY || declared == TYPE_ANYRANGE ||
+           declared == TYPE_ANYMULTIRANGE;
+}
+
+static bool is_any_range(uint32_t declared)
+{
+    return declared == TYPE_ANYRANGE || declared == TYPE_ANYCOMPATIBLERANGE ||
+           declared == TYPE_ANYMULTIRANGE || declared == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
 /* What the family's element type is, given the actual types. False: they do not go together.
@@ -44,6 +55,8 @@ static bool family_element(bool compatible, const uint32_t *declared, const uint
         uint32_t t = actual[i];
         if (declared[i] == TYPE_ANYARRAY || declared[i] == TYPE_ANYCOMPATIBLEARRAY)
             t = type_info(t) ? type_info(t)->elem : 0;
+        if (is_any_range(declared[i]))
+            t = range_type_of(t) ? range_type_of(t)->subtype : 0;
         if (!t)
             return false;
         if (!*elem || (compatible && *elem != t && !coerce_possible(t, *elem, COERCE_IMPLICIT) &&
@@ -279,6 +292,12 @@ uint32_t resolve_polymorphic(const uint32_t *declared, struct expr *const *args,
     case TYPE_ANYARRAY:
     case TYPE_ANYCOMPATIBLEARRAY:
         return type_info(elem) ? type_info(elem)->array : result;
+    case TYPE_ANYRANGE:
+    case TYPE_ANYCOMPATIBLERANGE:
+        return range_type_of(elem) ? range_type_of(elem)->range : result;
+    case TYPE_ANYMULTIRANGE:
+    case TYPE_ANYCOMPATIBLEMULTIRANGE:
+        return range_type_of(elem) ? range_type_of(elem)->multirange : result;
     default:
         return result;
     }

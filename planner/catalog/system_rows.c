@@ -214,6 +214,7 @@ static const struct {
     {2753, make_pg_opfamily},
     {3079, make_pg_extension},
     {3456, make_pg_collation},
+    {3541, make_pg_range},
     {12000, make_pg_roles},
     {12014, make_pg_user},
     {12028, make_pg_views},

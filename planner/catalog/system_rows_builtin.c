@@ -6,6 +6,7 @@
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/agg.h"
 #include "types/func/func.h"
+#include "types/type/range.h"
 #include "types/type/type.h"
 
 enum { LANGUAGE_INTERNAL = 12, LANGUAGE_PLPGSQL = 15, AM_BTREE = 403, AM_HASH = 405 };
@@ -116,6 +117,19 @@ void make_pg_cast(struct system_rows *rows)
         system_row_int(rows, "castfunc", c->func);
         system_row_char(rows, "castcontext", c->context);
         system_row_char(rows, "castmethod", c->method);
+    }
+}
+
+void make_pg_range(struct system_rows *rows)
+{
+    uint32_t n;
+    const struct range_type *t = range_type_table(&n);
+    for (uint32_t i = 0; i < n; i++, t++) {
+        system_row_begin(rows);
+        system_row_int(rows, "rngtypid", t->range);
+        system_row_int(rows, "rngsubtype", t->subtype);
+        system_row_int(rows, "rngmultitypid", t->multirange);
+        system_row_int(rows, "rngsubopc", opclass_default(AM_BTREE, t->subtype)->oid);
     }
 }
 

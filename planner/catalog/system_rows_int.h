@@ -39,7 +39,7 @@ system_rows_maker make_pg_views, make_pg_tables, make_pg_indexes, make_pg_roles,
 /* system_rows_builtin.c */
 system_rows_maker make_pg_type, make_pg_proc, make_pg_operator, make_pg_cast, make_pg_opclass,
     make_pg_opfamily, make_pg_am, make_pg_amop, make_pg_amproc, make_pg_collation, make_pg_language,
-    make_pg_extension, make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords;
+    make_pg_extension, make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords, make_pg_range;
 
 /* An array or vector value: type TYPE_INT2VECTOR, TYPE_OIDVECTOR (lower bound 0) or an array type.
  */

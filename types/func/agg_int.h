@@ -84,6 +84,12 @@ struct agg_state_array {
 struct agg_state_json {
     struct agg_state_collect text;
 };
+struct agg_state_range_union {
+    struct agg_state_collect value;
+};
+struct agg_state_range_meet {
+    struct agg_state_collect value;
+};
 struct agg_state_interval {
     struct interval sum;
     int64_t n;
@@ -117,6 +123,8 @@ AGG_FAMILY(collect)
 AGG_FAMILY(array)
 AGG_FAMILY(interval)
 AGG_FAMILY(json)
+AGG_FAMILY(range_union)
+AGG_FAMILY(range_meet)
 
 AGG_FINAL(count)
 AGG_FINAL(isum)
@@ -157,6 +165,7 @@ AGG_FINAL(array)
 AGG_FINAL(arrays)
 AGG_FINAL(json_array)
 AGG_FINAL(json_object)
+AGG_FINAL(ranges)
 AGG_FINAL(isum_interval)
 AGG_FINAL(iavg_interval)
 

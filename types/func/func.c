@@ -12,6 +12,7 @@
         __VA_ARGS__                                                                                \
     }
 #define K(kernel) kernel
+#define R(name) kernel_rows, .row = kernel_row_##name
 #define NOK NULL
 #define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
              kernel)                                                                               \
@@ -273,6 +274,10 @@ const struct opclass_info *opclass_default(uint32_t method, uint32_t type)
     const struct type_info *t = type_info(type);
     if (type == TYPE_VARCHAR)
         want = TYPE_TEXT;
+    else if (type == TYPE_CIDR)
+        want = TYPE_INET;
+    else if (t && (t->kind == 'r' || t->kind == 'm'))
+        want = t->kind == 'r' ? TYPE_ANYRANGE : TYPE_ANYMULTIRANGE;
     else if (t && t->category == 'A' && t->elem && type != TYPE_OIDVECTOR)
         want = TYPE_ANYARRAY;
     else if (t && strncmp(t->name, "reg", 3) == 0 && t->phys == PHYS_INT64)

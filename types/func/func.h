@@ -31,6 +31,7 @@
 struct expr_host; /* types/expr/host.h */
 struct task;
 struct func_call;
+struct kern_row; /* kern_row.h */
 
 typedef int (*func_kernel)(struct func_call *call, struct err *err);
 
@@ -58,6 +59,7 @@ struct func_info {
     uint16_t cost;
     const char *src;    /* prosrc */
     func_kernel kernel; /* NULL: catalogued but not callable as a function (0A000) */
+    int (*row)(struct kern_row *r, struct err *err); /* what kernel_rows calls for each row */
 };
 
 /* All functions in OID order (pg_proc). */

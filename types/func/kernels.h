@@ -9,7 +9,10 @@
 
 #include "types/func/func.h"
 
+int kernel_rows(struct func_call *call, struct err *err);
+
 #define NOK
+#define R(name) int kernel_row_##name(struct kern_row *r, struct err *err);
 #define K(kernel) int kernel(struct func_call *call, struct err *err);
 #define FUNC(oid, name, kind, vol, flags, variadic, result, cost, n_args, n_defaults, args, src,   \
              kernel)                                                                               \
@@ -17,6 +20,7 @@
 #include "types/func/func.def"
 #undef FUNC
 #undef K
+#undef R
 #undef NOK
 
 #endif

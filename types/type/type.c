@@ -6,6 +6,7 @@
 #include "base/key.h"
 #include "types/type/array.h"
 #include "types/type/datetime.h"
+#include "types/type/form.h"
 #include "types/type/jsonb.h"
 #include "types/type/numeric_vec.h"
 #include "types/type/record.h"
@@ -427,7 +428,10 @@ static void put_opaque(uint32_t oid, const struct datum *d, struct buf *out)
         record_key_append(&d->u.bytes, out);
         break;
     default:
-        array_key_append(&d->u.bytes, out);
+        if (type_form(oid) && type_form(oid)->key_append)
+            type_form(oid)->key_append(&d->u.bytes, out);
+        else
+            array_key_append(&d->u.bytes, out);
         break;
     }
 }
@@ -581,5 +585,6 @@ int type_compare(uint32_t oid, const struct datum *a, const struct datum *b)
     const struct type_info *t = type_info(oid);
     if (t && (t->category == 'A' || oid == TYPE_RECORD_ARRAY))
         return array_compare(&a->u.bytes, &b->u.bytes);
-    return datum_compare(a, b);
+    const struct type_form *form = t && !(t->flags & TYPE_PHYS_ORDER) ? type_form(oid) : NULL;
+    return form && form->compare ? form->compare(&a->u.bytes, &b->u.bytes) : datum_compare(a, b);
 }

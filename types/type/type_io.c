@@ -3,6 +3,7 @@
 #include "base/compute.h"
 #include "types/type/array.h"
 #include "types/type/datetime.h"
+#include "types/type/form.h"
 #include "types/type/jsonb.h"
 #include "types/type/numeric.h"
 #include "types/type/record.h"
@@ -443,6 +444,22 @@ static int string_in(uint32_t oid, int32_t typmod, const char *text, size_t len,
     }
 }
 
+/* What is no case of type_in: types of a module, names of objects, arrays. */
+static int other_in(const struct form_input *in, struct datum *out, struct err *err)
+{
+    const struct type_info *t = type_info(in->type);
+    const struct type_form *form = type_form(in->type);
+    if (form) {
+        int rc = text_check((const uint8_t *)in->text, in->len, err);
+        return rc ? rc : form->in(in, out, err);
+    }
+    if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0)
+        return reg_in(in->env, in->type, in->text, in->len, out, err);
+    if (t && t->category == 'A' && t->kind == 'b')
+        return array_in(in->env, in->type, in->typmod, in->text, in->len, in->arena, out, err);
+    return no_input(in->type, err);
+}
+
 int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char *text, size_t len,
             struct arena *arena, struct datum *out, struct err *err)
 {
@@ -508,14 +525,8 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     case TYPE_OIDVECTOR:
         return array_vector_in(oid, text, len, arena, out, err);
     default:
-        break;
+        return other_in(&(struct form_input){env, oid, typmod, text, len, arena}, out, err);
     }
-    const struct type_info *t = type_info(oid);
-    if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0)
-        return reg_in(env, oid, text, len, out, err);
-    if (t && t->category == 'A' && t->kind == 'b')
-        return array_in(env, oid, typmod, text, len, arena, out, err);
-    return no_input(oid, err);
 }
 
 /* ---- text out ------------------------------------------------------------------------------ */
@@ -564,6 +575,23 @@ static void time_text_out(const struct type_env *env, uint32_t oid, const struct
         timestamp_out(env, value->u.i64, oid == TYPE_TIMESTAMPTZ, out);
         return;
     }
+}
+
+static int other_out(const struct type_env *env, uint32_t oid, const struct datum *value,
+                     struct buf *out, struct err *err)
+{
+    const struct bytes_view *v = &value->u.bytes;
+    const struct type_info *t = type_info(oid);
+    const struct type_form *form = type_form(oid);
+    if (form)
+        return form->out(env, oid, value, out, err);
+    if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0) {
+        reg_out(env, oid, value->u.i64, out);
+        return 0;
+    }
+    if (array_element_type(oid))
+        return array_out(env, v, out, err);
+    return compute_copy_check(buf_extend(out, v->len), view_data(v), v->len, err);
 }
 
 int type_out(const struct type_env *env, uint32_t oid, const struct datum *value, struct buf *out,
@@ -627,14 +655,6 @@ int type_out(const struct type_env *env, uint32_t oid, const struct datum *value
         array_vector_out(v, out);
         return 0;
     default:
-        break;
+        return other_out(env, oid, value, out, err);
     }
-    const struct type_info *t = type_info(oid);
-    if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0) {
-        reg_out(env, oid, value->u.i64, out);
-        return 0;
-    }
-    if (array_element_type(oid))
-        return array_out(env, v, out, err);
-    return compute_copy_check(buf_extend(out, v->len), view_data(v), v->len, err);
 }

@@ -2,6 +2,7 @@
 #include "types/charset/charset.h"
 #include "types/type/array.h"
 #include "types/type/datetime.h"
+#include "types/type/form.h"
 #include "types/type/jsonb.h"
 #include "types/type/numeric.h"
 #include "types/type/record.h"
@@ -174,10 +175,34 @@ static int recv_jsonb(const struct type_env *env, const uint8_t *data, size_t le
     return recv_text(env, TYPE_JSONB, -1, data + 1, len - 1, arena, out, err);
 }
 
+static int recv_form(const struct type_form *form, const struct form_input *in, struct datum *out,
+                     struct err *err)
+{
+    struct buf_reader r = buf_reader_of(in->text, in->len);
+    if (!form->recv) {
+        uint8_t version = form->wire_version ? buf_take_u8(&r) : 0;
+        if (version != form->wire_version)
+            return err_set(err, ERR_INVALID_BINARY_REPRESENTATION,
+                           "unsupported %s version number %d", type_info(in->type)->name, version);
+        return recv_text(in->env, in->type, in->typmod, r.at, buf_reader_left(&r), in->arena, out,
+                         err);
+    }
+    int rc = form->recv(in, &r, out, err);
+    if (r.bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
+    if (!rc && buf_reader_left(&r))
+        return err_set(err, ERR_INVALID_BINARY_REPRESENTATION, "incorrect binary data format");
+    return rc;
+}
+
 int type_recv(const struct type_env *env, uint32_t oid, int32_t typmod, const uint8_t *data,
               size_t len, struct arena *arena, struct datum *out, struct err *err)
 {
     const struct type_info *t = type_info(oid);
+    const struct type_form *form = type_form(oid);
+    if (form)
+        return recv_form(
+            form, &(struct form_input){env, oid, typmod, (const char *)data, len, arena}, out, err);
     size_t width = fixed_width(oid);
     if (t && width)
         return len == width ? recv_fixed(oid, typmod, data, arena, out, err)
@@ -222,6 +247,21 @@ static int send_jsonb(const struct type_env *env, const struct bytes_view *v, st
     int rc = jsonb_out(jsonb_of(v), false, &text, err);
     if (!rc)
         rc = charset_encode(env->client_charset, text.data, text.len, out, err);
+    buf_done(&text);
+    return rc;
+}
+
+static int send_form(const struct type_env *env, uint32_t oid, const struct datum *value,
+                     struct buf *out, struct err *err)
+{
+    const struct type_form *form = type_form(oid);
+    if (form->send)
+        return form->send(env, oid, value, out, err);
+    struct buf text = compute_buf();
+    int rc = form->out(env, oid, value, &text, err);
+    buf_put(out, &form->wire_version, form->wire_version != 0);
+    if (!rc)
+        rc = form_send_text(env, text.data, text.len, out, err);
     buf_done(&text);
     return rc;
 }
@@ -285,6 +325,8 @@ int type_send(const struct type_env *env, uint32_t oid, const struct datum *valu
     default:
         break;
     }
+    if (type_form(oid))
+        return send_form(env, oid, value, out, err);
     const struct type_info *t = type_info(oid);
     if (t && t->phys == PHYS_INT64) {
         buf_put_be32(out, (uint32_t)value->u.i64);

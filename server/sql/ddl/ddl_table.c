@@ -5,6 +5,8 @@
 
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "storage/kv_level.h"
+#include "types/type/form.h"
 #include "types/type/type.h"
 
 enum { COLUMNS_MAX = 1600, TABLETS_MAX = 1024 };
@@ -95,6 +97,9 @@ static int check_column(struct ddl *d, const struct cat_object *table,
 int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err)
 {
     const struct type_info *t = type_info(type);
+    if (type_is_recent(type))
+        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
+                              "make a column of this type", err);
     if (t && !(t->flags & TYPE_PSEUDO))
         return 0;
     return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s", column,

@@ -99,6 +99,17 @@ static void answer_port(struct host_answer *a, const char *address)
         answer_null(a);
 }
 
+/* Null where the address is a name or a path. */
+static void answer_address(struct host_answer *a, const char *address)
+{
+    char host[128];
+    int port;
+    struct err no_number;
+    if (!host_split_address(address, host, sizeof host, &port) ||
+        type_in(&type_env_default, TYPE_INET, -1, host, strlen(host), a->arena, a->out, &no_number))
+        answer_null(a);
+}
+
 static int refuse_function(enum host_func func, struct err *err)
 {
     static const uint32_t oids[] = {
@@ -189,14 +200,13 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
             answer_null(a);
         return 0;
     case HOST_INET_SERVER_PORT:
-        answer_port(a, s->node->sql_address);
-        return 0;
     case HOST_INET_CLIENT_PORT:
-        answer_port(a, s->client_address);
+        answer_port(a, func == HOST_INET_SERVER_PORT ? s->node->sql_address : s->client_address);
         return 0;
     case HOST_INET_SERVER_ADDR:
     case HOST_INET_CLIENT_ADDR:
-        return session_unsupported(err, "type inet");
+        answer_address(a, func == HOST_INET_SERVER_ADDR ? s->node->sql_address : s->client_address);
+        return 0;
     case HOST_PG_MY_TEMP_SCHEMA:
         answer_int(a, 0);
         return 0;

@@ -1,0 +1,54 @@
+#include "types/func/func_rows.h"
+
+#include "base/compute.h"
+#include "types/type/record.h"
+
+bool func_rows_is(uint32_t func)
+{
+    const struct func_info *f = func_info(func);
+    return f && f->kernel && (f->flags & FUNC_RETSET);
+}
+
+int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
+                   const struct datum *args, uint32_t n, struct arena *arena, struct err *err)
+{
+    const struct func_info *f = func_info(func);
+    struct vec *vecs = arena_array(arena, struct vec, n + 1), out;
+    for (uint32_t k = 0; k < n; k++)
+        vec_const(&vecs[k], &args[k], 1, arena);
+    vec_alloc(&out, PHYS_BYTES, 1, arena);
+    struct func_state *state = NULL;
+    struct func_call call = {.info = f,
+                             .args = vecs,
+                             .arg_types = f->args,
+                             .n_args = n,
+                             .result_type = TYPE_ANYARRAY,
+                             .n = 1,
+                             .out = &out,
+                             .arena = arena,
+                             .keep = arena,
+                             .state = &state,
+                             .env = env ? env : &type_env_default};
+    int rc = f->kernel(&call, err);
+    if (state && state->done)
+        state->done(state);
+    if (!rc && bug_if(!array_open(out.data, rows), err))
+        rc = err->code;
+    return rc;
+}
+
+bool func_rows_next(struct array *rows, struct arena *arena, struct datum *out)
+{
+    struct datum row;
+    struct record record;
+    struct record_field field;
+    if (!array_next(rows, &row))
+        return false;
+    if (rows->elem != TYPE_RECORD || !record_open(&row.u.bytes, &record)) {
+        *out = compute_copy_datum(&row, arena);
+        return true;
+    }
+    for (uint32_t i = 0; i < FUNC_ROWS_VALUES_MAX && record_next(&record, &field); i++)
+        out[i] = compute_copy_datum(&field.value, arena);
+    return true;
+}

@@ -1,0 +1,104 @@
+#include "types/func/kern_row.h"
+
+#include "types/func/kern.h"
+#include "types/type/form.h"
+#include "types/type/numeric.h"
+#include "types/type/record.h"
+
+static int put_result(struct kern_row *r, uint32_t row, struct err *err)
+{
+    struct func_call *call = r->call;
+    if (r->out.null) {
+        vec_set_null(call->out, row, call->arena);
+        return 0;
+    }
+    if (call->result_type == TYPE_NUMERIC) { /* the rows' forms may differ; the vector has one */
+        struct numeric n;
+        numeric_open(&r->out, r->arena, &n);
+        r->out = numeric_close_num(&n, r->arena);
+    }
+    if (r->out.kind != PHYS_BYTES) {
+        vec_put(call->out, row, &r->out, call->arena);
+        return compute_check(1, err);
+    }
+    int rc = form_room(call->arena, r->out.u.bytes.len, err);
+    if (!rc)
+        ((struct bytes_view *)call->out->data)[row] =
+            compute_copy_datum(&r->out, call->arena).u.bytes;
+    return rc;
+}
+
+KERNEL(rows)
+{
+    if (bug_if(call->n_args > KERN_ROW_ARGS_MAX, err))
+        return err->code;
+    struct arena arena;
+    struct buf text = compute_buf();
+    arena_init(&arena, call->arena->account);
+    struct kern_row r = {.call = call, .n_args = call->n_args, .arena = &arena, .text = &text};
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < call->n; i++) {
+        uint32_t row = call_row(call, i);
+        for (uint32_t k = 0; k < call->n_args; k++)
+            r.arg[k] = vec_datum(&call->args[k], row);
+        r.out = (struct datum){.kind = call->out->kind, .dec_scale = -1};
+        rc = call->info->row(&r, err);
+        if (!rc)
+            rc = put_result(&r, row, err);
+        if (rc)
+            call->failed = i;
+        buf_reset(&text);
+        if (arena.total_bytes)
+            arena_reset(&arena);
+    }
+    buf_done(&text);
+    arena_done(&arena);
+    return rc;
+}
+
+int kern_row_setting(struct kern_row *r, const char *name, const char **out, struct err *err)
+{
+    enum { CURRENT_SETTING_MISSING_OK = 3294 };
+    const struct datum given[] = {datum_bytes(name, (uint32_t)strlen(name)),
+                                  {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = true}};
+    struct vec args[2], answer;
+    vec_const(&args[0], &given[0], 1, r->arena);
+    vec_const(&args[1], &given[1], 1, r->arena);
+    vec_alloc(&answer, PHYS_BYTES, 1, r->arena);
+    struct func_call ask = {.info = func_info(CURRENT_SETTING_MISSING_OK),
+                            .args = args,
+                            .n_args = 2,
+                            .n = 1,
+                            .out = &answer,
+                            .arena = r->arena,
+                            .host = r->call->host};
+    int rc = ask.info->kernel(&ask, err);
+    if (rc)
+        return rc;
+    struct datum value = vec_datum(&answer, 0);
+    const struct bytes_view *v = &value.u.bytes;
+    *out = value.null ? NULL : arena_strndup(r->arena, (const char *)view_data(v), v->len);
+    return 0;
+}
+
+int give_array(struct kern_row *r, struct array_builder *b, int rc)
+{
+    if (rc)
+        array_abandon(b);
+    else
+        r->out = array_end(b, r->arena);
+    return rc;
+}
+
+void kern_row_add_record(struct kern_row *r, struct array_builder *b, const struct datum *values)
+{
+    const struct func_out *outs = NULL;
+    uint32_t n = func_outs(r->call->info->oid, &outs);
+    struct buf bytes = compute_buf();
+    record_begin(&bytes, n);
+    for (uint32_t i = 0; i < n; i++)
+        record_add(&bytes, outs[i].type, outs[i].name, (uint32_t)strlen(outs[i].name), &values[i]);
+    struct datum row = datum_bytes(bytes.data, (uint32_t)bytes.len);
+    array_add(b, &row);
+    buf_done(&bytes);
+}

@@ -1,0 +1,59 @@
+#include "types/type/form.h"
+
+#include "base/compute.h"
+#include "base/mem.h"
+#include "types/charset/charset.h"
+#include "types/type/text.h"
+
+struct datum form_bytes(const void *data, size_t len, struct arena *arena)
+{
+    struct datum d = datum_bytes(data, (uint32_t)len);
+    return compute_copy_datum(&d, arena);
+}
+
+int form_room(const struct arena *arena, size_t bytes, struct err *err)
+{
+    enum { UNASKED_BYTES = 65536 };
+    int rc = type_check_size(bytes, err);
+    if (rc)
+        return rc;
+    if (bytes + arena->total_bytes > UNASKED_BYTES && !mem_has_room(arena->account, 2 * bytes)) {
+        err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+        return err_hint(err,
+                        "Raise statement_mem_limit, or node_mem_limit if statements share it.");
+    }
+    return compute_check(1, err);
+}
+
+int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datum *out,
+                struct err *err)
+{
+    if (!rc)
+        rc = form_room(arena, take_bytes->len, err);
+    if (!rc)
+        *out = form_bytes(take_bytes->data, take_bytes->len, arena);
+    buf_done(take_bytes);
+    return rc;
+}
+
+int form_bad_syntax(const struct form_input *in, const char *name, struct err *err)
+{
+    return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,
+                   "invalid input syntax for type %s: \"%.*s\"", name, err_shown(in->len),
+                   in->text);
+}
+
+int form_recv_text(const struct type_env *env, const void *data, size_t len, struct buf *out,
+                   struct err *err)
+{
+    if (env->client_charset)
+        return charset_decode(env->client_charset, data, len, NULL, out, err);
+    buf_put(out, data, len);
+    return text_check(data, len, err);
+}
+
+int form_send_text(const struct type_env *env, const void *text, size_t len, struct buf *out,
+                   struct err *err)
+{
+    return charset_encode(env->client_charset, text, len, out, err);
+}
