@@ -276,34 +276,52 @@ const struct cat_object *catalog_view_named(const struct catalog_view *v, uint32
     return obj && strcmp(obj->name, name) == 0 ? obj : NULL;
 }
 
-static const struct cat_object *find_on_path(const struct catalog_view *v, const char *schema,
-                                             const char *name)
+const struct cat_object *catalog_view_next_named(const struct catalog_view *v, uint32_t class_oid,
+                                                 uint32_t namespace_oid, const char *name,
+                                                 uint64_t *at)
+{
+    struct catalog_key key = catalog_key_named(v->db_oid, class_oid, namespace_oid, name);
+    uint32_t len = key.len;
+    catalog_key_add(&key, (uint32_t)*at);
+    const struct cat_object *obj = *at <= UINT32_MAX ? seek(v, &key, len) : NULL;
+    if (obj)
+        *at = (uint64_t)~obj->oid + 1;
+    return obj;
+}
+
+static const struct cat_object *find_on_path(const struct catalog_view *v, uint32_t class_oid,
+                                             const char *schema, const char *name)
 {
     if (schema) {
         uint32_t ns = catalog_view_namespace(v, schema);
-        return ns ? find_by_name(v, CLASS_RELATION, ns, name) : NULL;
+        return ns ? find_by_name(v, class_oid, ns, name) : NULL;
     }
     bool listed = false;
     for (uint32_t i = 0; i < v->n_search_path; i++)
         listed |= v->search_path[i] == OID_PG_CATALOG;
-    const struct cat_object *obj =
-        listed ? NULL : find_by_name(v, CLASS_RELATION, OID_PG_CATALOG, name);
+    const struct cat_object *obj = listed ? NULL : find_by_name(v, class_oid, OID_PG_CATALOG, name);
     for (uint32_t i = 0; !obj && i < v->n_search_path; i++)
-        obj = find_by_name(v, CLASS_RELATION, v->search_path[i], name);
+        obj = find_by_name(v, class_oid, v->search_path[i], name);
     return obj;
+}
+
+const struct cat_object *catalog_view_on_path(const struct catalog_view *v, uint32_t class_oid,
+                                              const char *schema, const char *name)
+{
+    const struct cat_object *obj = find_on_path(v, class_oid, schema, name);
+    return obj && strcmp(obj->name, name) == 0 ? obj : NULL;
 }
 
 const struct cat_object *catalog_view_relation(const struct catalog_view *v, const char *schema,
                                                const char *name)
 {
-    const struct cat_object *obj = find_on_path(v, schema, name);
-    return obj && strcmp(obj->name, name) == 0 ? obj : NULL;
+    return catalog_view_on_path(v, CLASS_RELATION, schema, name);
 }
 
 const struct cat_object *catalog_view_index(const struct catalog_view *v, const char *schema,
                                             const char *name, uint32_t *index_at)
 {
-    const struct cat_object *obj = find_on_path(v, schema, name);
+    const struct cat_object *obj = find_on_path(v, CLASS_RELATION, schema, name);
     for (uint32_t i = 0; obj && obj->relation && i < obj->relation->n_indexes; i++) {
         if (strcmp(obj->relation->indexes[i].name, name) == 0) {
             *index_at = i;
@@ -391,11 +409,21 @@ const struct cat_object *catalog_view_next(const struct catalog_view *v, uint32_
     return next_of(v, class_oid ? &class : &all, at);
 }
 
-const struct cat_object *catalog_view_next_user(const struct catalog_view *v, uint32_t oid,
-                                                uint64_t *at)
+const struct cat_object *catalog_view_next_dependant(const struct catalog_view *v, uint32_t oid,
+                                                     uint64_t *at)
 {
     struct catalog_key key = catalog_key_of(CATALOG_BY_USED, oid);
     return next_of(v, &key, at);
+}
+
+const struct cat_object *catalog_view_next_user(const struct catalog_view *v, uint32_t oid,
+                                                uint64_t *at)
+{
+    const struct cat_object *obj;
+    do
+        obj = catalog_view_next_dependant(v, oid, at);
+    while (obj && !obj->relation);
+    return obj;
 }
 
 uint64_t catalog_view_version(const struct catalog_view *v, uint32_t oid)

@@ -16,8 +16,8 @@
  * attnum (a column's position for SQL and its stable column id in storage; never reused).
  *
  * Bound text. Defaults, checks, index expressions, view queries are kept as SQL text that survives
- * renames: a relation is written as "\x01<oid>" (an identifier no user can type) with an alias that
- * spells out the columns' names as they were, a column of the object's own table as
+ * renames: a stored object is written as "\x01<oid>" (an identifier no user can type), a relation
+ * with an alias that spells out the columns' names as they were, a column of its own table as
  * "\x01c<attnum>", and a regclass constant as its OID. Dates and times are written in the form that
  * every session reads alike. bind/bound.c makes it, bound_sql.c reads it.
  *
@@ -69,8 +69,9 @@ enum {
 struct cat_column {
     int32_t attnum; /* 1.. ; stable column id in the table's storage */
     const char *name;
-    uint32_t type_oid;
+    uint32_t type_oid; /* of its values: never a domain */
     int32_t typmod;
+    uint32_t domain_oid; /* the domain, or array of one, it was declared with; 0 = none */
     uint32_t collation;
     bool not_null, dropped, has_default;
     char identity;              /* 0, 'a', 'd' */
@@ -134,6 +135,7 @@ struct stat_table;
 struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
     bool system;
+    bool unpopulated;  /* a materialized view WITH NO DATA */
     bool hidden_rowid; /* no primary key: keyed by a row id no one sees (column id CATALOG_ROWID) */
     uint32_t n_columns;
     struct cat_column *columns;
@@ -167,9 +169,15 @@ struct cat_role {
     bool superuser, login, create_db, create_role;
 };
 
+struct cat_type;
+
 struct cat_object {
     uint32_t oid, db_oid, class_oid, namespace_oid, owner;
     const char *name;
+    const char *signature; /* tells those of one name apart, as "(23,25)"; NULL: the name does */
+    uint32_t parent_oid;   /* it is dropped with this object, without CASCADE; 0 = none */
+    uint32_t n_uses;
+    uint32_t *uses; /* objects and types that it cannot be without (catalog_use.h) */
     const char *comment; /* NULL = none */
     uint32_t n_column_comments;
     /* "number=text": of the column with that attnum, from CATALOG_OID_FIRST on of the index or
@@ -179,6 +187,7 @@ struct cat_object {
     uint64_t stored;               /* cat_object_sum of what it was decoded from; 0 = changed */
     struct cat_relation *relation; /* CLASS_RELATION */
     struct cat_role *role;         /* CLASS_ROLE */
+    struct cat_type *type;         /* CLASS_TYPE */
     struct arena *arena;           /* owns it all */
     int32_t refs;                  /* atomic */
 };
@@ -261,6 +270,13 @@ const struct cat_object *catalog_view_object(const struct catalog_view *v, uint3
 /* In this database or shared, by exact place. namespace_oid 0 for roles, databases, namespaces. */
 const struct cat_object *catalog_view_named(const struct catalog_view *v, uint32_t class_oid,
                                             uint32_t namespace_oid, const char *name);
+/* All that have the name there, as overloaded functions do. *at starts at 0. */
+const struct cat_object *catalog_view_next_named(const struct catalog_view *v, uint32_t class_oid,
+                                                 uint32_t namespace_oid, const char *name,
+                                                 uint64_t *at);
+/* The first of a class by optional schema and name along the search path. */
+const struct cat_object *catalog_view_on_path(const struct catalog_view *v, uint32_t class_oid,
+                                              const char *schema, const char *name);
 /* A relation or index (see below) by optional schema and name along the search path, system tables
  * included; NULL = none. */
 const struct cat_object *catalog_view_relation(const struct catalog_view *v, const char *schema,
@@ -286,6 +302,9 @@ const struct cat_object *catalog_view_next(const struct catalog_view *v, uint32_
  * owns, tables whose defaults draw from it. Foreign keys: cat_relation.referenced_by. */
 const struct cat_object *catalog_view_next_user(const struct catalog_view *v, uint32_t oid,
                                                 uint64_t *at);
+/* The same for objects of any class, and for those whose parent it is. */
+const struct cat_object *catalog_view_next_dependant(const struct catalog_view *v, uint32_t oid,
+                                                     uint64_t *at);
 /* Version to compare with plan_header.depends: 0 when the object is gone. In an overlay: a number
  * unique to the change. */
 uint64_t catalog_view_version(const struct catalog_view *v, uint32_t oid);

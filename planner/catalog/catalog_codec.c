@@ -62,6 +62,7 @@ static void column_out(struct arena *arena, const struct cat_column *c, pb_colum
     out->absent = (ProtobufCBinaryData){c->absent_len, (uint8_t *)c->absent};
     out->collation = c->collation;
     out->ndims = c->ndims;
+    out->domain_oid = c->domain_oid;
 }
 
 static void column_in(struct arena *arena, const pb_column *c, struct cat_column *out)
@@ -80,6 +81,7 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
         .generated_expr = text_in(arena, c->generated_expr),
         .sequence_oid = c->sequence_oid,
         .ndims = c->ndims,
+        .domain_oid = c->domain_oid,
     };
     if (c->absent.len) {
         out->absent = arena_memdup(arena, c->absent.data, c->absent.len);
@@ -264,6 +266,7 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->n_referenced_by = r->n_referenced_by;
     out->referenced_by = r->referenced_by;
     out->hidden_rowid = r->hidden_rowid;
+    out->unpopulated = r->unpopulated;
     if (r->statistics) {
         struct buf bytes = {0};
         stat_encode(r->statistics, &bytes);
@@ -298,6 +301,7 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     struct cat_relation *rel = arena_new(arena, struct cat_relation);
     rel->kind = r->kind[0];
     rel->hidden_rowid = r->hidden_rowid;
+    rel->unpopulated = r->unpopulated;
     rel->n_columns = (uint32_t)r->n_columns;
     rel->columns = arena_array(arena, struct cat_column, r->n_columns);
     for (size_t i = 0; i < r->n_columns; i++)
@@ -354,6 +358,10 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
     pb.name = text_out(obj->name);
     pb.namespace_oid = obj->namespace_oid;
     pb.owner = obj->owner;
+    pb.signature = text_out(obj->signature);
+    pb.parent_oid = obj->parent_oid;
+    pb.n_uses = obj->n_uses;
+    pb.uses = obj->uses;
     pb.comment = text_out(obj->comment);
     pb.n_column_comments = obj->n_column_comments;
     pb.column_comments = (char **)obj->column_comments;
@@ -390,6 +398,10 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     struct arena *arena = obj->arena;
     obj->namespace_oid = pb->namespace_oid;
     obj->owner = pb->owner;
+    obj->signature = text_in(arena, pb->signature);
+    obj->parent_oid = pb->parent_oid;
+    obj->n_uses = (uint32_t)pb->n_uses;
+    obj->uses = arena_memdup(arena, pb->uses, pb->n_uses * sizeof *pb->uses);
     obj->comment = text_in(arena, pb->comment);
     obj->n_column_comments = (uint32_t)pb->n_column_comments;
     obj->column_comments = arena_array(arena, const char *, pb->n_column_comments);

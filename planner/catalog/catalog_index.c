@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_use.h"
+
 /* ---- keys ---- */
 
 void catalog_key_add(struct catalog_key *key, uint32_t oid)
@@ -93,13 +95,15 @@ static void change_relation(const struct change *c)
     }
     for (uint32_t i = 0; i < r->n_constraints; i++)
         change_pair(c, CATALOG_BY_PART, r->constraints[i].oid);
-    change_pair(c, CATALOG_BY_USED, c->object->namespace_oid);
     if (r->sequence)
         change_pair(c, CATALOG_BY_USED, r->sequence->owner_table);
-    for (uint32_t i = 0; i < r->n_depends; i++)
-        change_pair(c, CATALOG_BY_USED, r->depends[i]);
     for (uint32_t i = 0; i < r->n_columns; i++)
         change_drawn_from(c, r->columns[i].default_expr);
+}
+
+static void change_use(void *change, const struct cat_use *use)
+{
+    change_pair(change, CATALOG_BY_USED, use->oid);
 }
 
 static void change_all(const struct change *c)
@@ -108,6 +112,9 @@ static void change_all(const struct change *c)
     change_key(c, &key);
     change_pair(c, CATALOG_BY_CLASS, c->object->class_oid);
     change_name(c, c->object->name);
+    change_pair(c, CATALOG_BY_USED, c->object->namespace_oid);
+    change_pair(c, CATALOG_BY_USED, c->object->parent_oid);
+    cat_uses_visit(c->object, change_use, (void *)c);
     if (c->object->relation)
         change_relation(c);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_use.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/func.h"
@@ -507,8 +508,6 @@ static void add_constraint_depends(struct system_rows *rows, const struct cat_ob
 static void add_relation_depends(struct system_rows *rows, const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
-    add_dependency(rows, &(struct dependency){CLASS_RELATION, obj->oid, 0, CLASS_NAMESPACE,
-                                              obj->namespace_oid, 0, 'n'});
     if (r->sequence && r->sequence->owner_table) {
         const struct cat_object *owner = catalog_view_object(rows->view, r->sequence->owner_table);
         const struct cat_column *c =
@@ -533,16 +532,54 @@ static void add_relation_depends(struct system_rows *rows, const struct cat_obje
                 add_dependency(rows, &(struct dependency){CLASS_RELATION, x->oid, 0, CLASS_RELATION,
                                                           obj->oid, x->keys[k].attnum, 'a'});
     }
-    for (uint32_t i = 0; i < r->n_depends; i++)
-        add_dependency(rows, &(struct dependency){CLASS_REWRITE, obj->oid, 0, CLASS_RELATION,
-                                                  r->depends[i], 0, 'n'});
-    for (const char *kind = r->kind == 'v' ? "ni" : ""; *kind; kind++)
+    for (const char *kind = r->view_query ? "ni" : ""; *kind; kind++)
         add_dependency(rows, &(struct dependency){CLASS_REWRITE, obj->oid, 0, CLASS_RELATION,
                                                   obj->oid, 0, *kind});
 }
 
+static void add_use(struct system_rows *rows, const struct cat_object *obj,
+                    const struct cat_use *use)
+{
+    const struct cat_object *used = catalog_view_object(rows->view, use->oid);
+    struct dependency d = {obj->class_oid, obj->oid, 0, CLASS_TYPE, use->named, 0, 'n'};
+    if (!used)
+        return;
+    if (use->named == use->oid)
+        d.ref_class = used->class_oid;
+    if (use->part == CAT_WHOLE && obj->relation && obj->relation->view_query)
+        d.class_oid = CLASS_REWRITE;
+    if (use->part == CAT_COLUMN)
+        d.column = (int32_t)use->number;
+    if (use->part == CAT_DEFAULT) {
+        d.class_oid = CLASS_ATTRDEF;
+        d.oid = default_oid(obj, cat_column_at(obj->relation, (int32_t)use->number));
+    }
+    if (use->part == CAT_CONSTRAINT)
+        d.class_oid = CLASS_CONSTRAINT;
+    if (use->part == CAT_CONSTRAINT || use->part == CAT_INDEX)
+        d.oid = use->number;
+    add_dependency(rows, &d);
+}
+
+static void add_object_depends(struct system_rows *rows, const struct cat_object *obj)
+{
+    const struct cat_object *parent = catalog_view_object(rows->view, obj->parent_oid);
+    struct cat_use *uses;
+    if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
+        add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, CLASS_NAMESPACE,
+                                                  obj->namespace_oid, 0, 'n'});
+    if (parent)
+        add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, parent->class_oid,
+                                                  parent->oid, 0, 'a'});
+    for (uint32_t i = 0, n = cat_uses_list(obj, rows->arena, &uses); i < n; i++)
+        add_use(rows, obj, &uses[i]);
+}
+
 void make_pg_depend(struct system_rows *rows)
 {
+    const struct cat_object *obj;
+    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)
+        add_object_depends(rows, obj);
     visit_relations(rows, false, add_relation_depends);
 }
 

@@ -131,6 +131,11 @@ static int report_name_taken(const struct cat_object *obj, const char *name, str
         return err_set(err, ERR_DUPLICATE_DATABASE, "database \"%s\" already exists", name);
     case CLASS_ROLE:
         return err_set(err, ERR_DUPLICATE_OBJECT, "role \"%s\" already exists", name);
+    case CLASS_TYPE:
+        return err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", name);
+    case CLASS_PROC:
+        return err_set(err, ERR_DUPLICATE_FUNCTION,
+                       "function \"%s\" already exists with same argument types", name);
     default:
         return err_set(err, ERR_DUPLICATE_OBJECT, "object \"%s\" already exists", name);
     }
@@ -139,13 +144,16 @@ static int report_name_taken(const struct cat_object *obj, const char *name, str
 static int write_name(struct task *task, struct kv_txn *txn, const struct cat_object *obj,
                       const char *name, bool add, struct err *err)
 {
+    struct buf full = {0};
+    buf_printf(&full, "%s%s", name, obj->signature ? obj->signature : "");
     struct datum parts[4] = {datum_i64(obj->db_oid), datum_i64(obj->class_oid),
                              datum_i64(obj->namespace_oid),
-                             datum_bytes(name, (uint32_t)strlen(name))};
+                             datum_bytes(full.data, (uint32_t)full.len)};
     struct datum oid = datum_i64(obj->oid);
     uint8_t result = KV_ROW_OK;
     int rc = write_row(task, txn, CATALOG_NAME, add ? KV_INSERT : KV_DELETE, parts, 4,
                        add ? &oid : NULL, &result, err);
+    buf_done(&full);
     if (rc)
         return rc;
     return add && result == KV_ROW_EXISTS ? report_name_taken(obj, name, err) : 0;
@@ -169,7 +177,8 @@ static int write_names(struct task *task, struct kv_txn *txn, const struct cat_o
 {
     if (!of)
         return 0;
-    if (!has_name(other, of->namespace_oid, of->name)) {
+    if (!has_name(other, of->namespace_oid, of->name) ||
+        (of->signature && other->signature && strcmp(of->signature, other->signature) != 0)) {
         int rc = write_name(task, txn, of, of->name, add, err);
         if (rc)
             return rc;

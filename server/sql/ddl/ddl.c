@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/ddl/ddl_class.h"
 
 /* ---- names and look-ups ---- */
 
@@ -403,6 +404,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     int rc = old ? check_current(d, old, err) : 0;
     if (!rc && take_new && (!old || old->owner != take_new->owner))
         rc = use_owner(d, take_new->owner, err);
+    if (!rc && take_new)
+        rc = ddl_admit(d, old, take_new, err);
     if (!rc)
         rc = catalog_store_write(d->task, d->txn, old, take_new, err);
     if (rc) {

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_class.h"
 
 static bool has_part(const struct cat_relation *r, uint32_t part)
 {
@@ -126,8 +126,11 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
                             KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
         break;
     default:
-        return session_unsupported(
-            err, arena_printf(d->arena, "COMMENT ON %s", ast_object_kind_name(stmt->kind)));
+        if (!ddl_class_of_kind(stmt->kind))
+            return session_unsupported(
+                err, arena_printf(d->arena, "COMMENT ON %s", ast_object_kind_name(stmt->kind)));
+        rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
+                             err);
     }
     if (rc)
         return rc;

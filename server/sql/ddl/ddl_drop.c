@@ -1,11 +1,11 @@
 /* ddl_drop.c: DROP and TRUNCATE. Dependants: views of a relation, foreign keys to a table, defaults
- * of a sequence, everything of a schema. */
+ * of a sequence, everything of a schema, what uses a type or function (catalog_use.h). */
 #include <stdio.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
 #include "planner/catalog/physical.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_class.h"
 #include "server/sql/host/sequence.h"
 
 struct oid_list {
@@ -34,19 +34,6 @@ static void add_oid(struct ddl *d, struct oid_list *l, uint32_t oid)
         l->capacity = capacity;
     }
     l->oids[l->n++] = oid;
-}
-
-static const char *describe(struct ddl *d, const struct cat_object *obj)
-{
-    if (obj->class_oid == CLASS_NAMESPACE)
-        return arena_printf(d->arena, "schema %s", ast_print_name(d->arena, obj->name));
-    const char *name = ast_print_name(d->arena, obj->name);
-    if (catalog_view_relation(d->view, NULL, obj->name) != obj)
-        name = arena_printf(
-            d->arena, "%s.%s",
-            ast_print_name(d->arena, catalog_view_namespace_name(d->view, obj->namespace_oid)),
-            name);
-    return arena_printf(d->arena, "%s %s", ddl_kind_name(obj->relation->kind), name);
 }
 
 /* ---- one relation ---- */
@@ -84,7 +71,8 @@ static int cut_foreign_keys(struct ddl *d, const struct cat_object *table, struc
 
 int ddl_drop_object(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
-    int rc = 0;
+    const struct ddl_class *class = ddl_class_of(obj);
+    int rc = class && class->before_drop ? class->before_drop(d, obj, err) : 0;
     if (obj->relation && obj->relation->kind == 'r') {
         rc = cut_foreign_keys(d, obj, err);
         obj = catalog_view_object(d->view, obj->oid);
@@ -122,20 +110,20 @@ static int forget_default(struct ddl *d, const struct cat_object *table, uint32_
 
 /* ---- dependants ---- */
 
-static bool depends_on(const struct cat_object *view, uint32_t oid)
-{
-    for (uint32_t i = 0; i < view->relation->n_depends; i++)
-        if (view->relation->depends[i] == oid)
-            return true;
-    return false;
-}
+/* A part of an object that stays. */
+struct lost_part {
+    struct lost_part *next;
+    uint32_t oid;
+    struct cat_use use;
+};
 
 struct drop_plan {
-    struct oid_list drop;  /* relations and schemas, dependants last */
+    struct oid_list drop;  /* dependants last */
     struct oid_list asked; /* named by the user, or owned by what is */
     uint32_t n_named;      /* the first of both lists */
     struct oid_list loses; /* stay, without the foreign keys and defaults that hang on what goes */
-    struct buf detail;     /* what stands in the way */
+    struct lost_part *parts;
+    struct buf detail; /* what stands in the way */
     uint32_t n_in_the_way;
     bool cascade;
     /* ddl_drop_owned: the column whose sequences go, and what the user said */
@@ -148,29 +136,63 @@ static void note_dependant(struct ddl *d, struct drop_plan *p, const char *what,
                            const struct cat_object *on)
 {
     p->n_in_the_way++;
-    buf_printf(&p->detail, "%s%s depends on %s", p->detail.len ? "\n" : "", what, describe(d, on));
+    buf_printf(&p->detail, "%s%s depends on %s", p->detail.len ? "\n" : "", what,
+               ddl_describe(d, on));
+}
+
+static bool needs_whole(struct ddl *d, const struct cat_object *user, uint32_t oid)
+{
+    struct cat_use *uses;
+    for (uint32_t i = cat_uses_list(user, d->arena, &uses); i-- > 0;)
+        if (uses[i].oid == oid && uses[i].part == CAT_WHOLE)
+            return true;
+    return false;
 }
 
 static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
 {
     uint64_t at = 0;
     const struct cat_object *other;
-    while ((other = catalog_view_next_user(d->view, obj->oid, &at))) {
-        if (obj->class_oid == CLASS_NAMESPACE) {
-            if (other->namespace_oid == obj->oid && !has_oid(&p->drop, other->oid)) {
-                if (!(other->relation->sequence && other->relation->sequence->owner_table))
-                    note_dependant(d, p, describe(d, other), obj);
-                add_oid(d, &p->drop, other->oid);
-            }
-            continue;
-        }
-        if (other->relation->sequence && other->relation->sequence->owner_table == obj->oid) {
+    while ((other = catalog_view_next_dependant(d->view, obj->oid, &at))) {
+        const struct cat_sequence *sequence = other->relation ? other->relation->sequence : NULL;
+        uint32_t parent = sequence ? sequence->owner_table : other->parent_oid;
+        bool inside = other->namespace_oid == obj->oid;
+        if (parent == obj->oid) {
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
-        }
-        if (depends_on(other, obj->oid) && !has_oid(&p->drop, other->oid)) {
-            note_dependant(d, p, describe(d, other), obj);
+        } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, obj->oid))) {
+            if (!inside || !parent)
+                note_dependant(d, p, ddl_describe(d, other), obj);
             add_oid(d, &p->drop, other->oid);
+        }
+    }
+}
+
+/* A default goes with its column unmentioned. */
+static bool is_lost(const struct drop_plan *p, uint32_t oid, const struct cat_use *use)
+{
+    for (const struct lost_part *l = p->parts; l; l = l->next)
+        if (l->oid == oid && l->use.number == use->number &&
+            (l->use.part == use->part || l->use.part == CAT_COLUMN))
+            return true;
+    return false;
+}
+
+static void note_parts(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
+{
+    uint64_t at = 0;
+    const struct cat_object *other;
+    while ((other = catalog_view_next_dependant(d->view, obj->oid, &at))) {
+        struct cat_use *uses;
+        uint32_t n = has_oid(&p->drop, other->oid) ? 0 : cat_uses_list(other, d->arena, &uses);
+        for (uint32_t i = 0; i < n; i++) {
+            if (uses[i].oid != obj->oid || is_lost(p, other->oid, &uses[i]))
+                continue;
+            struct lost_part *part = arena_new(d->arena, struct lost_part);
+            *part = (struct lost_part){p->parts, other->oid, uses[i]};
+            p->parts = part;
+            add_oid(d, &p->loses, other->oid);
+            note_dependant(d, p, ddl_describe_part(d, other, &uses[i]), obj);
         }
     }
 }
@@ -191,7 +213,7 @@ static void note_foreign_keys(struct ddl *d, struct drop_plan *p, const struct c
             if (c->kind == 'f' && c->ref_table == obj->oid)
                 note_dependant(
                     d, p,
-                    arena_printf(d->arena, "constraint %s on %s", c->name, describe(d, child)),
+                    arena_printf(d->arena, "constraint %s on %s", c->name, ddl_describe(d, child)),
                     obj);
         }
     }
@@ -212,7 +234,7 @@ static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_o
             add_oid(d, &p->loses, table->oid);
             note_dependant(d, p,
                            arena_printf(d->arena, "default value for column %s of %s",
-                                        ast_print_name(d->arena, c->name), describe(d, table)),
+                                        ast_print_name(d->arena, c->name), ddl_describe(d, table)),
                            obj);
         }
     }
@@ -244,6 +266,9 @@ static int run_drops(struct ddl *d, const struct drop_plan *p, struct err *err)
         if (rc)
             return rc;
     }
+    for (const struct lost_part *part = p->parts; part; part = part->next)
+        if (ddl_drop_part(d, part->oid, &part->use, err))
+            return err->code;
     return 0;
 }
 
@@ -273,6 +298,7 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
 {
     p->drop.n = p->asked.n = p->n_named;
     p->loses.n = p->n_in_the_way = 0;
+    p->parts = NULL;
     buf_reset(&p->detail);
     for (uint32_t i = 0; i < p->drop.n; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
@@ -285,6 +311,7 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
             continue;
         note_foreign_keys(d, p, obj);
         note_defaults(d, p, obj);
+        note_parts(d, p, obj);
     }
 }
 
@@ -294,7 +321,7 @@ static int refuse_dependants(struct ddl *d, struct drop_plan *p, struct err *err
     if (p->n_named == 1 || p->what)
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                 "cannot drop %s because other objects depend on it",
-                p->what ? p->what : describe(d, first));
+                p->what ? p->what : ddl_describe(d, first));
     else
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                 "cannot drop desired object(s) because other objects depend on them");
@@ -310,9 +337,9 @@ static int check_identity(struct ddl *d, uint32_t oid, struct err *err)
     if (!c)
         return 0;
     const char *column = arena_printf(d->arena, "column %s of %s",
-                                      ast_print_name(d->arena, c->name), describe(d, table));
+                                      ast_print_name(d->arena, c->name), ddl_describe(d, table));
     err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST, "cannot drop %s because %s requires it",
-            describe(d, obj), column);
+            ddl_describe(d, obj), column);
     return err_hint(err, "You can drop %s instead.", column);
 }
 
@@ -519,6 +546,18 @@ static int plan_schema(struct ddl *d, struct drop_plan *p, const char *name, boo
     return 0;
 }
 
+static int plan_object(struct ddl *d, struct drop_plan *p, const struct ast_drop_stmt *stmt,
+                       const struct ast_node *name, struct err *err)
+{
+    const struct cat_object *obj;
+    int rc = ddl_find_object(d, stmt->kind, name, KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    if (rc || !obj)
+        return rc;
+    add_oid(d, &p->drop, obj->oid);
+    add_oid(d, &p->asked, obj->oid);
+    return 0;
+}
+
 /* It waits for readers and writers as every DROP INDEX does. */
 static int check_concurrent(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
 {
@@ -557,7 +596,9 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
             rc = plan_schema(d, &p, rv->name, stmt->missing_ok, err);
             break;
         default:
-            if (stmt->missing_ok) /* there are none: dumps and ORMs clean up like this */
+            if (ddl_class_of_kind(stmt->kind))
+                rc = plan_object(d, &p, stmt, stmt->objects->items[i], err);
+            else if (stmt->missing_ok) /* there are none: dumps and ORMs clean up like this */
                 session_notice(d->s, "NOTICE", ERR_OK, "object \"%s\" does not exist, skipping",
                                rv->name);
             else

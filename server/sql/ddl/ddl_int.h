@@ -15,6 +15,7 @@
  *     ddl_alter.c       ALTER TABLE
  *     ddl_rename.c      RENAME, SET SCHEMA, OWNER; ddl_comment.c: COMMENT ON
  *     ddl_drop.c        DROP, TRUNCATE
+ *     ddl_class.c       these for objects that are no relations
  *     ddl_object.c      schemas, databases, roles, views, GRANT
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
  *     ddl_restore.c     objects and rows out of a backup
@@ -40,6 +41,7 @@ struct ddl {
     uint32_t new_schema;  /* OID, for the elements of a CREATE SCHEMA */
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
+    bool restores_all; /* objects come in any order, before those they use too */
     struct command_result *result;
 };
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_class.h"
 
 const char *ddl_last_name(const struct ast_node *object, const char **schema)
 {
@@ -182,6 +182,23 @@ static int rename_named(struct ddl *d, const struct ast_rename_stmt *stmt, struc
     return ddl_put(d, obj, copy, err);
 }
 
+static int rename_object(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
+{
+    const struct cat_object *obj;
+    int rc = ddl_find_object(d, stmt->kind, stmt->object, KV_ACCESS_EXCLUSIVE, false, &obj, err);
+    return rc ? rc : ddl_move_object(d, obj, obj->namespace_oid, stmt->new_name, err);
+}
+
+static int move_object(struct ddl *d, const struct ast_alter_schema_stmt *stmt, struct err *err)
+{
+    const struct cat_object *obj;
+    uint32_t ns;
+    int rc = ddl_find_object(d, stmt->kind, stmt->object, KV_ACCESS_EXCLUSIVE, false, &obj, err);
+    if (!rc)
+        rc = ddl_namespace(d, stmt->new_schema, &ns, err);
+    return rc || ns == obj->namespace_oid ? rc : ddl_move_object(d, obj, ns, obj->name, err);
+}
+
 int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
 {
     bool part = stmt->kind == AST_OBJ_COLUMN || stmt->kind == AST_OBJ_TABCONSTRAINT;
@@ -202,6 +219,8 @@ int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *er
     case AST_OBJ_ROLE:
         return rename_named(d, stmt, err);
     default:
+        if (ddl_class_of_kind(stmt->kind) && stmt->object)
+            return rename_object(d, stmt, err);
         return session_unsupported(
             err, arena_printf(d->arena, "ALTER %s ... RENAME", ast_object_kind_name(stmt->kind)));
     }
@@ -212,6 +231,8 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
     uint32_t ns;
     const struct cat_object *obj;
     ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
+    if (ddl_class_of_kind(stmt->kind))
+        return move_object(d, stmt, err);
     if (stmt->kind != AST_OBJ_TABLE && stmt->kind != AST_OBJ_VIEW && stmt->kind != AST_OBJ_SEQUENCE)
         return session_unsupported(err, arena_printf(d->arena, "ALTER %s ... SET SCHEMA",
                                                      ast_object_kind_name(stmt->kind)));
@@ -243,15 +264,19 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
 
 int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct err *err)
 {
+    const struct ddl_class *class = ddl_class_of_kind(stmt->kind);
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
     const struct cat_object *obj;
     uint32_t owner;
     ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
-    if (stmt->kind != AST_OBJ_SCHEMA && stmt->kind != AST_OBJ_DATABASE)
+    if (!class && stmt->kind != AST_OBJ_SCHEMA && stmt->kind != AST_OBJ_DATABASE)
         return session_unsupported(
             err, arena_printf(d->arena, "ALTER %s ... OWNER TO", ast_object_kind_name(stmt->kind)));
     int rc = ddl_role(d, stmt->owner, &owner, err);
-    if (!rc)
+    if (!rc && class)
+        rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
+                             err);
+    else if (!rc)
         rc = ddl_find_named(d, stmt->kind, name, KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
     if (rc)
         return rc;

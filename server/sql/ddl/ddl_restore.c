@@ -84,7 +84,7 @@ int ddl_restore_open(struct task *task, struct session *s, const struct ddl_rest
     struct ddl_restore *r = mem_zalloc(1, sizeof *r);
     arena_init(&r->arena, &s->account);
     intmap_init(&r->targets);
-    r->d = (struct ddl){.task = task, .s = s, .arena = &r->arena};
+    r->d = (struct ddl){.task = task, .s = s, .arena = &r->arena, .restores_all = !wish->table};
     r->wish = *wish;
     r->wish.schema = arena_strdup(&r->arena, wish->schema);
     r->wish.name = arena_strdup(&r->arena, wish->name);
