@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/text.h"
 
@@ -141,6 +142,8 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
         }
         return report_no_relation(b, rv, err);
     }
+    if (rv->name[0] != 1 && temp_check_access(b->view, obj, err))
+        return err->code;
     *out = bind_object_rel(b, obj);
     if (rv->alias)
         (*out)->alias = rv->alias->name;

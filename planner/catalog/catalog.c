@@ -289,6 +289,14 @@ const struct cat_object *catalog_view_next_named(const struct catalog_view *v, u
     return obj;
 }
 
+static bool is_listed(const struct catalog_view *v, uint32_t namespace_oid)
+{
+    for (uint32_t i = 0; i < v->n_search_path; i++)
+        if (v->search_path[i] == namespace_oid)
+            return true;
+    return false;
+}
+
 static const struct cat_object *find_on_path(const struct catalog_view *v, uint32_t class_oid,
                                              const char *schema, const char *name)
 {
@@ -296,10 +304,11 @@ static const struct cat_object *find_on_path(const struct catalog_view *v, uint3
         uint32_t ns = catalog_view_namespace(v, schema);
         return ns ? find_by_name(v, class_oid, ns, name) : NULL;
     }
-    bool listed = false;
-    for (uint32_t i = 0; i < v->n_search_path; i++)
-        listed |= v->search_path[i] == OID_PG_CATALOG;
-    const struct cat_object *obj = listed ? NULL : find_by_name(v, class_oid, OID_PG_CATALOG, name);
+    const struct cat_object *obj = NULL;
+    if (v->temp_oid && !is_listed(v, v->temp_oid))
+        obj = find_by_name(v, class_oid, v->temp_oid, name);
+    if (!obj && !is_listed(v, OID_PG_CATALOG))
+        obj = find_by_name(v, class_oid, OID_PG_CATALOG, name);
     for (uint32_t i = 0; !obj && i < v->n_search_path; i++)
         obj = find_by_name(v, class_oid, v->search_path[i], name);
     return obj;
@@ -370,6 +379,8 @@ uint32_t catalog_view_namespace(const struct catalog_view *v, const char *name)
         return OID_PG_CATALOG;
     if (strcmp(name, "information_schema") == 0)
         return OID_INFORMATION_SCHEMA;
+    if (strcmp(name, "pg_temp") == 0)
+        return v->temp_oid;
     const struct cat_object *ns = catalog_view_named(v, CLASS_NAMESPACE, 0, name);
     return ns ? ns->oid : 0;
 }
@@ -399,6 +410,18 @@ static const struct cat_object *next_of(const struct catalog_view *v, const stru
             return obj;
     }
     return NULL;
+}
+
+const struct cat_object *catalog_next_of(struct catalog *c, uint32_t class_oid, uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of(CATALOG_BY_CLASS, class_oid);
+    uint32_t len = key.len;
+    catalog_key_add(&key, (uint32_t)*at);
+    const struct cat_object *obj =
+        *at <= UINT32_MAX ? seek(&(struct catalog_view){.catalog = c}, &key, len) : NULL;
+    if (obj)
+        *at = (uint64_t)obj->oid + 1;
+    return obj;
 }
 
 const struct cat_object *catalog_view_next(const struct catalog_view *v, uint32_t class_oid,

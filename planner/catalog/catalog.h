@@ -233,6 +233,8 @@ struct catalog *catalog_apply(const struct catalog *base, const struct catalog_c
                               uint32_t n, hlc_time version);
 /* All objects in OID order; *at starts at 0. */
 const struct cat_object *catalog_next(const struct catalog *c, uint64_t *at);
+/* The same for one class, in all databases. */
+const struct cat_object *catalog_next_of(struct catalog *c, uint32_t class_oid, uint64_t *at);
 /* Nodes in memory that no other version shares. */
 size_t catalog_count_own(const struct catalog *c);
 const struct cat_object *catalog_find(const struct catalog *c, uint32_t oid); /* NULL = none */
@@ -260,6 +262,7 @@ struct catalog_view {
     const struct catalog_overlay *overlay; /* NULL = none */
     uint32_t db_oid;
     uint32_t role_oid;
+    uint32_t temp_oid; /* the session's schema (catalog_temp.h), searched first unless listed */
     uint32_t n_search_path;
     const uint32_t *search_path; /* namespace OIDs; pg_catalog is searched first unless listed */
     const struct type_env *env;  /* shows stored constants to a reader; NULL: SQL for the server,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
@@ -54,6 +55,11 @@ static void add_size(struct system_rows *rows, const struct kv_schema *schema, b
     system_row_float(rows, "reltuples", table && !schema ? -1 : (double)n);
 }
 
+static char persistence_of(const struct system_rows *rows, const struct cat_object *obj)
+{
+    return temp_is_schema(rows->view, obj->namespace_oid) ? 't' : 'p';
+}
+
 static void add_class_index(struct system_rows *rows, const struct cat_object *table,
                             const struct cat_index *x)
 {
@@ -65,7 +71,7 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relam", AM_BTREE);
     system_row_int(rows, "relfilenode", x->oid);
     add_size(rows, x->schema, false);
-    system_row_char(rows, "relpersistence", 'p');
+    system_row_char(rows, "relpersistence", persistence_of(rows, table));
     system_row_char(rows, "relkind", 'i');
     system_row_int(rows, "relnatts", x->n_keys + x->n_include);
     system_row_bool(rows, "relispopulated", true);
@@ -113,7 +119,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     add_size(rows, r->schema, kind == 'r' && r->system);
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
-    system_row_char(rows, "relpersistence", 'p');
+    system_row_char(rows, "relpersistence", persistence_of(rows, obj));
     system_row_char(rows, "relkind", kind);
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);
     system_row_int(rows, "relchecks", count_checks(r));

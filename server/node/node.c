@@ -15,6 +15,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/host/host.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/join_list.h"
 #include "storage/placement/steward.h"
@@ -541,6 +542,7 @@ static void stop_all(struct task *task, struct node *node)
         rpc_stop(task, node->rpc);
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
+    temp_sweep_stop(task, &node->sql);
     if (node->ddl_ready)
         ddl_node_stop(task, &node->sql);
     if (node->kv_started)
@@ -629,6 +631,7 @@ void node_run(struct task *task, void *arg)
         watch_stalls(node);
         log_event(node->sql.log, LOG_INFO, "ready", LOG_TEXT("sql", node->config.sql));
         node->config.ready(node->config.arg);
+        temp_sweep_start(&node->sql);
         serve(task, node);
     } else if (rc && (node->config.recover || !atomic_load(&node->stop_asked))) {
         node->failed = true;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/advisory.h"
@@ -20,7 +21,10 @@ static void add_schema(void *ctx, const char *name)
     struct session *s = w->s;
     if (strcmp(name, "$user") == 0)
         name = s->role;
+    s->temp.is_first |= !w->n && strcmp(name, "pg_temp") == 0;
     uint32_t oid = catalog_view_namespace(&s->view, name);
+    if (temp_is_others(&s->view, oid))
+        return;
     for (uint32_t i = 0; i < w->n; i++)
         if (s->search_path[i] == oid)
             return;
@@ -61,6 +65,23 @@ static void leave_catalog(struct session *s)
     s->seen = seen;
 }
 
+/* Without its temporary tables a session's statements might mean others of the same names. */
+static int find_temp_schema(struct session *s, struct err *err)
+{
+    if (catalog_view_object(&s->view, s->temp.oid)) {
+        s->view.temp_oid = s->temp.oid;
+        return 0;
+    }
+    if (!s->temp.committed)
+        return 0;
+    s->view_number = 0;
+    s->terminate = true;
+    s->client->ops->terminate(s->client);
+    err_set(err, ERR_ADMIN_SHUTDOWN, "the temporary objects of this session were dropped");
+    return err_hint(err, "The other nodes did not hear of this one for too long, or somebody "
+                         "dropped the session's schema.");
+}
+
 int session_view_refresh(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
@@ -81,7 +102,10 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     leave_catalog(s);
     s->view = (struct catalog_view){
         .catalog = c, .overlay = t->overlay, .db_oid = s->db_oid, .role_oid = s->role_oid};
+    if (s->temp.oid && find_temp_schema(s, err))
+        return err->code;
     struct path_walk walk = {.s = s};
+    s->temp.is_first = false;
     session_settings_list(s->settings->s.search_path, add_schema, &walk);
     s->view.search_path = s->search_path;
     s->view.n_search_path = walk.n;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
 #include "types/charset/charset.h"
@@ -488,7 +489,7 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot copy to %s \"%s\"",
                        table->relation->kind == 'v' ? "view" : "relation", rv->name);
     *out = table;
-    return 0;
+    return temp_check_access(&s->view, table, err);
 }
 
 static int plan_copy(struct copy_in *c, struct utility_run *u, const struct ast_copy_stmt *stmt,
@@ -565,7 +566,7 @@ int copy_from(struct task *task, struct utility_run *u, const struct ast_copy_st
         c.table = cat_object_ref(c.table);
     if (!rc)
         rc = choose_columns(&c, stmt, &arena, err);
-    if (!rc && u->s->txn.read_only)
+    if (!rc && u->s->txn.read_only && !temp_is_own(&u->s->view, c.table->oid))
         rc = err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                      "cannot execute COPY FROM in a read-only transaction");
     if (!rc) {

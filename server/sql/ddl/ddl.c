@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_temp.h"
 
 /* ---- names and look-ups ---- */
 
@@ -82,6 +84,8 @@ static uint32_t find_namespace(const struct ddl *d, const char *name)
 
 static int lock_namespace(struct ddl *d, const char *name, uint32_t *oid, struct err *err)
 {
+    if (name ? strcmp(name, "pg_temp") == 0 : d->s->temp.is_first)
+        return ddl_temp_namespace(d, oid, err);
     uint32_t locked = 0;
     while ((*oid = find_namespace(d, name)) && *oid != locked) {
         locked = *oid;
@@ -102,10 +106,8 @@ int ddl_namespace(struct ddl *d, const char *name, uint32_t *oid, struct err *er
 
 int ddl_namespace_for(struct ddl *d, const struct ast_range_var *rv, uint32_t *oid, struct err *err)
 {
-    if (rv->persistence == AST_TEMPORARY)
-        return session_unsupported(err, "a temporary table");
-    if (rv->schema && strcmp(rv->schema, "pg_temp") == 0)
-        return session_unsupported(err, "a temporary table");
+    if (rv->persistence == AST_TEMPORARY && !rv->schema)
+        return ddl_temp_namespace(d, oid, err);
     if (rv->schema) {
         int rc = ddl_namespace(d, rv->schema, oid, err);
         if (rc)
@@ -124,7 +126,7 @@ int ddl_namespace_for(struct ddl *d, const struct ast_range_var *rv, uint32_t *o
                 catalog_view_namespace_name(d->view, *oid), rv->name);
         return err_detail(err, "System catalog modifications are currently disallowed.");
     }
-    return 0;
+    return ddl_temp_check_place(d, rv, *oid, err);
 }
 
 bool ddl_name_taken(const struct ddl *d, uint32_t namespace_oid, const char *name)
@@ -246,6 +248,8 @@ int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
         if (!obj)
             return report_no_relation(d, rv, missing_ok, err);
         int rc = check_kind(obj, kinds, err);
+        if (!rc)
+            rc = temp_check_access(d->view, obj, err);
         if (rc)
             return rc;
         if (obj->oid == locked) {
@@ -402,6 +406,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
             struct err *err)
 {
     int rc = old ? check_current(d, old, err) : 0;
+    if (!rc)
+        rc = ddl_temp_admit(d, old, take_new, err);
     if (!rc && take_new && (!old || old->owner != take_new->owner))
         rc = use_owner(d, take_new->owner, err);
     if (!rc && take_new)

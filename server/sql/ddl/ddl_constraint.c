@@ -437,7 +437,7 @@ static bool is_named(const struct ddl *d, const struct cat_object *table,
         return false;
     if (rv->schema)
         return catalog_view_namespace(d->view, rv->schema) == table->namespace_oid;
-    if (d->new_schema == table->namespace_oid)
+    if (d->new_schema == table->namespace_oid || d->view->temp_oid == table->namespace_oid)
         return true;
     for (uint32_t i = 0; i < d->view->n_search_path; i++) {
         if (d->view->search_path[i] == table->namespace_oid)

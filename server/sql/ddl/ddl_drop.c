@@ -365,7 +365,7 @@ static int finish_plan(struct ddl *d, struct drop_plan *p, struct err *err)
     } while (object_lock_count(d->s) != n_locks);
     if (p->n_in_the_way && !p->cascade)
         return refuse_dependants(d, p, err);
-    if (p->n_in_the_way)
+    if (p->n_in_the_way && !d->quiet)
         tell_cascade(d, p);
     return run_drops(d, p, err);
 }

@@ -41,6 +41,7 @@ struct ddl {
     uint32_t new_schema;  /* OID, for the elements of a CREATE SCHEMA */
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
+    bool quiet; /* what CASCADE takes along is not told */
     bool restores_all; /* objects come in any order, before those they use too */
     struct command_result *result;
 };

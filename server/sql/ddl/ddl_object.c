@@ -5,6 +5,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
 #include "types/type/type.h"
@@ -133,6 +134,8 @@ int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err 
     if (stmt->check_option != AST_CHECK_NONE)
         return session_unsupported(err, "WITH CHECK OPTION");
     int rc = stmt->recursive ? unfold_recursion(d, &stmt, err) : 0;
+    if (!rc)
+        rc = ddl_temp_view(d, &stmt, err);
     if (!rc)
         rc = ddl_namespace_for(d, stmt->relation, &ns, err);
     if (rc)

@@ -14,6 +14,7 @@
  */
 #include <string.h>
 
+#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/tablet_fit.h"
@@ -234,6 +235,7 @@ int ddl_reindex_next(struct ddl *d, struct err *err)
     do
         obj = catalog_view_next(d->view, CLASS_RELATION, &at);
     while (obj && (obj->oid <= b->table || obj->relation->kind != 'r' || obj->relation->system ||
+                   temp_is_others(d->view, obj->namespace_oid) ||
                    (b->schema && obj->namespace_oid != b->schema)));
     if (!obj) {
         b->step = BUILD_NONE;

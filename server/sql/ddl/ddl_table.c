@@ -5,6 +5,7 @@
 
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "storage/kv_level.h"
 #include "types/type/form.h"
 #include "types/type/type.h"
@@ -460,6 +461,8 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
     struct ast_list *later = NULL;
     rc = add_options(d, table, stmt->options, err);
     if (!rc)
+        rc = ddl_temp_on_commit(d, table, stmt->on_commit, err);
+    if (!rc)
         rc = add_elements(d, table, stmt->elements, &later, err);
     if (!rc)
         rc = add_constraints(d, table, later, err);
@@ -546,6 +549,8 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     struct ast_node *run = into->no_data ? NULL : ast_copy(d->arena, query); /* binding marks it */
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, into->relation->name);
     rc = add_options(d, table, into->options, err);
+    if (!rc)
+        rc = ddl_temp_on_commit(d, table, into->on_commit, err);
     if (!rc)
         rc = columns_of_query(d, table, query, into->columns, err);
     if (rc) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
@@ -19,24 +20,29 @@ static const char *first_schema(const struct host_answer *a)
     return NULL;
 }
 
+static void add_schema(const struct host_answer *a, uint32_t oid, struct array_builder *names)
+{
+    const char *name = catalog_view_namespace_name(a->view, oid);
+    if (!name)
+        return;
+    struct datum d = datum_bytes(name, (uint32_t)strlen(name));
+    array_add(names, &d);
+}
+
 static void answer_schemas(struct host_answer *a)
 {
+    const uint32_t implicit[] = {a->view->temp_oid, OID_PG_CATALOG};
     struct array_builder b;
     array_begin(&b, TYPE_NAME);
-    bool implicit = a->args[0].u.b, listed = false;
+    for (size_t k = 0; a->args[0].u.b && k < sizeof implicit / sizeof *implicit; k++) {
+        bool listed = false;
+        for (uint32_t i = 0; i < a->view->n_search_path; i++)
+            listed |= a->view->search_path[i] == implicit[k];
+        if (!listed)
+            add_schema(a, implicit[k], &b);
+    }
     for (uint32_t i = 0; i < a->view->n_search_path; i++)
-        listed |= a->view->search_path[i] == OID_PG_CATALOG;
-    if (implicit && !listed) {
-        struct datum d = datum_bytes("pg_catalog", 10);
-        array_add(&b, &d);
-    }
-    for (uint32_t i = 0; i < a->view->n_search_path; i++) {
-        const char *name = catalog_view_namespace_name(a->view, a->view->search_path[i]);
-        if (!name)
-            continue;
-        struct datum d = datum_bytes(name, (uint32_t)strlen(name));
-        array_add(&b, &d);
-    }
+        add_schema(a, a->view->search_path[i], &b);
     *a->out = array_end(&b, a->arena);
 }
 
@@ -208,10 +214,10 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         answer_address(a, func == HOST_INET_SERVER_ADDR ? s->node->sql_address : s->client_address);
         return 0;
     case HOST_PG_MY_TEMP_SCHEMA:
-        answer_int(a, 0);
+        answer_int(a, a->view->temp_oid);
         return 0;
     case HOST_PG_IS_OTHER_TEMP_SCHEMA:
-        answer_bool(a, false);
+        answer_bool(a, temp_is_others(a->view, arg_oid(a, 0)));
         return 0;
     case HOST_PG_TABLESPACE_LOCATION:
         answer_text(a, "");

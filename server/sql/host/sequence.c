@@ -6,6 +6,7 @@
 #include "base/key.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/lock/object_lock.h"
 
@@ -357,7 +358,9 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
     int rc = find_sequence(view, oid, &obj, err);
     if (rc)
         return rc;
-    if (s->txn.read_only)
+    if (temp_check_access(view, obj, err))
+        return err->code;
+    if (s->txn.read_only && !temp_is_own(view, oid))
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot execute nextval() in a read-only transaction");
     struct seq_memory *m = need_memory(s, oid);
@@ -452,7 +455,9 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
     int rc = find_sequence(view, oid, &obj, err);
     if (rc)
         return rc;
-    if (s->txn.read_only)
+    if (temp_check_access(view, obj, err))
+        return err->code;
+    if (s->txn.read_only && !temp_is_own(view, oid))
         return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
                        "cannot execute setval() in a read-only transaction");
     struct kv_txn *changer = changer_of(s, view, obj);

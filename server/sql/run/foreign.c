@@ -397,6 +397,8 @@ static uint32_t schema_place(const struct catalog_view *view, uint32_t wanted, u
 {
     if (wanted)
         return schema == wanted ? 0 : UINT32_MAX;
+    if (schema == view->temp_oid)
+        return true;
     for (uint32_t i = 0; i < view->n_search_path; i++)
         if (view->search_path[i] == schema)
             return i;

@@ -1,7 +1,7 @@
 /* plan_cache.c: plans of a core, found by what they were made from.
  *
- *   key := search path OIDs, database, role, hash of plan-relevant settings, the same of those its
- *          constants are read by, parameter types, statement text
+ *   key := search path OIDs, temporary schema, database, role, hash of plan-relevant settings, the
+ *          same of those its constants are read by, parameter types, statement text
  *
  * A plan found is good for the catalog it was made from: in the next one its text may mean other
  * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
@@ -57,6 +57,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
 {
     buf_put_le32(out, s->view.n_search_path);
     buf_put(out, s->view.search_path, s->view.n_search_path * sizeof(uint32_t));
+    buf_put_le32(out, s->view.temp_oid);
     buf_put_le32(out, s->db_oid);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/lock/object_lock.h"
@@ -173,12 +174,20 @@ static void take_view(struct session *s, struct portal *p)
     p->view.env = &p->host.host.env;
 }
 
+static bool writes_only_temporary(const struct session *s, const struct cached_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->n_depends; i++)
+        if (plan->locks[i] > KV_ACCESS_SHARE && !temp_is_own(&s->view, plan->depends[i]))
+            return false;
+    return s->view.temp_oid != 0;
+}
+
 int portal_check_read_only(const struct session *s, const struct cached_plan *plan, struct err *err)
 {
     static const char *const names[] = {"SELECT", "INSERT", "UPDATE", "DELETE", "MERGE"};
     static const char *const locks[] = {"", " FOR KEY SHARE", " FOR SHARE", " FOR NO KEY UPDATE",
                                         " FOR UPDATE"};
-    if (!s->txn.read_only || plan->flags & PLAN_READ_ONLY)
+    if (!s->txn.read_only || plan->flags & PLAN_READ_ONLY || writes_only_temporary(s, plan))
         return 0;
     uint32_t lock = plan->command == PLAN_SELECT ? plan->flags / PLAN_FIRST_LOCK : 0;
     return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,

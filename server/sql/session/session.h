@@ -73,6 +73,9 @@ struct sql_node {
     struct node_catalog *catalog;
     struct object_node *locks; /* server/sql/lock */
     struct ddl_node *ddl;      /* server/sql/ddl/ddl_node.c */
+    struct task *sweeper;      /* statement/temp_sweep.h; core 0's */
+    _Atomic bool temp_left;    /* a session with a temporary schema has ended */
+    struct notify_node *notify; /* server/sql/notify */
     struct zone_cache *zones;
     struct session_settings *defaults; /* of new sessions */
     struct spill_space spill;          /* temporary files of statements */
@@ -144,6 +147,7 @@ struct session_client_ops {
     /* One CopyData's bytes appended to out; *end: CopyDone. CopyFail is 57014. */
     int (*copy_in)(struct task *task, struct session_client *c, struct buf *out, bool *end,
                    struct err *err);
+    void (*notified)(struct session_client *c); /* notify_next has something; may be NULL */
     void (*terminate)(
         struct session_client *c); /* ends the connection once the statement has ended */
 };
@@ -219,6 +223,19 @@ struct object_awaited {
     uint64_t since_us;
 };
 
+struct session_on_commit {
+    uint32_t oid;   /* of a temporary table */
+    bool drops;     /* else ON COMMIT DELETE ROWS */
+    bool committed; /* the transaction that made it has ended */
+};
+struct session_temp { /* ddl/ddl_temp.h */
+    uint32_t oid;     /* of its schema, which may have been rolled back; 0: none so far */
+    bool committed;
+    bool is_first; /* pg_temp stands first in search_path: new objects go there */
+    uint32_t n_on_commit;
+    struct session_on_commit *on_commit;
+};
+
 struct session {
     struct sql_node *node;
     struct sql_core *sql_core;
@@ -255,6 +272,8 @@ struct session {
     struct session_settings *view_settings; /* counted */
     uint32_t view_role;
     uint32_t search_path[32];
+    struct session_temp temp;
+    struct notify_session *notify; /* server/sql/notify; NULL until LISTEN or NOTIFY */
 
     struct hashmap prepared;  /* by name */
     struct hashmap portals;   /* by name; "" the unnamed one */

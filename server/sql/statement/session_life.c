@@ -166,6 +166,14 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     return 0;
 }
 
+static void wake_sweeper(struct task *task, void *arg)
+{
+    struct sql_node *node = arg;
+    atomic_store(&node->temp_left, true);
+    if (node->sweeper)
+        task_wake(node->sweeper);
+}
+
 void session_destroy(struct task *task, struct session *s)
 {
     task_cancel_clear(task);
@@ -176,6 +184,9 @@ void session_destroy(struct task *task, struct session *s)
     host_session_done(s);
     list_remove(&s->link);
     intmap_remove(&s->sql_core->by_pid, s->pid);
+    if (s->temp.oid)
+        core_call(task, s->node->runtime->cores[0], TASK_TXN, wake_sweeper, s->node);
+    free(s->temp.on_commit);
     for (size_t i = 0; i < s->prepared.entry_count; i++)
         if (s->prepared.entries[i].value)
             prepared_unref(s->prepared.entries[i].value);

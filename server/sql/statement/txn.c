@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/sql/ddl/ddl.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/statement/statement.h"
 
@@ -38,6 +39,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
 {
     struct session_txn *t = &s->txn;
     metric_add(task->core->metrics, committed ? METRIC_txn_commits : METRIC_txn_rollbacks, 1);
+    ddl_temp_end(s);
     ddl_end(task, s);
     while (t->savepoints)
         drop_savepoint(s);
@@ -67,6 +69,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     int rc = foreign_settle(task, s, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
+    if (!rc)
+        rc = ddl_temp_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = ddl_before_commit(s, err);
     if (rc) {

@@ -9,6 +9,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/ddl.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
@@ -351,6 +352,8 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
     snprintf(u->tag, sizeof u->tag, "%s", tags[stmt->kind]);
     struct session *s = u->s;
     int rc = stmt->kind == AST_DISCARD_ALL ? session_forbid_block(s, "DISCARD ALL", err) : 0;
+    if (!rc && (stmt->kind == AST_DISCARD_TEMP || stmt->kind == AST_DISCARD_ALL))
+        rc = ddl_temp_discard(task, s, err);
     if (rc)
         return rc;
     if (stmt->kind == AST_DISCARD_SEQUENCES || stmt->kind == AST_DISCARD_ALL)

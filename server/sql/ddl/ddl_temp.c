@@ -1,0 +1,122 @@
+/* What DDL asks while it makes or changes an object. What the session asks: ddl_temp_end.c. */
+#include "server/sql/ddl/ddl_temp.h"
+
+#include "base/mem.h"
+#include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_int.h"
+#include "storage/kv_level.h"
+
+int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)
+{
+    struct session *s = d->s;
+    if (s->temp.oid && catalog_view_object(d->view, s->temp.oid)) {
+        *oid = s->temp.oid;
+        return 0;
+    }
+    int rc =
+        kv_level_known(d->task, s->node->kv, KV_LEVEL_OBJECTS, "create a temporary object", err);
+    if (!rc)
+        rc = ddl_oid(d, oid, err);
+    if (rc)
+        return rc;
+    const char *name = temp_schema_name(d->arena, kv_self(s->node->kv), *oid);
+    struct cat_object *schema = cat_object_create(CLASS_NAMESPACE, *oid, s->db_oid, name);
+    schema->owner = OID_ROLE_CAIRN;
+    s->temp.oid = *oid;
+    rc = ddl_put(d, NULL, schema, err);
+    return rc ? rc : session_view_refresh(d->task, s, err);
+}
+
+int ddl_temp_check_place(struct ddl *d, const struct ast_range_var *rv, uint32_t namespace_oid,
+                         struct err *err)
+{
+    bool own = namespace_oid == d->view->temp_oid;
+    const char *why = temp_is_others(d->view, namespace_oid)
+                          ? "cannot create relations in temporary schemas of other sessions"
+                      : rv->persistence == AST_TEMPORARY && !own
+                          ? "cannot create temporary relation in non-temporary schema"
+                      : rv->persistence == AST_UNLOGGED && own
+                          ? "only temporary relations may be created in temporary schemas"
+                          : NULL;
+    if (!why)
+        return 0;
+    err_set(err, ERR_INVALID_TABLE_DEFINITION, "%s", why);
+    return ddl_position(d, &rv->node, err);
+}
+
+int ddl_temp_on_commit(struct ddl *d, const struct cat_object *table, enum ast_on_commit action,
+                       struct err *err)
+{
+    struct session_temp *t = &d->s->temp;
+    if (action != AST_ONCOMMIT_NOOP && table->namespace_oid != d->view->temp_oid)
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "ON COMMIT can only be used on temporary tables");
+    if (action != AST_ONCOMMIT_DROP && action != AST_ONCOMMIT_DELETE)
+        return 0;
+    t->on_commit = mem_resize(t->on_commit, (t->n_on_commit + 1) * sizeof *t->on_commit);
+    t->on_commit[t->n_on_commit++] =
+        (struct session_on_commit){.oid = table->oid, .drops = action == AST_ONCOMMIT_DROP};
+    return 0;
+}
+
+static bool has_temporary(const struct ddl *d, const uint32_t *oids, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (temp_is_own(d->view, oids[i]) && catalog_view_object(d->view, oids[i])->relation)
+            return true;
+    return false;
+}
+
+int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *err)
+{
+    const struct ast_range_var *name = (*stmt)->relation;
+    const char *bound;
+    struct cat_column *columns;
+    uint32_t n, n_depends, *depends;
+    if (!d->view->temp_oid || name->persistence == AST_TEMPORARY)
+        return 0;
+    int rc = bind_view_query(&d->po, ast_copy(d->arena, (*stmt)->query), d->arena, &bound, &columns,
+                             &n, &depends, &n_depends, err);
+    if (rc || !has_temporary(d, depends, n_depends))
+        return rc;
+    struct ast_view_stmt *temporary = arena_memdup(d->arena, *stmt, sizeof **stmt);
+    temporary->relation = arena_memdup(d->arena, name, sizeof *name);
+    temporary->relation->persistence = AST_TEMPORARY;
+    *stmt = temporary;
+    session_notice(d->s, "NOTICE", ERR_OK, "view \"%s\" will be a temporary view", name->name);
+    return 0;
+}
+
+static int check_ties(const struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct cat_relation *r = obj->relation;
+    bool temporary = temp_is_schema(d->view, obj->namespace_oid);
+    if (!temporary && has_temporary(d, r->depends, r->n_depends))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "materialized views must not use temporary tables or views");
+    for (uint32_t i = 0; i < r->n_constraints; i++) {
+        const struct cat_constraint *c = &r->constraints[i];
+        const struct cat_object *parent =
+            c->kind == 'f' ? catalog_view_object(d->view, c->ref_table) : NULL;
+        const char *kind = temporary ? "temporary" : "permanent";
+        if (parent && temp_is_schema(d->view, parent->namespace_oid) != temporary)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "constraints on %s tables may reference only %s tables", kind, kind);
+    }
+    return 0;
+}
+
+int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                   struct err *err)
+{
+    const struct catalog_view *v = d->view;
+    if (old && old->class_oid == CLASS_NAMESPACE && temp_is_schema_name(old->name) &&
+        (new || old->oid == v->temp_oid))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change temporary schema \"%s\"",
+                       old->name);
+    if (old && new && old->namespace_oid != new->namespace_oid &&
+        (temp_is_schema(v, old->namespace_oid) || temp_is_schema(v, new->namespace_oid)))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "cannot move objects into or out of temporary schemas");
+    return new &&new->relation && v->temp_oid ? check_ties(d, new, err) : 0;
+}

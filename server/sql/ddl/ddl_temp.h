@@ -1,0 +1,41 @@
+/* ddl_temp.h: a session's temporary schema (planner/catalog/catalog_temp.h): made with its first
+ * object, emptied by DISCARD, and what ON COMMIT asks for. When the session is gone,
+ * statement/temp_sweep.c drops it.
+ *
+ * Invariants
+ * 1. session.temp.oid is set before the schema can be committed: the sweeper leaves it alone.
+ * 2. Nothing that lasts is a view of, or has a foreign key to or from, a temporary relation.
+ */
+#ifndef CAIRN_SERVER_SQL_DDL_TEMP_H
+#define CAIRN_SERVER_SQL_DDL_TEMP_H
+
+#include "server/sql/session/session.h"
+
+struct ddl;
+
+/* ---- for statements ---- */
+
+/* DISCARD TEMP. */
+int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* The transaction's last work: ON COMMIT DROP and DELETE ROWS. */
+int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* It has ended, either way; what it has committed is in the node's catalog. */
+void ddl_temp_end(struct session *s);
+
+/* ---- for this folder ---- */
+
+/* The session's schema, made if need be. */
+int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err) MUST_CHECK;
+/* May a relation that is written so be made in that schema? */
+int ddl_temp_check_place(struct ddl *d, const struct ast_range_var *rv, uint32_t namespace_oid,
+                         struct err *err) MUST_CHECK;
+/* ON COMMIT of a new table. */
+int ddl_temp_on_commit(struct ddl *d, const struct cat_object *table, enum ast_on_commit action,
+                       struct err *err) MUST_CHECK;
+/* A view of temporary relations is temporary: *stmt becomes one that says so. */
+int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *err) MUST_CHECK;
+/* Of every change, before it is stored; either object may be NULL. */
+int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                   struct err *err) MUST_CHECK;
+
+#endif
