@@ -8,10 +8,12 @@
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_exit.h"
+#include "client/cairnctl_order.h"
 #include "client/cairnctl_sql.h"
 
 static const char usage[] =
     "A backup is a directory on this machine, filled through any node while the cluster works.\n"
+    "DIR may be s3://BUCKET/PREFIX instead.\n"
     "\n"
     "  cairnctl backup create DIR    all databases as of now; next time only what has changed\n"
     "  cairnctl backup archive DIR   the same, and then every moment until it is stopped\n"
@@ -27,6 +29,11 @@ static const char usage[] =
     "  --url ADDRESS[,ADDRESS...]    http address of any node. Default: $CAIRN_URL, else\n"
     "                                http://127.0.0.1:7480. The role is $PGUSER, else cairn\n"
     "  --database NAME               of the connection and --table. Default: $PGDATABASE, cairn\n"
+    "  --endpoint URL                of the object store. Default: $AWS_ENDPOINT_URL\n"
+    "  --region NAME                 Default: $AWS_REGION, us-east-1. Credentials: the usual\n"
+    "                                AWS_ variables, else ~/.aws/credentials\n"
+    "  --wait                        for another writer to end, instead of being refused\n"
+    "  --timeout SECONDS             but no longer\n"
     "  --dry-run                     says what would be done or refused, and changes nothing\n"
     "  --json                        the result or the error as a line of JSON\n"
     "\n"
@@ -52,7 +59,24 @@ static const struct verb {
 };
 
 /* Those before JSON take a value. */
-enum option { URL, DATABASE, EVERY, PACE, AS_OF, TABLE, AS, JSON, DRY_RUN, HELP, H, OPTION_COUNT };
+enum option {
+    URL,
+    DATABASE,
+    EVERY,
+    PACE,
+    AS_OF,
+    TABLE,
+    AS,
+    ENDPOINT,
+    REGION,
+    TIMEOUT,
+    JSON,
+    DRY_RUN,
+    WAIT,
+    HELP,
+    H,
+    OPTION_COUNT
+};
 static const struct {
     const char *name;
     int verbs;
@@ -64,6 +88,10 @@ static const struct {
     [AS_OF] = {"--as-of", RESTORE},
     [TABLE] = {"--table", RESTORE},
     [AS] = {"--as", RESTORE},
+    [ENDPOINT] = {"--endpoint", ANY},
+    [REGION] = {"--region", ANY},
+    [TIMEOUT] = {"--timeout", ANY},
+    [WAIT] = {"--wait", ANY},
     [JSON] = {"--json", ANY},
     [DRY_RUN] = {"--dry-run", ANY},
     [HELP] = {"--help", ANY},
@@ -131,7 +159,7 @@ static bool read_name(const char *text, const char *schema, struct backup_name *
 
 static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
 {
-    double pace = 10, every = 5;
+    double pace = 10, every = 5, timeout = values[WAIT] ? 1e9 : 0;
     const char *as = values[AS] ? values[AS] : values[TABLE];
     for (int o = 0; o < OPTION_COUNT; o++)
         if (values[o] && !(options[o].verbs & verb->kind))
@@ -147,6 +175,9 @@ static int read_values(const char *const *values, const struct verb *verb, struc
         return complain("--table takes NAME or SCHEMA.NAME, not", values[TABLE]);
     if (as && (!values[TABLE] || !read_name(as, job->table.schema, &job->as)))
         return complain("--as goes with --table, and takes NAME or SCHEMA.NAME:", as);
+    if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
+        return complain("--timeout goes with --wait, and takes seconds:", values[TIMEOUT]);
+    job->lock_wait_us = (uint64_t)(timeout * 1e6);
     job->pace_percent = (uint32_t)pace;
     job->every_us = (uint64_t)(every * 1e6);
     job->json = values[JSON];
@@ -206,15 +237,51 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
 
 /* ---- running ---- */
 
+static bool is_bucket(const char *place)
+{
+    return strncmp(place, "s3://", 5) == 0;
+}
+
+static int open_store(const char *place, const char *const *values, struct backup_store **out,
+                      struct err *err)
+{
+    if (is_bucket(place))
+        return backup_bucket_open(place, values[ENDPOINT], values[REGION], out, err);
+    if (strstr(place, "://")) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "places like %.200s are not supported", place);
+        err_hint(err, "Most object stores speak S3 too: s3://BUCKET/PREFIX --endpoint URL.");
+        return ERR_FEATURE_NOT_SUPPORTED;
+    }
+    *out = backup_dir_open(place);
+    return 0;
+}
+
+static int lock_store(struct backup_store *store, uint64_t wait_us, struct err *err)
+{
+    enum { TRY_AGAIN_MS = 500 };
+    uint64_t until_us = backup_clock_us() + wait_us, shown_us = 0;
+    int rc;
+    while ((rc = store->ops->lock(store, err)) == ERR_OBJECT_IN_USE &&
+           backup_clock_us() < until_us) {
+        backup_progress(&shown_us, "waiting: %s", err->message);
+        err_clear(err);
+        ctl_sleep_ms(TRY_AGAIN_MS);
+    }
+    return rc;
+}
+
 static int run(const struct verb *verb, const char *dir, const char *const *values,
                struct backup_job *job, struct err *err)
 {
     struct backup_chain *chain = &job->chain;
-    if (strstr(dir, "://")) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "S3 and other object stores are not supported");
-        return err_hint(err, "Back up to a directory and copy its files: they never change.");
+    struct backup_store *store;
+    if (open_store(dir, values, &store, err))
+        return err->code;
+    if (verb->kind & WRITES && !job->dry_run && lock_store(store, job->lock_wait_us, err)) {
+        store->ops->close(store);
+        return err->code;
     }
-    int rc = backup_chain_open(chain, dir, verb->kind & WRITES && !job->dry_run, err);
+    int rc = backup_chain_open(chain, store, err);
     if (!rc && !chain->n_files && !(verb->kind & WRITES)) {
         *err = chain->broken;
         rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
@@ -275,6 +342,8 @@ int ctl_backup_main(int argc, char **argv)
         return complain("a directory is missing after", words[0]);
     if (words[2])
         return complain("one argument too many:", words[2]);
+    if ((line.values[ENDPOINT] || line.values[REGION]) && !is_bucket(words[1]))
+        return complain("--endpoint and --region are for s3://BUCKET, not for", words[1]);
     if (read_values(line.values, verb, &job))
         return CTL_WRONG_ARGUMENTS;
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */

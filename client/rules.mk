@@ -18,14 +18,20 @@ $(B)/tests/unit/client/%: $(B)/obj/tests/unit/client/%.o $(filter-out %_main.o,$
 $(B)/obj/tests/unit/client/%.o: CFLAGS_ALL += -I/usr/include/postgresql
 
 # Backups, and the tests of their files.
-BACKUP_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/backup/*.c)))
+BACKUP_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/backup/*.c client/s3/*.c)))
 $(BACKUP_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(BACKUP_OBJ): | $(GEN_HDR_base)
 $(B)/obj/tests/fuzz/fuzz_backup.o: CFLAGS_ALL += -DFUZZ_STANDALONE
 $(B)/tests/fuzz/fuzz_backup $(B)/tests/unit/client/test_backup_chain: $(B)/%: $(B)/obj/%.o $(BACKUP_OBJ) $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka -lpq $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka -lpq -lcurl $(LIBS_SYS)
+$(B)/obj/tests/cluster/bucket.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/bucket: $(B)/obj/tests/cluster/bucket.o $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
+test-programs: $(B)/tests/cluster/bucket
 
 # The administrator's tool: base/, and the SQL shell's way of printing tables.
 CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl*.c)))
@@ -35,7 +41,7 @@ $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql_print.o \
 		$(B)/obj/client/cairnsql_markup.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(LIBS_SYS)
 all: $(B)/cairnctl
 $(B)/tests/unit/client/test_cairnctl_cluster: $(B)/obj/tests/unit/client/test_cairnctl_cluster.o \
 		$(B)/obj/client/cairnctl_cluster.o $(B)/obj/client/cairnctl_json.o

@@ -18,7 +18,7 @@ struct backup_job {
     struct backup_link link;   /* connected, for verbs that need a cluster */
     bool json, dry_run;
     uint32_t pace_percent;
-    uint64_t every_us;
+    uint64_t every_us, lock_wait_us;
     hlc_time as_of;               /* 0: the last moment */
     struct backup_name table, as; /* empty: the whole cluster */
 };

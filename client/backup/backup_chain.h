@@ -1,11 +1,9 @@
-/* backup_chain.h: the directory: files numbered from 1, each with the sum of the one before.
+/* backup_chain.h: a backup: the files of a store, numbered from 1, each with the sum of the one
+ * before.
  *
  * Invariants
- * 1. A file is written as "partial", synced, and renamed: one that has a number is whole and never
- *    changes. So readers need no lock, and an interrupted writer leaves nothing that counts.
- * 2. One writer at a time, by a lock on the file "lock" that ends with its process.
- * 3. `files` ends before the first that is missing, damaged in its index, or another backup's.
- * 4. A writer stops once its lock, its first file or its last is no longer in the directory.
+ * 1. `files` ends before the first that is missing, damaged in its index, or another backup's.
+ * 2. A writer stops once its lock, its first file or its last is no longer in the store.
  */
 #ifndef CAIRN_CLIENT_BACKUP_CHAIN_H
 #define CAIRN_CLIENT_BACKUP_CHAIN_H
@@ -14,8 +12,7 @@
 #include "client/backup/backup_file.h"
 
 struct backup_chain {
-    const char *dir, *partial, *lock;
-    int lock_fd;
+    struct backup_store *store;
     struct arena arena;
     struct backup_file **files;
     size_t n_files;
@@ -23,9 +20,8 @@ struct backup_chain {
     struct err broken;    /* why `files` ends early; code 0: it does not */
 };
 
-/* To be closed whatever it returns. A writer makes the directory; to a reader one that is not there
- * has no files. */
-int backup_chain_open(struct backup_chain *c, const char *dir, bool writes,
+/* To be closed whatever it returns. A writer has locked the store. */
+int backup_chain_open(struct backup_chain *c, struct backup_store *take_store,
                       struct err *err) MUST_CHECK;
 void backup_chain_close(struct backup_chain *c);
 
@@ -39,6 +35,6 @@ const struct backup_run *backup_chain_run(const struct backup_chain *c,
 int backup_chain_begin(struct backup_chain *c, struct backup_file *file,
                        struct err *err) MUST_CHECK;
 int backup_chain_commit(struct backup_chain *c, struct err *err) MUST_CHECK;
-void backup_chain_end(struct backup_chain *c, struct backup_file *file);
+void backup_chain_end(struct backup_chain *c);
 
 #endif

@@ -229,7 +229,7 @@ static int open_round(struct round *r, struct err *err)
     }
     if (last && strcmp(last->cluster, link->cluster) != 0) {
         err_set(err, ERR_OBJECT_IN_USE, "%s is a backup of cluster %.8s, and this is %.8s",
-                r->job->chain.dir, last->cluster, link->cluster);
+                r->job->chain.store->place, last->cluster, link->cluster);
         return err_hint(err, "Each cluster, a restored one too, needs a directory of its own.");
     }
     if (ask_patiently(r, NULL, err))
@@ -265,7 +265,7 @@ static int write_round(struct round *r, struct err *err)
         rc = backup_writer_finish(&r->writer, err);
     if (!rc)
         rc = backup_chain_commit(&r->job->chain, err);
-    backup_chain_end(&r->job->chain, &r->file);
+    backup_chain_end(&r->job->chain);
     backup_writer_done(&r->writer);
     backup_progress_clear();
     return rc;
@@ -298,7 +298,8 @@ static void report(const struct round *r, size_t first)
                first ? "true" : "false", r->n_tables, rows, bytes, job->dry_run ? "true" : "false");
     else if (job->dry_run)
         printf("would back up %s of %u tables of cluster %.8s to %s\n",
-               first ? "the changes" : "all rows", r->n_tables, r->file.cluster, job->chain.dir);
+               first ? "the changes" : "all rows", r->n_tables, r->file.cluster,
+               job->chain.store->place);
     else
         printf("whole as of %s: %u tables, %llu %srows, %s written\n",
                backup_text_moment(r->file.ts).s, r->n_tables, rows, first ? "changed " : "",
@@ -353,6 +354,8 @@ int backup_archive(struct backup_job *job, struct err *err)
         if (!rc && !has_begun) {
             sigaction(SIGINT, &stop, NULL);
             sigaction(SIGTERM, &stop, NULL);
+            if (job->chain.store->ops->persist)
+                job->chain.store->ops->persist(job->chain.store, &is_stopping);
         }
         if (rc)
             fprintf(stderr, "cairnctl: %s; beginning the round again\n", err->message);

@@ -1,10 +1,6 @@
 #include "client/backup/backup_file.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <openssl/sha.h>
-#include <sys/stat.h>
-#include <unistd.h>
 #include <zstd.h>
 
 #include "base/backup_wire.h"
@@ -18,15 +14,6 @@ enum {
     INDEX_BYTES_MAX = 1 << 30,
 };
 static const uint8_t head[HEAD_BYTES] = {'C', 'A', 'I', 'R', 'N', 'B', 'A', 'K', FORMAT};
-
-int backup_fail_system(const char *verb, const char *path, struct err *err)
-{
-    int why = errno;
-    err_set(err, ERR_IO_ERROR, "could not %s %s: %s", verb, path, strerror(why));
-    if (why == ENOSPC || why == EDQUOT || why == EFBIG)
-        err_hint(err, "Make room and run the command again. What was backed up before is whole.");
-    return ERR_IO_ERROR;
-}
 
 static int fail_damaged(const char *path, const char *what, uint64_t at, struct err *err)
 {
@@ -45,24 +32,14 @@ static bool has_sum(const uint8_t *data, size_t len, const uint8_t *sum)
 
 /* ---- reading ---- */
 
-static int read_at(const struct backup_file *f, uint8_t *out, size_t len, uint64_t at,
+/* In place of what `out` holds. */
+static int read_at(const struct backup_file *f, struct buf *out, size_t len, uint64_t at,
                    struct err *err)
 {
-    int own = f->fd < 0 ? open(f->path, O_RDONLY | O_CLOEXEC) : -1, rc = 0;
-    int fd = own < 0 ? f->fd : own;
-    if (fd < 0)
-        return backup_fail_system("open", f->path, err);
-    for (size_t done = 0; done < len && !rc;) {
-        ssize_t n = pread(fd, out + done, len - done, (off_t)(at + done));
-        if (n > 0)
-            done += (size_t)n;
-        else
-            rc = n ? backup_fail_system("read", f->path, err)
-                   : fail_damaged(f->path, "end", at + done, err);
-    }
-    if (own >= 0)
-        close(own);
-    return rc;
+    buf_reset(out);
+    if (f->store->ops->read(f->store, f->number, at, len, out, err))
+        return err->code;
+    return out->len == len ? 0 : fail_damaged(f->path, "end", at + out->len, err);
 }
 
 static bool take_run(struct buf_reader *in, uint64_t *offset, struct backup_run *run)
@@ -107,50 +84,82 @@ uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *are
     return offset;
 }
 
-int backup_file_load(const char *path, struct arena *arena, struct backup_file *out,
-                     struct err *err)
+static int check_head(const struct backup_file *f, struct buf *bytes, struct err *err)
 {
-    uint8_t first[HEAD_BYTES] = {0}, tail[TAIL_BYTES] = {0};
-    struct stat st;
-    if (stat(path, &st))
-        return backup_fail_system("open", path, err);
-    *out = (struct backup_file){.path = path, .fd = -1, .size_bytes = (uint64_t)st.st_size};
-    if (out->size_bytes < HEAD_BYTES + TAIL_BYTES)
-        return fail_damaged(path, "end", out->size_bytes, err);
-    uint64_t end = out->size_bytes - TAIL_BYTES;
-    if (read_at(out, first, HEAD_BYTES, 0, err) || read_at(out, tail, TAIL_BYTES, end, err))
+    if (f->size_bytes < HEAD_BYTES + TAIL_BYTES)
+        return fail_damaged(f->path, "end", f->size_bytes, err);
+    if (read_at(f, bytes, HEAD_BYTES, 0, err))
         return err->code;
-    if (memcmp(first, head, MAGIC_BYTES) != 0)
-        return fail_damaged(path, "head", 0, err);
-    if (load_le32(first + MAGIC_BYTES) != FORMAT)
+    if (memcmp(bytes->data, head, MAGIC_BYTES) != 0)
+        return fail_damaged(f->path, "head", 0, err);
+    if (load_le32(bytes->data + MAGIC_BYTES) != FORMAT)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "%s has format %u, not %d: it needs a later cairnctl, or is damaged", path,
-                       load_le32(first + MAGIC_BYTES), FORMAT);
-    uint64_t len = load_le64(tail);
-    if (len > end - HEAD_BYTES || len > INDEX_BYTES_MAX)
-        return fail_damaged(path, "end", end, err);
-    uint8_t *index = arena_alloc(arena, len + 8);
-    memcpy(out->sum, tail + 8, BACKUP_SUM_BYTES);
-    if (read_at(out, index, len + 8, end - len, err))
+                       "%s has format %u, not %d: it needs a later cairnctl, or is damaged",
+                       f->path, load_le32(bytes->data + MAGIC_BYTES), FORMAT);
+    return 0;
+}
+
+static int load_index(struct backup_file *f, struct arena *arena, struct buf *bytes,
+                      struct err *err)
+{
+    uint64_t end = f->size_bytes - TAIL_BYTES;
+    if (read_at(f, bytes, TAIL_BYTES, end, err))
         return err->code;
-    if (!has_sum(index, len + 8, out->sum) ||
-        backup_index_decode(index, len, arena, out) != end - len)
-        return fail_damaged(path, "index", end - len, err);
+    uint64_t len = load_le64(bytes->data);
+    if (len > end - HEAD_BYTES || len > INDEX_BYTES_MAX)
+        return fail_damaged(f->path, "end", end, err);
+    memcpy(f->sum, bytes->data + 8, BACKUP_SUM_BYTES);
+    if (read_at(f, bytes, len + 8, end - len, err))
+        return err->code;
+    if (!has_sum(bytes->data, len + 8, f->sum) ||
+        backup_index_decode(arena_memdup(arena, bytes->data, len + 8), len, arena, f) != end - len)
+        return fail_damaged(f->path, "index", end - len, err);
+    return 0;
+}
+
+int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
+                     struct backup_file *out, struct err *err)
+{
+    struct buf bytes = {0};
+    *out = (struct backup_file){.store = store, .number = number};
+    out->path = arena_printf(arena, "%s/%s", store->place, backup_store_name_of(number).s);
+    int rc = store->ops->size(store, number, false, &out->size_bytes, err);
+    if (!rc && out->size_bytes == BACKUP_MISSING)
+        rc = err_set(err, ERR_IO_ERROR, "%s is missing", out->path);
+    if (!rc)
+        rc = check_head(out, &bytes, err);
+    if (!rc)
+        rc = load_index(out, arena, &bytes, err);
+    buf_done(&bytes);
+    return rc;
+}
+
+/* The next block, and as many behind it as the store likes to give at once. */
+static int read_ahead(struct backup_cursor *c, struct err *err)
+{
+    const struct backup_run *run = c->run;
+    size_t len = 0, i = c->block_at;
+    do
+        len += load_le32(run->blocks + i++ * ENTRY_BYTES);
+    while (i < run->n_blocks && len < run->file->store->read_ahead_bytes);
+    if (read_at(run->file, &c->stored, len, run->offset + c->passed_bytes, err))
+        return err->code;
+    c->ahead = buf_reader_of(c->stored.data, len);
     return 0;
 }
 
 static int load_block(struct backup_cursor *c, struct err *err)
 {
+    if (!buf_reader_left(&c->ahead) && read_ahead(c, err))
+        return err->code;
     const uint8_t *entry = c->run->blocks + (size_t)c->block_at++ * ENTRY_BYTES;
     uint32_t stored_bytes = load_le32(entry), bytes = load_le32(entry + 4);
-    uint64_t at = c->run->offset + c->passed_bytes;
+    const uint8_t *stored = buf_take(&c->ahead, stored_bytes);
     buf_reset(&c->block);
-    uint8_t *block = buf_extend(&c->block, (size_t)bytes + stored_bytes), *stored = block + bytes;
-    if (read_at(c->run->file, stored, stored_bytes, at, err))
-        return err->code;
+    uint8_t *block = buf_extend(&c->block, bytes);
     if (!has_sum(stored, stored_bytes, entry + 8) ||
         ZSTD_decompress(block, bytes, stored, stored_bytes) != bytes)
-        return fail_damaged(c->run->file->path, "block", at, err);
+        return fail_damaged(c->run->file->path, "block", c->run->offset + c->passed_bytes, err);
     c->passed_bytes += stored_bytes;
     c->in = buf_reader_of(block, bytes);
     return 0;
@@ -177,23 +186,12 @@ int backup_cursor_next(struct backup_cursor *c, struct err *err)
 
 void backup_cursor_done(struct backup_cursor *c)
 {
+    buf_done(&c->stored);
     buf_done(&c->block);
     buf_done(&c->key);
 }
 
 /* ---- writing ---- */
-
-static int write_at(const struct backup_file *f, const uint8_t *data, size_t len, uint64_t at,
-                    struct err *err)
-{
-    for (size_t done = 0; done < len;) {
-        ssize_t n = pwrite(f->fd, data + done, len - done, (off_t)(at + done));
-        if (n <= 0)
-            return backup_fail_system("write", f->path, err);
-        done += (size_t)n;
-    }
-    return 0;
-}
 
 static uint64_t find_end(const struct backup_writer *w)
 {
@@ -202,9 +200,11 @@ static uint64_t find_end(const struct backup_writer *w)
 
 static int append_stored(struct backup_writer *w, struct err *err)
 {
-    uint64_t at = find_end(w);
-    w->file->size_bytes = at + w->stored.len;
-    return write_at(w->file, w->stored.data, w->stored.len, at, err);
+    struct backup_store *store = w->file->store;
+    if (!w->file->size_bytes && store->ops->append(store, head, HEAD_BYTES, err))
+        return err->code;
+    w->file->size_bytes = find_end(w) + w->stored.len;
+    return store->ops->append(store, w->stored.data, w->stored.len, err);
 }
 
 static int write_block(struct backup_writer *w, struct err *err)
@@ -269,9 +269,7 @@ int backup_writer_finish(struct backup_writer *w, struct err *err)
     buf_put_le64(index, index->len);
     SHA256(index->data, index->len, f->sum);
     buf_put(index, f->sum, BACKUP_SUM_BYTES);
-    if (append_stored(w, err) || write_at(f, head, HEAD_BYTES, 0, err))
-        return err->code;
-    return fsync(f->fd) ? backup_fail_system("sync", f->path, err) : 0;
+    return append_stored(w, err);
 }
 
 void backup_writer_done(struct backup_writer *w)

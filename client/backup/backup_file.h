@@ -18,13 +18,13 @@
  * 2. With the files before it, it restores every moment in [from, ts]. from 0: none, for something
  *    was dropped before it was read; later files build on it all the same.
  *
- * Fails: XX001 damage, 58030 what the system refuses, 0A000 a later format.
+ * Fails: XX001 damage, 0A000 a later format, and as the store does.
  */
 #ifndef CAIRN_CLIENT_BACKUP_FILE_H
 #define CAIRN_CLIENT_BACKUP_FILE_H
 
-#include "base/arena.h"
 #include "base/history.h"
+#include "client/backup/backup_store.h"
 
 enum { BACKUP_SUM_BYTES = 32, BACKUP_CLUSTER_BYTES = 32 };
 
@@ -48,8 +48,9 @@ struct backup_run {
 };
 
 struct backup_file {
-    const char *path;
-    int fd; /* -1: opened for each block, since a backup may have more files than a process */
+    struct backup_store *store;
+    uint64_t number;
+    const char *path; /* for messages */
     char cluster[BACKUP_CLUSTER_BYTES + 1];
     uint8_t sum[BACKUP_SUM_BYTES], sum_before[BACKUP_SUM_BYTES];
     hlc_time ts, from;
@@ -58,12 +59,9 @@ struct backup_file {
     struct backup_run *runs;
 };
 
-/* 58030 "could not <verb> <path>" with errno's text. */
-int backup_fail_system(const char *verb, const char *path, struct err *err);
-
-/* Reads and checks the index. The path is borrowed. */
-int backup_file_load(const char *path, struct arena *arena, struct backup_file *out,
-                     struct err *err) MUST_CHECK;
+/* Reads and checks the index. */
+int backup_file_load(struct backup_store *store, uint64_t number, struct arena *arena,
+                     struct backup_file *out, struct err *err) MUST_CHECK;
 /* Runs borrow the bytes. Returns where the blocks end; 0: it is no index. */
 uint64_t backup_index_decode(const uint8_t *index, size_t len, struct arena *arena,
                              struct backup_file *out);
@@ -74,13 +72,13 @@ struct backup_cursor {
     struct history_version version; /* good until the next call; kind 0: the end */
     uint32_t block_at;
     uint64_t passed_bytes, passed_versions;
-    struct buf block, key;
-    struct buf_reader in;
+    struct buf stored, block, key;
+    struct buf_reader ahead, in; /* what is left of the first two */
 };
 int backup_cursor_next(struct backup_cursor *c, struct err *err) MUST_CHECK;
 void backup_cursor_done(struct backup_cursor *c);
 
-/* Writes to file->fd, which is empty. Begins as {.file = file}. */
+/* Appends to file->store, where a file is begun. Begins as {.file = file}. */
 struct backup_writer {
     struct backup_file *file; /* its size_bytes and n_versions grow */
     struct backup_run run;    /* the one being written; whole from end_run to the next begin_run */
@@ -91,7 +89,7 @@ int backup_writer_add(struct backup_writer *w, const struct history_version *v,
                       struct err *err) MUST_CHECK;
 int backup_writer_end_run(struct backup_writer *w, enum backup_run_kind kind,
                           struct err *err) MUST_CHECK;
-/* Head, index and sum; syncs. */
+/* Index and sum. */
 int backup_writer_finish(struct backup_writer *w, struct err *err) MUST_CHECK;
 void backup_writer_done(struct backup_writer *w);
 

@@ -1,8 +1,6 @@
 #include "client/backup/backup_merge.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/key.h"
 #include "base/mem.h"
@@ -63,12 +61,10 @@ static int find_next(struct backup_merge *m, const struct history_version **out,
 
 static int open_scratch(struct backup_merge *m, struct err *err)
 {
-    const char *dir = getenv("TMPDIR");
-    char *path = arena_printf(&m->arena, "%s/cairnctl-XXXXXX", dir && *dir ? dir : P_tmpdir);
-    m->scratch = (struct backup_file){.path = path, .fd = mkstemp(path), .ts = m->moment};
-    if (m->scratch.fd < 0)
-        return backup_fail_system("create", path, err);
-    unlink(path);
+    if (backup_scratch_open(&m->scratch.store, err))
+        return err->code;
+    m->scratch.path = m->scratch.store->place;
+    m->scratch.ts = m->moment;
     return 0;
 }
 
@@ -77,7 +73,7 @@ static int fold(struct backup_merge *m, const struct backup_run *runs, struct ba
 {
     struct backup_writer w = {.file = &m->scratch};
     const struct history_version *v;
-    if (m->scratch.fd < 0 && open_scratch(m, err))
+    if (!m->scratch.store && open_scratch(m, err))
         return err->code;
     backup_writer_begin_run(&w, runs->storage, runs->shard);
     int rc = start(m, runs, BACKUP_MERGE_WAYS, err);
@@ -102,7 +98,6 @@ int backup_merge_open(const struct backup_run *newest, hlc_time moment, struct b
         return err_set(err, ERR_DATA_CORRUPTED, "the backup lacks the rows of one of its tables");
     struct backup_merge *m = mem_zalloc(1, sizeof *m);
     m->moment = moment;
-    m->scratch.fd = -1;
     arena_init(&m->arena, NULL);
     struct backup_run *queue = arena_array(&m->arena, struct backup_run, 2 * n + 1);
     for (n = 0; newest && newest != base; newest = newest->older)
@@ -135,8 +130,8 @@ void backup_merge_close(struct backup_merge *m)
         return;
     for (size_t i = 0; i < BACKUP_MERGE_WAYS; i++)
         backup_cursor_done(&m->cursors[i]);
-    if (m->scratch.fd >= 0)
-        close(m->scratch.fd);
+    if (m->scratch.store)
+        m->scratch.store->ops->close(m->scratch.store);
     buf_done(&m->key);
     arena_done(&m->arena);
     free(m);

@@ -192,6 +192,16 @@ check() { # NAME WANTED GOT
         printf '%s:\n    got      %s\n    expected %s\n' "$1" "$3" "$2"
     fi
 }
+ends() { # STATUS TEXT ARGUMENT...: how cairnctl ends, and something it says
+    want=$1 text=$2
+    shift 2
+    for _ in 1 2 3 4 5; do # on a busy machine a leader may change under a restore
+        status "$@" >"$DIR/said" 2>&1
+        got=$?
+        [ "$got" -eq 6 ] || break
+    done
+    check "cairnctl $*" "$want $text" "$got $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
+}
 round_is() {
     if [ "$2" -eq 0 ]; then
         passed=$((passed + 1))

@@ -6,16 +6,6 @@ start_cluster "$1"
 BAK=$DIR/backup
 q() { sql "$(node_url 1)" -c "$1" 2>&1; }
 look() { sql "$(node_url 1)" -f "$HERE/look.sql" 2>&1; }
-ends() { # STATUS TEXT ARGUMENT...: how cairnctl ends, and something it says
-    want=$1 text=$2
-    shift 2
-    for _ in 1 2 3 4 5; do # on a busy machine a leader may change under a restore
-        status "$@" >"$DIR/said" 2>&1
-        got=$?
-        [ "$got" -eq 6 ] || break
-    done
-    check "cairnctl $*" "$want $text" "$got $(grep -o -m 1 -F -e "$text" "$DIR/said" || cat "$DIR/said")"
-}
 as_of() { sed -n 's/.*"as_of":"\([^"]*\)".*/\1/p' | tail -n 1; }
 # After all commits so far and before all to come, even where a new leader's timestamps are ahead of the time of day.
 moment() {
@@ -55,7 +45,6 @@ make_tables
 ends 2 'date, time and zone' restore "$BAK" --as-of '2026-01-01 10:00:00'
 ends 2 'does not take' backup create "$BAK" --table big
 ends 5 'no backup' backup ls "$BAK"
-ends 5 'not supported' backup create s3://bucket
 ends 0 'would back up all rows' backup create "$BAK" --dry-run
 check "a dry run makes nothing" "" "$(ls -d "$BAK" 2>/dev/null)"
 check "superusers only" 1 "$(PGUSER=clerk status backup create "$BAK" 2>&1 | grep -c 'must be superuser')"

@@ -1,9 +1,11 @@
 /* Fuzzes what lies behind a backup's sums and what travels with it: an index names only its own
- * bytes, and versions that are read are written and read again the same. */
+ * bytes, and versions that are read are written and read again the same. Also the texts of an
+ * object store. */
 #include <assert.h>
 
 #include "client/backup/backup_file.h"
 #include "client/backup/backup_link.h"
+#include "client/s3/s3_text.h"
 #include "tests/fuzz/fuzz_main.h"
 
 enum { ENTRY_BYTES = 8 + BACKUP_SUM_BYTES };
@@ -19,6 +21,17 @@ static void try_index(const uint8_t *data, size_t size)
         assert(run->offset + run->n_blocks <= (run->next ? run->next->offset : end));
     }
     arena_done(&arena);
+}
+
+static void try_s3_texts(const uint8_t *data, size_t size)
+{
+    static struct s3_credentials credentials;
+    struct buf_reader in = buf_reader_of(data, size), entry;
+    char key[8];
+    if (s3_credentials_parse(in, "p", &credentials))
+        assert(strlen(credentials.key_id) + strlen(credentials.secret) < size);
+    while (s3_xml_next(&in, "C", &entry))
+        assert(s3_xml_text(entry, "K", key, sizeof key) ? strlen(key) < size : !*key);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -41,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (in = buf_reader_of(data, size); backup_table_take(&in, &table);)
         assert(strlen(table.name) < size);
     try_index(data, size);
+    try_s3_texts(data, size);
     buf_done(&out);
     return 0;
 }
@@ -59,6 +73,11 @@ static void draw_index(struct prng *prng, struct buf *out)
 void fuzz_draw(struct prng *prng, struct buf *out)
 {
     static const uint8_t bytes[200] = "some bytes";
+    if (!prng_below(prng, 3)) {
+        buf_put_text(out, "[p]\naws_access_key_id = a\naws_secret_access_key=b\n"
+                          "<C><K>a&amp;b</K></C><C><K>&#34;too long for it</K></C>");
+        return;
+    }
     if (prng_below(prng, 2)) {
         draw_index(prng, out);
         return;

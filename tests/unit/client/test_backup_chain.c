@@ -44,7 +44,7 @@ static void write_file(struct backup_chain *chain, struct prng *prng)
     assert_int_equal(backup_writer_end_run(&w, kind, &err), 0);
     assert_int_equal(backup_writer_finish(&w, &err), 0);
     assert_int_equal(backup_chain_commit(chain, &err), 0);
-    backup_chain_end(chain, &file);
+    backup_chain_end(chain);
     backup_writer_done(&w);
 }
 
@@ -57,16 +57,24 @@ static void make_chain(struct backup_chain *chain, size_t n_files)
     memset(kinds, 0, sizeof kinds);
     snprintf(dir, sizeof dir, "%s/backup-XXXXXX", tmp ? tmp : P_tmpdir);
     assert_non_null(mkdtemp(dir));
-    assert_int_equal(backup_chain_open(chain, dir, true, &err), 0);
+    struct backup_store *store = backup_dir_open(dir);
+    assert_int_equal(store->ops->lock(store, &err), 0);
+    store->read_ahead_bytes = 100;
+    assert_int_equal(backup_chain_open(chain, store, &err), 0);
     while (chain->n_files < n_files)
         write_file(chain, &prng);
+}
+
+static const char *path_of(struct backup_chain *chain, const char *name)
+{
+    return arena_printf(&chain->arena, "%s/%s", dir, name);
 }
 
 static void remove_chain(struct backup_chain *chain)
 {
     for (size_t i = 0; i < chain->n_files; i++)
         unlink(chain->files[i]->path);
-    unlink(chain->lock);
+    unlink(path_of(chain, "lock"));
     backup_chain_close(chain);
     assert_int_equal(rmdir(dir), 0);
 }
@@ -106,7 +114,7 @@ static int verify(void)
 {
     struct backup_job job = {0};
     struct err err;
-    assert_int_equal(backup_chain_open(&job.chain, dir, false, &err), 0);
+    assert_int_equal(backup_chain_open(&job.chain, backup_dir_open(dir), &err), 0);
     int rc = backup_verify(&job, &err);
     backup_chain_close(&job.chain);
     return rc;
@@ -156,12 +164,12 @@ static void test_tidied_under_a_writer(void **state)
         struct err err;
         make_chain(&chain, 2);
         assert_int_equal(backup_chain_begin(&chain, &file, &err), 0);
-        unlink(i < 2 ? chain.files[i]->path : chain.lock);
+        unlink(i < 2 ? chain.files[i]->path : path_of(&chain, "lock"));
         assert_int_equal(backup_chain_commit(&chain, &err), ERR_IO_ERROR);
-        backup_chain_end(&chain, &file);
+        backup_chain_end(&chain);
         assert_int_equal(backup_chain_begin(&chain, &file, &err), ERR_IO_ERROR);
         /* Without the lock it may be another writer's. */
-        assert_int_equal(unlink(chain.partial) == 0, i == 2);
+        assert_int_equal(unlink(path_of(&chain, "partial")) == 0, i == 2);
         remove_chain(&chain);
     }
 }

@@ -1,0 +1,362 @@
+/* A backup in a bucket of an S3-compatible store: a file is an object, the lock a lease.
+ *
+ * An archive has many small files, and a request takes long. So while the chain is opened, the two
+ * ends of many files are fetched at once: they hold head and index, and all of a small file. Small
+ * files are kept as far as there is room, since a restore reads each once for every table.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/hashmap.h"
+#include "base/mem.h"
+#include "client/backup/backup_store.h"
+#include "client/s3/s3_lease.h"
+#include "client/s3/s3_text.h"
+#include "client/s3/s3_upload.h"
+
+enum {
+    FRONT_BYTES = 64,
+    BACK_BYTES = 64 << 10,
+    BATCH_FILES = 4 * S3_PARALLEL_MAX,
+    KEPT_BYTES_MAX = 256 << 20,
+    READ_AHEAD_BYTES = 4 << 20,
+    MARK_BYTES = 32, /* a file ends with its sum */
+    PREFIX_BYTES_MAX = 900,
+};
+
+/* A file as it was listed. */
+struct object {
+    uint64_t size_bytes;
+    struct buf front, back; /* empty: not here */
+};
+
+struct bucket {
+    struct backup_store store;
+    struct arena arena;
+    struct s3_config config;
+    struct s3 *s3;
+    const char *prefix; /* "", or ends with a slash */
+    struct intmap objects;
+    uint64_t batch_first, batch_end; /* the numbers fetched last */
+    size_t kept_bytes;
+
+    struct s3_lease *lease;
+    struct s3_upload upload;
+    char key[PREFIX_BYTES_MAX + 64]; /* of the file being written */
+    uint64_t number, written_bytes;
+    struct buf mark; /* its last bytes */
+};
+
+struct key {
+    char s[PREFIX_BYTES_MAX + 64];
+};
+
+static struct bucket *bucket_of(struct backup_store *s)
+{
+    return (struct bucket *)s;
+}
+
+static struct key key_of(const struct bucket *b, uint64_t number)
+{
+    struct key key;
+    snprintf(key.s, sizeof key.s, "%s%s", b->prefix, backup_store_name_of(number).s);
+    return key;
+}
+
+/* ---- listing ---- */
+
+static void take_page(struct bucket *b, struct buf_reader in, uint64_t *highest)
+{
+    size_t skip = strlen(b->prefix);
+    for (struct buf_reader entry; s3_xml_next(&in, "Contents", &entry);) {
+        struct key key;
+        char size[24];
+        if (!s3_xml_text(entry, "Key", key.s, sizeof key.s) ||
+            !s3_xml_text(entry, "Size", size, sizeof size) || strncmp(key.s, b->prefix, skip) != 0)
+            continue;
+        uint64_t number = backup_store_number_of(key.s + skip);
+        if (!number)
+            continue;
+        struct object *o = arena_new(&b->arena, struct object);
+        o->size_bytes = strtoull(size, NULL, 10);
+        intmap_put(&b->objects, number, o);
+        *highest = number > *highest ? number : *highest;
+    }
+}
+
+/* token: "" for the first page, and after the last. */
+static int list_page(struct bucket *b, char *token, size_t size, uint64_t *highest, struct err *err)
+{
+    struct buf query = {0};
+    char more[8];
+    buf_put_text(&query, *token ? "continuation-token=" : "");
+    s3_put_escaped(&query, token, false);
+    buf_printf(&query, "%sdelimiter=%%2F&list-type=2&prefix=", *token ? "&" : "");
+    s3_put_escaped(&query, b->prefix, false);
+    buf_put_u8(&query, 0);
+    struct s3_request r = {.method = "GET", .key = "", .query = (const char *)query.data};
+    int rc = s3_ask(b->s3, &r, err);
+    struct buf_reader in = buf_reader_of(r.answer.data, r.answer.len);
+    token[0] = 0;
+    if (!rc && (!s3_xml_text(in, "IsTruncated", more, sizeof more) ||
+                (strcmp(more, "true") == 0 &&
+                 !(s3_xml_text(in, "NextContinuationToken", token, size) && *token)))) {
+        rc =
+            err_set(err, ERR_IO_ERROR, "the answer about %s is no list of objects", b->store.place);
+        err_hint(err, "Is the endpoint that of an S3-compatible store?");
+    }
+    if (!rc)
+        take_page(b, in, highest);
+    buf_done(&r.answer);
+    buf_done(&query);
+    return rc;
+}
+
+static int list_files(struct backup_store *s, uint64_t *highest, struct err *err)
+{
+    char token[4096] = "";
+    int rc;
+    *highest = 0;
+    do
+        rc = list_page(bucket_of(s), token, sizeof token, highest, err);
+    while (!rc && *token);
+    return rc;
+}
+
+static int find_size(struct backup_store *s, uint64_t number, bool fresh, uint64_t *bytes,
+                     struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    const struct object *o = fresh ? NULL : intmap_get(&b->objects, number);
+    struct key key = key_of(b, number);
+    struct s3_request r = {.method = "HEAD", .key = key.s, .may_be_missing = true};
+    int rc = o ? 0 : s3_ask(b->s3, &r, err);
+    *bytes = o ? o->size_bytes : r.status == S3_OK ? r.size_bytes : BACKUP_MISSING;
+    buf_done(&r.answer);
+    return rc;
+}
+
+/* ---- reading ---- */
+
+static void forget_batch(struct bucket *b)
+{
+    for (uint64_t number = b->batch_first; number < b->batch_end; number++) {
+        struct object *o = intmap_get(&b->objects, number);
+        if (o && o->back.len == o->size_bytes && b->kept_bytes + o->back.len <= KEPT_BYTES_MAX) {
+            b->kept_bytes += o->back.len;
+        } else if (o) {
+            buf_done(&o->front);
+            buf_done(&o->back);
+        }
+    }
+}
+
+/* What does not arrive is asked for again, with patience, when it is needed. */
+static void fetch_batch(struct bucket *b, uint64_t first)
+{
+    struct s3_request *requests = mem_zalloc(2 * (size_t)BATCH_FILES, sizeof *requests);
+    struct key *keys = mem_zalloc(BATCH_FILES, sizeof *keys);
+    struct buf *homes[2 * BATCH_FILES];
+    size_t n = 0;
+    forget_batch(b);
+    b->batch_first = first;
+    b->batch_end = first + BATCH_FILES;
+    for (size_t i = 0; i < BATCH_FILES; i++) {
+        struct object *o = intmap_get(&b->objects, first + i);
+        if (!o || !o->size_bytes)
+            continue;
+        uint64_t len = o->size_bytes < BACK_BYTES ? o->size_bytes : BACK_BYTES;
+        keys[i] = key_of(b, first + i);
+        homes[n] = &o->back;
+        requests[n++] =
+            (struct s3_request){"GET", keys[i].s, .at = o->size_bytes - len, .len = len};
+        if (len == o->size_bytes)
+            continue;
+        homes[n] = &o->front;
+        requests[n++] = (struct s3_request){"GET", keys[i].s, .len = FRONT_BYTES};
+    }
+    s3_try_all(b->s3, requests, n);
+    for (size_t i = 0; i < n; i++) {
+        if (requests[i].status == S3_OK && requests[i].answer.len == requests[i].len)
+            buf_put(homes[i], requests[i].answer.data, requests[i].answer.len);
+        buf_done(&requests[i].answer);
+    }
+    free(keys);
+    free(requests);
+}
+
+static bool copy_from(const struct buf *kept, uint64_t kept_at, uint64_t at, size_t len,
+                      struct buf *out)
+{
+    bool has = kept->len && at >= kept_at && at + len <= kept_at + kept->len;
+    if (has)
+        buf_put(out, kept->data + (at - kept_at), len);
+    return has;
+}
+
+static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_t len,
+                     struct buf *out, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    const struct object *o = intmap_get(&b->objects, number);
+    if (o && number >= b->batch_end)
+        fetch_batch(b, number);
+    if (o && (copy_from(&o->front, 0, at, len, out) ||
+              copy_from(&o->back, o->size_bytes - o->back.len, at, len, out)))
+        return 0;
+    struct key key = key_of(b, number);
+    struct s3_request r = {.method = "GET", .key = key.s, .at = at, .len = len};
+    int rc = s3_ask(b->s3, &r, err);
+    if (!rc && r.answer.len > len)
+        rc =
+            err_set(err, ERR_IO_ERROR, "the store of %s does not serve parts of objects", s->place);
+    if (!rc)
+        buf_put(out, r.answer.data, r.answer.len);
+    buf_done(&r.answer);
+    return rc;
+}
+
+/* ---- writing ---- */
+
+static int lock_bucket(struct backup_store *s, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    char holder[S3_HOLDER_MAX];
+    const char *key = arena_printf(&b->arena, "%slock", b->prefix);
+    if (s3_lease_take(b->s3, &b->config, key, &b->lease, holder, err))
+        return err->code;
+    if (b->lease)
+        return 0;
+    err_set(err, ERR_OBJECT_IN_USE, "another cairnctl is writing to %s: %s", s->place, holder);
+    return err_hint(err,
+                    "Wait for it (--wait), or stop it. If it was killed, its lock ends %d s later.",
+                    S3_LEASE_S);
+}
+
+static int check_lock(struct backup_store *s, bool *is_held, struct err *err)
+{
+    return s3_lease_check(bucket_of(s)->lease, is_held, err);
+}
+
+static int begin_file(struct backup_store *s, uint64_t number, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    struct err why;
+    memcpy(b->key, key_of(b, number).s, sizeof b->key);
+    /* A writer that was killed was at this very file. */
+    if (!b->number && s3_upload_tidy(b->s3, b->key, &why))
+        fprintf(stderr, "cairnctl: parts of interrupted uploads may stay: %s\n", why.message);
+    b->upload.key = b->key;
+    b->number = number;
+    b->written_bytes = 0;
+    buf_reset(&b->mark);
+    return 0;
+}
+
+static int append_bytes(struct backup_store *s, const void *data, size_t len, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    size_t last = len < MARK_BYTES ? len : MARK_BYTES;
+    buf_reset(&b->mark);
+    buf_put(&b->mark, (const uint8_t *)data + len - last, last);
+    b->written_bytes += len;
+    return s3_upload_add(&b->upload, data, len, err);
+}
+
+static int fail_overtaken(const struct bucket *b, struct err *err)
+{
+    err_set(err, ERR_OBJECT_IN_USE, "another cairnctl has written %s of %s meanwhile",
+            backup_store_name_of(b->number).s, b->store.place);
+    return err_hint(err, "The backup is whole. Let only one write to it.");
+}
+
+/* Looks before, for stores that replace an object whatever they are told, and afterwards. */
+static int commit_file(struct backup_store *s, struct err *err)
+{
+    struct bucket *b = bucket_of(s);
+    struct buf found = {0};
+    uint64_t size;
+    if (find_size(s, b->number, true, &size, err))
+        return err->code;
+    if (size != BACKUP_MISSING)
+        return fail_overtaken(b, err);
+    if (s3_upload_finish(&b->upload, err) || find_size(s, b->number, true, &size, err))
+        return err->code;
+    if (size == BACKUP_MISSING)
+        return err_set(err, ERR_IO_ERROR, "the store of %s has lost the upload of %s", s->place,
+                       backup_store_name_of(b->number).s);
+    if (size != b->written_bytes)
+        return fail_overtaken(b, err);
+    int rc = read_file(s, b->number, size - b->mark.len, b->mark.len, &found, err);
+    if (!rc && (found.len != b->mark.len || memcmp(found.data, b->mark.data, found.len) != 0))
+        rc = fail_overtaken(b, err);
+    buf_done(&found);
+    return rc;
+}
+
+static void end_file(struct backup_store *s)
+{
+    s3_upload_done(&bucket_of(s)->upload);
+}
+
+/* ---- life ---- */
+
+static void persist(struct backup_store *s, const volatile sig_atomic_t *stop)
+{
+    s3_persist(bucket_of(s)->s3, stop);
+}
+
+static void close_bucket(struct backup_store *s)
+{
+    struct bucket *b = bucket_of(s);
+    for (size_t i = 0; i < b->objects.entry_count; i++) {
+        struct object *o = b->objects.entries[i].value;
+        buf_done(&o->front);
+        buf_done(&o->back);
+    }
+    s3_lease_give(b->lease);
+    s3_close(b->s3);
+    buf_done(&b->mark);
+    intmap_done(&b->objects);
+    arena_done(&b->arena);
+    free(b);
+}
+
+int backup_bucket_open(const char *place, const char *endpoint, const char *region,
+                       struct backup_store **out, struct err *err)
+{
+    static const struct backup_store_ops ops = {.list = list_files,
+                                                .size = find_size,
+                                                .read = read_file,
+                                                .lock = lock_bucket,
+                                                .check_lock = check_lock,
+                                                .begin = begin_file,
+                                                .append = append_bytes,
+                                                .commit = commit_file,
+                                                .end = end_file,
+                                                .persist = persist,
+                                                .close = close_bucket};
+    const char *name = place + strlen("s3://");
+    int name_len = (int)strcspn(name, "/");
+    const char *prefix = name + name_len + strspn(name + name_len, "/");
+    size_t len = strlen(prefix);
+    while (len && prefix[len - 1] == '/')
+        len--;
+    if (!name_len || len >= PREFIX_BYTES_MAX)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "%.200s is not s3://BUCKET[/PREFIX]",
+                       place);
+    struct bucket *b = mem_zalloc(1, sizeof *b);
+    b->store = (struct backup_store){&ops, place, READ_AHEAD_BYTES};
+    arena_init(&b->arena, NULL);
+    intmap_init(&b->objects);
+    b->prefix = arena_printf(&b->arena, "%.*s%s", (int)len, prefix, len ? "/" : "");
+    b->config =
+        (struct s3_config){endpoint, region, arena_printf(&b->arena, "%.*s", name_len, name)};
+    if (s3_open(&b->config, &b->s3, err)) {
+        close_bucket(&b->store);
+        return err->code;
+    }
+    b->upload.s3 = b->s3;
+    *out = &b->store;
+    return 0;
+}

@@ -1,0 +1,229 @@
+/* A backup in a directory. A file is written as "partial", synced, and renamed. The lock is that of
+ * the system on the file "lock". Files are opened for each read: there may be more than a process
+ * can have open. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "client/backup/backup_store.h"
+
+struct dir {
+    struct backup_store store;
+    int lock_fd, fd; /* -1: none */
+    uint64_t number; /* of the file being written */
+    char partial[PATH_MAX];
+};
+
+struct path {
+    char s[PATH_MAX];
+};
+
+static struct dir *dir_of(struct backup_store *s)
+{
+    return (struct dir *)s;
+}
+
+static struct path path_of(const struct backup_store *s, const char *name)
+{
+    struct path path;
+    snprintf(path.s, sizeof path.s, "%s/%s", s->place, name);
+    return path;
+}
+
+/* ---- reading ---- */
+
+static int list_files(struct backup_store *s, uint64_t *highest, struct err *err)
+{
+    DIR *listing = opendir(s->place);
+    *highest = 0;
+    if (!listing)
+        return errno == ENOENT ? 0 : backup_fail_system("open", s->place, err);
+    for (const struct dirent *e; errno = 0, (e = readdir(listing));) {
+        uint64_t number = backup_store_number_of(e->d_name);
+        *highest = number > *highest ? number : *highest;
+    }
+    int rc = errno ? backup_fail_system("read", s->place, err) : 0;
+    closedir(listing);
+    return rc;
+}
+
+static int find_size(struct backup_store *s, uint64_t number, bool fresh, uint64_t *bytes,
+                     struct err *err)
+{
+    struct path path = path_of(s, backup_store_name_of(number).s);
+    struct stat st;
+    bool found = stat(path.s, &st) == 0;
+    *bytes = found ? (uint64_t)st.st_size : BACKUP_MISSING;
+    return found || errno == ENOENT ? 0 : backup_fail_system("open", path.s, err);
+}
+
+static int read_open(int fd, const char *path, uint64_t at, size_t len, struct buf *out,
+                     struct err *err)
+{
+    uint8_t *to = buf_extend(out, len);
+    size_t done = 0;
+    ssize_t n = 0;
+    while (done < len && (n = pread(fd, to + done, len - done, (off_t)(at + done))) > 0)
+        done += (size_t)n;
+    out->len -= len - done;
+    return n < 0 ? backup_fail_system("read", path, err) : 0;
+}
+
+static int read_file(struct backup_store *s, uint64_t number, uint64_t at, size_t len,
+                     struct buf *out, struct err *err)
+{
+    struct path path = path_of(s, backup_store_name_of(number).s);
+    int fd = open(path.s, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return backup_fail_system("open", path.s, err);
+    int rc = read_open(fd, path.s, at, len, out, err);
+    close(fd);
+    return rc;
+}
+
+/* ---- writing ---- */
+
+static int sync_dir(const char *path, struct err *err)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return backup_fail_system("open", path, err);
+    int rc = fsync(fd) ? backup_fail_system("sync", path, err) : 0;
+    close(fd);
+    return rc;
+}
+
+static int lock_dir(struct backup_store *s, struct err *err)
+{
+    struct dir *d = dir_of(s);
+    struct path lock = path_of(s, "lock");
+    bool is_new = mkdir(s->place, 0700) == 0;
+    if (!is_new && errno != EEXIST)
+        return backup_fail_system("make the directory", s->place, err);
+    if (is_new && sync_dir(path_of(s, "..").s, err))
+        return err->code;
+    if (d->lock_fd < 0)
+        d->lock_fd = open(lock.s, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (d->lock_fd >= 0 && flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
+        return 0;
+    if (errno != EWOULDBLOCK)
+        return backup_fail_system("lock", lock.s, err);
+    err_set(err, ERR_OBJECT_IN_USE, "another cairnctl is writing to %s", s->place);
+    return err_hint(err, "Wait for it (--wait), stop it, or take another directory.");
+}
+
+static bool has_lock(struct backup_store *s)
+{
+    struct stat held, named;
+    return fstat(dir_of(s)->lock_fd, &held) == 0 && stat(path_of(s, "lock").s, &named) == 0 &&
+           held.st_dev == named.st_dev && held.st_ino == named.st_ino;
+}
+
+static int check_lock(struct backup_store *s, bool *is_held, struct err *err)
+{
+    *is_held = has_lock(s);
+    return 0;
+}
+
+static int begin_file(struct backup_store *s, uint64_t number, struct err *err)
+{
+    struct dir *d = dir_of(s);
+    unlink(d->partial);
+    d->number = number;
+    d->fd = open(d->partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return d->fd < 0 ? backup_fail_system("create", d->partial, err) : 0;
+}
+
+static int append_bytes(struct backup_store *s, const void *data, size_t len, struct err *err)
+{
+    const struct dir *d = dir_of(s);
+    for (size_t done = 0; done < len;) {
+        ssize_t n = write(d->fd, (const uint8_t *)data + done, len - done);
+        if (n <= 0)
+            return backup_fail_system("write", d->partial, err);
+        done += (size_t)n;
+    }
+    return 0;
+}
+
+static int commit_file(struct backup_store *s, struct err *err)
+{
+    const struct dir *d = dir_of(s);
+    if (fsync(d->fd))
+        return backup_fail_system("sync", d->partial, err);
+    if (rename(d->partial, path_of(s, backup_store_name_of(d->number).s).s))
+        return backup_fail_system("rename", d->partial, err);
+    return sync_dir(s->place, err);
+}
+
+static void end_file(struct backup_store *s)
+{
+    struct dir *d = dir_of(s);
+    if (d->fd >= 0)
+        close(d->fd);
+    d->fd = -1;
+    if (has_lock(s)) /* else it may be another writer's */
+        unlink(d->partial);
+}
+
+static void close_dir(struct backup_store *s)
+{
+    struct dir *d = dir_of(s);
+    if (d->fd >= 0)
+        close(d->fd);
+    if (d->lock_fd >= 0)
+        close(d->lock_fd);
+    free(d);
+}
+
+struct backup_store *backup_dir_open(const char *path)
+{
+    static const struct backup_store_ops ops = {.list = list_files,
+                                                .size = find_size,
+                                                .read = read_file,
+                                                .lock = lock_dir,
+                                                .check_lock = check_lock,
+                                                .begin = begin_file,
+                                                .append = append_bytes,
+                                                .commit = commit_file,
+                                                .end = end_file,
+                                                .close = close_dir};
+    struct dir *d = mem_alloc(sizeof *d);
+    *d = (struct dir){.store = {.ops = &ops, .place = path}, .lock_fd = -1, .fd = -1};
+    snprintf(d->partial, sizeof d->partial, "%s/partial", path);
+    return &d->store;
+}
+
+/* ---- scratch ---- */
+
+static int read_scratch(struct backup_store *s, uint64_t number, uint64_t at, size_t len,
+                        struct buf *out, struct err *err)
+{
+    return read_open(dir_of(s)->fd, s->place, at, len, out, err);
+}
+
+int backup_scratch_open(struct backup_store **out, struct err *err)
+{
+    static const struct backup_store_ops ops = {
+        .read = read_scratch, .append = append_bytes, .close = close_dir};
+    const char *tmp = getenv("TMPDIR");
+    struct dir *d = mem_alloc(sizeof *d);
+    *d = (struct dir){.store = {.ops = &ops, .place = d->partial}, .lock_fd = -1};
+    snprintf(d->partial, sizeof d->partial, "%s/cairnctl-XXXXXX", tmp && *tmp ? tmp : P_tmpdir);
+    d->fd = mkstemp(d->partial);
+    if (d->fd < 0) {
+        int rc = backup_fail_system("create", d->partial, err);
+        free(d);
+        return rc;
+    }
+    unlink(d->partial);
+    *out = &d->store;
+    return 0;
+}

@@ -1,0 +1,389 @@
+#include "client/s3/s3.h"
+
+#include <curl/curl.h>
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "client/s3/s3_text.h"
+
+enum {
+    CONNECT_S = 10,
+    SILENCE_S = 30,
+    PAUSE_MS_MIN = 50,
+    PAUSE_MS_MAX = 4000,
+    PATIENCE_S = 60,
+    FIRST_TRIES = 4,            /* until it has answered once: more likely the endpoint is wrong */
+    ANSWER_BYTES_MAX = 8 << 20, /* beyond the bytes that were asked for */
+    FILE_BYTES_MAX = 1 << 20,
+};
+
+/* A request under way. */
+struct transfer {
+    CURL *curl;
+    struct curl_slist *headers;
+    struct s3_request *request;
+    char why[CURL_ERROR_SIZE];
+};
+
+struct s3 {
+    struct s3_config config;
+    struct s3_credentials credentials;
+    const volatile sig_atomic_t *stop;
+    bool has_answered;
+    CURLM *multi; /* keeps the connections */
+    struct transfer transfers[S3_PARALLEL_MAX];
+};
+
+/* ---- settings ---- */
+
+static const char *choose(const char *given, const char *variable)
+{
+    const char *value = given ? given : getenv(variable);
+    return value && *value ? value : NULL;
+}
+
+static bool read_credentials_file(struct s3_credentials *out, char *path, size_t size)
+{
+    const char *named = choose(NULL, "AWS_SHARED_CREDENTIALS_FILE"), *home = choose(NULL, "HOME");
+    const char *profile = choose(NULL, "AWS_PROFILE");
+    snprintf(path, size, "%s%s",
+             named  ? named
+             : home ? home
+                    : "",
+             named ? "" : "/.aws/credentials");
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return false;
+    uint8_t *text = mem_alloc(FILE_BYTES_MAX);
+    size_t len = fread(text, 1, FILE_BYTES_MAX, file);
+    bool found = s3_credentials_parse(buf_reader_of(text, len), profile ? profile : "default", out);
+    fclose(file);
+    free(text);
+    return found;
+}
+
+static int find_credentials(struct s3_credentials *out, struct err *err)
+{
+    const char *id = choose(NULL, "AWS_ACCESS_KEY_ID"), *token = choose(NULL, "AWS_SESSION_TOKEN");
+    const char *secret = choose(NULL, "AWS_SECRET_ACCESS_KEY");
+    char path[300];
+    if (id && secret) {
+        memset(out, 0, sizeof *out);
+        snprintf(out->key_id, sizeof out->key_id, "%s", id);
+        snprintf(out->secret, sizeof out->secret, "%s", secret);
+        snprintf(out->token, sizeof out->token, "%s", token ? token : "");
+        return 0;
+    }
+    if (read_credentials_file(out, path, sizeof path))
+        return 0;
+    err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "no credentials for the object store");
+    return err_hint(err, "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into %s.",
+                    path);
+}
+
+/* Those in a file may be exchanged while an archive runs. */
+static bool has_new_credentials(struct s3 *s3)
+{
+    struct s3_credentials now;
+    struct err none;
+    if (find_credentials(&now, &none) || memcmp(&now, &s3->credentials, sizeof now) == 0)
+        return false;
+    s3->credentials = now;
+    return true;
+}
+
+int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
+{
+    struct s3_config c = *config;
+    c.endpoint = choose(choose(c.endpoint, "AWS_ENDPOINT_URL_S3"), "AWS_ENDPOINT_URL");
+    c.region = choose(choose(c.region, "AWS_REGION"), "AWS_DEFAULT_REGION");
+    c.region = c.region ? c.region : "us-east-1";
+    if (!c.endpoint || strpbrk(c.endpoint, "?#@") ||
+        (strncmp(c.endpoint, "http://", 7) != 0 && strncmp(c.endpoint, "https://", 8) != 0)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "the object store's endpoint is %s",
+                c.endpoint ? "not of the form http(s)://HOST[:PORT]" : "not given");
+        return err_hint(err, "Name it with --endpoint or AWS_ENDPOINT_URL.");
+    }
+    struct s3 *s3 = mem_zalloc(1, sizeof *s3);
+    s3->config = c;
+    int rc = find_credentials(&s3->credentials, err);
+    if (!rc && (curl_global_init(CURL_GLOBAL_DEFAULT) || !(s3->multi = curl_multi_init())))
+        rc = err_set(err, ERR_IO_ERROR, "could not set libcurl up");
+    if (rc)
+        free(s3);
+    else
+        *out = s3;
+    return rc;
+}
+
+void s3_close(struct s3 *s3)
+{
+    if (!s3)
+        return;
+    for (size_t i = 0; i < S3_PARALLEL_MAX; i++)
+        curl_easy_cleanup(s3->transfers[i].curl);
+    curl_multi_cleanup(s3->multi);
+    curl_global_cleanup();
+    free(s3);
+}
+
+void s3_persist(struct s3 *s3, const volatile sig_atomic_t *stop)
+{
+    s3->stop = stop;
+}
+
+/* ---- one try ---- */
+
+static size_t take_bytes(char *data, size_t size, size_t n, void *arg)
+{
+    struct s3_request *r = arg;
+    if (r->answer.len + n > r->len + ANSWER_BYTES_MAX)
+        return 0;
+    buf_put(&r->answer, data, n);
+    return n;
+}
+
+PRINTF_LIKE(2, 3) static void add_header(struct transfer *t, const char *format, ...)
+{
+    char line[sizeof(struct s3_credentials)];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    t->headers = curl_slist_append(t->headers, line);
+    if (!t->headers)
+        abort();
+}
+
+static void set_headers(const struct s3 *s3, struct transfer *t)
+{
+    const struct s3_request *r = t->request;
+    uint8_t sum[SHA256_DIGEST_LENGTH];
+    char hex[2 * sizeof sum + 1];
+    SHA256(r->body_len ? r->body : "", r->body_len, sum);
+    for (size_t i = 0; i < sizeof sum; i++)
+        snprintf(hex + 2 * i, 3, "%02x", sum[i]);
+    add_header(t, "x-amz-content-sha256: %s", hex);
+    if (*s3->credentials.token)
+        add_header(t, "x-amz-security-token: %s", s3->credentials.token);
+    if (r->len)
+        add_header(t, "Range: bytes=%llu-%llu", (unsigned long long)r->at,
+                   (unsigned long long)(r->at + r->len - 1));
+    if (r->only_if_new)
+        add_header(t, "If-None-Match: *");
+    if (*r->method == 'P') { /* PUT, POST */
+        add_header(t, "Content-Type: application/octet-stream");
+        curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body_len ? r->body : "");
+        curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body_len);
+    }
+    curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
+}
+
+static void set_url(const struct s3 *s3, struct transfer *t)
+{
+    const struct s3_request *r = t->request;
+    struct buf url = {0};
+    buf_put_text(&url, s3->config.endpoint);
+    if (url.data[url.len - 1] != '/')
+        buf_put_u8(&url, '/');
+    s3_put_escaped(&url, s3->config.bucket, false);
+    buf_put_text(&url, *r->key ? "/" : "");
+    s3_put_escaped(&url, r->key, true);
+    buf_printf(&url, "%s%s%c", r->query ? "?" : "", r->query ? r->query : "", 0);
+    curl_easy_setopt(t->curl, CURLOPT_URL, url.data);
+    curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L);
+    buf_done(&url);
+}
+
+static void begin_transfer(struct s3 *s3, struct transfer *t, struct s3_request *r)
+{
+    char scope[200];
+    const char *authorities = choose(NULL, "AWS_CA_BUNDLE");
+    if (!t->curl && !(t->curl = curl_easy_init()))
+        abort();
+    t->request = r;
+    t->why[0] = 0;
+    r->status = 0;
+    buf_reset(&r->answer);
+    curl_easy_reset(t->curl);
+    set_url(s3, t);
+    set_headers(s3, t);
+    snprintf(scope, sizeof scope, "aws:amz:%s:s3", s3->config.region);
+    curl_easy_setopt(t->curl, CURLOPT_AWS_SIGV4, scope);
+    curl_easy_setopt(t->curl, CURLOPT_USERNAME, s3->credentials.key_id);
+    curl_easy_setopt(t->curl, CURLOPT_PASSWORD, s3->credentials.secret);
+    curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
+    if (strcmp(r->method, "HEAD") == 0)
+        curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
+    if (authorities)
+        curl_easy_setopt(t->curl, CURLOPT_CAINFO, authorities);
+    curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, take_bytes);
+    curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, r);
+    curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, t->why);
+    curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
+    curl_easy_setopt(t->curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+    curl_easy_setopt(t->curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    curl_easy_setopt(t->curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+    if (s3->config.is_quiet)
+        curl_easy_setopt(t->curl, CURLOPT_TIMEOUT, (long)CONNECT_S);
+    curl_multi_add_handle(s3->multi, t->curl);
+}
+
+static const char *find_header(const struct transfer *t, const char *name)
+{
+    struct curl_header *header;
+    return curl_easy_header(t->curl, name, 0, CURLH_HEADER, -1, &header) ? "" : header->value;
+}
+
+static struct buf_reader read_answer(const struct s3_request *r)
+{
+    return buf_reader_of(r->answer.data, r->answer.len);
+}
+
+static void take_answer(const struct transfer *t)
+{
+    struct s3_request *r = t->request;
+    struct buf_reader in = read_answer(r), error;
+    time_t written = curl_getdate(find_header(t, "Last-Modified"), NULL);
+    time_t now = curl_getdate(find_header(t, "Date"), NULL);
+    curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
+    r->status = r->status / 100 == 2 ? S3_OK : r->status;
+    /* The end of a long upload says 200 at once, and only then how it went. */
+    if (r->status == S3_OK && strcmp(r->method, "POST") == 0 && s3_xml_next(&in, "Error", &error))
+        r->status = 500;
+    snprintf(r->etag, sizeof r->etag, "%s", find_header(t, "ETag"));
+    r->size_bytes = strtoull(find_header(t, "Content-Length"), NULL, 10);
+    r->age_s = written < 0 || now < 0 ? -1 : now > written ? now - written : 0;
+}
+
+/* Returns how the last of them went. */
+static CURLcode run_transfers(struct s3 *s3, struct s3_request *requests, size_t n)
+{
+    CURLcode result = CURLE_FAILED_INIT;
+    int running, queued;
+    for (size_t i = 0; i < n; i++)
+        begin_transfer(s3, &s3->transfers[i], &requests[i]);
+    while (!curl_multi_perform(s3->multi, &running) && running)
+        curl_multi_poll(s3->multi, NULL, 0, 1000, NULL);
+    for (const CURLMsg *message; (message = curl_multi_info_read(s3->multi, &queued));) {
+        char *transfer;
+        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
+        result = message->data.result;
+        if (!result)
+            take_answer((const struct transfer *)(void *)transfer);
+    }
+    for (size_t i = 0; i < n; i++) {
+        curl_multi_remove_handle(s3->multi, s3->transfers[i].curl);
+        curl_slist_free_all(s3->transfers[i].headers);
+        s3->transfers[i].headers = NULL;
+    }
+    return result;
+}
+
+void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n)
+{
+    for (size_t at = 0; at < n; at += S3_PARALLEL_MAX)
+        run_transfers(s3, requests + at, n - at < S3_PARALLEL_MAX ? n - at : S3_PARALLEL_MAX);
+}
+
+/* ---- what an answer means ---- */
+
+static const struct refusal {
+    const char *name;
+    int code;
+    const char *hint;
+} refusals[] = {
+    {"SignatureDoesNotMatch", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+     "Is the secret that of this key, and the region the bucket's?"},
+    {"InvalidAccessKeyId", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+     "The store does not know this key: is the endpoint the right one?"},
+    {"ExpiredToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+     "Credentials in a file are read again when this happens: renew them there."},
+    {"AccessDenied", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+     "Reading takes the rights to list and to get; writing also to put and to delete."},
+    {"RequestTimeTooSkewed", ERR_IO_ERROR, "Set the clock of this machine right."},
+    {"NoSuchBucket", ERR_INVALID_PARAMETER_VALUE, "Create the bucket first."},
+    {"PermanentRedirect", ERR_INVALID_PARAMETER_VALUE,
+     "Name the endpoint and the region of the bucket with --endpoint and --region."},
+    {"AuthorizationHeaderMalformed", ERR_INVALID_PARAMETER_VALUE,
+     "Name the region of the bucket with --region."},
+    {"RequestTimeout", ERR_CONNECTION_FAILURE, NULL},
+    {"ConditionalRequestConflict", ERR_CONNECTION_FAILURE, NULL},
+    {"XAmzContentSHA256Mismatch", ERR_CONNECTION_FAILURE, NULL},
+};
+
+static int judge_answer(const struct s3 *s3, const struct s3_request *r, struct err *err)
+{
+    char name[80], words[300];
+    if (r->status == S3_OK)
+        return 0;
+    s3_xml_text(read_answer(r), "Code", name, sizeof name);
+    s3_xml_text(read_answer(r), "Message", words, sizeof words);
+    if ((r->may_be_missing && r->status == S3_NOT_FOUND && strcmp(name, "NoSuchBucket") != 0) ||
+        (r->only_if_new && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))
+        return 0;
+    bool may_pass = r->status == 408 || r->status == 429 || r->status == 500 ||
+                    (r->status >= 502 && r->status <= 504);
+    struct refusal refusal = {.code = may_pass           ? ERR_CONNECTION_FAILURE
+                                      : r->status == 403 ? ERR_INVALID_AUTHORIZATION_SPECIFICATION
+                                                         : ERR_IO_ERROR};
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
+        if (strcmp(refusals[i].name, name) == 0)
+            refusal = refusals[i];
+    err_set(err, refusal.code, "%s answers %s of s3://%s/%s with %ld%s%s%s%s", s3->config.endpoint,
+            r->method, s3->config.bucket, r->key, r->status, *name ? " " : "", name,
+            *words ? ": " : "", words);
+    return refusal.hint ? err_hint(err, "%s", refusal.hint) : refusal.code;
+}
+
+static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
+{
+    CURLcode result = run_transfers(s3, r, 1);
+    s3->has_answered |= !result;
+    if (!result)
+        return judge_answer(s3, r, err);
+    const char *why = *s3->transfers->why ? s3->transfers->why : curl_easy_strerror(result);
+    if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
+        err_set(err, ERR_IO_ERROR, "%s is not trusted: %s", s3->config.endpoint, why);
+        return err_hint(err, "AWS_CA_BUNDLE names a file with the certificates to trust.");
+    }
+    if (result == CURLE_WRITE_ERROR)
+        return err_set(err, ERR_IO_ERROR, "%s sends more than was asked for", s3->config.endpoint);
+    return err_set(err, ERR_CONNECTION_FAILURE, "%s does not answer: %s", s3->config.endpoint, why);
+}
+
+static time_t clock_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
+{
+    time_t until = 0;
+    long pause_ms = PAUSE_MS_MIN;
+    for (int tries = 1;; tries++) {
+        struct err why;
+        int rc = try_once(s3, r, &why);
+        if (!rc)
+            return 0;
+        if (rc == ERR_INVALID_AUTHORIZATION_SPECIFICATION && has_new_credentials(s3))
+            continue;
+        until = until ? until : clock_s() + PATIENCE_S;
+        bool persists = s3->stop && !*s3->stop;
+        if (rc != ERR_CONNECTION_FAILURE || s3->config.is_quiet ||
+            (s3->has_answered ? !persists && clock_s() > until : tries == FIRST_TRIES)) {
+            *err = why;
+            return rc;
+        }
+        if (tries == FIRST_TRIES)
+            fprintf(stderr, "cairnctl: %s; trying on\n", why.message);
+        nanosleep(&(struct timespec){pause_ms / 1000, pause_ms % 1000 * 1000000}, NULL);
+        pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
+    }
+}

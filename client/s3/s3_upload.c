@@ -1,0 +1,133 @@
+#include "client/s3/s3_upload.h"
+
+#include <stdio.h>
+
+#include "client/s3/s3_text.h"
+
+enum { PART_BYTES_MIN = 8 << 20, PARTS_A_SIZE = 1000, DOUBLINGS_MAX = 7, KEY_BYTES_MAX = 1024 };
+
+/* With the query `before`, then the escaped value, then `after`. */
+static int ask_about(struct s3 *s3, struct s3_request *r, const char *before, const char *value,
+                     const char *after, struct err *err)
+{
+    struct buf query = {0};
+    buf_put_text(&query, before);
+    s3_put_escaped(&query, value, false);
+    buf_put(&query, after, strlen(after) + 1);
+    r->query = (const char *)query.data;
+    int rc = s3_ask(s3, r, err);
+    r->query = NULL;
+    buf_done(&query);
+    return rc;
+}
+
+static int begin_parts(struct s3_upload *u, struct err *err)
+{
+    struct s3_request r = {.method = "POST", .key = u->key, .query = "uploads="};
+    int rc = s3_ask(u->s3, &r, err);
+    if (!rc &&
+        !s3_xml_text(buf_reader_of(r.answer.data, r.answer.len), "UploadId", u->id, sizeof u->id))
+        rc = err_set(err, ERR_IO_ERROR, "the object store does not take %s in parts", u->key);
+    buf_done(&r.answer);
+    buf_put_text(&u->parts, "<CompleteMultipartUpload>");
+    return rc;
+}
+
+static int send_part(struct s3_upload *u, struct err *err)
+{
+    struct s3_request r = {
+        .method = "PUT", .key = u->key, .body = u->part.data, .body_len = u->part.len};
+    char number[64];
+    if (!u->n_parts && begin_parts(u, err))
+        return err->code;
+    snprintf(number, sizeof number, "partNumber=%u&uploadId=", ++u->n_parts);
+    int rc = ask_about(u->s3, &r, number, u->id, "", err);
+    buf_printf(&u->parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", u->n_parts,
+               r.etag);
+    buf_reset(&u->part);
+    buf_done(&r.answer);
+    return rc;
+}
+
+int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err *err)
+{
+    for (size_t at = 0, n; at < len; at += n) {
+        uint32_t doublings = u->n_parts / PARTS_A_SIZE;
+        size_t full = (size_t)PART_BYTES_MIN
+                      << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+        n = len - at < full - u->part.len ? len - at : full - u->part.len;
+        buf_put(&u->part, (const uint8_t *)data + at, n);
+        if (u->part.len == full && send_part(u, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int ask_to_finish(struct s3_upload *u, long *status, struct err *err)
+{
+    const struct buf *body = u->n_parts ? &u->parts : &u->part;
+    struct s3_request r = {.method = u->n_parts ? "POST" : "PUT",
+                           .key = u->key,
+                           .body = body->data,
+                           .body_len = body->len,
+                           .only_if_new = !u->is_unconditional,
+                           .may_be_missing = u->n_parts != 0}; /* finished by an earlier try */
+    int rc =
+        u->n_parts ? ask_about(u->s3, &r, "uploadId=", u->id, "", err) : s3_ask(u->s3, &r, err);
+    *status = r.status;
+    buf_done(&r.answer);
+    return rc;
+}
+
+int s3_upload_finish(struct s3_upload *u, struct err *err)
+{
+    long status;
+    if (u->n_parts && u->part.len && send_part(u, err))
+        return err->code;
+    buf_put_text(&u->parts, "</CompleteMultipartUpload>");
+    int rc = ask_to_finish(u, &status, err);
+    if (!rc && status == S3_NOT_IMPLEMENTED) {
+        u->is_unconditional = true;
+        rc = ask_to_finish(u, &status, err);
+    }
+    if (!rc && status == S3_OK)
+        u->id[0] = 0;
+    return rc;
+}
+
+/* Once: what stays is found by s3_upload_tidy. */
+static void give_up(struct s3 *s3, const char *key, const char *id)
+{
+    struct buf query = {0};
+    buf_put_text(&query, "uploadId=");
+    s3_put_escaped(&query, id, false);
+    buf_put_u8(&query, 0);
+    struct s3_request r = {.method = "DELETE", .key = key, .query = (const char *)query.data};
+    s3_try_all(s3, &r, 1);
+    buf_done(&r.answer);
+    buf_done(&query);
+}
+
+void s3_upload_done(struct s3_upload *u)
+{
+    if (*u->id)
+        give_up(u->s3, u->key, u->id);
+    buf_done(&u->part);
+    buf_done(&u->parts);
+    *u = (struct s3_upload){.s3 = u->s3, .is_unconditional = u->is_unconditional};
+}
+
+int s3_upload_tidy(struct s3 *s3, const char *key, struct err *err)
+{
+    struct s3_request r = {.method = "GET", .key = "", .may_be_missing = true};
+    int rc = ask_about(s3, &r, "prefix=", key, "&uploads=", err);
+    struct buf_reader in = buf_reader_of(r.answer.data, r.answer.len), upload;
+    while (!rc && s3_xml_next(&in, "Upload", &upload)) {
+        char found[KEY_BYTES_MAX + 1], id[S3_UPLOAD_ID_MAX];
+        if (s3_xml_text(upload, "Key", found, sizeof found) && strcmp(found, key) == 0 &&
+            s3_xml_text(upload, "UploadId", id, sizeof id))
+            give_up(s3, key, id);
+    }
+    buf_done(&r.answer);
+    return rc;
+}

@@ -1,0 +1,405 @@
+/* bucket.c: as much of an S3 store as a backup needs, over a directory.
+ *
+ *     bucket DIR KEY_ID SECRET       listens on a free loopback port, and prints it
+ *
+ * A bucket is a directory in DIR, an object a file, an upload in parts a directory in DIR/uploads.
+ * It checks every signature and the sum of every body, and lists two objects a page. While one of
+ * these files is in DIR, it misbehaves:
+ *
+ *     flaky     every fifth request gets 503, every seventh is carried out and not answered
+ *     out       every request is turned away with 503
+ *     old       If-None-Match is not implemented
+ */
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <dirent.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+
+enum { HEAD_MAX = 16384, NAME_BYTES = 1024, PAGE = 2, PART_BYTES_MIN = 5 << 20, SUM = 32 };
+
+static const char *key_id, *secret;
+static atomic_uint requests, uploads;
+
+struct exchange {
+    char head[HEAD_MAX], method[8], target[4 * NAME_BYTES];
+    const char *query;     /* as it came */
+    char path[NAME_BYTES]; /* bucket/key */
+    struct buf body, answer;
+    int status;
+    long long size_bytes; /* of HEAD */
+    time_t written;
+};
+
+struct text {
+    char s[2 * NAME_BYTES];
+};
+
+static bool exists(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+/* What follows `start` in `in`, up to one of `ends`; "" without it. */
+static struct text find(const char *in, const char *start, const char *ends)
+{
+    struct text text = {""};
+    const char *at = strcasestr(in, start);
+    if (at)
+        snprintf(text.s, sizeof text.s, "%.*s", (int)strcspn(at + strlen(start), ends),
+                 at + strlen(start));
+    return text;
+}
+
+static struct text find_header(const struct exchange *x, const char *name)
+{
+    char start[100];
+    snprintf(start, sizeof start, "\n%.90s: ", name);
+    return find(x->head, start, "\r");
+}
+
+static struct text unescape(const char *in)
+{
+    struct text text = {""};
+    for (size_t len = 0; *in && len + 1 < sizeof text.s; len++) {
+        bool is_escape = *in == '%' && isxdigit(in[1]) && isxdigit(in[2]);
+        text.s[len] = is_escape ? (char)strtol((char[]){in[1], in[2], 0}, NULL, 16) : *in;
+        in += is_escape ? 3 : 1;
+    }
+    return text;
+}
+
+static struct text find_parameter(const struct exchange *x, const char *name_and_sign)
+{
+    return unescape(find(x->query, name_and_sign, "&").s);
+}
+
+static void refuse(struct exchange *x, int status, const char *code)
+{
+    x->status = status;
+    buf_printf(&x->answer, "<Error><Code>%s</Code><Message>no</Message></Error>", code);
+}
+
+/* ---- signatures ---- */
+
+static struct text to_hex(const uint8_t sum[SUM])
+{
+    struct text text;
+    for (size_t i = 0; i < SUM; i++)
+        snprintf(text.s + 2 * i, 3, "%02x", sum[i]);
+    return text;
+}
+
+static struct text sum_of(const struct buf *bytes)
+{
+    uint8_t sum[SUM];
+    return to_hex(SHA256(bytes->len ? bytes->data : sum, bytes->len, sum));
+}
+
+/* A store sorts the query itself: the signature of one in another order does not match. */
+static bool is_sorted(const char *query)
+{
+    const char *next = strchr(query, '&');
+    return !*query || (strcspn(query, "=") < strcspn(query, "&") &&
+                       (!next || (strcmp(query, next + 1) < 0 && is_sorted(next + 1))));
+}
+
+static struct text sign(const struct exchange *x, const char *scope, const char *headers)
+{
+    struct buf text = {0};
+    char names[sizeof(struct text)], *save;
+    uint8_t key[NAME_BYTES];
+    buf_printf(&text, "%s\n%s\n%s\n", x->method, x->target, x->query);
+    snprintf(names, sizeof names, "%s", headers);
+    for (char *name = strtok_r(names, ";", &save); name; name = strtok_r(NULL, ";", &save))
+        buf_printf(&text, "%s:%s\n", name, find_header(x, name).s);
+    buf_printf(&text, "\n%s\n%s", headers, find_header(x, "x-amz-content-sha256").s);
+    struct text request = sum_of(&text);
+    buf_reset(&text);
+    buf_printf(&text, "AWS4-HMAC-SHA256\n%s\n%s\n%s", find_header(x, "x-amz-date").s, scope,
+               request.s);
+    unsigned len = (unsigned)snprintf((char *)key, sizeof key, "AWS4%.900s", secret);
+    snprintf(names, sizeof names, "%s", scope);
+    for (char *part = strtok_r(names, "/", &save); part; part = strtok_r(NULL, "/", &save))
+        HMAC(EVP_sha256(), key, (int)len, (uint8_t *)part, strlen(part), key, &len);
+    HMAC(EVP_sha256(), key, (int)len, text.data, text.len, key, &len);
+    buf_done(&text);
+    return to_hex(key);
+}
+
+static bool check_signature(struct exchange *x)
+{
+    struct text said = find_header(x, "authorization");
+    struct text scope = find(find(said.s, "Credential=", ",").s, "/", ",");
+    struct text headers = find(said.s, "SignedHeaders=", ",");
+    if (strcmp(find(said.s, "Credential=", "/").s, key_id) != 0)
+        refuse(x, 403, "InvalidAccessKeyId");
+    else if (!is_sorted(x->query) || !strstr(headers.s, "x-amz-content-sha256") ||
+             strcmp(find(said.s, "Signature=", ",").s, sign(x, scope.s, headers.s).s) != 0)
+        refuse(x, 403, "SignatureDoesNotMatch");
+    else if (strcmp(find_header(x, "x-amz-content-sha256").s, sum_of(&x->body).s) != 0)
+        refuse(x, 400, "XAmzContentSHA256Mismatch");
+    return x->status == 200;
+}
+
+/* ---- objects ---- */
+
+static bool load(const char *path, long long at, long long len, struct buf *out)
+{
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return false;
+    if (fseek(file, at, SEEK_SET) == 0)
+        out->len -= (size_t)len - fread(buf_extend(out, (size_t)len), 1, (size_t)len, file);
+    fclose(file);
+    return true;
+}
+
+static void save(struct exchange *x, char *path, const struct buf *bytes)
+{
+    char temporary[64];
+    bool only_if_new = *find_header(x, "if-none-match").s;
+    if (only_if_new && (exists("old") || exists(path))) {
+        refuse(x, exists("old") ? 501 : 412,
+               exists("old") ? "NotImplemented" : "PreconditionFailed");
+        return;
+    }
+    for (char *slash = path; (slash = strchr(slash, '/')); *slash++ = '/') {
+        *slash = 0;
+        mkdir(path, 0700);
+    }
+    snprintf(temporary, sizeof temporary, "new.%u", atomic_fetch_add(&uploads, 1));
+    FILE *file = fopen(temporary, "we");
+    if (!file || fwrite(bytes->data, 1, bytes->len, file) != bytes->len || fclose(file) ||
+        rename(temporary, path))
+        abort();
+}
+
+static void get_object(struct exchange *x)
+{
+    struct stat st;
+    struct text range = find(find_header(x, "range").s, "bytes=", "");
+    if (stat(x->path, &st)) {
+        refuse(x, 404, "NoSuchKey");
+        return;
+    }
+    char *dash;
+    long long first = strtoll(range.s, &dash, 10);
+    long long end = *dash ? strtoll(dash + 1, NULL, 10) + 1 : st.st_size;
+    x->status = *dash ? 206 : 200;
+    x->size_bytes = st.st_size;
+    x->written = st.st_mtime;
+    if (strcmp(x->method, "GET") == 0)
+        load(x->path, first, end - first, &x->answer);
+}
+
+/* The prefix ends with a slash. */
+static void list_objects(struct exchange *x)
+{
+    struct text prefix = find_parameter(x, "prefix="), after = find_parameter(x, "token=");
+    struct dirent **entries = NULL;
+    char path[4 * NAME_BYTES];
+    int listed = 0, i = 0;
+    snprintf(path, sizeof path, "%s/%s", x->path, prefix.s);
+    int n = scandir(path, &entries, NULL, alphasort);
+    for (; i < n && listed < PAGE; i++) {
+        const char *name = entries[i]->d_name;
+        struct stat st;
+        snprintf(path, sizeof path, "%s/%s%s", x->path, prefix.s, name);
+        if (strcmp(name, after.s) <= 0 || stat(path, &st) || !S_ISREG(st.st_mode))
+            continue;
+        buf_put_text(&x->answer, "<Contents><Key>");
+        for (const char *c = prefix.s; *c; c++)
+            buf_printf(&x->answer, "%c%s", *c, *c == '&' ? "amp;" : "");
+        buf_printf(&x->answer, "%s</Key><Size>%lld</Size></Contents>", name, (long long)st.st_size);
+        listed++;
+    }
+    buf_printf(&x->answer, "<IsTruncated>%s</IsTruncated>", i < n ? "true" : "false");
+    if (i < n)
+        buf_printf(&x->answer, "<NextContinuationToken>%s</NextContinuationToken>",
+                   entries[i - 1]->d_name);
+    while (n-- > 0)
+        free(entries[n]);
+    free(entries);
+}
+
+/* ---- uploads in parts: their id is the sum of the object's name ---- */
+
+static struct text name_upload(const char *bucket, const char *key)
+{
+    struct buf name = {0};
+    buf_printf(&name, "%s%s%s", bucket, *key ? "/" : "", key);
+    struct text id = sum_of(&name), dir;
+    snprintf(dir.s, sizeof dir.s, "uploads/%.16s", id.s);
+    buf_done(&name);
+    return dir;
+}
+
+static void join_parts(struct exchange *x, const char *dir, struct buf *whole)
+{
+    buf_put_u8(&x->body, 0);
+    const char *at = (const char *)x->body.data;
+    for (size_t last = PART_BYTES_MIN; x->status == 200 && (at = strstr(at + 1, "<Part>"));) {
+        char path[2 * sizeof(struct text)];
+        struct stat st;
+        snprintf(path, sizeof path, "%s/%s", dir, find(at, "<PartNumber>", "<").s);
+        if (last < PART_BYTES_MIN || !*find(at, "<ETag>", "<").s || stat(path, &st) ||
+            !load(path, 0, st.st_size, whole))
+            refuse(x, 400, "InvalidPart");
+        else
+            last = (size_t)st.st_size;
+    }
+}
+
+static void serve_upload(struct exchange *x)
+{
+    struct text dir = name_upload(x->path, "");
+    char path[2 * sizeof(struct text)];
+    struct buf whole = {0};
+    if (strcmp(x->query, "uploads=") == 0) {
+        mkdir(dir.s, 0700);
+        buf_printf(&x->answer, "<UploadId>%s</UploadId>", dir.s);
+    } else if (strcmp(find_parameter(x, "uploadId=").s, dir.s) != 0 || !exists(dir.s)) {
+        refuse(x, 404, "NoSuchUpload");
+    } else if (strcmp(x->method, "PUT") == 0) {
+        snprintf(path, sizeof path, "%s/%s", dir.s, find_parameter(x, "partNumber=").s);
+        save(x, path, &x->body);
+    } else {
+        if (strcmp(x->method, "POST") == 0)
+            join_parts(x, dir.s, &whole);
+        if (whole.len && x->status == 200)
+            save(x, x->path, &whole);
+        for (int part = 1; x->status == 200 && rmdir(dir.s) && part < 100; part++) {
+            snprintf(path, sizeof path, "%s/%d", dir.s, part);
+            unlink(path);
+        }
+    }
+    buf_done(&whole);
+}
+
+static void list_uploads(struct exchange *x)
+{
+    struct text key = find_parameter(x, "prefix="), dir = name_upload(x->path, key.s);
+    if (exists(dir.s))
+        buf_printf(&x->answer, "<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>", key.s,
+                   dir.s);
+}
+
+/* ---- HTTP ---- */
+
+static void serve(struct exchange *x)
+{
+    bool is_bucket = !strchr(x->path, '/');
+    if (!check_signature(x))
+        return;
+    if (strstr(x->path, "..") || !exists(find(x->target, "/", "/").s))
+        refuse(x, 404, "NoSuchBucket");
+    else if (is_bucket && strstr(x->query, "uploads="))
+        list_uploads(x);
+    else if (is_bucket)
+        list_objects(x);
+    else if (*x->query)
+        serve_upload(x);
+    else if (strcmp(x->method, "PUT") == 0)
+        save(x, x->path, &x->body);
+    else if (strcmp(x->method, "DELETE") == 0)
+        unlink(x->path);
+    else
+        get_object(x);
+}
+
+static bool read_request(FILE *in, struct exchange *x)
+{
+    size_t len = 0;
+    while (!strstr(x->head, "\r\n\r\n") && len + 1 < HEAD_MAX &&
+           fgets(x->head + len, (int)(HEAD_MAX - len), in))
+        len = strlen(x->head);
+    if (sscanf(x->head, "%7s %4095s", x->method, x->target) != 2)
+        return false;
+    char *mark = x->target + strcspn(x->target, "?");
+    x->query = *mark ? mark + 1 : mark;
+    *mark = 0;
+    snprintf(x->path, sizeof x->path, "%.1000s", unescape(x->target + 1).s);
+    if (*find_header(x, "expect").s)
+        dprintf(fileno(in), "HTTP/1.1 100 Continue\r\n\r\n");
+    len = strtoul(find_header(x, "content-length").s, NULL, 10);
+    return !len || fread(buf_extend(&x->body, len), 1, len, in) == len;
+}
+
+static struct text to_date(time_t t)
+{
+    struct text text;
+    struct tm tm;
+    strftime(text.s, sizeof text.s, "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&t, &tm));
+    return text;
+}
+
+static bool write_answer(int fd, const struct exchange *x)
+{
+    struct buf out = {0};
+    bool is_head = strcmp(x->method, "HEAD") == 0;
+    buf_printf(&out,
+               "HTTP/1.1 %d -\r\nDate: %s\r\nLast-Modified: %s\r\nETag: \"e\"\r\n"
+               "Content-Length: %lld\r\n\r\n",
+               x->status, to_date(time(NULL)).s, to_date(x->written).s,
+               is_head ? x->size_bytes : (long long)x->answer.len);
+    buf_put(&out, x->answer.data, is_head ? 0 : x->answer.len);
+    bool sent = write(fd, out.data, out.len) == (ssize_t)out.len;
+    buf_done(&out);
+    return sent;
+}
+
+static void *converse(void *connection)
+{
+    FILE *in = connection;
+    for (bool goes_on = true; goes_on;) {
+        struct exchange x = {.status = 200};
+        goes_on = read_request(in, &x);
+        unsigned turn = goes_on && exists("flaky") ? atomic_fetch_add(&requests, 1) : 1;
+        if (turn % 5 == 0 || exists("out"))
+            refuse(&x, 503, "SlowDown");
+        else if (goes_on)
+            serve(&x);
+        goes_on = goes_on && turn % 7 != 0 && write_answer(fileno(in), &x);
+        buf_done(&x.body);
+        buf_done(&x.answer);
+    }
+    fclose(in);
+    return NULL;
+}
+
+int main(int argc, char **argv)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t len = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    if (argc != 4 || listener < 0 || chdir(argv[1]) ||
+        bind(listener, (struct sockaddr *)&address, len) || listen(listener, 128) ||
+        getsockname(listener, (struct sockaddr *)&address, &len)) {
+        perror("bucket DIR KEY_ID SECRET");
+        return 2;
+    }
+    key_id = argv[2];
+    secret = argv[3];
+    mkdir("uploads", 0700);
+    signal(SIGPIPE, SIG_IGN);
+    printf("%d\n", ntohs(address.sin_port));
+    fflush(stdout);
+    for (int fd; (fd = accept(listener, NULL, NULL)) >= 0;) {
+        pthread_t thread;
+        FILE *in = fdopen(fd, "r");
+        if (!in || pthread_create(&thread, NULL, converse, in) || pthread_detach(thread))
+            abort();
+    }
+    return 1;
+}
