@@ -57,7 +57,18 @@ int plan_copy_from(const struct cat_object *table, const struct ast_list *column
 
 /* Binding of stored pieces, for DDL (server/sql). */
 
-/* A type name of the grammar. */
+/* A type name of the grammar as it is declared: a domain stays one (catalog_type.h). */
+int bind_declared_type(const struct planner_options *options, const struct ast_type_name *name,
+                       struct arena *arena, uint32_t *type, int32_t *typmod,
+                       struct err *err) MUST_CHECK;
+/* $1, of type `from`, converted to a declared type as in an assignment. */
+int bind_conversion(const struct planner_options *options, uint32_t from, uint32_t declared,
+                    struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
+/* The CHECK of a domain over `base`. */
+int bind_domain_expr(const struct planner_options *options, const struct ast_node *expr,
+                     const struct cat_column *base, struct arena *arena, const char **bound,
+                     struct err *err) MUST_CHECK;
+/* A type name of the grammar: the type of its values. */
 int bind_type_name(const struct planner_options *options, const struct ast_type_name *name,
                    struct arena *arena, uint32_t *type, int32_t *typmod,
                    struct err *err) MUST_CHECK;

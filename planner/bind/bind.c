@@ -3,9 +3,11 @@
 #include "base/stack.h"
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_type.h"
 
 int bind_error(struct binder *b, const struct ast_node *at, struct err *err)
 {
+    catalog_type_name_error(b->view, err);
     if (at && b->opt->text && !b->view_depth && !b->bound_table)
         err_position(err, parse_position(b->opt->text, b->opt->text_len, at->at));
     return err ? err->code : ERR_INTERNAL_ERROR;
@@ -13,20 +15,11 @@ int bind_error(struct binder *b, const struct ast_node *at, struct err *err)
 
 int bind_expr_error(struct binder *b, const struct expr *e, struct err *err)
 {
+    catalog_type_name_error(b->view, err);
     if (e->position > 0 && b->opt->text && !b->view_depth && !b->bound_table)
         err_position(err,
                      parse_position(b->opt->text, b->opt->text_len, (uint32_t)e->position - 1));
     return err ? err->code : ERR_INTERNAL_ERROR;
-}
-
-void bind_init(struct binder *b, const struct planner_options *options, struct arena *arena)
-{
-    *b = (struct binder){
-        .opt = options, .view = options->view, .arena = arena, .bound_rel = UINT32_MAX};
-    b->n_params = b->cap_params = options->n_param_types;
-    if (b->n_params)
-        b->param_types =
-            arena_memdup(arena, options->param_types, b->n_params * sizeof *b->param_types);
 }
 
 void *bind_grow(struct binder *b, void *items, uint32_t n, uint32_t *capacity, size_t size)

@@ -6,6 +6,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -318,17 +319,14 @@ static int bind_op_array(struct binder *b, struct scope *s, const struct ast_a_e
         return rc;
     if (array->type == TYPE_UNKNOWN) {
         uint32_t elem = left->type == TYPE_UNKNOWN ? TYPE_TEXT : left->type;
-        const struct type_info *t = type_info(elem);
-        rc = coerce_to(b, array, t && t->array ? t->array : TYPE_TEXT_ARRAY, -1, COERCE_IMPLICIT,
-                       &array, err);
+        rc = coerce_to(b, array, array_type_of(elem) ? array_type_of(elem) : TYPE_TEXT_ARRAY, -1,
+                       COERCE_IMPLICIT, &array, err);
         if (rc)
             return rc;
     }
-    const struct type_info *t = type_info(array->type);
     uint32_t elem = array->type == TYPE_INT2VECTOR  ? TYPE_INT2
                     : array->type == TYPE_OIDVECTOR ? TYPE_OID
-                    : t                             ? t->elem
-                                                    : 0;
+                                                    : array_element_type(array->type);
     if (!elem) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "op ANY/ALL (array) requires array on right side");
         return bind_error(b, &e->node, err);
@@ -343,8 +341,8 @@ static int bind_op_array(struct binder *b, struct scope *s, const struct ast_a_e
         return bind_error(b, &e->node, err);
     }
     uint32_t wanted = test->args[1]->type;
-    if (wanted != elem && type_info(wanted) && type_info(wanted)->array) {
-        rc = coerce_to(b, array, type_info(wanted)->array, -1, COERCE_EXPLICIT, &array, err);
+    if (wanted != elem && array_type_of(wanted)) {
+        rc = coerce_to(b, array, array_type_of(wanted), -1, COERCE_EXPLICIT, &array, err);
         if (rc)
             return rc;
     }
@@ -495,7 +493,7 @@ static int bind_array_as(struct binder *b, struct scope *s, const struct ast_arr
             rc = bind_expr(b, s, list->items[i], &item, err);
             bool inner = rc == 0 && array_element_type(item->type);
             if (rc == 0)
-                rc = coerce_to(b, item, inner ? type : type_info(type)->elem, typmod,
+                rc = coerce_to(b, item, inner ? type : array_element_type(type), typmod,
                                COERCE_EXPLICIT, &item, err);
         }
         if (rc)
@@ -511,20 +509,24 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
 {
     uint32_t type;
     int32_t typmod;
-    int rc = bind_type_name(b->opt, c->type, b->arena, &type, &typmod, err);
+    int rc = bind_declared_type(b->opt, c->type, b->arena, &type, &typmod, err);
     if (rc)
         return rc;
     struct expr *arg;
-    if (ast_is(array_expr, c->arg) && type_info(type)->elem)
-        return bind_array_as(b, s, ast_to(array_expr, c->arg), type, typmod, out, err);
+    uint32_t base = catalog_type_base(b->view, type, &typmod);
+    if (ast_is(array_expr, c->arg) && array_element_type(base)) {
+        rc = bind_array_as(b, s, ast_to(array_expr, c->arg), base, typmod, out, err);
+        return rc || base == type ? rc : coerce_domain(b, *out, type, COERCE_EXPLICIT, out, err);
+    }
     rc = bind_expr(b, s, c->arg, &arg, err);
     if (rc)
         return rc;
     if (arg->type != type && arg->type != TYPE_UNKNOWN)
         arg->position = (int32_t)c->node.at + 1;
     rc = coerce_to(b, arg, type, typmod, COERCE_EXPLICIT, out, err);
-    if (rc == 0 && *out == arg && arg->typmod >= 0 && typmod < 0) {
-        *out = expr_new(b->arena, EXPR_RELABEL, type, -1, 1);
+    if (rc == 0 && *out == arg && base == type &&
+        ((arg->typmod >= 0 && typmod < 0) || bind_domain_of(b, arg))) {
+        *out = expr_new(b->arena, EXPR_RELABEL, type, typmod, 1);
         (*out)->args[0] = arg;
     }
     return rc;
@@ -639,7 +641,7 @@ static int bind_array(struct binder *b, struct scope *s, const struct ast_array_
         return 0; /* arrays in an array: one dimension more */
     if (!t || !t->array)
         return refuse(b, "an array of this type", &a->node, err);
-    (*out)->type = t->array;
+    (*out)->type = array_type_of((*out)->type);
     return 0;
 }
 
@@ -797,8 +799,8 @@ static int bind_null_test(struct binder *b, struct scope *s, const struct ast_nu
             return rc;
         struct target *fields; /* a row is null when all of it is, and not null likewise */
         uint32_t n_fields =
-            items[0]->type == TYPE_RECORD ? bind_record_fields(b, items[0], &fields) : 0;
-        if (n_fields && items[0]->op != EXPR_SRF) {
+            bind_is_row_made(items[0]) ? bind_record_fields(b, items[0], &fields) : 0;
+        if (n_fields) {
             items = arena_array(b->arena, struct expr *, n_fields);
             for (n = 0; n < n_fields; n++)
                 items[n] = fields[n].expr;
@@ -856,13 +858,13 @@ static int bind_row(struct binder *b, struct scope *s, const struct ast_row_expr
     struct expr **args;
     uint32_t n;
     int rc = bind_row_items(b, s, &r->node, &args, &n, err);
-    for (uint32_t i = 0; rc == 0 && i < n; i++)
-        rc = coerce_unknown_text(b, args[i], &args[i], err);
     if (rc)
         return rc;
     *out = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n);
-    memcpy((*out)->args, args, n * sizeof *args);
-    return 0;
+    (*out)->extra = args; /* for coerce_row */
+    for (uint32_t i = 0; rc == 0 && i < n; i++)
+        rc = coerce_unknown_text(b, args[i], &(*out)->args[i], err);
+    return rc;
 }
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,

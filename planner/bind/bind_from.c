@@ -144,6 +144,10 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
     }
     if (rv->name[0] != 1 && temp_check_access(b->view, obj, err))
         return err->code;
+    if (obj->relation->kind == 'c') {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a composite type", obj->name);
+        return bind_error(b, &rv->node, err);
+    }
     *out = bind_object_rel(b, obj);
     if (rv->alias)
         (*out)->alias = rv->alias->name;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
 /* What tells a row of `rel` from the nulls an outer join puts in its place: that a column which is
@@ -57,22 +58,13 @@ struct expr *bind_whole_row(struct binder *b, struct rel *rel)
         return rel_column_expr(b, rel, 0);
     struct target *columns;
     uint32_t n = row_columns(b, rel, &columns);
-    struct expr *row = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n + 1);
-    struct array_builder names;
-    array_begin(&names, TYPE_TEXT);
-    for (uint32_t i = 0; i < n; i++) {
-        struct datum name = datum_bytes(columns[i].name, (uint32_t)strlen(columns[i].name));
-        array_add(&names, &name);
-        row->args[i] = columns[i].expr;
-    }
-    struct datum list = array_end(&names, b->arena);
-    row->args[n] = expr_const(b->arena, TYPE_TEXT_ARRAY, -1, &list);
-    row->sub = 1;
+    uint32_t named = rel->object && rel->object->relation ? cat_object_type(rel->object) : 0;
+    struct expr *row = bind_named_row(b, named ? named : TYPE_RECORD, columns, n);
     if (!rel->nullable)
         return row;
-    struct expr *e = expr_new(b->arena, EXPR_CASE, TYPE_RECORD, -1, 3);
+    struct expr *e = expr_new(b->arena, EXPR_CASE, row->type, -1, 3);
     e->args[0] = is_absent(b, rel);
-    e->args[1] = expr_const_null(b->arena, TYPE_RECORD, -1);
+    e->args[1] = expr_const_null(b->arena, row->type, -1);
     e->args[2] = row;
     e->sub = 1;
     return e;
@@ -86,6 +78,11 @@ static const struct expr *find_row(const struct expr *e)
     if (e->op == EXPR_CASE && e->sub)
         e = e->args[2];
     return e->op == EXPR_ROW ? e : NULL;
+}
+
+bool bind_is_row_made(const struct expr *e)
+{
+    return find_row(e) != NULL;
 }
 
 static const char *field_name(struct binder *b, const struct expr *row, uint32_t i)
@@ -104,6 +101,8 @@ uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fi
 {
     const struct expr *row = find_row(e);
     const struct func_out *outs;
+    if (!row && type_is_named_row(e->type))
+        return bind_named_fields(b, e, fields);
     uint32_t n = row                 ? row->n_args - (row->sub != 0)
                  : e->op == EXPR_SRF ? func_outs(e->func, &outs)
                                      : 0;
@@ -135,7 +134,7 @@ int bind_record_field(struct binder *b, struct expr *e, const char *name, const 
                       struct expr **out, struct err *err)
 {
     struct target *fields;
-    uint32_t n = e->type == TYPE_RECORD ? bind_record_fields(b, e, &fields) : 0;
+    uint32_t n = type_is_record(e->type) ? bind_record_fields(b, e, &fields) : 0;
     for (uint32_t i = 0; i < n; i++) {
         const char *own = bind_field_name(b, &fields[i]);
         if (own && strcmp(own, name) == 0) {
@@ -143,8 +142,9 @@ int bind_record_field(struct binder *b, struct expr *e, const char *name, const 
             return 0;
         }
     }
-    if (n)
-        err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" not found in data type record", name);
+    if (n || type_is_named_row(e->type))
+        err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" not found in data type %s", name,
+                type_name(e->type, b->arena));
     else if (e->type == TYPE_RECORD)
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "selecting a field of this record is not supported");

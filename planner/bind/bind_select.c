@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "planner/bind/binder.h"
 #include "storage/kv.h"
+#include "types/type/user_type.h"
 
 /* ---- target list ---- */
 
@@ -43,7 +44,7 @@ static int expand_record(struct binder *b, struct scope *s, const struct ast_a_i
     int rc = bind_expr(b, s, steps->count ? &inner->node : a->arg, &e, err);
     if (rc)
         return rc;
-    uint32_t n_fields = e->type == TYPE_RECORD ? bind_record_fields(b, e, &fields) : 0;
+    uint32_t n_fields = type_is_record(e->type) ? bind_record_fields(b, e, &fields) : 0;
     if (!n_fields) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "row expansion via \"*\" of this value is not supported");

@@ -1,5 +1,6 @@
 /* bind_subscript.c: a[i], a[i][j] and a[i:j]. */
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
 /* One end of a slice; left out: beyond any array's. */
@@ -20,11 +21,9 @@ static int bind_subscript(struct binder *b, struct scope *s, const struct ast_no
 int bind_subscripts(struct binder *b, struct scope *s, const struct ast_a_indirection *a,
                     uint32_t i, uint32_t *end, struct expr **e, struct err *err)
 {
-    const struct type_info *t = type_info((*e)->type);
     uint32_t elem = (*e)->type == TYPE_INT2VECTOR  ? TYPE_INT2
                     : (*e)->type == TYPE_OIDVECTOR ? TYPE_OID
-                    : t                            ? t->elem
-                                                   : 0;
+                                                   : array_element_type((*e)->type);
     bool slice = false;
     for (*end = i;
          *end < ast_count(a->indirection) && ast_is(a_indices, a->indirection->items[*end]);
@@ -53,6 +52,9 @@ int bind_subscripts(struct binder *b, struct scope *s, const struct ast_a_indire
         if (rc == 0)
             rc = bind_subscript(b, s, x->upper, INT32_MAX, &sub->args[n++], err);
     }
-    *e = sub;
+    uint32_t domain = bind_domain_of(b, *e);
+    *e = domain & USER_TYPE_ARRAY
+             ? bind_as_domain(b, sub, slice ? domain : array_element_type(domain))
+             : sub;
     return rc;
 }

@@ -3,15 +3,8 @@
 
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
-
-static int report_no_type(const struct planner_options *options, const char *name,
-                          const struct ast_node *at, struct err *err)
-{
-    err_set(err, ERR_UNDEFINED_OBJECT, "type \"%s\" does not exist", name);
-    if (options->text)
-        err_position(err, parse_position(options->text, options->text_len, at->at));
-    return err->code;
-}
+#include "planner/catalog/catalog_type.h"
+#include "types/type/array.h"
 
 static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *n, struct err *err)
 {
@@ -31,42 +24,82 @@ static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *
     return 0;
 }
 
-int bind_type_name(const struct planner_options *options, const struct ast_type_name *name,
-                   struct arena *arena, uint32_t *type, int32_t *typmod, struct err *err)
+static int refuse_absent(const char *text, struct err *err)
 {
-    uint32_t parts = ast_count(name->names);
-    const char *text = ast_string_at(name->names, parts - 1);
-    if (name->setof || name->percent_type)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s in a type name is not supported",
-                       name->setof ? "SETOF" : "%TYPE");
-    if (parts > 1 && strcmp(ast_string_at(name->names, parts - 2), "pg_catalog") != 0)
-        return report_no_type(options, text, &name->node, err);
     static const char *const later[] = {
         "jsonpath", "xml",  "money", "tsvector", "tsquery", "bit",  "varbit",    "point",
         "line",     "lseg", "box",   "circle",   "polygon", "path", "regconfig", "regdictionary"};
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
         if (strcmp(text, later[i]) == 0)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);
-    const struct type_info *t = type_by_name(text, strlen(text));
-    if (!t)
-        return report_no_type(options, text, &name->node, err);
-    int32_t mods[4];
-    uint32_t n_mods;
-    int rc = read_mods(name, mods, &n_mods, err);
-    *typmod = -1;
-    if (rc == 0 && n_mods)
-        rc = type_mod_in(t->oid, mods, n_mods, typmod, err);
-    if (rc) {
-        if (options->text)
-            err_position(err, parse_position(options->text, options->text_len, name->node.at));
-        return rc;
-    }
-    *type = t->oid;
-    if (ast_count(name->array_bounds)) {
-        if (!t->array)
-            return err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
-                           type_name(t->oid, arena));
-        *type = t->array;
-    }
     return 0;
+}
+
+/* What is compiled in comes first, as pg_catalog does on the search path. */
+static int find_type(const struct planner_options *options, const struct ast_type_name *name,
+                     struct arena *arena, uint32_t *type, struct err *err)
+{
+    uint32_t parts = ast_count(name->names);
+    const char *text = ast_string_at(name->names, parts - 1);
+    const char *schema = parts > 1 ? ast_string_at(name->names, parts - 2) : NULL;
+    bool built_in = !schema || strcmp(schema, "pg_catalog") == 0;
+    const struct type_info *t = built_in ? type_by_name(text, strlen(text)) : NULL;
+    *type = t ? t->oid : catalog_type_named(options->view, schema, text);
+    if (*type)
+        return 0;
+    if (built_in && refuse_absent(text, err))
+        return err->code;
+    if (schema && !catalog_view_namespace(options->view, schema))
+        return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
+    return err_set(err, ERR_UNDEFINED_OBJECT, "type \"%s%s%s%s\" does not exist",
+                   schema ? schema : "", schema ? "." : "", text,
+                   ast_count(name->array_bounds) ? "[]" : "");
+}
+
+static int take_array(const struct planner_options *options, uint32_t *type, struct arena *arena,
+                      struct err *err)
+{
+    const struct cat_object *domain = catalog_domain(options->view, *type);
+    uint32_t array = array_type_of(catalog_type_base(options->view, *type, NULL));
+    if (domain && !array)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "an array of a domain over an array is not supported");
+    if (!array)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                       type_name(*type, arena));
+    *type = domain ? *type | USER_TYPE_ARRAY : array;
+    return 0;
+}
+
+int bind_declared_type(const struct planner_options *options, const struct ast_type_name *name,
+                       struct arena *arena, uint32_t *type, int32_t *typmod, struct err *err)
+{
+    if (name->setof || name->percent_type)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s in a type name is not supported",
+                       name->setof ? "SETOF" : "%TYPE");
+    int32_t mods[4];
+    uint32_t n_mods = 0;
+    *typmod = -1;
+    int rc = find_type(options, name, arena, type, err);
+    if (rc == 0)
+        rc = read_mods(name, mods, &n_mods, err);
+    if (rc == 0 && n_mods && *type >= USER_TYPE_FIRST)
+        rc = err_set(err, ERR_SYNTAX_ERROR, "type modifier is not allowed for type \"%s\"",
+                     ast_string_at(name->names, ast_count(name->names) - 1));
+    if (rc == 0 && n_mods)
+        rc = type_mod_in(*type, mods, n_mods, typmod, err);
+    if (rc == 0 && ast_count(name->array_bounds))
+        rc = take_array(options, type, arena, err);
+    if (rc && options->text)
+        err_position(err, parse_position(options->text, options->text_len, name->node.at));
+    return rc;
+}
+
+int bind_type_name(const struct planner_options *options, const struct ast_type_name *name,
+                   struct arena *arena, uint32_t *type, int32_t *typmod, struct err *err)
+{
+    int rc = bind_declared_type(options, name, arena, type, typmod, err);
+    if (rc == 0)
+        *type = catalog_type_base(options->view, *type, typmod);
+    return rc;
 }

@@ -20,6 +20,8 @@ struct binder {
     const struct planner_options *opt;
     const struct catalog_view *view;
     struct arena *arena;
+    /* Conversions lie below the binding of SQL, but the checks of a domain are SQL. */
+    int (*check_domain)(struct binder *b, struct expr **e, uint32_t declared, struct err *err);
     struct rel **rels;
     uint32_t n_rels, cap_rels;
     uint32_t n_outer; /* $outer slots handed out */

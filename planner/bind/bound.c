@@ -12,6 +12,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "planner/catalog/bound_sql.h"
 
 /* ---- constants that name a relation ---- */
@@ -37,9 +38,22 @@ static void pin_regclass(struct mark_args *a, struct ast_node *arg)
         c->text = arena_printf(a->arena, "%lld", (long long)value.u.i64);
 }
 
+static void pin_type(struct mark_args *a, struct ast_type_name *name)
+{
+    uint32_t type;
+    int32_t typmod;
+    struct ast_type_name item = {.names = name->names};
+    struct err none;
+    if (!bind_declared_type(a->opt, &item, a->arena, &type, &typmod, &none) &&
+        type >= USER_TYPE_FIRST)
+        name->names = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", type));
+}
+
 static int mark_node(struct ast_node *node, void *arg)
 {
     struct mark_args *a = arg;
+    if (ast_is(type_name, node))
+        pin_type(a, ast_to(type_name, node));
     if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type))
         pin_regclass(a, ast_to(type_cast, node)->arg);
     if (ast_is(func_call, node) && bound_is_sequence_call(ast_to(func_call, node)->name) &&
@@ -74,7 +88,7 @@ static int pin_literal(struct arena *arena, const struct stored_literal *literal
     struct buf text = {0};
     if (!ast_is(a_const, literal->node) || !bound_is_setting_type(literal->type))
         return 0;
-    int rc = type_out(&type_env_default, literal->type, &literal->value, &text, err);
+    int rc = type_out(&type_env_stored, literal->type, &literal->value, &text, err);
     if (!rc &&
         (literal->type != TYPE_REGCLASS || strcmp(buf_text(&text), literal->node->text) != 0)) {
         struct ast_a_const *c = arena_memdup(arena, literal->node, sizeof *c);
@@ -100,7 +114,7 @@ static int join_casts(struct ast_node *node, void *arg)
     if (inner->node.start != inner->arg->start || inner->node.end != inner->arg->end)
         return 0;
     cast->arg = inner->arg;
-    if (!ast_count(cast->type->typmods))
+    if (!ast_count(cast->type->typmods) && ast_string_at(cast->type->names, 0)[0] != 1)
         cast->type = inner->type;
     return 0;
 }
@@ -173,13 +187,36 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
         !coerce_possible(e->type, column->type_oid, COERCE_ASSIGNMENT)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but default expression is of type %s", column->name,
-                type_name(column->type_oid, arena), type_name(e->type, arena));
+                type_name(cat_column_declared(column), arena), type_name(e->type, arena));
         err_hint(err, "You will need to rewrite or cast the expression.");
         return bind_error(&b, expr, err);
     }
     if (rc == 0)
-        rc = coerce_assign(&b, e, column->type_oid, column->typmod, column->name, tree, err);
+        rc = coerce_assign(&b, e, cat_column_declared(column), column->typmod, column->name, tree,
+                           err);
     return rc ? rc : make_bound(&b, expr, NULL, bound, err);
+}
+
+static int mark_value(struct ast_node *node, void *arena)
+{
+    if (ast_is(column_ref, node))
+        ast_to(column_ref, node)->fields = ast_name_list(arena, NULL, CAT_DOMAIN_VALUE);
+    return 0;
+}
+
+int bind_domain_expr(const struct planner_options *options, const struct ast_node *expr,
+                     const struct cat_column *base, struct arena *arena, const char **bound,
+                     struct err *err)
+{
+    struct binder b;
+    struct expr *e, *value = expr_new(arena, EXPR_BOUND, base->type_oid, base->typmod, 0);
+    bind_init(&b, options, arena);
+    b.records_refs = true;
+    int rc = bind_domain_check(&b, expr, value, &e, err);
+    if (rc)
+        return rc;
+    ast_walk((struct ast_node *)expr, arena, mark_value, arena);
+    return make_bound(&b, expr, NULL, bound, err);
 }
 
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
@@ -266,6 +303,7 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
                                  .name = q->targets[i].name,
                                  .type_oid = q->targets[i].expr->type,
                                  .typmod = q->targets[i].expr->typmod,
+                                 .domain_oid = bind_domain_of(&b, q->targets[i].expr),
                                  .collation = q->targets[i].expr->collation};
     }
     for (uint32_t i = 0; i < b.n_refs; i++)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
 static bool is_array_like(uint32_t type)
@@ -50,7 +51,7 @@ static bool accepts_polymorphic(uint32_t from, uint32_t to)
     case TYPE_ANYCOMPATIBLEMULTIRANGE:
         return type_info(from) && type_info(from)->kind == 'm';
     case TYPE_ANYENUM:
-        return false;
+        return type_is_enum(from);
     default:
         return true;
     }
@@ -63,6 +64,8 @@ static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_
     *func = 0;
     if (from == to)
         return 'r';
+    if (type_is_record(from) && type_is_record(to)) /* coerce_row knows better than text */
+        return to == TYPE_RECORD ? 'r' : from == TYPE_RECORD ? 'i' : 0;
     const struct cast_info *cast = cast_find(from, to);
     if (cast) {
         bool allowed = context == COERCE_EXPLICIT || cast->context == 'i' ||
@@ -74,12 +77,12 @@ static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_
     }
     /* The vectors are arrays to read from, not to make of arrays. */
     if (is_array_like(from) && is_array_like(to) && to != TYPE_OIDVECTOR && to != TYPE_INT2VECTOR) {
-        uint32_t inner;
-        char path = find_path(type_info(from)->elem, type_info(to)->elem, context, &inner);
+        uint32_t inner, from_item = array_element_type(from), to_item = array_element_type(to);
+        char path = find_path(from_item, to_item, context, &inner);
         if (path == 0)
             return 0;
         *func = path == 'f' ? inner : 0;
-        bool same = type_info(type_info(from)->elem)->phys == type_info(type_info(to)->elem)->phys;
+        bool same = type_info(from_item)->phys == type_info(to_item)->phys;
         return path == 'r' && same ? 'r' : 'a';
     }
     /* PostgreSQL's implicit text I/O casts: to string types by assignment, from them explicitly. */
@@ -102,7 +105,7 @@ bool coerce_possible(uint32_t from, uint32_t to, enum coercion context)
     if (is_polymorphic(to))
         return accepts_polymorphic(from, to);
     if (to == TYPE_RECORD)
-        return from == TYPE_RECORD;
+        return type_is_record(from);
     uint32_t func;
     return find_path(from, to, context, &func) != 0;
 }
@@ -163,6 +166,8 @@ static int read_literal(struct binder *b, struct expr *e, uint32_t type, int32_t
             return bind_expr_error(b, e, err);
         if (type == TYPE_REGCLASS)
             use_named(b, (uint32_t)value.u.i64);
+        if (type_is_user(type))
+            bind_use(b, user_type_object(type), 0);
         if (e->extra) {
             b->literals =
                 bind_grow(b, b->literals, b->n_literals, &b->cap_literals, sizeof *b->literals);
@@ -228,32 +233,11 @@ static int call_cast(struct binder *b, struct expr *e, uint32_t func, uint32_t t
     return 0;
 }
 
-int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
-              enum coercion context, struct expr **out, struct err *err)
+/* Of a value that has a type. */
+static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
+                   enum coercion context, struct expr **out, struct err *err)
 {
     bool is_explicit = context == COERCE_EXPLICIT;
-    if (type == TYPE_ANY || is_polymorphic(type) || type == 0) {
-        *out = e;
-        return 0;
-    }
-    if (e->type == TYPE_UNKNOWN && e->op == EXPR_CONST) {
-        /* A literal is read as its type; an explicit varchar(n) cast cuts, so read without length
-         * first. */
-        bool cuts = is_explicit && has_length(type) &&
-                    type != TYPE_INTERVAL; /* "1" year is read as years */
-        int rc = read_literal(b, e, type, cuts ? -1 : typmod, out, err);
-        if (rc == 0)
-            *out = apply_length(b, *out, type, typmod, is_explicit);
-        return rc;
-    }
-    if (e->type == TYPE_UNKNOWN && e->op == EXPR_PARAM) {
-        int rc = set_param_type(b, e, type, out, err);
-        if (rc == 0)
-            *out = apply_length(b, *out, type, typmod, is_explicit);
-        return rc;
-    }
-    if (e->op == EXPR_RELABEL && e->type == TYPE_UNKNOWN)
-        e = e->args[0];
     uint32_t func;
     char path = find_path(e->type == TYPE_UNKNOWN ? TYPE_TEXT : e->type, type, context, &func);
     int rc = 0;
@@ -285,10 +269,44 @@ int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
     return 0;
 }
 
+int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
+              enum coercion context, struct expr **out, struct err *err)
+{
+    bool is_explicit = context == COERCE_EXPLICIT;
+    if (type == TYPE_ANY || is_polymorphic(type) || type == 0) {
+        *out = e;
+        return 0;
+    }
+    if (type >= USER_TYPE_FIRST && !type_info(type))
+        return coerce_domain(b, e, type, context, out, err);
+    if (e->op == EXPR_ROW && e->type == TYPE_RECORD && type_is_named_row(type))
+        return coerce_row(b, e, type, context, out, err);
+    if (e->type == TYPE_UNKNOWN && e->op == EXPR_CONST) {
+        /* A literal is read as its type; an explicit varchar(n) cast cuts, so read without length
+         * first. */
+        bool cuts = is_explicit && has_length(type) &&
+                    type != TYPE_INTERVAL; /* "1" year is read as years */
+        int rc = read_literal(b, e, type, cuts ? -1 : typmod, out, err);
+        if (rc == 0)
+            *out = apply_length(b, *out, type, typmod, is_explicit);
+        return rc;
+    }
+    if (e->type == TYPE_UNKNOWN && e->op == EXPR_PARAM) {
+        int rc = set_param_type(b, e, type, out, err);
+        if (rc == 0)
+            *out = apply_length(b, *out, type, typmod, is_explicit);
+        return rc;
+    }
+    if (e->op == EXPR_RELABEL && e->type == TYPE_UNKNOWN)
+        e = e->args[0];
+    return convert(b, e, type, typmod, context, out, err);
+}
+
 int coerce_assign(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                   const char *column, struct expr **out, struct err *err)
 {
-    if (e->type != TYPE_UNKNOWN && !coerce_possible(e->type, type, COERCE_ASSIGNMENT)) {
+    if (e->type != TYPE_UNKNOWN &&
+        !coerce_possible(e->type, catalog_type_base(b->view, type, NULL), COERCE_ASSIGNMENT)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but expression is of type %s", column,
                 type_name(type, b->arena), type_name(e->type, b->arena));

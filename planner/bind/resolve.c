@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "types/type/array.h"
 #include "types/type/range.h"
 
 static bool is_preferred(uint32_t type, char category)
@@ -33,7 +34,7 @@ bool resolve_is_exact_family(uint32_t declared)
 {
     return declared == TYPE_ANYELEMENT || declared == TYPE_ANYARRAY ||
            declared == TYPE_ANYNONARRAY || declared == TYPE_ANYRANGE ||
-           declared == TYPE_ANYMULTIRANGE;
+           declared == TYPE_ANYMULTIRANGE || declared == TYPE_ANYENUM;
 }
 
 static bool is_any_range(uint32_t declared)
@@ -54,7 +55,7 @@ static bool family_element(bool compatible, const uint32_t *declared, const uint
             continue;
         uint32_t t = actual[i];
         if (declared[i] == TYPE_ANYARRAY || declared[i] == TYPE_ANYCOMPATIBLEARRAY)
-            t = type_info(t) ? type_info(t)->elem : 0;
+            t = array_element_type(t);
         if (is_any_range(declared[i]))
             t = range_type_of(t) ? range_type_of(t)->subtype : 0;
         if (!t)
@@ -286,12 +287,13 @@ uint32_t resolve_polymorphic(const uint32_t *declared, struct expr *const *args,
     switch (result) {
     case TYPE_ANYELEMENT:
     case TYPE_ANYNONARRAY:
+    case TYPE_ANYENUM:
     case TYPE_ANYCOMPATIBLE:
     case TYPE_ANYCOMPATIBLENONARRAY:
         return elem;
     case TYPE_ANYARRAY:
     case TYPE_ANYCOMPATIBLEARRAY:
-        return type_info(elem) ? type_info(elem)->array : result;
+        return type_info(elem) ? array_type_of(elem) : result;
     case TYPE_ANYRANGE:
     case TYPE_ANYCOMPATIBLERANGE:
         return range_type_of(elem) ? range_type_of(elem)->range : result;

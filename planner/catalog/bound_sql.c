@@ -5,6 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/view_names.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
@@ -33,7 +34,7 @@ bool bound_is_setting_type(uint32_t type)
     case TYPE_INTERVAL:
         return true;
     default:
-        return type == TYPE_REGCLASS;
+        return type == TYPE_REGCLASS || type_is_user(type);
     }
 }
 
@@ -43,7 +44,9 @@ struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
     uint32_t base = elem ? elem : type;
     bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS; /* what ast_print.c spells out */
     struct ast_type_name *name = ast_new(arena, type_name);
-    name->names = ast_name_list(arena, own_word ? "pg_catalog" : NULL, type_info(base)->name);
+    name->names = type_is_user(base)
+                      ? ast_name_list(arena, NULL, arena_printf(arena, "\x01%u", base))
+                      : ast_name_list(arena, own_word ? "pg_catalog" : NULL, type_info(base)->name);
     if (elem) {
         struct ast_integer *open = ast_new(arena, integer);
         open->value = -1;
@@ -221,12 +224,37 @@ static const char *regclass_text(struct unmark_args *a, const struct cat_object 
     return arena_printf(a->arena, "%s.%s", ast_print_name(a->arena, schema ? schema : "?"), name);
 }
 
-/* A date or time as the reader's session writes it. 'now', kept by older versions, stays. */
+/* Of the values; 0: it is none. */
+static uint32_t find_type(struct unmark_args *a, const struct ast_type_name *name)
+{
+    const char *last = ast_string_at(name->names, ast_count(name->names) - 1);
+    const struct type_info *built_in = type_by_name(last, strlen(last));
+    uint32_t type = last[0] == 1
+                        ? catalog_type_base(a->view, catalog_type_named(a->view, NULL, last), NULL)
+                    : built_in ? built_in->oid
+                               : 0;
+    return ast_count(name->array_bounds) ? array_type_of(type) : type;
+}
+
+static void name_type(struct unmark_args *a, struct ast_type_name *name)
+{
+    const char *mark = ast_string_at(name->names, 0);
+    uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
+    const struct cat_object *obj = catalog_type_object(a->view, type);
+    char array[64];
+    if (obj)
+        name->names = ast_name_list(a->arena,
+                                    catalog_type_is_visible(a->view, type)
+                                        ? NULL
+                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                    arena_strdup(a->arena, catalog_type_name(obj, type, array)));
+}
+
+/* A date or time as the reader's session writes it, labels as they are today. 'now', kept by older
+ * versions, stays. */
 static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast)
 {
-    const char *name = ast_string_at(cast->type->names, ast_count(cast->type->names) - 1);
-    const struct type_info *type = type_by_name(name, strlen(name));
-    uint32_t oid = !type ? 0 : ast_count(cast->type->array_bounds) ? type->array : type->oid;
+    uint32_t oid = find_type(a, cast->type);
     bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods); /* '1' year */
     if (!bound_is_setting_type(oid) || oid == TYPE_REGCLASS || own_units ||
         !ast_is(a_const, cast->arg) || ast_to(a_const, cast->arg)->kind != AST_CONST_STRING)
@@ -238,6 +266,10 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
     struct err ignored;
     bool read_now = false;
     env.read_now = &read_now;
+    if (type_is_user(oid)) {
+        env.names = &catalog_type_names;
+        env.names_ctx = (void *)a->view;
+    }
     if (!type_in(&env, oid, -1, c->text, strlen(c->text), a->arena, &value, &ignored) &&
         !read_now && !type_out(&env, oid, &value, &text, &ignored))
         c->text = arena_strdup(a->arena, buf_text(&text));
@@ -249,6 +281,8 @@ static int unmark_node(struct ast_node *node, void *arg)
     struct unmark_args *a = arg;
     if (ast_is(type_cast, node))
         show_literal(a, ast_to(type_cast, node));
+    if (ast_is(type_name, node))
+        name_type(a, ast_to(type_name, node));
     if (ast_is(select_stmt, node))
         expand_stars(a, ast_to(select_stmt, node));
     if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
@@ -293,6 +327,19 @@ static int unmark_node(struct ast_node *node, void *arg)
     return 0;
 }
 
+/* VALUE is no name that could be printed: it would be in quotes or in small letters. */
+static const char *name_value(struct arena *arena, const char *sql)
+{
+    static const char mark[] = "\"" CAT_DOMAIN_VALUE "\"";
+    struct buf named = {0};
+    for (const char *at; (at = strstr(sql, mark)); sql = at + sizeof mark - 1)
+        buf_printf(&named, "%.*sVALUE", (int)(at - sql), sql);
+    if (named.len)
+        sql = arena_printf(arena, "%s%s", buf_text(&named), sql);
+    buf_done(&named);
+    return sql;
+}
+
 int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
                  bool is_query, struct arena *arena, const char **sql, struct err *err)
 {
@@ -318,6 +365,6 @@ int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t ta
     ast_walk(tree, arena, unmark_node, &args);
     if (is_query && args.table)
         tree = view_name_columns(arena, tree, args.table);
-    *sql = ast_print(arena, tree);
+    *sql = name_value(arena, ast_print(arena, tree));
     return 0;
 }

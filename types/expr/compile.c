@@ -1,5 +1,6 @@
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
+#include "types/type/array.h"
 
 /* One node on its way through the compiler. Children are compiled one by one; `stage` counts them.
  */
@@ -601,8 +602,7 @@ static struct expr *gather_steady(struct arena *arena, const struct expr *e, str
                                   struct expr **left, uint32_t *n_left)
 {
     enum { STEADY_MIN = 9 };
-    const struct type_info *t = type_info(x->type);
-    struct expr *list = expr_new(arena, EXPR_ARRAY, t ? t->array : TYPE_NONE, -1, e->n_args - 1);
+    struct expr *list = expr_new(arena, EXPR_ARRAY, array_type_of(x->type), -1, e->n_args - 1);
     list->n_args = *n_left = 0;
     for (uint32_t i = 1; i < e->n_args; i++) {
         if (e->args[i]->type == x->type && is_steady(e->args[i], true))

@@ -2,6 +2,7 @@
 
 #include "base/compute.h"
 #include "types/type/numeric_vec.h"
+#include "types/type/user_type.h"
 
 /* ---- registers ----------------------------------------------------------------------------- */
 
@@ -367,7 +368,7 @@ static int run_is_null(struct expr_exec *x, const struct program_instr *in)
 {
     const struct vec *a = exec_arg(x, in, 0);
     bool negate = in->sub;
-    if (exec_operand(x, in, 0)->type == TYPE_RECORD)
+    if (type_is_record(exec_operand(x, in, 0)->type))
         return exec_record_null(x, in);
     if (!a->valid || a->form == VEC_CONST) {
         struct datum d = {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = vec_is_null(a, 0) != negate};

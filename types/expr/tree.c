@@ -4,6 +4,7 @@
 #include "types/type/array.h"
 
 #include "base/compute.h"
+#include "types/type/user_type.h"
 
 struct expr *expr_new(struct arena *arena, enum expr_op op, uint32_t type, int32_t typmod,
                       uint32_t n_args)
@@ -522,7 +523,7 @@ static bool strict_visit(const struct expr *e, void *ctx, bool *stop)
 /* A test that is false of null. A record is not null only when none of its fields is. */
 static bool says_known(const struct expr *e)
 {
-    return (e->op == EXPR_IS_NULL && e->sub && e->args[0]->type != TYPE_RECORD) ||
+    return (e->op == EXPR_IS_NULL && e->sub && !type_is_record(e->args[0]->type)) ||
            (e->op == EXPR_BOOL_TEST &&
             (e->sub == EXPR_IS_TRUE || e->sub == EXPR_IS_FALSE || e->sub == EXPR_IS_NOT_UNKNOWN));
 }

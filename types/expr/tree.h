@@ -32,7 +32,8 @@ enum expr_op {
     EXPR_GREATEST, /* nulls ignored; by the type's btree order */
     EXPR_LEAST,
     EXPR_DISTINCT, /* a IS DISTINCT FROM b; func: the equality; sub = 1: IS NOT DISTINCT FROM */
-    EXPR_RELABEL,  /* args[0] as another type, binary coercible: nothing happens */
+    EXPR_RELABEL,  /* args[0] as another type, binary coercible: nothing happens. index: the
+                      domain that the binder knows it to be of */
     EXPR_CAST_IO,  /* args[0] to type through text (CoerceViaIO) */
     EXPR_COERCE_LENGTH, /* args[0] to (type, typmod); sub = 1: explicit cast */
     EXPR_CAST_ARRAY, /* args[0], an array, each element by func (or through text when func = 0) */
@@ -70,7 +71,7 @@ enum expr_bool_test {
 
 /* Whose value a LET holds. An inner one of the same kind hides the outer from its own body only,
  * where no one asks for it. */
-enum expr_let { EXPR_LET_CASE, EXPR_LET_IN };
+enum expr_let { EXPR_LET_CASE, EXPR_LET_IN, EXPR_LET_DOMAIN };
 
 /* What a subquery's body does that its node must say: its expressions are not among the node's. */
 enum expr_sub_traits {

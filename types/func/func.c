@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "types/func/func_index.h" /* generated */
 #include "types/func/kern.h"
+#include "types/type/user_type.h"
 
 #define ARGS(...)                                                                                  \
     {                                                                                              \
@@ -274,6 +275,8 @@ const struct opclass_info *opclass_default(uint32_t method, uint32_t type)
     const struct type_info *t = type_info(type);
     if (type == TYPE_VARCHAR)
         want = TYPE_TEXT;
+    else if (type_is_enum(type) || type_is_named_row(type))
+        want = t->oid;
     else if (type == TYPE_CIDR)
         want = TYPE_INET;
     else if (t && (t->kind == 'r' || t->kind == 'm'))

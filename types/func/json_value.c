@@ -5,12 +5,13 @@
 #include "types/func/kern_json.h"
 #include "types/type/numeric.h"
 #include "types/type/record.h"
+#include "types/type/user_type.h"
 
 enum shape { SHAPE_TEXT, SHAPE_BOOL, SHAPE_NUMBER, SHAPE_TIME, SHAPE_JSON, SHAPE_ARRAY, SHAPE_ROW };
 
 static enum shape shape_of(uint32_t type)
 {
-    switch (type) {
+    switch (type_is_record(type) ? TYPE_RECORD : type) {
     case TYPE_BOOL:
         return SHAPE_BOOL;
     case TYPE_INT2:
@@ -151,7 +152,7 @@ static int put_row(const struct type_env *env, const struct bytes_view *v, bool 
 int json_put_lines(const struct type_env *env, uint32_t type, const struct datum *d, bool lines,
                    struct buf *out, struct err *err)
 {
-    return type == TYPE_RECORD ? put_row(env, &d->u.bytes, lines, out, err)
+    return type_is_record(type) ? put_row(env, &d->u.bytes, lines, out, err)
                                : put_array(env, &d->u.bytes, lines, out, err);
 }
 

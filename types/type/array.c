@@ -6,6 +6,7 @@
 #include "base/key.h"
 #include "types/type/numeric.h"
 #include "types/type/scalar_io.h"
+#include "types/type/user_type.h"
 
 /* Passes the first n of an array's elements by: at once where all are of one width. */
 static bool skip_elements(struct array *a, size_t n)
@@ -78,12 +79,16 @@ struct datum array_slice(const struct bytes_view *v, const int32_t *from, const 
 
 uint32_t array_element_type(uint32_t array_type)
 {
+    if (array_type & USER_TYPE_ARRAY)
+        return array_type & ~(uint32_t)USER_TYPE_ARRAY;
     const struct type_info *t = type_info(array_type);
     return t && (t->category == 'A' || array_type == TYPE_RECORD_ARRAY) ? t->elem : 0;
 }
 
 uint32_t array_type_of(uint32_t elem_type)
 {
+    if (type_is_enum(elem_type) || type_is_named_row(elem_type))
+        return elem_type | USER_TYPE_ARRAY;
     const struct type_info *t = type_info(elem_type);
     return t ? t->array : 0;
 }
@@ -580,7 +585,7 @@ int array_recv(const struct type_env *env, uint32_t array_type, int32_t typmod, 
     if (flags > 1)
         return bad_wire("invalid array flags", err);
     uint32_t want = array_element_type(array_type);
-    if (elem != want)
+    if (elem != want && elem < USER_TYPE_FIRST) /* else a domain, or another database's OID */
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "binary data has array element type %u instead of expected %u", elem, want);
     uint64_t n = n_dims ? 1 : 0;
@@ -595,6 +600,7 @@ int array_recv(const struct type_env *env, uint32_t array_type, int32_t typmod, 
     if (r.bad)
         return bad_wire("insufficient data left in message", err);
     struct array_builder b;
+    elem = want;
     array_begin(&b, elem);
     if (n)
         array_shape(&b, n_dims, dims, lower);

@@ -3,6 +3,7 @@
 #include "base/compute.h"
 #include "types/type/array.h"
 #include "types/type/scalar_io.h"
+#include "types/type/user_type.h"
 
 /* Each level doubles the quotes of what lies within: 28 levels have more than the text may have. */
 enum { RECORD_TEXT_MAX = 1 << 28, RECORD_TEXT_DEPTH = 28 };
@@ -49,9 +50,10 @@ static uint8_t depth_of(uint32_t type, const struct datum *value)
     struct array a;
     struct datum d;
     uint8_t depth = 0;
-    if (value->null || (type != TYPE_RECORD && type != TYPE_RECORD_ARRAY))
+    if (value->null || (type != TYPE_RECORD && type != TYPE_RECORD_ARRAY &&
+                        !(type & USER_TYPE_ROW)))
         return 0;
-    if (type == TYPE_RECORD)
+    if (type_is_record(type))
         return value->u.bytes.len > DEPTH_AT ? view_data(&value->u.bytes)[DEPTH_AT] + 1 : 1;
     if (array_open(&value->u.bytes, &a))
         while (array_next(&a, &d)) {
@@ -187,7 +189,7 @@ static int compare_fields(const struct record_field *p, const struct record_fiel
                        "could not identify an equality operator for type json");
     if (p->value.null || q->value.null)
         *out = p->value.null - q->value.null;
-    else if (p->type == TYPE_RECORD)
+    else if (type_is_record(p->type))
         return record_compare_checked(&p->value.u.bytes, &q->value.u.bytes, out, err);
     else
         *out = type_compare(p->type, &p->value, &q->value);

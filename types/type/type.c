@@ -11,6 +11,7 @@
 #include "types/type/numeric_vec.h"
 #include "types/type/record.h"
 #include "types/type/text.h"
+#include "types/type/user_type.h"
 
 #define TYPE(NAME, oid_, name_, len_, byval_, kind_, category_, preferred_, delim_, relid_, elem_, \
              array_, in_, out_, recv_, send_, modin_, modout_, analyze_, subscript_, align_,       \
@@ -56,6 +57,8 @@ const struct type_info *type_table(uint32_t *count)
 
 const struct type_info *type_info(uint32_t oid)
 {
+    if (type_is_user(oid))
+        return user_type_info(oid);
     uint32_t lo = 0, hi = N_TYPES;
     while (lo < hi) {
         uint32_t mid = (lo + hi) / 2;
@@ -191,6 +194,11 @@ void type_format(uint32_t oid, int32_t typmod, struct buf *out)
     const struct type_info *t = type_info(oid);
     if (oid == 0) {
         buf_put_text(out, "-");
+        return;
+    }
+    if (oid >= USER_TYPE_FIRST) {
+        buf_printf(out, "\"\x01%u\"%s", oid & ~(uint32_t)USER_TYPE_ARRAY,
+                   oid & USER_TYPE_ARRAY ? "[]" : "");
         return;
     }
     if (!t) {
@@ -397,7 +405,7 @@ static void put_be128(struct buf *out, int128 v)
 
 static void put_opaque(uint32_t oid, const struct datum *d, struct buf *out)
 {
-    switch (oid) {
+    switch (type_is_record(oid) ? TYPE_RECORD : oid) {
     case TYPE_FLOAT4:
         buf_put_be32(out, (uint32_t)float4_order(d->u.f32) ^ 0x80000000u);
         break;
@@ -562,7 +570,7 @@ void type_canon(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t *se
 
 int type_compare(uint32_t oid, const struct datum *a, const struct datum *b)
 {
-    switch (oid) {
+    switch (type_is_record(oid) ? TYPE_RECORD : oid) {
     case TYPE_NUMERIC:
         return numeric_compare(a, b);
     case TYPE_INTERVAL:

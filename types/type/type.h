@@ -85,11 +85,12 @@ struct type_info {
 
 /* All built-in types in OID order. */
 const struct type_info *type_table(uint32_t *count);
-const struct type_info *type_info(uint32_t oid); /* NULL when not built in */
+/* Of a user's type, what its kind has in common (user_type.h). NULL: a domain, or no type. */
+const struct type_info *type_info(uint32_t oid);
 /* pg_type name ("int4"), as stored: no aliases, no schema. */
 const struct type_info *type_by_name(const char *name, size_t len);
 /* SQL's own spelling: "integer", "character varying(20)", "timestamp(3) without time zone",
- * "text[]". typmod -1 = none. Unknown OIDs give "???". */
+ * "text[]". typmod -1 = none. A user's type gives its mark (user_type.h), other OIDs "???". */
 enum { TYPMOD_UNASKED = -2 }; /* char(n)'s name as such is character, one without a length bpchar */
 void type_format(uint32_t oid, int32_t typmod, struct buf *out);
 /* The same into static-like storage of the arena. */
@@ -103,6 +104,7 @@ int type_check_size(size_t bytes, struct err *err) MUST_CHECK;
 /* ---- what text forms depend on ------------------------------------------------------------- */
 
 struct tz; /* tz.h */
+struct user_type_names;
 
 /* reg* types: names to OIDs and back, from the catalog in memory. */
 struct type_names {
@@ -114,6 +116,7 @@ struct type_names {
     bool (*name_of)(void *ctx, uint32_t reg, uint32_t oid, struct buf *out);
     /* A zone by name, NULL = no such zone. */
     const struct tz *(*zone_of)(void *ctx, const char *name, size_t len);
+    const struct user_type_names *user; /* user_type.h; NULL = none are known */
 };
 
 enum type_bytea_output { TYPE_BYTEA_HEX, TYPE_BYTEA_ESCAPE };

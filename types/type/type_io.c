@@ -10,6 +10,7 @@
 #include "types/type/scalar_io.h"
 #include "types/type/text.h"
 #include "types/type/type.h"
+#include "types/type/user_type.h"
 
 enum { NAME_BYTES_MAX = 63, CHAR_LENGTH_MAX = 10 * 1024 * 1024 };
 
@@ -453,6 +454,10 @@ static int other_in(const struct form_input *in, struct datum *out, struct err *
         int rc = text_check((const uint8_t *)in->text, in->len, err);
         return rc ? rc : form->in(in, out, err);
     }
+    if (type_is_enum(in->type))
+        return enum_in(in->env, in->type, in->text, in->len, out, err);
+    if (type_is_named_row(in->type))
+        return record_in(in->env, in->type, in->text, in->len, in->arena, out, err);
     if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0)
         return reg_in(in->env, in->type, in->text, in->len, out, err);
     if (t && t->category == 'A' && t->kind == 'b')
@@ -585,6 +590,10 @@ static int other_out(const struct type_env *env, uint32_t oid, const struct datu
     const struct type_form *form = type_form(oid);
     if (form)
         return form->out(env, oid, value, out, err);
+    if (type_is_enum(oid))
+        return enum_out(env, oid, value->u.i64, out, err);
+    if (type_is_named_row(oid))
+        return record_out(env, v, out, err);
     if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0) {
         reg_out(env, oid, value->u.i64, out);
         return 0;

@@ -8,6 +8,7 @@
 #include "types/type/record.h"
 #include "types/type/text.h"
 #include "types/type/type.h"
+#include "types/type/user_type.h"
 
 /* PostgreSQL's binary forms: big-endian fixed-width words for numbers and times, plain bytes for
  * strings. */
@@ -203,6 +204,10 @@ int type_recv(const struct type_env *env, uint32_t oid, int32_t typmod, const ui
     if (form)
         return recv_form(
             form, &(struct form_input){env, oid, typmod, (const char *)data, len, arena}, out, err);
+    if (type_is_enum(oid))
+        return recv_text(env, oid, -1, data, len, arena, out, err);
+    if (type_is_named_row(oid))
+        return record_recv(env, oid, data, len, arena, out, err);
     size_t width = fixed_width(oid);
     if (t && width)
         return len == width ? recv_fixed(oid, typmod, data, arena, out, err)
@@ -247,6 +252,17 @@ static int send_jsonb(const struct type_env *env, const struct bytes_view *v, st
     int rc = jsonb_out(jsonb_of(v), false, &text, err);
     if (!rc)
         rc = charset_encode(env->client_charset, text.data, text.len, out, err);
+    buf_done(&text);
+    return rc;
+}
+
+static int send_label(const struct type_env *env, uint32_t oid, int64_t place, struct buf *out,
+                      struct err *err)
+{
+    struct buf text = {0};
+    int rc = enum_out(env, oid, place, &text, err);
+    if (!rc)
+        rc = form_send_text(env, (const uint8_t *)buf_text(&text), text.len, out, err);
     buf_done(&text);
     return rc;
 }
@@ -325,6 +341,8 @@ int type_send(const struct type_env *env, uint32_t oid, const struct datum *valu
     default:
         break;
     }
+    if (type_is_enum(oid))
+        return send_label(env, oid, value->u.i64, out, err);
     if (type_form(oid))
         return send_form(env, oid, value, out, err);
     const struct type_info *t = type_info(oid);
@@ -334,7 +352,7 @@ int type_send(const struct type_env *env, uint32_t oid, const struct datum *valu
     }
     if (array_element_type(oid))
         return array_send(env, v, out, err);
-    if (oid == TYPE_RECORD)
+    if (type_is_record(oid))
         return record_send(env, v, out, err);
     return send_bytes(env, oid, v, out, err);
 }

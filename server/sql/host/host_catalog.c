@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 
@@ -114,6 +115,8 @@ static int answer_constraint(struct host_answer *a, struct err *err)
 {
     const struct cat_constraint *con;
     const struct cat_object *table = catalog_view_constraint(a->view, arg_oid(a, 0), &con);
+    if (!table)
+        table = catalog_domain_constraint(a->view, arg_oid(a, 0), &con);
     if (!table) {
         answer_null(a);
         return 0;
@@ -191,8 +194,12 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
     uint32_t oid = arg_oid(a, 0);
     struct buf name = {0};
     bool there = false;
+    if (func == HOST_PG_TYPE_IS_VISIBLE && catalog_type_object(a->view, oid)) {
+        answer_bool(a, catalog_type_is_visible(a->view, oid));
+        return;
+    }
     if (func == HOST_PG_TYPE_IS_VISIBLE)
-        there = type_info(oid) != NULL;
+        there = oid < USER_TYPE_FIRST && type_info(oid);
     else if (func == HOST_PG_FUNCTION_IS_VISIBLE)
         there = func_info(oid) != NULL;
     else if (func == HOST_PG_OPERATOR_IS_VISIBLE)
@@ -219,10 +226,14 @@ static void answer_comment(struct host_answer *a)
     const char *text = NULL;
     if (obj) {
         class_oid = obj->class_oid;
-        text = obj->comment;
+        text = obj->relation && obj->relation->kind == 'c' ? NULL : obj->comment;
+    } else if (type_is_named_row(oid) && (obj = catalog_type_object(a->view, oid))) {
+        class_oid = CLASS_TYPE;
+        text = obj->relation->kind == 'c' ? obj->comment : NULL;
     } else if ((obj = catalog_view_index_by_oid(a->view, oid, &at))) {
         text = cat_part_comment(obj, oid);
-    } else if ((obj = catalog_view_constraint(a->view, oid, &con))) {
+    } else if ((obj = catalog_view_constraint(a->view, oid, &con)) ||
+               (obj = catalog_domain_constraint(a->view, oid, &con))) {
         class_oid = CLASS_CONSTRAINT;
         text = cat_part_comment(obj, oid);
     }
@@ -253,8 +264,8 @@ static void answer_format_type(struct host_answer *a)
     bool no_mod = a->n_args < 2 || a->args[1].null;
     if (oid == 0)
         buf_put_text(&out, "-");
-    else
-        type_format(oid, no_mod ? TYPMOD_UNASKED : a->args[1].u.i32, &out);
+    else if (!catalog_type_format(a->view, oid, no_mod ? TYPMOD_UNASKED : a->args[1].u.i32, &out))
+        buf_put_text(&out, "???");
     answer_buf(a, &out);
 }
 

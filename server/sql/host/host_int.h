@@ -9,6 +9,7 @@
 #define CAIRN_SERVER_SQL_HOST_INT_H
 
 #include "server/sql/host/host.h"
+#include "types/type/user_type.h"
 
 struct host_answer {
     struct session_host *host;
@@ -71,6 +72,9 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows,
 void host_system_size(void *ctx, const struct kv_schema *schema, uint64_t *n_rows, uint64_t *bytes);
 /* "10.0.0.1:5000" apart; false: not a TCP address. */
 bool host_split_address(const char *text, char *host, size_t size, int *port);
+
+/* host_type.c */
+extern const struct user_type_names host_user_types;
 
 /* host_statistics.c */
 void host_add_stats(struct system_rows *rows, const struct session *s);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/text.h"
@@ -180,9 +181,7 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
     case TYPE_REGCLASS:
         return put_relation(h->view, oid, out);
     case TYPE_REGTYPE:
-        if (type_info(oid))
-            type_format(oid, TYPMOD_UNASKED, out);
-        return type_info(oid) != NULL;
+        return catalog_type_format(h->view, oid, TYPMOD_UNASKED, out);
     case TYPE_REGNAMESPACE:
         return put_name(out, catalog_view_namespace_name(h->view, oid));
     case TYPE_REGROLE:
@@ -219,7 +218,7 @@ void host_fragment_types(struct sql_node *node, struct type_env *out)
 }
 
 const struct type_names session_type_names = {
-    .oid_of = oid_of, .name_of = name_of, .zone_of = zone_of};
+    .oid_of = oid_of, .name_of = name_of, .zone_of = zone_of, .user = &host_user_types};
 
 int host_relation_of(struct host_answer *a, const char *text, const struct cat_object **obj,
                      uint32_t *index_oid, struct err *err)

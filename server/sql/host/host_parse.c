@@ -95,14 +95,6 @@ int host_type_of(struct session_host *h, const char *text, struct arena *arena, 
     int rc = parse_type_name(text, strlen(text), arena, &type, err);
     if (rc)
         return rc;
-    uint32_t n = ast_count(type->names);
-    const char *schema = n > 1 ? ast_string_at(type->names, n - 2) : NULL;
-    if (schema && !catalog_view_namespace(h->view, schema))
-        return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
     session_planner_options(h->session, &h->host.env, NULL, 0, &po);
-    rc = bind_type_name(&po, type, arena, oid, &typmod, err);
-    if (rc == ERR_UNDEFINED_OBJECT && schema)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "type \"%s.%s\" does not exist", schema,
-                       ast_string_at(type->names, n - 1));
-    return rc;
+    return bind_declared_type(&po, type, arena, oid, &typmod, err);
 }

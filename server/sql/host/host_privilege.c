@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/array.h"
 
@@ -161,7 +162,8 @@ static bool find_id(struct host_answer *a, enum privilege_on on, uint32_t oid,
     case ON_FUNCTION:
         return func_info(oid) != NULL;
     case ON_TYPE:
-        return type_info(oid) != NULL;
+        return oid < USER_TYPE_FIRST ? type_info(oid) != NULL
+                                     : catalog_type_object(a->view, oid) != NULL;
     default:
         if (!*obj)
             *obj = catalog_view_index_by_oid(a->view, oid, &at);

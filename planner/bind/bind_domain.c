@@ -1,0 +1,162 @@
+/* bind_domain.c: the checks and defaults of domains, as expressions (coerce_user.h). */
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/coerce_user.h"
+
+enum { FUNC_DOMAIN_CHECK = 12960, FUNC_DOMAIN_CHECK_ITEMS = 12961 };
+enum { DOMAIN_DEPTH_MAX = 64 }; /* of domains in the checks of domains, and of views around them */
+
+int bind_domain_check(struct binder *b, const struct ast_node *check, struct expr *value,
+                      struct expr **out, struct err *err)
+{
+    struct scope_column names[] = {{.name = "value", .expr = value},
+                                   {.name = CAT_DOMAIN_VALUE, .expr = value}};
+    struct query q = {0};
+    struct scope s = {.query = &q, .columns = names, .n_columns = 2};
+    return bind_bool(b, &s, check, CLAUSE_CHECK, "CHECK", out, err);
+}
+
+static struct expr *make_text(struct binder *b, const char *text)
+{
+    struct datum value = datum_bytes(arena_strdup(b->arena, text), (uint32_t)strlen(text));
+    return expr_const(b->arena, TYPE_TEXT, -1, &value);
+}
+
+/* True, or the error. `shown`: the domain that was asked for, which may be one over the one that
+ * has the constraint. */
+static struct expr *make_test(struct binder *b, struct expr *passes, const struct cat_object *shown,
+                              const char *constraint)
+{
+    struct buf name = {0};
+    const char *schema = catalog_view_namespace_name(b->view, shown->namespace_oid);
+    (void)catalog_type_format(b->view, shown->oid, -1, &name);
+    struct expr *args[] = {passes, make_text(b, buf_text(&name)),
+                           make_text(b, schema ? schema : ""), make_text(b, shown->name),
+                           make_text(b, constraint)};
+    buf_done(&name);
+    return expr_call(b->arena, FUNC_DOMAIN_CHECK, TYPE_BOOL, args, 5);
+}
+
+struct tests {
+    struct expr *value;
+    const struct cat_object *shown;
+    struct expr **items;
+    uint32_t n, capacity;
+};
+
+static void add_test(struct binder *b, struct tests *t, struct expr *test)
+{
+    t->items = bind_grow(b, t->items, t->n, &t->capacity, sizeof *t->items);
+    t->items[t->n++] = test;
+}
+
+static int add_check(struct binder *b, struct tests *t, const struct cat_constraint *c,
+                     struct err *err)
+{
+    struct ast_node *tree;
+    struct expr *passes;
+    if (b->view_depth >= DOMAIN_DEPTH_MAX)
+        return err_set(err, ERR_STATEMENT_TOO_COMPLEX,
+                       "checks of domains are nested more than %d deep", DOMAIN_DEPTH_MAX);
+    int rc = parse_expression(c->check_expr, strlen(c->check_expr), b->arena, &tree, err);
+    if (rc)
+        return rc;
+    b->view_depth++;
+    rc = bind_domain_check(b, tree, t->value, &passes, err);
+    b->view_depth--;
+    if (!rc)
+        add_test(b, t, make_test(b, passes, t->shown, c->name));
+    return rc;
+}
+
+static bool has_constraints(struct binder *b, uint32_t declared)
+{
+    bool any = false;
+    for (const struct cat_object *domain; (domain = catalog_domain(b->view, declared));) {
+        bind_use(b, domain->oid, 0);
+        any |= domain->type->base.not_null || domain->type->n_constraints;
+        declared = domain->type->base.domain_oid;
+    }
+    return any;
+}
+
+static void add_items_test(struct binder *b, struct tests *t, uint32_t domain)
+{
+    struct datum oid = datum_i64(domain);
+    struct expr *args[] = {t->value, expr_const(b->arena, TYPE_OID, -1, &oid)};
+    add_test(b, t, expr_call(b->arena, FUNC_DOMAIN_CHECK_ITEMS, TYPE_BOOL, args, 2));
+}
+
+/* Those of the domain it is over come first. CREATE DOMAIN bounds how many there are. */
+static int add_tests(struct binder *b, struct tests *t, uint32_t declared, struct err *err)
+{
+    const struct cat_object *domain = catalog_domain(b->view, declared);
+    if (!has_constraints(b, declared))
+        return 0;
+    if (declared & USER_TYPE_ARRAY) {
+        add_items_test(b, t, domain->oid);
+        return 0;
+    }
+    int rc = add_tests(b, t, domain->type->base.domain_oid, err);
+    if (domain->type->base.not_null) {
+        /* Of a row too it is the value that must not be null, whatever its fields are. */
+        struct expr *passes = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+        passes->args[0] = t->value;
+        if (type_is_record(t->value->type)) {
+            passes->args[0] = expr_new(b->arena, EXPR_RELABEL, TYPE_BYTEA, -1, 1);
+            passes->args[0]->args[0] = t->value;
+        }
+        passes->sub = 1;
+        add_test(b, t, make_test(b, passes, t->shown, ""));
+    }
+    for (uint32_t i = 0; i < domain->type->n_constraints && !rc; i++)
+        rc = add_check(b, t, &domain->type->constraints[i], err);
+    return rc;
+}
+
+/* CASE WHEN tests THEN value END, with the value computed once. */
+int bind_domain_constraints(struct binder *b, struct expr **e, uint32_t declared, struct err *err)
+{
+    struct expr *value = *e;
+    struct tests t = {.value = value, .shown = catalog_domain(b->view, declared)};
+    if (value->n_args || value->op == EXPR_SUBQUERY || expr_traits(value) & EXPR_HAS_VOLATILE) {
+        t.value = expr_new(b->arena, EXPR_BOUND, value->type, value->typmod, 0);
+        t.value->index = EXPR_LET_DOMAIN;
+    }
+    int rc = add_tests(b, &t, declared, err);
+    if (rc || !t.n)
+        return rc;
+    *e = expr_new(b->arena, EXPR_CASE, value->type, value->typmod, 2);
+    (*e)->args[0] = expr_and(b->arena, t.items, t.n);
+    (*e)->args[1] = t.value;
+    if (t.value != value) {
+        struct expr *let = expr_new(b->arena, EXPR_LET, value->type, value->typmod, 2);
+        let->index = EXPR_LET_DOMAIN;
+        let->args[0] = value;
+        let->args[1] = *e;
+        *e = let;
+    }
+    return 0;
+}
+
+int bind_conversion(const struct planner_options *options, uint32_t from, uint32_t declared,
+                    struct arena *arena, struct expr **out, struct err *err)
+{
+    struct binder b;
+    bind_init(&b, options, arena);
+    return coerce_to(&b, expr_new(arena, EXPR_PARAM, from, -1, 0), declared, -1, COERCE_ASSIGNMENT,
+                     out, err);
+}
+
+int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
+                      struct err *err)
+{
+    const struct cat_object *domain = catalog_domain(b->view, column->domain_oid);
+    *out = expr_const_null(b->arena, column->type_oid, column->typmod);
+    if (!domain)
+        return 0;
+    const char *bound = domain->oid == column->domain_oid ? domain->type->base.default_expr : NULL;
+    int rc = bound ? bind_stored(b, NULL, UINT32_MAX, bound, out, err) : 0;
+    return rc ? rc : coerce_assign(b, *out, column->domain_oid, -1, column->name, out, err);
+}

@@ -1,0 +1,155 @@
+#include "planner/bind/coerce_user.h"
+
+#include <string.h>
+
+#include "types/type/array.h"
+
+/* ---- which domain a value is of ---- */
+
+struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared)
+{
+    if (!declared)
+        return e;
+    struct expr *known = expr_new(b->arena, EXPR_RELABEL, e->type, e->typmod, 1);
+    known->args[0] = e;
+    known->position = e->position;
+    known->index = declared;
+    return known;
+}
+
+/* What a query gives in a column, unless several of its parts do. */
+static const struct expr *find_target(const struct rel *rel, uint32_t at)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    return q && at < q->n_targets ? q->targets[at].expr : NULL;
+}
+
+uint32_t bind_domain_of(const struct binder *b, const struct expr *e)
+{
+    while (e && e->op == EXPR_COLUMN) {
+        const struct rel *rel = bind_rel(b, e->rel);
+        if (!rel || e->index >= rel->n_columns)
+            return 0;
+        if (rel->kind == REL_TABLE) {
+            const struct cat_column *c =
+                cat_column_at(rel->object->relation, rel->columns[e->index].attnum);
+            return c ? c->domain_oid : 0;
+        }
+        e = find_target(rel, e->index);
+    }
+    return e && e->op == EXPR_RELABEL ? e->index : 0;
+}
+
+/* ---- domains ---- */
+
+int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coercion context,
+                  struct expr **out, struct err *err)
+{
+    int32_t typmod = -1;
+    uint32_t base = catalog_type_base(b->view, declared, &typmod);
+    if (!type_info(base))
+        return err_set(err, ERR_UNDEFINED_OBJECT, "type with OID %u does not exist", declared);
+    if (bind_domain_of(b, e) == declared) {
+        *out = e;
+        return 0;
+    }
+    if (!coerce_possible(e->type, base, context)) {
+        err_set(err, ERR_CANNOT_COERCE, "cannot cast type %s to %s", type_name(e->type, b->arena),
+                type_name(declared, b->arena));
+        return bind_expr_error(b, e, err);
+    }
+    int rc = coerce_to(b, e, base, typmod, context, &e, err);
+    if (!rc)
+        rc = b->check_domain(b, &e, declared, err);
+    if (!rc)
+        *out = bind_as_domain(b, e, declared);
+    return rc;
+}
+
+/* ---- rows ---- */
+
+struct expr *bind_named_row(struct binder *b, uint32_t type, const struct target *fields,
+                            uint32_t n)
+{
+    struct expr *row = expr_new(b->arena, EXPR_ROW, type, -1, n + 1);
+    struct array_builder names;
+    array_begin(&names, TYPE_TEXT);
+    for (uint32_t i = 0; i < n; i++) {
+        struct datum name = datum_bytes(fields[i].name, (uint32_t)strlen(fields[i].name));
+        array_add(&names, &name);
+        row->args[i] = fields[i].expr;
+    }
+    struct datum list = array_end(&names, b->arena);
+    row->args[n] = expr_const(b->arena, TYPE_TEXT_ARRAY, -1, &list);
+    row->sub = 1;
+    return row;
+}
+
+static uint32_t find_fields(struct binder *b, uint32_t type, struct user_field **fields)
+{
+    bind_use(b, user_type_object(type), 0);
+    return catalog_type_names.user->fields_of((void *)b->view, type, b->arena, fields);
+}
+
+uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **out)
+{
+    struct user_field *fields;
+    uint32_t n = find_fields(b, e->type, &fields);
+    *out = arena_array(b->arena, struct target, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        struct expr *field = expr_new(b->arena, EXPR_FIELD, fields[i].type, fields[i].typmod, 1);
+        field->args[0] = e;
+        field->index = i;
+        (*out)[i] = (struct target){.name = fields[i].name,
+                                    .expr = bind_as_domain(b, field, fields[i].domain)};
+    }
+    return n;
+}
+
+static int refuse_row(struct binder *b, const struct expr *row, uint32_t type, const char *why,
+                      struct err *err)
+{
+    err_set(err, ERR_CANNOT_COERCE, "cannot cast type record to %s", type_name(type, b->arena));
+    err_detail(err, "%s", why);
+    return bind_expr_error(b, row, err);
+}
+
+/* ROW has made text of literals and parameters, and kept them as they were in `extra`. */
+static struct expr *take_back(struct binder *b, const struct expr *row, uint32_t i)
+{
+    struct expr *e = row->extra ? ((struct expr **)row->extra)[i] : row->args[i];
+    if (e->op == EXPR_PARAM && e->type == TYPE_UNKNOWN)
+        b->param_types[e->index] = 0;
+    return e;
+}
+
+int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coercion context,
+               struct expr **out, struct err *err)
+{
+    struct user_field *fields;
+    uint32_t n = find_fields(b, type, &fields), given = row->n_args - (row->sub != 0);
+    struct target *targets = arena_array(b->arena, struct target, n + 1);
+    if (given != n)
+        return refuse_row(b, row, type,
+                          given < n ? "Input has too few columns." : "Input has too many columns.",
+                          err);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct user_field *f = &fields[i];
+        struct expr *e = take_back(b, row, i);
+        /* The row is converted without being asked, its fields as in an assignment. */
+        enum coercion how = context == COERCE_EXPLICIT ? context : COERCE_ASSIGNMENT;
+        if (!coerce_possible(e->type, f->type, how))
+            return refuse_row(b, row, type,
+                              arena_printf(b->arena, "Cannot cast type %s to %s in column %u.",
+                                           type_name(e->type, b->arena),
+                                           type_name(f->type, b->arena), i + 1),
+                              err);
+        targets[i].name = f->name;
+        int rc =
+            coerce_to(b, e, f->domain ? f->domain : f->type, f->typmod, how, &targets[i].expr, err);
+        if (rc)
+            return rc;
+    }
+    *out = bind_named_row(b, type, targets, n);
+    return 0;
+}

@@ -1,0 +1,235 @@
+#include "planner/catalog/catalog_type.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/hashmap.h"
+#include "base/utf8.h"
+#include "parser/ast_print.h"
+#include "types/type/array.h"
+
+uint32_t cat_object_type(const struct cat_object *obj)
+{
+    if (obj->type)
+        return obj->oid;
+    bool has_rows = obj->relation && !obj->relation->system && obj->relation->kind != 'S';
+    return has_rows ? obj->oid | USER_TYPE_ROW : 0;
+}
+
+const struct cat_object *catalog_type_object(const struct catalog_view *v, uint32_t type)
+{
+    const struct cat_object *obj =
+        type < CATALOG_OID_FIRST ? NULL : catalog_view_object(v, user_type_object(type));
+    return obj && cat_object_type(obj) == (type & ~(uint32_t)USER_TYPE_ARRAY) ? obj : NULL;
+}
+
+/* ---- names ---- */
+
+static uint32_t find_plain(const struct catalog_view *v, uint32_t schema, const char *name)
+{
+    const struct cat_object *obj = catalog_view_named(v, CLASS_TYPE, schema, name);
+    if (!obj)
+        obj = catalog_view_named(v, CLASS_RELATION, schema, name);
+    return obj ? cat_object_type(obj) : 0;
+}
+
+static uint32_t find_in(const struct catalog_view *v, uint32_t schema, const char *name)
+{
+    uint32_t type = find_plain(v, schema, name);
+    if (type || name[0] != '_')
+        return type;
+    type = find_plain(v, schema, name + 1);
+    return type ? type | USER_TYPE_ARRAY : 0;
+}
+
+uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name)
+{
+    uint32_t type = 0;
+    if (name[0] == 1) {
+        type = (uint32_t)strtoul(name + 1, NULL, 10);
+        return catalog_type_object(v, type) ? type : 0;
+    }
+    if (schema) {
+        uint32_t oid = catalog_view_namespace(v, schema);
+        return oid ? find_in(v, oid, name) : 0;
+    }
+    for (uint32_t i = 0; i < v->n_search_path && !type; i++)
+        type = find_in(v, v->search_path[i], name);
+    return type;
+}
+
+const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char out[64])
+{
+    if (!(type & USER_TYPE_ARRAY))
+        return obj->name;
+    snprintf(out, 64, "_%.*s", (int)utf8_cut(obj->name, strlen(obj->name), 62), obj->name);
+    return out;
+}
+
+bool catalog_type_is_visible(const struct catalog_view *v, uint32_t type)
+{
+    const struct cat_object *obj = catalog_type_object(v, type);
+    return obj && !type_by_name(obj->name, strlen(obj->name)) &&
+           catalog_type_named(v, NULL, obj->name) == cat_object_type(obj);
+}
+
+bool catalog_type_format(const struct catalog_view *v, uint32_t type, int32_t typmod,
+                         struct buf *out)
+{
+    const struct cat_object *obj = catalog_type_object(v, type);
+    if (!obj) {
+        bool built_in = type_info(type) && !type_is_user(type);
+        if (built_in)
+            type_format(type, typmod, out);
+        return built_in;
+    }
+    struct arena arena;
+    arena_init(&arena, NULL);
+    const char *schema = catalog_view_namespace_name(v, obj->namespace_oid);
+    if (schema && !catalog_type_is_visible(v, type))
+        buf_printf(out, "%s.", ast_print_name(&arena, schema));
+    buf_printf(out, "%s%s", ast_print_name(&arena, obj->name), type & USER_TYPE_ARRAY ? "[]" : "");
+    arena_done(&arena);
+    return true;
+}
+
+void catalog_type_name_marks(const struct catalog_view *v, const char *text, struct buf *out)
+{
+    for (const char *mark; (mark = strstr(text, "\"\x01"));) {
+        char *end;
+        uint32_t type = (uint32_t)strtoul(mark + 2, &end, 10);
+        buf_put(out, text, (size_t)(mark - text));
+        bool named = *end == '"' && catalog_type_format(v, type, TYPMOD_UNASKED, out);
+        if (!named)
+            buf_put(out, mark, 2);
+        text = named ? end + 1 : mark + 2;
+    }
+    buf_put_text(out, text);
+}
+
+static void name_in_place(const struct catalog_view *v, char *text, size_t size)
+{
+    if (!strchr(text, 1))
+        return;
+    struct buf named = {0};
+    catalog_type_name_marks(v, text, &named);
+    snprintf(text, size, "%.*s", (int)utf8_cut(buf_text(&named), named.len, size - 1),
+             buf_text(&named));
+    buf_done(&named);
+}
+
+void catalog_type_name_error(const struct catalog_view *v, struct err *err)
+{
+    if (!err || !v || !v->catalog)
+        return;
+    name_in_place(v, err->message, sizeof err->message);
+    name_in_place(v, err->detail, sizeof err->detail);
+    name_in_place(v, err->hint, sizeof err->hint);
+}
+
+/* ---- domains ---- */
+
+const struct cat_object *catalog_domain(const struct catalog_view *v, uint32_t declared)
+{
+    if (declared < CATALOG_OID_FIRST || (declared & (USER_TYPE_ENUM | USER_TYPE_ROW)))
+        return NULL;
+    return catalog_type_object(v, declared);
+}
+
+uint32_t catalog_type_base(const struct catalog_view *v, uint32_t declared, int32_t *typmod)
+{
+    const struct cat_object *domain = catalog_domain(v, declared);
+    if (!domain)
+        return declared;
+    const struct cat_column *base = &domain->type->base;
+    if (typmod)
+        *typmod = base->typmod;
+    return declared & USER_TYPE_ARRAY ? array_type_of(base->type_oid) : base->type_oid;
+}
+
+void catalog_type_declare(const struct catalog_view *v, uint32_t declared, int32_t typmod,
+                          struct cat_column *c)
+{
+    const struct cat_object *domain = catalog_domain(v, declared);
+    c->typmod = typmod;
+    c->type_oid = catalog_type_base(v, declared, &c->typmod);
+    c->domain_oid = domain ? declared : 0;
+    const struct type_info *info = type_info(c->type_oid);
+    c->collation = domain ? domain->type->base.collation : info ? info->collation : 0;
+}
+
+const struct cat_object *catalog_domain_constraint(const struct catalog_view *v, uint32_t oid,
+                                                   const struct cat_constraint **out)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(v, CLASS_TYPE, &at));)
+        for (uint32_t i = 0; i < obj->type->n_constraints; i++)
+            if (obj->type->constraints[i].oid == oid) {
+                *out = &obj->type->constraints[i];
+                return obj;
+            }
+    return NULL;
+}
+
+/* ---- who holds a value ---- */
+
+static bool holds(const struct cat_object *holder, uint32_t oid)
+{
+    if (holder->type)
+        return user_type_object(cat_column_declared(&holder->type->base)) == oid;
+    for (uint32_t i = 0; holder->relation && i < holder->relation->n_columns; i++) {
+        const struct cat_column *c = &holder->relation->columns[i];
+        if (!c->dropped && user_type_object(cat_column_declared(c)) == oid)
+            return true;
+    }
+    return false;
+}
+
+uint32_t catalog_type_holders(const struct catalog_view *v, const struct cat_object *obj,
+                              struct arena *arena, const struct cat_object ***out)
+{
+    struct intmap found;
+    intmap_init(&found);
+    intmap_put(&found, obj->oid, (void *)obj);
+    for (size_t i = 0; i < found.entry_count; i++) {
+        uint32_t oid = (uint32_t)found.entries[i].key;
+        const struct cat_object *user;
+        for (uint64_t at = 0; (user = catalog_view_next_dependant(v, oid, &at)); compute_tick(5))
+            if (holds(user, oid) && !intmap_get(&found, user->oid))
+                intmap_put(&found, user->oid, (void *)user);
+    }
+    uint32_t n = (uint32_t)found.entry_count;
+    *out = arena_array(arena, const struct cat_object *, n);
+    for (uint32_t i = 0; i < n; i++)
+        (*out)[i] = found.entries[i].value;
+    intmap_done(&found);
+    return n;
+}
+
+/* ---- for text forms ---- */
+
+static const struct user_labels *labels_of(void *ctx, uint32_t type, bool committed)
+{
+    const struct catalog_view *v = ctx;
+    const struct cat_object *obj =
+        committed ? catalog_find(v->catalog, type) : catalog_view_object(v, type);
+    return obj && obj->type ? &obj->type->labels : NULL;
+}
+
+static uint32_t fields_of(void *ctx, uint32_t type, struct arena *arena, struct user_field **out)
+{
+    const struct cat_object *obj = catalog_type_object(ctx, type);
+    uint32_t n = 0, all = obj ? obj->relation->n_columns : 0;
+    *out = arena_array(arena, struct user_field, all + 1);
+    for (uint32_t i = 0; i < all; i++) {
+        const struct cat_column *c = &obj->relation->columns[i];
+        if (!c->dropped)
+            (*out)[n++] = (struct user_field){c->name, c->type_oid, c->typmod, c->domain_oid};
+    }
+    return n;
+}
+
+static const struct user_type_names user_names = {.labels_of = labels_of, .fields_of = fields_of};
+const struct type_names catalog_type_names = {.user = &user_names};
