@@ -157,6 +157,7 @@ static void fill_config(struct raft_config *config)
     default_u32(&config->clock_drift_ppm, 1000);
     default_u32(&config->transfer_ms, 450);
     default_u32(&config->stall_ms, 1000);
+    default_u32(&config->outrun_ms, config->stall_ms / 2);
     default_u32(&config->append_bytes_max, 256u << 10);
     default_u32(&config->inflight_count_max, 128);
     default_u32(&config->inflight_bytes_max, 8u << 20);
@@ -431,7 +432,7 @@ static void step_tick(struct raft *r, struct raft_effects *out)
         raft_refill_tick(r, out);
         return;
     }
-    if (raft_is_stalled(r) || !raft_has_contact(r)) {
+    if (raft_is_stalled(r) || raft_is_outrun(r) || !raft_has_contact(r)) {
         raft_step_down(r, out);
         return;
     }

@@ -95,6 +95,7 @@ struct raft_config {
     uint32_t transfer_ms;        /* 0 = 450 */
     uint32_t quiesce_ms;         /* idle this long: stop exchanging heartbeats; 0 = never */
     uint32_t stall_ms;           /* 0 = 1000: a leader whose log gets nowhere for longer resigns */
+    uint32_t outrun_ms;          /* 0 = half of it: the same, if the others commit without it */
     bool liveness_external;      /* support comes by RAFT_EV_SUPPORT alone (per node pair) */
 
     uint32_t append_bytes_max;      /* one message; 0 = 256 KiB */

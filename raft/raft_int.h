@@ -277,6 +277,7 @@ void raft_persist_finish(struct raft *r, struct raft_effects *out);
 void raft_on_persisted(struct raft *r, struct raft_effects *out, uint64_t seq);
 bool raft_term_is_durable(const struct raft *r);
 bool raft_is_stalled(const struct raft *r);
+bool raft_is_outrun(const struct raft *r);
 void raft_set_commit(struct raft *r, struct raft_effects *out, raft_index commit);
 void raft_emit_apply(struct raft *r, struct raft_effects *out);
 

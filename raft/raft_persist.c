@@ -130,7 +130,7 @@ void raft_persist_finish(struct raft *r, struct raft_effects *out)
 }
 
 /* Large entries may take long: what counts is that the log gets on. */
-bool raft_is_stalled(const struct raft *r)
+static bool has_stood_still(const struct raft *r, uint32_t ms)
 {
     uint64_t since;
 
@@ -139,7 +139,18 @@ bool raft_is_stalled(const struct raft *r)
     since = r->writes[r->writes_head & (r->writes_cap - 1)].submitted_us;
     if (r->log_alive_us > since)
         since = r->log_alive_us;
-    return r->now_us > since + ms_to_us(r->config.stall_ms);
+    return r->now_us > since + ms_to_us(ms);
+}
+
+bool raft_is_stalled(const struct raft *r)
+{
+    return has_stood_still(r, r->config.stall_ms);
+}
+
+/* Where all disks stand still together, another leader would only cost the locks. */
+bool raft_is_outrun(const struct raft *r)
+{
+    return r->hs.commit > r->durable && has_stood_still(r, r->config.outrun_ms);
 }
 
 static void advance_durable(struct raft *r, uint64_t seq)

@@ -45,6 +45,11 @@ void group_resign(struct group *group)
 
 /* ---- acting ---- */
 
+static bool log_stands_still(const struct store *store)
+{
+    return store_now_us(store) > atomic_load(&store->log_alive_us) + GROUP_OUTRUN_MS * 1000u;
+}
+
 void group_note_role(struct group *group)
 {
     if (group->applying) {
@@ -56,6 +61,9 @@ void group_note_role(struct group *group)
         group->started_term = 0;
         atomic_store(&group->route->leads, false);
         group->store->config.machine->leader_stopped(group->machine, was);
+        /* Nothing is applied here until the disk is back; the next leader knows sooner. */
+        if (log_stands_still(group->store))
+            group_proposals_fail(group, GROUP_UNKNOWN);
     }
     if (group->leader_node)
         atomic_store_explicit(&group->route->leader_hint, group->leader_node,

@@ -25,7 +25,7 @@
  *     to C.
  *  4. A proposal that was accepted ends in exactly one completion: APPLIED (with its answer), LOST
  *     (surely never will be applied) or UNKNOWN (this replica cannot find out: snapshot installed
- *     over it, or it is stopping).
+ *     over it, its disk stands still, or it is stopping).
  *  5. leader_started(term) comes after an entry of that term was applied here, and leader_stopped
  *     exactly once for each leader_started, before any entry of a later term is applied. Between
  *     the two, nobody else's command was applied since leader_started unless proposed here.

@@ -421,6 +421,7 @@ static void fill_raft_config(const struct group *group, struct raft_config *conf
                                    .support_ms = STORE_SUPPORT_MS,
                                    .heartbeat_ms = STORE_HEARTBEAT_MS,
                                    .stall_ms = STORE_GRAY_MS,
+                                   .outrun_ms = GROUP_OUTRUN_MS,
                                    .inflight_bytes_max = GROUP_INFLIGHT_BYTES,
                                    .cache_bytes_max = GROUP_RAFT_CACHE_BYTES,
                                    .uncommitted_bytes_max = GROUP_COMMAND_BYTES_MAX};

@@ -35,6 +35,7 @@ enum {
     GROUP_INFLIGHT_BYTES = 2 << 20, /* to one follower, and sent in one turn */
     GROUP_RAFT_CACHE_BYTES = 2 << 20,
     GROUP_QUIESCE_MS = 5000,
+    GROUP_OUTRUN_MS = 800,   /* a leader whose log stands still while those of the others get on */
     GROUP_TRANSFER_MS = 600, /* a little more than raft's own bound */
 };
 

@@ -4,10 +4,10 @@
  * gray failures, the injured node does not lead meanwhile, and afterwards the usual final look.
  */
 #include "base/rpc_int.h"
-#include "storage/tablet/store_int.h"
+#include "storage/tablet/group_int.h"
 #include "tests/sim/store_sim_int.h"
 
-enum { GRAY_MS = 3000, INJURY_MS = 8000 };
+enum { GRAY_MS = 3000, OUTRUN_MS = 1200, INJURY_MS = 8000 };
 
 static uint32_t find_leader(const struct world *world)
 {
@@ -69,9 +69,12 @@ static void stall_log(struct world *world)
     if (!world->result->ok)
         return;
     sim_disk_stall(world->sim, world->injured, INJURY_MS * SIM_MS);
+    if (!sim_run_until(world->sim, is_served_elsewhere, world, OUTRUN_MS * SIM_MS))
+        world_violate(world, "stuck log: no write was acknowledged within %d ms", OUTRUN_MS);
+    if (store_group(world->nodes[world->injured].store, 1)->proposals)
+        world_violate(world, "stuck log: proposers go on waiting for it");
     if (!sim_run_until(world->sim, is_taken_for_dead, world, GRAY_MS * SIM_MS))
         world_violate(world, "a node whose log is stuck goes on answering heartbeats");
-    expect_served(world, "stuck log");
     sim_run_for(world->sim, INJURY_MS * SIM_MS);
     /* It may have crashed once more when its snapshot came (world_note_loaded). */
     if (!sim_run_until(world->sim, is_back, world, INJURY_MS * SIM_MS))
