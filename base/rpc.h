@@ -68,8 +68,9 @@ struct rpc_version {
     uint64_t build; /* 0: of level 1 programs, which do not tell */
 };
 /* 2: table locks are entries of the logs; 3: long messages travel in parts; 4: tablets are copied;
- * 5: nodes join and leave; 6: the catalog holds types, routines and more kinds of indexes */
-enum { RPC_LEVEL = 6 };
+ * 5: nodes join and leave; 6: the catalog holds types, routines and more kinds of indexes;
+ * 7: tables move to other tablets, groups become more */
+enum { RPC_LEVEL = 7 };
 
 struct rpc_config {
     uint8_t cluster_id[16];

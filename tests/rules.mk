@@ -24,14 +24,15 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The protocols' explorers and the benchmark programs: C programs of their own, linked with no floor.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-EXPLORERS := $(B)/tests/model/txn_explorer $(B)/tests/model/schema_explorer $(B)/tests/model/roster_explorer
+PROTOCOLS := txn schema roster copy
+EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)
 	@mkdir -p $$(@D)
 	@echo "  LINK  $$@"
 	@$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS_ALL) -o $$@ $$^
 endef
-$(foreach p,txn schema roster,$(eval $(call EXPLORER_RULES,$(p))))
+$(foreach p,$(PROTOCOLS),$(eval $(call EXPLORER_RULES,$(p))))
 $(B)/tests/bench/tpch_gen: $(B)/obj/tests/bench/tpch_gen.o $(B)/obj/tests/bench/tpch_text.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/host/host.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/statement/grow_tables.h"
 #include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/join_list.h"
@@ -527,6 +528,8 @@ static void stop_all(struct task *task, struct node *node)
     task_cancel_clear(task);
     atomic_store(&node->sql.accepting, false);
     atomic_store(&node->sql.stopping, true);
+    if (node->grower)
+        task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     if (node->http)
         http_stop(task, node->http);
     if (node->listeners)
@@ -543,6 +546,8 @@ static void stop_all(struct task *task, struct node *node)
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
     temp_sweep_stop(task, &node->sql);
+    if (node->grower)
+        task_join(task, node->grower);
     if (node->ddl_ready)
         ddl_node_stop(task, &node->sql);
     if (node->kv_started)
@@ -596,6 +601,8 @@ static void serve(struct task *task, struct node *node)
 {
     struct err err;
     bool troubles[TROUBLE_KINDS] = {false};
+    node->grower =
+        task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", grow_tables_run, &node->sql);
     while (!task_sleep(task, 1000 * MS, &err)) {
         if (has_left(node)) {
             log_event(node->sql.log, LOG_WARN, "left_cluster",

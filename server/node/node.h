@@ -63,6 +63,7 @@ struct node {
     struct store_port *port;
     struct placement *placement;
     struct store *store;
+    struct task *grower; /* grow_tables.h */
     struct task *task; /* main fiber, while it sleeps */
     struct core_msg stop_msg;
     _Atomic bool runs; /* task and runtime are set: other threads may look */

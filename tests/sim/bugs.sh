@@ -27,7 +27,7 @@ hunt() {
 raft() { hunt "raft: $1" "$B/raft_sim" --bug "$1" --hunt "$2"; }
 txn() { hunt "transactions: $1" "$B/kv_sim" --seeds "1..$2" --bug "$1"; }
 # A bit of storage/txn/entry/txn_fault.h, seen by SQL clients of the whole cluster.
-cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $2"; }
+cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $2 ${4:-}"; }
 
 raft ack_before_sync 100
 raft vote_not_persisted 100
@@ -52,6 +52,7 @@ if [ "${2:-all}" = all ]; then
     done
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     cluster locks-unchecked 256 5
+    cluster copy-keeps-deleted 262144 30 "--changes tablets"
 fi
 echo "$found passed, $missed failed"
 [ "$missed" -eq 0 ]

@@ -376,6 +376,17 @@ static void retype(struct client *cl, uint32_t t)
     run_change(cl, NULL, text);
 }
 
+static void spread(struct client *cl, uint32_t t)
+{
+    char text[120];
+    uint32_t n = (uint32_t)client_draw(cl, 8);
+    if (n)
+        snprintf(text, sizeof text, "ALTER TABLE c%u SET (tablets = %u)", t, n);
+    else
+        snprintf(text, sizeof text, "ALTER TABLE c%u RESET (tablets)", t);
+    run_change(cl, NULL, text);
+}
+
 static void change_key(struct client *cl, uint32_t t)
 {
     char text[2][160];
@@ -537,6 +548,9 @@ void change_work(struct client *cl)
         break;
     case CHANGE_PRIMARY:
         change_key(cl, t);
+        break;
+    case CHANGE_TABLETS:
+        spread(cl, t);
         break;
     case CHANGE_RENAME:
         rename_back(cl, t);

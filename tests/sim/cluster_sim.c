@@ -9,6 +9,7 @@
 #include "server/node/node.h"
 #include "storage/placement/steward.h"
 #include "tests/sim/cluster_audit.h"
+#include "tests/sim/cluster_change.h"
 #include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_work.h"
 #include "tests/sim/env_sim.h"
@@ -71,6 +72,8 @@ static void note_ready(void *arg)
     m->ready = true;
     if (m->w->config->members)
         steward_set_patience(m->node->sql.steward, 1500);
+    if (m->w->config->changes & 1u << CHANGE_TABLETS)
+        m->node->sql.defaults->s.tablet_size_max = 4;
 }
 
 /* A start may fail while others are away; whoever watches over the process starts it again. */

@@ -534,8 +534,10 @@ static void make_tables(struct task *task, struct cluster_work *w)
         "journal (id int PRIMARY KEY, src int, dst int, amount int)",
         "notes (id int PRIMARY KEY, what text)", "counters (id int PRIMARY KEY, n bigint)"};
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
-        snprintf(text, sizeof text, "CREATE TABLE %s WITH (tablets = %u)", tables[i],
-                 prng_chance(&w->prng, 0.8) ? w->tablets : 1);
+        uint32_t tablets = prng_chance(&w->prng, 0.8) ? w->tablets : 1;
+        int len = snprintf(text, sizeof text, "CREATE TABLE %s", tables[i]);
+        if (tablets > 1) /* else it may grow by itself */
+            snprintf(text + len, sizeof text - (size_t)len, " WITH (tablets = %u)", tablets);
         work_insist(task, w, &c, text, "42P07");
     }
     work_insist(task, w, &c, "CREATE INDEX accounts_tag ON accounts (tag)", "42P07");

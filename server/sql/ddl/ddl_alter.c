@@ -8,6 +8,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_spread.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
 
@@ -705,6 +706,8 @@ static int set_options(struct ddl *d, const struct cat_object *old,
 {
     struct cat_object *copy = cat_object_copy(old);
     int rc = ddl_set_options(d, copy, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
+    if (!rc)
+        rc = ddl_spread(d, old, copy, cmd->options, err);
     if (rc) {
         cat_object_unref(copy);
         return rc;

@@ -5,12 +5,13 @@
 
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "storage/kv_level.h"
 #include "types/type/form.h"
 #include "types/type/type.h"
 
-enum { COLUMNS_MAX = 1600, TABLETS_MAX = 1024 };
+enum { COLUMNS_MAX = 1600 };
 
 /* ---- columns ---- */
 
@@ -290,9 +291,9 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
         return ddl_int_of(e->arg, &number) && !number ? 0 : session_unsupported(err, "WITH OIDS");
     if (!tablets && !is_known_option(e->name))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
-    if (tablets && (!ddl_int_of(e->arg, &number) || number < 1 || number > TABLETS_MAX))
+    if (tablets && (!ddl_int_of(e->arg, &number) || number < 1 || number > DDL_TABLETS_MAX))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                       "value out of bounds for option \"tablets\" (1 to %d)", TABLETS_MAX);
+                       "value out of bounds for option \"tablets\" (1 to %d)", DDL_TABLETS_MAX);
     const char *text = ddl_text_of(e->arg);
     if (!text)
         text = ddl_int_of(e->arg, &number) ? arena_printf(d->arena, "%lld", (long long)number)
@@ -321,8 +322,6 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
     int rc = 0;
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        if (strcmp(e->name, "tablets") == 0)
-            return session_unsupported(err, "changing the number of a table's tablets");
         if (!e->name_space)
             forget_option(table->relation, e->name);
         if (!reset)

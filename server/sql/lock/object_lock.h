@@ -35,6 +35,7 @@ struct object_locks { /* session.txn.locks, in the transaction's arena */
     uint64_t since_us;   /* store clock when it took its first: the lease must reach back to then */
     struct kv_txn_id id; /* of its marks; number 0: it has none */
     uint64_t place;      /* in the queue for the weak lock of session.awaits; 0: none */
+    uint64_t patience_ms; /* for those who use an object, instead of lock_timeout; 0: that counts */
 };
 
 /* Weak modes, one an object (0: only known to the plan). *stale: nothing was taken, because an

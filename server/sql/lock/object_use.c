@@ -74,6 +74,8 @@ void object_awaits(struct session *s, uint32_t oid, uint8_t mode)
 void object_wait_begin(struct session *s, uint32_t oid, uint8_t mode, struct object_wait *w)
 {
     uint64_t ms = (uint64_t)s->settings->s.lock_timeout;
+    if (s->txn.locks && s->txn.locks->patience_ms)
+        ms = s->txn.locks->patience_ms;
     w->until = ms ? env_mono_ns(s->node->env) + ms * MS : TASK_FOREVER;
     w->pause_ns = MS;
     w->hope = KV_HOPE;

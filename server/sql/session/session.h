@@ -300,6 +300,7 @@ struct session {
     struct object_awaited awaits;
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
+    bool is_background; /* the node's own (own_session.h): gives way to clients */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
 };

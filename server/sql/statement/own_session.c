@@ -54,15 +54,16 @@ static void run_session(struct task *task, void *arg)
     struct session *s;
     if (session_create(task, run->node, &run->start, &s, &run->own.err))
         return;
+    s->is_background = true;
     session_query(task, s, run->sql, strlen(run->sql));
     session_destroy(task, s);
 }
 
-int own_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
-                    struct err *failure, struct err *err)
+int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                        const char *timeout, struct err *failure, struct err *err)
 {
-    static const char *const options[] = {"statement_timeout", "10s",
-                                          "default_transaction_read_only", "off"};
+    const char *const options[] = {
+        "statement_timeout", timeout, "lock_timeout", "0", "default_transaction_read_only", "off"};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
@@ -84,4 +85,10 @@ int own_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, c
     catalog_unref(catalog);
     *failure = run.own.err;
     return rc;
+}
+
+int own_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                    struct err *failure, struct err *err)
+{
+    return own_session_run_for(task, node, db_oid, sql, "10s", failure, err);
 }

@@ -8,5 +8,8 @@
  * *failure: its error; code 0: none. The result is the caller's own cancellation. */
 int own_session_run(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
                     struct err *failure, struct err *err) MUST_CHECK;
+/* The same with this statement_timeout. */
+int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
+                        const char *timeout, struct err *failure, struct err *err) MUST_CHECK;
 
 #endif

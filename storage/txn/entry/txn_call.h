@@ -27,6 +27,7 @@
  *              number (u64) of its table locks. Answer: a txn_answer
  *     PROPOSE  a command (txn_command.h), stamped and proposed.             Answer: a txn_answer
  *     BULK     storage, version, n_rows, schema (sized); shard key data x n. Answer: result x n
+ *     COPY     as BULK; they replace those of earlier fillings, no data deletes. No answer
  *     VOID     schema bytes: the rows of this filling (seq) are taken back
  *     LOOK     nothing: record and outcome as a lease read.                 Answer: a txn_answer
  *     ABORT    nothing: unprepared locks of the transaction go
@@ -77,6 +78,7 @@ enum txn_op {
     TXN_OP_GATE_WAIT,
     TXN_OP_DRAIN,
     TXN_OP_HISTORY,
+    TXN_OP_COPY,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -5,14 +5,6 @@
 
 enum { BULK_BYTES = 768 * 1024 };
 
-/* Rows on their way to one group. */
-struct bulk {
-    uint32_t group;
-    uint32_t n;
-    uint32_t *rows;
-    struct buf body;
-};
-
 /* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
  * waited for the answer says so, and is not tried again. */
 static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
@@ -29,33 +21,34 @@ static int fail_unsure(struct task *task, struct kv_txn *txn, struct err *err)
 
 /* The tablets are made as the storage was created: what was changed since may be rolled back, the
  * commit brings what stays. */
-static int send_bulk(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
-                     uint32_t filling, struct bulk *bulk, uint8_t *results, struct err *err)
+int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct kv_private *p,
+                 struct kv_bulk *bulk, uint8_t *results, struct err *err)
 {
+    const struct kv_schema *schema = p->schema;
     struct buf body = {.task = task}, bytes = {0};
     struct txn_result result = {0};
     struct txn_call call;
-    assert(bulk->n && filling);
+    assert(bulk->n && p->bulk_seq);
     kv_schema_encode(schema, &bytes);
     buf_put_varint(&body, schema->id);
     buf_put_varint(&body, schema->version);
     buf_put_varint(&body, bulk->n);
     buf_put_sized(&body, bytes.data, bytes.len);
     buf_put(&body, bulk->body.data, bulk->body.len);
-    kv_txn_call_init(txn, NULL, TXN_OP_BULK, bulk->group, &call);
+    kv_txn_call_init(txn, NULL, op, bulk->group, &call);
     /* The task's own deadline ends the wait. A call's time counts from the start of the core's
      * turn: it would be over a little earlier, and look like a leader that went. */
     if (task->deadline <= call.deadline_ns)
         call.deadline_ns = 0;
-    call.seq = filling;
+    call.seq = p->bulk_seq;
     call.body = body.data;
     call.body_len = body.len;
     int code = txn_send(task, txn->kv, &call, false, &result, err);
     if (!code && result.status == TXN_UNSURE)
         code = fail_unsure(task, txn, err);
-    if (!code && result.body.len != bulk->n)
+    if (!code && results && result.body.len != bulk->n)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to bulk rows is malformed");
-    for (uint32_t i = 0; i < bulk->n && !code; i++)
+    for (uint32_t i = 0; results && i < bulk->n && !code; i++)
         results[bulk->rows[i]] = result.body.data[i];
     bulk->n = 0;
     buf_reset(&bulk->body);
@@ -65,21 +58,21 @@ static int send_bulk(struct task *task, struct kv_txn *txn, const struct kv_sche
     return code;
 }
 
-static struct bulk *find_bulk(struct bulk *bulks, uint32_t *n, uint32_t group, uint32_t n_rows,
-                              struct arena *arena)
+static struct kv_bulk *find_bulk(struct kv_bulk *bulks, uint32_t *n, uint32_t group,
+                                 uint32_t n_rows, struct arena *arena)
 {
     uint32_t i = 0;
     while (i < *n && bulks[i].group != group)
         i++;
     if (i == *n) {
-        bulks[i] = (struct bulk){.group = group, .rows = arena_array(arena, uint32_t, n_rows)};
+        bulks[i] = (struct kv_bulk){.group = group, .rows = arena_array(arena, uint32_t, n_rows)};
         ++*n;
     }
     return &bulks[i];
 }
 
 static void put_bulk_row(const struct kv_write *write, uint32_t i, uint32_t shard,
-                         struct bulk *bulk)
+                         struct kv_bulk *bulk)
 {
     buf_put_varint(&bulk->body, shard);
     buf_put_sized(&bulk->body, view_data(&write->keys[i]), write->keys[i].len);
@@ -107,21 +100,21 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     if (!p->bulk_seq)
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
     arena_init(&arena, NULL);
-    struct bulk *bulks = arena_array(&arena, struct bulk, schema->n_shards);
+    struct kv_bulk *bulks = arena_array(&arena, struct kv_bulk, schema->n_shards);
     for (uint32_t i = 0; i < write->n_rows && !code; i++) {
         uint32_t shard = kv_schema_shard_of(schema, view_data(&write->keys[i]), write->keys[i].len);
-        struct bulk *bulk =
+        struct kv_bulk *bulk =
             find_bulk(bulks, &n, kv_group_of(txn->kv, schema, shard), write->n_rows, &arena);
         bulk->body.task = task;
         size_t before = bulk->body.len;
         put_bulk_row(write, i, shard, bulk);
         code = kv_check_row_size(bulk->body.len - before, err);
         if (!code && bulk->body.len >= BULK_BYTES)
-            code = send_bulk(task, txn, p->schema, p->bulk_seq, bulk, results, err);
+            code = kv_bulk_send(task, txn, TXN_OP_BULK, p, bulk, results, err);
     }
     for (uint32_t i = 0; i < n; i++) {
         if (!code && bulks[i].n)
-            code = send_bulk(task, txn, p->schema, p->bulk_seq, &bulks[i], results, err);
+            code = kv_bulk_send(task, txn, TXN_OP_BULK, p, &bulks[i], results, err);
         buf_done(&bulks[i].body);
     }
     arena_done(&arena);

@@ -31,6 +31,17 @@ struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
 /* Table locks closed with a sequence number >= since are no longer counted on. */
 void kv_gates_forget(struct kv_txn *txn, uint32_t since);
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode); /* or more */
+/* Bulk rows on their way to one group. */
+struct kv_bulk {
+    uint32_t group;
+    uint32_t n;
+    uint32_t *rows; /* where each has its place in `results` */
+    struct buf body;
+};
+/* Sends them in the present filling, once, and empties `bulk`. op: TXN_OP_BULK, or TXN_OP_COPY
+ * without results. */
+int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct kv_private *p,
+                 struct kv_bulk *bulk, uint8_t *results, struct err *err) MUST_CHECK;
 /* Takes the rows of the present filling back; the storage may be filled again. */
 int kv_bulk_void(struct task *task, struct kv_txn *txn, const struct kv_private *p,
                  struct err *err) MUST_CHECK;

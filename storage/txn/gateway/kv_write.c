@@ -383,7 +383,7 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
 {
     uint32_t *groups = arena_array(arena, uint32_t, schema->n_shards);
     for (uint32_t shard = 0; shard < schema->n_shards; shard++)
-        groups[shard] = place_shard(schema->home, shard, txn->kv->n_data_groups);
+        groups[shard] = kv_group_of(txn->kv, schema, shard);
     schema->groups = groups;
     int code = change_storage(task, txn, LOCK_OP_CREATE, rewritten, schema, err);
     if (code)

@@ -144,6 +144,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
     case TXN_OP_PROPOSE:
         return eval_propose(task, g, call, result, err);
     case TXN_OP_BULK:
+    case TXN_OP_COPY:
         return txn_eval_bulk(task, g, call, result, err);
     case TXN_OP_VOID:
         return txn_eval_void(task, g, call, result, err);

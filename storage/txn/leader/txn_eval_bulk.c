@@ -40,6 +40,18 @@ static int put_bulk_row(struct bulk_serving *s, struct hashmap *seen, struct buf
     return 0;
 }
 
+/* Its keys are those of another storage's rows, each once a filling: nothing is looked up. */
+static void put_copied_row(const struct bulk_serving *s, struct buf *command, struct txn_item item,
+                           uint32_t *n_items)
+{
+    item.storage = s->storage;
+    item.op = item.data_len ? LOCK_OP_PUT : LOCK_OP_DELETE;
+    if (!item.data_len && s->g->kv->faults & TXN_FAULT_COPY_KEEPS_DELETED)
+        return;
+    txn_item_put(command, &item);
+    ++*n_items;
+}
+
 int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err)
 {
@@ -69,6 +81,15 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
         uint16_t shard = (uint16_t)buf_take_varint(&in);
         const uint8_t *key = buf_take_sized(&in, &key_len);
         const uint8_t *data = buf_take_sized(&in, &data_len);
+        if (!in.bad && call->op == TXN_OP_COPY) {
+            struct txn_item item = {.shard = shard,
+                                    .key = key,
+                                    .key_len = (uint32_t)key_len,
+                                    .data = data,
+                                    .data_len = (uint32_t)data_len};
+            put_copied_row(&s, &command, item, &n_items);
+            continue;
+        }
         if (!in.bad)
             code = put_bulk_row(&s, &seen, &command, shard, key, (uint32_t)key_len, data,
                                 (uint32_t)data_len, &n_items, &row, err);

@@ -1,0 +1,125 @@
+#include "server/sql/statement/grow_tables.h"
+
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/system_def.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/ddl/ddl_spread.h"
+#include "server/sql/statement/own_session.h"
+#include "storage/kv_spread.h"
+#include "storage/tablet/store.h"
+
+enum {
+    LOOK_MS = 2000,
+    LOOK_MS_MAX = 3600000, /* twice as long after each look at which something failed */
+    ROOM_PER_BYTE = 3,     /* a second copy, and its compactions */
+    TICK_TABLE = 20,
+};
+
+/* Alone there is nowhere to spread to; with a node missing, others have more urgent work. */
+static bool is_time(const struct store *store)
+{
+    node_set counted = store_nodes_counted(store);
+    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_SPREAD &&
+                node_set_count(counted) > 1 && !store_nodes_leaving(store);
+    for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
+        struct store_report report = store_report_of(store, node);
+        calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
+    }
+    return calm;
+}
+
+static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
+{
+    uint64_t rows, sum, bytes;
+    kv_size_est(kv, r->schema, &rows, &sum);
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        if (x->primary || !x->schema)
+            continue;
+        kv_size_est(kv, x->schema, &rows, &bytes);
+        sum += bytes;
+    }
+    return sum;
+}
+
+static int check_room(struct task *task, const struct sql_node *node, uint64_t bytes,
+                      struct err *err)
+{
+    uint64_t free_bytes, total_bytes;
+    if (fs_free_space(task, node->store_path, &free_bytes, &total_bytes, err))
+        return err->code;
+    if (free_bytes / ROOM_PER_BYTE >= bytes)
+        return 0;
+    return err_set(err, ERR_DISK_FULL, "there is no room for a second copy of the table");
+}
+
+/* *failure: of the statement. */
+static int give_order(struct task *task, struct sql_node *node, const char *schema,
+                      const struct cat_object *table, struct err *failure, struct err *err)
+{
+    struct buf sql = {0};
+    uint16_t ordered = ddl_tablets_ordered(table->relation);
+    buf_put_text(&sql, "ALTER TABLE ");
+    system_def_name(&sql, schema);
+    buf_put_text(&sql, ".");
+    system_def_name(&sql, table->name);
+    if (ordered)
+        buf_printf(&sql, " SET (tablets = %u)", ordered);
+    else
+        buf_put_text(&sql, " RESET (tablets)");
+    int rc = own_session_run_for(task, node, table->db_oid, buf_text(&sql), "0", failure, err);
+    buf_done(&sql);
+    return rc;
+}
+
+static int grow(struct task *task, struct sql_node *node, const struct catalog *catalog,
+                const struct cat_object *table, bool *failed, struct err *err)
+{
+    uint16_t due = ddl_tablets_due(node, table->relation);
+    if (!due)
+        return 0;
+    const struct cat_object *db = catalog_find(catalog, table->db_oid),
+                            *schema = catalog_find(catalog, table->namespace_oid);
+    uint64_t bytes = weigh_table(node->kv, table->relation);
+    struct err failure;
+    if (!db || !schema || temp_is_schema_name(schema->name) || !ddl_is_worth_moving(node, bytes) ||
+        !is_time(node->store))
+        return 0;
+    if (!check_room(task, node, bytes, &failure) &&
+        give_order(task, node, schema->name, table, &failure, err))
+        return err->code;
+    *failed |= failure.code != 0;
+    if (failure.code)
+        log_event(node->log, LOG_WARN, "table_not_spread", LOG_TEXT("database", db->name),
+                  LOG_TEXT("table", table->name), LOG_ERR(&failure));
+    else
+        log_event(node->log, LOG_INFO, "table_spread", LOG_TEXT("database", db->name),
+                  LOG_TEXT("table", table->name), LOG_U64("bytes", bytes), LOG_U64("tablets", due));
+    return 0;
+}
+
+static int look(struct task *task, struct sql_node *node, bool *failed, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    const struct cat_object *obj;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
+        task_tick(task, TICK_TABLE);
+        if (ddl_may_spread(obj))
+            rc = grow(task, node, catalog, obj, failed, err);
+    }
+    catalog_unref(catalog);
+    return rc;
+}
+
+void grow_tables_run(struct task *task, void *arg)
+{
+    struct sql_node *node = arg;
+    struct err err;
+    for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * 1000000, &err);) {
+        bool failed = false;
+        if (is_time(node->store) && look(task, node, &failed, &err))
+            return;
+        ms = !failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
+    }
+}
