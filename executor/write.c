@@ -10,6 +10,18 @@
 
 /* ---- opening ---- */
 
+/* An entry is the same whichever session makes it, though a float's text is not. */
+static int program_open_fixed(struct exec *x, plan_off at, struct program *out, struct err *err)
+{
+    int rc = program_open(x, at, out, err);
+    if (rc || !(out->traits & EXPR_HAS_SETTING))
+        return rc;
+    struct expr_env *env = arena_memdup(&x->arena, &x->expr_env, sizeof *env);
+    env->env = &type_env_default;
+    expr_exec_rebind(out->exec, env);
+    return 0;
+}
+
 static int open_index(struct target *t, const struct plan_target_index *plan,
                       struct target_index *out, struct err *err)
 {
@@ -25,8 +37,8 @@ static int open_index(struct target *t, const struct plan_target_index *plan,
         out->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
     int rc = 0;
     for (uint32_t k = 0; rc == 0 && k < plan->exprs.n; k++)
-        rc = program_open(x, plan_list_get(bytes, plan->exprs, k), &out->exprs[k], err);
-    return rc ? rc : program_open(x, plan->predicate, &out->predicate, err);
+        rc = program_open_fixed(x, plan_list_get(bytes, plan->exprs, k), &out->exprs[k], err);
+    return rc ? rc : program_open_fixed(x, plan->predicate, &out->predicate, err);
 }
 
 int target_open(struct exec *x, plan_off at, struct target *out, struct err *err)
@@ -140,31 +152,6 @@ static int report_check(struct target *t, struct batch *rows, uint32_t row, cons
     return err->code;
 }
 
-/* "(a, b)=(1, 2)" of an index's own key columns. */
-static void put_key_text(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
-                         struct buf *out)
-{
-    const struct target_index *x = &t->indexes[index];
-    uint32_t n = x->plan->n_unique < x->plan->key.n ? x->plan->n_unique : x->plan->key.n;
-    buf_put_text(out, "(");
-    for (uint32_t k = 0; k < n; k++) {
-        bool expr = x->parts[k]->column >= PLAN_EXPR_PART;
-        buf_printf(out, "%s%s", k ? ", " : "",
-                   expr ? "expression" : target_column(t, x->parts[k]->column));
-    }
-    buf_put_text(out, ")=(");
-    for (uint32_t k = 0; k < n; k++) {
-        buf_put_text(out, k ? ", " : "");
-        if (x->parts[k]->column >= PLAN_EXPR_PART) {
-            buf_put_text(out, "?");
-            continue;
-        }
-        struct datum d = vec_datum(&rows->cols[x->parts[k]->column], row);
-        target_put_value(t, x->parts[k]->type_oid, &d, out);
-    }
-    buf_put_text(out, ")");
-}
-
 int target_duplicate(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
                      struct err *err)
 {
@@ -172,7 +159,7 @@ int target_duplicate(struct target *t, uint32_t index, struct batch *rows, uint3
     struct buf text;
     buf_init(&text);
     t->failed_row = row;
-    put_key_text(t, index, rows, row, &text);
+    target_key_text(t, index, rows, row, &text);
     err_set(err, ERR_UNIQUE_VIOLATION, "duplicate key value violates unique constraint \"%s\"",
             name);
     err_detail(err, "Key %s already exists.", buf_text(&text));
@@ -240,53 +227,22 @@ int target_complete(struct target *t, struct batch *rows, struct err *err)
 
 /* ---- keys and values ---- */
 
-int target_keys(struct target *t, uint32_t index, struct batch *rows, struct bytes_view *keys,
-                bool *skip, struct arena *arena, struct err *err)
+struct batch *target_full_rows(struct target *t, const struct batch *in)
 {
-    struct target_index *x = &t->indexes[index];
-    uint32_t n = rows->n_rows, n_parts = x->plan->key.n;
-    struct vec *exprs = arena_array(arena, struct vec, x->plan->exprs.n + 1);
-    int rc = 0;
-    for (uint32_t k = 0; rc == 0 && k < x->plan->exprs.n; k++) {
-        uint32_t n_ok;
-        if (x->exprs[k].exec && n)
-            rc = expr_eval(t->x->env.task, x->exprs[k].exec, rows, n, &exprs[k], arena, &n_ok, err);
-    }
-    if (skip)
-        memset(skip, 0, n * sizeof *skip);
-    if (rc == 0 && x->predicate.exec && skip) {
-        struct batch view = *rows;
-        uint32_t seen, at = 0;
-        rc = program_filter(t->x, &x->predicate, &view, BATCH_ROWS, &seen, err);
-        for (uint32_t i = 0; rc == 0 && i < n; i++) {
-            skip[i] = at >= view.n_sel || view.sel[at] != i;
-            at += !skip[i];
-        }
-    }
-    struct buf key;
-    buf_init(&key);
-    for (uint32_t i = 0; rc == 0 && i < n; i++) {
-        bool null = false;
-        buf_reset(&key);
-        for (uint32_t k = 0; rc == 0 && k < n_parts; k++) {
-            const struct plan_key_part *part = x->parts[k];
-            bool tie = index > 0 && x->plan->unique && k >= x->plan->n_unique;
-            struct datum d = part->column >= PLAN_EXPR_PART
-                                 ? vec_datum(&exprs[part->column - PLAN_EXPR_PART], i)
-                                 : vec_datum(&rows->cols[part->column], i);
-            if (k < x->plan->n_unique)
-                null |= d.null;
-            /* Equal unique keys must collide; rows whose key has a null must not. */
-            if (tie && (!null || x->plan->nulls_not_distinct))
-                rc = key_put_null(&key, part);
-            else
-                rc = key_put(&key, part, &d, err);
-        }
-        keys[i] = view_copy(arena, key.data, (uint32_t)key.len);
-    }
-    buf_done(&key);
-    return rc;
+    struct exec *x = t->x;
+    struct batch *rows = batch_slice(x, in, 0, batch_count(in));
+    if (rows->n_cols >= t->n_row)
+        return rows;
+    struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
+    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
+    vec_alloc(&cols[t->n_row - 1], PHYS_INT64, rows->n_rows, rows->arena);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)x->env.row_id(x->env.row_id_ctx);
+    rows->cols = cols;
+    rows->n_cols = t->n_row;
+    return rows;
 }
+
 
 int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,
                   struct arena *arena, struct err *err)
@@ -350,25 +306,26 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
     struct exec *x = t->x;
     const struct target_index *ix = &t->indexes[index];
     uint32_t n = rows->n_rows, kept = 0;
+    memset(results, KV_ROW_OK, n);
+    if (ix->plan->items.n)
+        return target_write_items(t, index, op, rows, pick, bulk, err);
     struct bytes_view *keys = arena_array(arena, struct bytes_view, n + 1);
-    bool *skip = arena_array(arena, bool, n + 1);
     uint32_t *idx = arena_array(arena, uint32_t, n + 1);
     struct bytes_view *moved = moved_to ? arena_array(arena, struct bytes_view, n + 1) : NULL;
     struct vec *columns = NULL;
-    int rc = target_keys(t, index, rows, keys, skip, arena, err);
+    int rc = target_keys(t, index, rows, pick, keys, arena, err);
     if (rc == 0 && (op == KV_INSERT || op == KV_PUT))
         rc = target_values(t, index, rows, &columns, arena, err);
     if (rc)
         return rc;
     for (uint32_t i = 0; i < n; i++) {
-        if (skip[i] || (pick && !pick[i]))
+        if (keys[i].len == 0)
             continue;
         keys[kept] = keys[i];
         if (moved)
             moved[kept] = moved_to[i];
         idx[kept++] = i;
     }
-    memset(results, KV_ROW_OK, n);
     if (kept == 0)
         return 0;
     if (columns && kept != n)

@@ -9,6 +9,7 @@
 #define CAIRN_EXECUTOR_WRITE_INT_H
 
 #include "executor/exec_int.h"
+#include "types/index/item.h"
 
 struct target_index {
     const struct plan_target_index *plan;
@@ -33,10 +34,39 @@ int target_open(struct exec *x, plan_off at, struct target *out, struct err *err
 /* rows: n dense rows of the full row. Computes their generated columns, then reports the first row
  * that breaks a constraint of its own. */
 int target_complete(struct target *t, struct batch *rows, struct err *err);
-/* Key bytes of each row in an index; skip[i] set where the predicate leaves the row out (skip may
- * be NULL). */
-int target_keys(struct target *t, uint32_t index, struct batch *rows, struct bytes_view *keys,
-                bool *skip, struct arena *arena, struct err *err);
+/* A dense copy; the hidden row id is made here if it is missing. */
+struct batch *target_full_rows(struct target *t, const struct batch *in);
+
+/* write_key.c. Everywhere `pick` says which rows are meant; NULL: all. */
+/* The rows that belong into an index, and what its expressions give for them. */
+struct index_input {
+    const uint16_t *rows;
+    uint32_t n;
+    struct vec *exprs; /* by key position */
+};
+int target_compute(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                   struct index_input *out, struct arena *arena, struct err *err);
+struct datum target_key_value(const struct plan_key_part *part, const struct batch *rows,
+                              const struct index_input *in, uint32_t row);
+/* Key bytes of each row in an ordered index; empty where the row has no entry. */
+int target_keys(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                struct bytes_view *keys, struct arena *arena, struct err *err);
+/* "(a, lower(b))=(1, x)" of its own key parts. */
+void target_key_text(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
+                     struct buf *out);
+
+/* write_item.c: inverted indexes. Lists hold the keys of entries. */
+int target_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                   struct item_list *out, struct err *err);
+int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                         const struct item_list *entries, struct err *err);
+int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
+                       const bool *pick, bool bulk, struct err *err);
+/* Adds the entries that only the old rows have, and those that only the new ones have. */
+int target_compare_items(struct target *t, uint32_t index, struct batch *old,
+                         struct batch *new_rows, const bool *pick, struct item_list *gone,
+                         struct item_list *added, struct err *err);
+
 /* Stored value vectors of an index's value columns for all rows. */
 int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,
                   struct arena *arena, struct err *err);
@@ -61,6 +91,10 @@ int target_replace(struct target *t, struct batch *old, struct batch *new_rows, 
 int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
                        struct err *err);
 int target_remove(struct target *t, struct batch *old, struct err *err);
+/* A unique index that is still being filled may have a newer row's entry under a key that an old
+ * row has as well. *own: [n] whose entries are the rows' own; NULL: all are. */
+int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                       bool **own, struct arena *arena, struct err *err);
 /* Stable column id of each full-row position. */
 uint32_t *target_ids(struct target *t);
 /* The row a key of an index leads to: its newest version, locked (enum kv_lock_mode; KEY SHARE does

@@ -82,10 +82,8 @@ static int follow_index(struct target *t, uint32_t index, const struct bytes_vie
     return rc;
 }
 
-/* A unique index that is still being filled may have a newer row's entry under a key that an old
- * row has as well. *own: [n] whose entries are the rows' own; NULL: all are. */
-static int find_own_entries(struct target *t, uint32_t index, struct batch *rows, bool **own,
-                            struct arena *arena, struct err *err)
+int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                       bool **own, struct arena *arena, struct err *err)
 {
     uint32_t n = rows->n_rows;
     *own = NULL;
@@ -93,15 +91,14 @@ static int find_own_entries(struct target *t, uint32_t index, struct batch *rows
         return 0;
     struct bytes_view *entries = arena_array(arena, struct bytes_view, n + 1),
                       *keys = arena_array(arena, struct bytes_view, n + 1);
-    bool *skip = arena_array(arena, bool, n + 1);
     *own = arena_array(arena, bool, n + 1);
-    int rc = target_keys(t, index, rows, entries, skip, arena, err);
+    int rc = target_keys(t, index, rows, pick, entries, arena, err);
     if (rc == 0)
-        rc = target_keys(t, 0, rows, keys, NULL, arena, err);
+        rc = target_keys(t, 0, rows, pick, keys, arena, err);
     for (uint32_t i = 0; rc == 0 && i < n; i++) {
         struct buf key = {0};
         bool found = false;
-        if (!skip[i])
+        if (entries[i].len)
             rc = follow_index(t, index, &entries[i], &key, &found, err);
         (*own)[i] =
             found && key.len == keys[i].len && memcmp(key.data, view_data(&keys[i]), key.len) == 0;
@@ -115,7 +112,22 @@ static int find_own_entries(struct target *t, uint32_t index, struct batch *rows
 struct index_change {
     bool *moves, *puts, *was, *is;
     struct bytes_view *new_keys;
+    struct item_list gone, added; /* entries of an inverted index */
 };
+
+/* Rows whose entries are worth computing: something that they are made of has changed. */
+static const bool *pick_changed(struct target *t, uint32_t x, const struct batch *old,
+                                const struct batch *new_rows, struct arena *arena)
+{
+    struct plan_list inputs = t->indexes[x].plan->inputs;
+    bool *pick = inputs.n ? arena_array(arena, bool, old->n_rows + 1) : NULL;
+    for (uint32_t c = 0; c < inputs.n; c++) {
+        uint32_t at = plan_list_get(&t->x->plan->plan, inputs, c);
+        for (uint32_t i = 0; i < old->n_rows; i++)
+            pick[i] = pick[i] || !same_value(&old->cols[at], &new_rows->cols[at], i);
+    }
+    return pick;
+}
 
 /* Which rows change their key in the index, and which only other columns it stores. */
 static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct batch *new_rows,
@@ -124,17 +136,22 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
     const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = old->n_rows;
     struct bytes_view *old_keys = arena_array(arena, struct bytes_view, n + 1);
-    bool *skip_old = arena_array(arena, bool, n + 1), *skip_new = arena_array(arena, bool, n + 1);
-    int rc = target_keys(t, x, old, old_keys, skip_old, arena, err);
+    const bool *pick = pick_changed(t, x, old, new_rows, arena);
+    const struct plan_target_index *ix = t->indexes[x].plan;
+    c->gone.arena = c->added.arena = arena;
+    if (ix->items.n)
+        return target_compare_items(t, x, old, new_rows, pick, &c->gone, &c->added, err);
+    int rc = target_keys(t, x, old, pick, old_keys, arena, err);
     if (rc == 0)
-        rc = target_keys(t, x, new_rows, c->new_keys, skip_new, arena, err);
+        rc = target_keys(t, x, new_rows, pick, c->new_keys, arena, err);
     if (rc)
         return rc;
-    const struct plan_target_index *ix = t->indexes[x].plan;
     for (uint32_t i = 0; i < n; i++) {
-        c->moves[i] = skip_old[i] || skip_new[i] || !view_equal(&old_keys[i], &c->new_keys[i]);
-        c->was[i] = c->moves[i] && !skip_old[i];
-        c->is[i] = c->moves[i] && !skip_new[i];
+        if (!old_keys[i].len && !c->new_keys[i].len)
+            continue;
+        c->moves[i] = !view_equal(&old_keys[i], &c->new_keys[i]);
+        c->was[i] = c->moves[i] && old_keys[i].len;
+        c->is[i] = c->moves[i] && c->new_keys[i].len;
         c->puts[i] = false;
         for (uint32_t v = 0; !c->moves[i] && v < ix->values.n && !c->puts[i]; v++) {
             uint32_t at = plan_list_get(bytes, ix->values, v);
@@ -146,7 +163,7 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
             c->puts[i] = true;
     }
     bool *own;
-    rc = find_own_entries(t, x, old, &own, arena, err);
+    rc = target_own_entries(t, x, old, pick, &own, arena, err);
     for (uint32_t i = 0; rc == 0 && own && i < n; i++) {
         c->was[i] &= own[i];
         c->is[i] |= c->puts[i] && !own[i]; /* as if it were new there */
@@ -179,8 +196,10 @@ static int delete_old(struct target *t, struct batch *old, struct index_change *
     uint8_t *results = arena_array(arena, uint8_t, old->n_rows + 1);
     int rc = 0;
     for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++)
-        rc = target_write(t, x, KV_DELETE, old, changes[x].was, results, false,
-                          x == 0 ? changes[x].new_keys : NULL, arena, err);
+        rc = changes[x].gone.n
+                 ? target_write_entries(t, x, KV_DELETE, false, &changes[x].gone, err)
+                 : target_write(t, x, KV_DELETE, old, changes[x].was, results, false,
+                                x == 0 ? changes[x].new_keys : NULL, arena, err);
     return rc;
 }
 
@@ -191,7 +210,9 @@ static int insert_new(struct target *t, struct batch *new_rows, struct index_cha
     int rc = 0;
     for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
         struct index_change *c = &changes[x];
-        rc = target_write(t, x, KV_PUT, new_rows, c->puts, results, false, NULL, arena, err);
+        rc = c->added.n
+                 ? target_write_entries(t, x, KV_PUT, false, &c->added, err)
+                 : target_write(t, x, KV_PUT, new_rows, c->puts, results, false, NULL, arena, err);
         if (rc == 0)
             rc = target_write(t, x, t->indexes[x].plan->unique ? KV_INSERT : KV_PUT, new_rows,
                               c->is, results, false, NULL, arena, err);
@@ -242,7 +263,7 @@ int target_remove(struct target *t, struct batch *old, struct err *err)
     int rc = 0;
     for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
         bool *own;
-        rc = find_own_entries(t, x, old, &own, &arena, err);
+        rc = target_own_entries(t, x, old, NULL, &own, &arena, err);
         if (rc == 0)
             rc = target_write(t, x, KV_DELETE, old, own, results, false, NULL, &arena, err);
     }

@@ -24,24 +24,6 @@ struct insert_op {
     uint32_t *order;
 };
 
-/* The full row, the hidden row id made here. */
-static struct batch *full_rows(struct insert_op *ins, struct batch *in)
-{
-    struct exec *x = ins->op.x;
-    struct target *t = &ins->target;
-    struct batch *rows = batch_slice(x, in, 0, batch_count(in));
-    if (!t->plan->hidden_rowid)
-        return rows;
-    struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
-    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
-    vec_alloc(&cols[t->n_row - 1], PHYS_INT64, rows->n_rows, rows->arena);
-    for (uint32_t i = 0; i < rows->n_rows; i++)
-        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)x->env.row_id(x->env.row_id_ctx);
-    rows->cols = cols;
-    rows->n_cols = t->n_row;
-    return rows;
-}
-
 static bool is_arbiter(const struct insert_op *ins, uint32_t index)
 {
     const struct plan *bytes = &ins->op.x->plan->plan;
@@ -125,7 +107,7 @@ static int is_order_lost(struct insert_op *ins, struct batch *rows, const bool *
         }
         if (!here || !later)
             continue;
-        int rc = target_keys(t, ins->order[at], rows, keys, NULL, rows->arena, err);
+        int rc = target_keys(t, ins->order[at], rows, NULL, keys, rows->arena, err);
         if (rc)
             return rc;
         for (uint32_t i = 0; i < n && !*lost; i++)
@@ -280,7 +262,7 @@ static int fetch_existing(struct insert_op *ins, struct batch *rows, uint32_t ro
     struct batch *one = take_row(ins, rows, row), *found = NULL;
     *out = NULL;
     struct bytes_view k;
-    int rc = target_keys(t, index, one, &k, NULL, one->arena, err);
+    int rc = target_keys(t, index, one, NULL, &k, one->arena, err);
     if (rc == 0)
         rc = target_fetch(t, index, &k, ins->lock, &found, key, err);
     batch_destroy(one);
@@ -295,7 +277,7 @@ static int touch_rows(struct insert_op *ins, const struct batch *written, struct
 {
     struct batch *rows = batch_slice(ins->op.x, written, 0, batch_count(written));
     struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
-    int rc = target_keys(&ins->target, 0, rows, keys, NULL, rows->arena, err);
+    int rc = target_keys(&ins->target, 0, rows, NULL, keys, rows->arena, err);
     for (uint32_t i = 0; rc == 0 && i < rows->n_rows; i++)
         (void)touch_key(ins, keys[i], rows->arena);
     batch_destroy(rows);
@@ -330,7 +312,7 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
 {
     struct exec *x = ins->op.x;
     struct target *t = &ins->target;
-    struct batch *rows = full_rows(ins, in);
+    struct batch *rows = target_full_rows(t, in);
     uint32_t n = rows->n_rows, kept = 0;
     bool *live = arena_array(rows->arena, bool, n + 1);
     uint32_t *conflict = arena_array(rows->arena, uint32_t, n + 1);
@@ -444,7 +426,8 @@ static uint8_t choose_lock(const struct insert_op *ins)
     const struct target *t = &ins->target;
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         const struct target_index *index = &t->indexes[i];
-        for (uint32_t k = 0; index->plan->unique && k < index->plan->key.n; k++)
+        bool is_key = index->plan->unique && !index->plan->inputs.n;
+        for (uint32_t k = 0; is_key && k < index->plan->key.n; k++)
             if (sets_column(ins, index->parts[k]->column))
                 return KV_LOCK_UPDATE;
     }

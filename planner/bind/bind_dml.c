@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_index.h"
 #include "planner/bind/binder.h"
 
 enum { FUNC_NEXTVAL = 1574 };
@@ -320,67 +321,12 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
     return 0;
 }
 
-static bool index_matches(const struct cat_index *x, const int32_t *attnums, uint32_t n)
-{
-    if (!x->unique || !x->valid || x->n_keys != n || x->predicate)
-        return false;
-    for (uint32_t i = 0; i < n; i++) {
-        bool found = false;
-        for (uint32_t k = 0; k < x->n_keys; k++)
-            found |= x->keys[k].attnum == attnums[i] && attnums[i] != 0;
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
-static int find_arbiters(struct binder *b, const struct scope *s, const struct rel *target,
-                         const struct ast_on_conflict *c, struct on_conflict *out, struct err *err)
-{
-    const struct cat_relation *r = target->object->relation;
-    out->arbiters = arena_array(b->arena, uint32_t, r->n_indexes + 1);
-    if (c->constraint) {
-        for (uint32_t i = 0; i < r->n_indexes; i++)
-            if (r->indexes[i].constraint_oid && strcmp(r->indexes[i].name, c->constraint) == 0)
-                out->arbiters[out->n_arbiters++] = i;
-        if (out->n_arbiters)
-            return 0;
-        err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" for table \"%s\" does not exist",
-                c->constraint, target->object->name);
-        return bind_error(b, &c->node, err);
-    }
-    uint32_t n = ast_count(c->index_elems);
-    if (n == 0)
-        return 0;
-    int32_t *attnums = arena_array(b->arena, int32_t, n);
-    for (uint32_t i = 0; i < n; i++) {
-        const struct ast_index_elem *e = ast_to(index_elem, c->index_elems->items[i]);
-        if (!e->name)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "inferring an ON CONFLICT index by an expression is not supported");
-        const struct cat_column *col = cat_column_named(r, e->name);
-        if (!col)
-            return scope_no_column(b, s, NULL, e->name, &e->node, err);
-        attnums[i] = col->attnum;
-    }
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (index_matches(&r->indexes[i], attnums, n))
-            out->arbiters[out->n_arbiters++] = i;
-    if (out->n_arbiters == 0) {
-        err_set(
-            err, ERR_INVALID_COLUMN_REFERENCE,
-            "there is no unique or exclusion constraint matching the ON CONFLICT specification");
-        return bind_error(b, &c->node, err);
-    }
-    return 0;
-}
-
 static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
                             const struct ast_on_conflict *c, struct rel *target, struct err *err)
 {
     struct on_conflict *out = q->conflict = arena_new(b->arena, struct on_conflict);
     out->action = c->action == AST_CONFLICT_NOTHING ? PLAN_CONFLICT_NOTHING : PLAN_CONFLICT_UPDATE;
-    int rc = find_arbiters(b, s, target, c, out, err);
+    int rc = bind_arbiters(b, s, target, c, out, err);
     if (rc || c->action == AST_CONFLICT_NOTHING)
         return rc;
     if (out->n_arbiters == 0) {

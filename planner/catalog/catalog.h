@@ -90,7 +90,16 @@ struct cat_key_part {
     int32_t typmod;
     uint32_t collation;
     uint32_t opclass; /* 0: the type's default one */
+    const char *options; /* of the class, "siglen=32"; NULL = none */
+    uint32_t oper; /* of an exclusion constraint or a deferrable key, by which rows conflict */
     bool desc, nulls_first;
+};
+
+/* What an index's storage holds (physical.h). Stored. */
+enum index_form {
+    INDEX_ORDERED,  /* an entry a row, by its keys */
+    INDEX_INVERTED, /* an entry for each item of its keys (types/index/item.h) */
+    INDEX_EMPTY,    /* brin: nothing, for every block of the table knows its columns' bounds */
 };
 
 struct cat_index {
@@ -99,6 +108,10 @@ struct cat_index {
     uint32_t constraint_oid;
     storage_id storage;
     bool primary, unique, nulls_not_distinct, valid;
+    uint8_t form;    /* enum index_form */
+    uint32_t method; /* pg_am; 0: btree */
+    uint32_t n_options;
+    const char **options; /* "fillfactor=70" */
     uint32_t n_keys;
     struct cat_key_part *keys;
     uint32_t n_include;
@@ -110,7 +123,7 @@ struct cat_index {
 struct cat_constraint {
     uint32_t oid;
     const char *name;
-    char kind; /* 'p' 'u' 'c' 'f' */
+    char kind; /* 'p' 'u' 'c' 'f' 'x' */
     uint32_t n_columns;
     int32_t *columns;
     const char *check_expr; /* bound text */
@@ -118,6 +131,8 @@ struct cat_constraint {
     uint32_t ref_table;
     uint32_t n_ref_columns;
     int32_t *ref_columns;
+    uint32_t n_set_columns;
+    int32_t *set_columns; /* ON DELETE SET NULL or SET DEFAULT changes only these; none = all */
     char match, on_update, on_delete; /* as pg_constraint has them */
     bool deferrable, initially_deferred, validated;
 };

@@ -113,7 +113,13 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
         k->typmod = x->keys[i].typmod;
         k->collation = x->keys[i].collation;
         k->opclass = x->keys[i].opclass;
+        k->options = text_out(x->keys[i].options);
+        k->oper = x->keys[i].oper;
     }
+    out->method = x->method;
+    out->form = x->form;
+    out->n_options = x->n_options;
+    out->options = (char **)x->options;
     out->n_include = x->n_include;
     out->include = x->include;
     out->predicate = text_out(x->predicate);
@@ -135,7 +141,13 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .n_include = (uint32_t)x->n_include,
         .include = arena_memdup(arena, x->include, x->n_include * sizeof *x->include),
         .predicate = text_in(arena, x->predicate),
+        .method = x->method,
+        .form = (uint8_t)x->form,
+        .n_options = (uint32_t)x->n_options,
+        .options = arena_array(arena, const char *, x->n_options),
     };
+    for (size_t i = 0; i < x->n_options; i++)
+        out->options[i] = arena_strdup(arena, x->options[i]);
     out->keys = arena_array(arena, struct cat_key_part, x->n_keys);
     for (size_t i = 0; i < x->n_keys; i++)
         out->keys[i] = (struct cat_key_part){
@@ -145,6 +157,8 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
             .typmod = x->keys[i]->typmod,
             .collation = x->keys[i]->collation,
             .opclass = x->keys[i]->opclass,
+            .options = text_in(arena, x->keys[i]->options),
+            .oper = x->keys[i]->oper,
             .desc = x->keys[i]->desc,
             .nulls_first = x->keys[i]->nulls_first,
         };
@@ -185,6 +199,8 @@ static void constraint_out(struct arena *arena, const struct cat_constraint *c, 
     out->ref_table = c->ref_table;
     out->n_ref_columns = c->n_ref_columns;
     out->ref_columns = c->ref_columns;
+    out->n_set_columns = c->n_set_columns;
+    out->set_columns = c->set_columns;
     out->match = char_out(arena, c->match);
     out->on_update = char_out(arena, c->on_update);
     out->on_delete = char_out(arena, c->on_delete);
@@ -207,6 +223,8 @@ static void constraint_in(struct arena *arena, const pb_constraint *c, struct ca
         .n_ref_columns = (uint32_t)c->n_ref_columns,
         .ref_columns =
             arena_memdup(arena, c->ref_columns, c->n_ref_columns * sizeof *c->ref_columns),
+        .n_set_columns = (uint32_t)c->n_set_columns,
+        .set_columns = arena_memdup(arena, c->set_columns, c->n_set_columns * sizeof(int32_t)),
         .match = c->match[0],
         .on_update = c->on_update[0],
         .on_delete = c->on_delete[0],

@@ -31,6 +31,10 @@ static struct phys_part make_part(const struct cat_key_part *k, const struct cat
 static uint32_t own_parts(const struct cat_relation *r, const struct cat_index *x,
                           struct phys_part *parts)
 {
+    if (x->form != INDEX_ORDERED) {
+        parts[0] = make_part(&(struct cat_key_part){.type_oid = TYPE_BYTEA, .typmod = -1}, NULL, 0);
+        return 1;
+    }
     for (uint32_t i = 0; i < x->n_keys; i++)
         parts[i] = make_part(&x->keys[i],
                              x->keys[i].attnum ? cat_column_at(r, x->keys[i].attnum) : NULL, i);
@@ -144,6 +148,7 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
 {
     struct phys_part *parts;
     bool table = !index || index->primary;
+    bool ordered = !table && index->form == INDEX_ORDERED;
     uint32_t n_parts = phys_key(r, index, arena, &parts);
     struct columns c = {
         arena_array(arena, struct kv_column,
@@ -154,10 +159,10 @@ struct kv_schema *phys_schema(const struct cat_relation *r, const struct cat_ind
     for (uint32_t i = 0; table && i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             add_attribute(&c, r, r->columns[i].attnum, true);
-    for (uint32_t i = 0; !table && i < n_parts; i++)
+    for (uint32_t i = 0; ordered && i < n_parts; i++)
         if (parts[i].attnum && (parts[i].opaque || parts[i].tie))
             add_attribute(&c, r, parts[i].attnum, false);
-    for (uint32_t i = 0; !table && i < index->n_include; i++)
+    for (uint32_t i = 0; ordered && i < index->n_include; i++)
         add_attribute(&c, r, index->include[i], false);
     struct kv_schema *s = arena_new(arena, struct kv_schema);
     s->id = id;

@@ -7,7 +7,8 @@
  * attnum; in a plain index the trailing parts are the columns themselves. Key forms (types/type): a
  * plain part is the column itself; an opaque part is a BYTES column CATALOG_OPAQUE + part beside
  * the value column that keeps the original (id = attnum; expressions keep none). An expression's
- * plain part has id CATALOG_EXPR + part.
+ * plain part has id CATALOG_EXPR + part. An inverted index has one such part, the item, then the
+ * table's key, and no value columns (executor/item_key.h).
  *
  * Both the planner (which columns an index covers) and DDL (what to create) ask here; nothing else
  * knows the ids.

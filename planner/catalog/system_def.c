@@ -1,11 +1,11 @@
 #include "planner/catalog/system_def.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/index_kind.h"
 #include "types/func/func.h"
 
 void system_def_name(struct buf *out, const char *name)
@@ -41,7 +41,7 @@ static bool is_operator(const struct ast_node *tree)
 }
 
 static int print_expr(const struct catalog_view *view, const char *bound, uint32_t table_oid,
-                      struct buf *out, bool *plain_call, struct err *err)
+                      bool pretty, struct buf *out, bool *plain_call, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -51,8 +51,8 @@ static int print_expr(const struct catalog_view *view, const char *bound, uint32
     if (!rc)
         rc = parse_expression(sql, strlen(sql), &arena, &tree, err);
     if (!rc) {
-        bool brackets = is_operator(tree);
-        *plain_call = ast_is(func_call, tree);
+        bool brackets = !pretty && is_operator(tree);
+        *plain_call = ast_is(func_call, tree) || ast_is(coalesce_expr, tree);
         buf_put_text(out, brackets ? "(" : "");
         buf_put_text(out, sql);
         buf_put_text(out, brackets ? ")" : "");
@@ -65,7 +65,7 @@ int system_def_expr(const struct catalog_view *view, const char *bound, uint32_t
                     struct buf *out, struct err *err)
 {
     bool plain_call;
-    return print_expr(view, bound, table_oid, out, &plain_call, err);
+    return print_expr(view, bound, table_oid, false, out, &plain_call, err);
 }
 
 static void put_column(const struct cat_object *table, int32_t attnum, struct buf *out)
@@ -83,39 +83,100 @@ static void put_columns(const struct cat_object *table, const int32_t *attnums, 
     }
 }
 
-static int put_key(const struct catalog_view *view, const struct cat_object *table,
-                   const struct cat_key_part *key, bool options, struct buf *out, struct err *err)
+static int put_key_expr(const struct catalog_view *view, const struct cat_object *table,
+                        const struct cat_key_part *key, bool pretty, struct buf *out,
+                        struct err *err)
 {
-    if (key->attnum) {
-        put_column(table, key->attnum, out);
-    } else {
-        struct buf text = {0};
-        bool plain_call;
-        int rc = print_expr(view, key->expr, table->oid, &text, &plain_call, err);
-        if (rc) {
-            buf_done(&text);
-            return rc;
-        }
-        buf_put_text(out, plain_call ? "" : "(");
-        buf_put(out, text.data, text.len);
-        buf_put_text(out, plain_call ? "" : ")");
-        buf_done(&text);
-    }
-    const struct cat_column *column =
-        key->attnum ? cat_column_at(table->relation, key->attnum) : NULL;
-    if (options && column && key->collation && column->collation &&
-        key->collation != column->collation)
+    struct buf text = {0};
+    bool plain_call = false;
+    int rc = print_expr(view, key->expr, table->oid, pretty, &text, &plain_call, err);
+    buf_put_text(out, plain_call ? "" : "(");
+    buf_put(out, text.data, text.len);
+    buf_put_text(out, plain_call ? "" : ")");
+    buf_done(&text);
+    return rc;
+}
+
+int system_def_key(const struct catalog_view *view, const struct cat_object *table,
+                   const struct cat_key_part *key, struct buf *out, struct err *err)
+{
+    if (!key->attnum)
+        return put_key_expr(view, table, key, true, out, err);
+    put_column(table, key->attnum, out);
+    return 0;
+}
+
+/* "name=value" as name='value'. Values are numbers and plain words. */
+static void put_option(const char *option, struct buf *out)
+{
+    const char *value = strchr(option, '=');
+    int len = value ? (int)(value - option) : 0;
+    bool word = value && (strchr("ayn", value[1]) || strcmp(value, "=off") == 0); /* not reserved */
+    buf_printf(out, word ? "%.*s=%s" : "%.*s='%s'", len, option, value ? value + 1 : "");
+}
+
+static void put_key_options(const struct cat_object *table, const struct cat_index *index,
+                            uint32_t k, struct buf *out)
+{
+    const struct cat_key_part *key = &index->keys[k];
+    const struct cat_column *column = cat_column_at(table->relation, key->attnum);
+    const struct type_info *type = type_info(key->type_oid);
+    uint32_t own = column ? column->collation : type ? type->collation : 0;
+    if (key->collation && own && key->collation != own)
         buf_put_text(out, key->collation == 100   ? " COLLATE \"default\""
                           : key->collation == 951 ? " COLLATE \"POSIX\""
                                                   : " COLLATE \"C\"");
-    const struct opclass_info *opclass = opclass_by_oid(key->opclass);
-    if (options && opclass)
-        buf_printf(out, " %s", opclass->name);
-    if (options && key->desc)
+    if (key->opclass || key->options)
+        buf_printf(out, " %s", index_class_name(index, k));
+    if (key->options) {
+        buf_put_text(out, " (");
+        put_option(key->options, out);
+        buf_put_text(out, ")");
+    }
+    if (key->desc)
         buf_put_text(out, key->nulls_first ? " DESC" : " DESC NULLS LAST");
-    else if (options && key->nulls_first)
+    else if (key->nulls_first)
         buf_put_text(out, " NULLS FIRST");
-    return 0;
+}
+
+/* From USING on; as a constraint, with the operators. */
+static int put_index_body(const struct catalog_view *view, const struct cat_object *table,
+                          const struct cat_index *index, bool constraint, struct buf *out,
+                          struct err *err)
+{
+    const struct index_method_info *method = index_method_info(index_method(index));
+    int rc = 0;
+    buf_printf(out, "USING %s (", method ? method->name : "?");
+    for (uint32_t i = 0; i < index->n_keys && !rc; i++) {
+        const struct cat_key_part *key = &index->keys[i];
+        buf_put_text(out, i ? ", " : "");
+        if (key->attnum)
+            put_column(table, key->attnum, out);
+        else
+            rc = put_key_expr(view, table, key, false, out, err);
+        put_key_options(table, index, i, out);
+        if (constraint && oper_info(key->oper))
+            buf_printf(out, " WITH %s", oper_info(key->oper)->name);
+    }
+    buf_put_text(out, ")");
+    if (index->n_include) {
+        buf_put_text(out, " INCLUDE (");
+        put_columns(table, index->include, index->n_include, out);
+        buf_put_text(out, ")");
+    }
+    if (index->nulls_not_distinct)
+        buf_put_text(out, " NULLS NOT DISTINCT");
+    for (uint32_t i = 0; i < index->n_options; i++) {
+        buf_put_text(out, i ? ", " : " WITH (");
+        put_option(index->options[i], out);
+    }
+    buf_put_text(out, index->n_options ? ")" : "");
+    if (rc || !index->predicate)
+        return rc;
+    buf_put_text(out, constraint ? " WHERE (" : " WHERE ");
+    rc = system_def_expr(view, index->predicate, table->oid, out, err);
+    buf_put_text(out, constraint ? ")" : "");
+    return rc;
 }
 
 static int put_index_column(const struct catalog_view *view, const struct cat_object *table,
@@ -123,7 +184,7 @@ static int put_index_column(const struct catalog_view *view, const struct cat_ob
                             struct err *err)
 {
     if (at < index->n_keys)
-        return put_key(view, table, &index->keys[at], false, out, err);
+        return system_def_key(view, table, &index->keys[at], out, err);
     if (at < index->n_keys + index->n_include)
         put_column(table, index->include[at - index->n_keys], out);
     return 0;
@@ -135,29 +196,13 @@ int system_def_index(const struct catalog_view *view, const struct cat_object *t
 {
     if (column > 0)
         return put_index_column(view, table, index, (uint32_t)column - 1, out, err);
-    buf_printf(out, "CREATE %sINDEX ", index->unique ? "UNIQUE " : "");
+    buf_printf(out, "CREATE %sINDEX ",
+               index_is_unique(table->relation, index) ? "UNIQUE " : "");
     system_def_name(out, index->name);
     buf_put_text(out, " ON ");
     system_def_relation(view, table, qualify, out);
-    buf_put_text(out, " USING btree (");
-    for (uint32_t i = 0; i < index->n_keys; i++) {
-        buf_put_text(out, i ? ", " : "");
-        int rc = put_key(view, table, &index->keys[i], true, out, err);
-        if (rc)
-            return rc;
-    }
-    buf_put_text(out, ")");
-    if (index->n_include) {
-        buf_put_text(out, " INCLUDE (");
-        put_columns(table, index->include, index->n_include, out);
-        buf_put_text(out, ")");
-    }
-    if (index->nulls_not_distinct)
-        buf_put_text(out, " NULLS NOT DISTINCT");
-    if (!index->predicate)
-        return 0;
-    buf_put_text(out, " WHERE ");
-    return system_def_expr(view, index->predicate, table->oid, out, err);
+    buf_put_text(out, " ");
+    return put_index_body(view, table, index, false, out, err);
 }
 
 static const char *action_of(char code)
@@ -195,6 +240,11 @@ static void put_foreign_key(const struct catalog_view *view, const struct cat_ob
         buf_printf(out, " ON UPDATE %s", action_of(c->on_update));
     if (action_of(c->on_delete))
         buf_printf(out, " ON DELETE %s", action_of(c->on_delete));
+    if (c->n_set_columns) {
+        buf_put_text(out, " (");
+        put_columns(table, c->set_columns, c->n_set_columns, out);
+        buf_put_text(out, ")");
+    }
 }
 
 static const struct cat_index *index_of(const struct cat_object *table, uint32_t oid)
@@ -220,6 +270,11 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
             put_columns(table, index->include, index->n_include, out);
             buf_put_text(out, ")");
         }
+    } else if (c->kind == 'x' && index) {
+        buf_put_text(out, "EXCLUDE ");
+        int rc = put_index_body(view, table, index, true, out, err);
+        if (rc)
+            return rc;
     } else if (c->kind == 'f') {
         put_foreign_key(view, table, c, out);
     } else if (c->kind == 'c') {
@@ -247,24 +302,4 @@ int system_def_view(const struct catalog_view *view, const struct cat_object *ob
         buf_printf(out, " %s;", sql);
     arena_done(&arena);
     return rc;
-}
-
-void system_def_index_column(const struct cat_object *table, const struct cat_index *index,
-                             uint32_t at, struct buf *out)
-{
-    int32_t attnum =
-        at < index->n_keys ? index->keys[at].attnum : index->include[at - index->n_keys];
-    if (attnum) {
-        const struct cat_column *c = cat_column_at(table->relation, attnum);
-        buf_put_text(out, c ? c->name : "?");
-        return;
-    }
-    const char *e = index->keys[at].expr;
-    size_t n = 0;
-    while (isalnum((unsigned char)e[n]) || e[n] == '_')
-        n++;
-    if (n && e[n] == '(')
-        buf_put(out, e, n);
-    else
-        buf_put_text(out, "expr");
 }

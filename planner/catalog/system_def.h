@@ -28,8 +28,8 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
 /* " SELECT ...;" */
 int system_def_view(const struct catalog_view *view, const struct cat_object *obj, struct buf *out,
                     struct err *err) MUST_CHECK;
-/* The name of an index's column, as pg_attribute has it. */
-void system_def_index_column(const struct cat_object *table, const struct cat_index *index,
-                             uint32_t at, struct buf *out);
+/* A key of an index as errors name it: the column, or the expression. */
+int system_def_key(const struct catalog_view *view, const struct cat_object *table,
+                   const struct cat_key_part *key, struct buf *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -6,10 +6,11 @@
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/agg.h"
 #include "types/func/func.h"
+#include "types/index/index_class.h"
 #include "types/type/range.h"
 #include "types/type/type.h"
 
-enum { LANGUAGE_INTERNAL = 12, LANGUAGE_PLPGSQL = 15, AM_BTREE = 403, AM_HASH = 405 };
+enum { LANGUAGE_INTERNAL = 12, LANGUAGE_PLPGSQL = 15, AM_HASH = 405 };
 
 void make_pg_type(struct system_rows *rows)
 {
@@ -129,24 +130,43 @@ void make_pg_range(struct system_rows *rows)
         system_row_int(rows, "rngtypid", t->range);
         system_row_int(rows, "rngsubtype", t->subtype);
         system_row_int(rows, "rngmultitypid", t->multirange);
-        system_row_int(rows, "rngsubopc", opclass_default(AM_BTREE, t->subtype)->oid);
+        system_row_int(rows, "rngsubopc", opclass_default(INDEX_BTREE, t->subtype)->oid);
     }
+}
+
+static void add_opclass(struct system_rows *rows, const struct opclass_info *o)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", o->oid);
+    system_row_int(rows, "opcmethod", o->method);
+    system_row_text(rows, "opcname", o->name);
+    system_row_int(rows, "opcnamespace", OID_PG_CATALOG);
+    system_row_int(rows, "opcowner", OID_ROLE_CAIRN);
+    system_row_int(rows, "opcfamily", o->family);
+    system_row_int(rows, "opcintype", o->type);
+    system_row_bool(rows, "opcdefault", o->is_default);
+}
+
+static struct opclass_info show_item_class(const struct item_class *c)
+{
+    return (struct opclass_info){.oid = c->oid,
+                                 .name = c->name,
+                                 .family = c->family,
+                                 .method = c->method,
+                                 .type = c->type,
+                                 .is_default = c->is_default};
 }
 
 void make_pg_opclass(struct system_rows *rows)
 {
     uint32_t n;
     const struct opclass_info *o = opclass_table(&n);
-    for (uint32_t i = 0; i < n; i++, o++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", o->oid);
-        system_row_int(rows, "opcmethod", o->method);
-        system_row_text(rows, "opcname", o->name);
-        system_row_int(rows, "opcnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "opcowner", OID_ROLE_CAIRN);
-        system_row_int(rows, "opcfamily", o->family);
-        system_row_int(rows, "opcintype", o->type);
-        system_row_bool(rows, "opcdefault", o->is_default);
+    for (uint32_t i = 0; i < n; i++)
+        add_opclass(rows, &o[i]);
+    const struct item_class *items = item_class_table(&n);
+    for (uint32_t i = 0; i < n; i++) {
+        struct opclass_info shown = show_item_class(&items[i]);
+        add_opclass(rows, &shown);
     }
 }
 
@@ -167,6 +187,16 @@ static const char *family_name(const struct opclass_info *o)
     return o->name;
 }
 
+static void add_family(struct system_rows *rows, const struct opclass_info *o)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", o->family);
+    system_row_int(rows, "opfmethod", o->method);
+    system_row_text(rows, "opfname", family_name(o));
+    system_row_int(rows, "opfnamespace", OID_PG_CATALOG);
+    system_row_int(rows, "opfowner", OID_ROLE_CAIRN);
+}
+
 void make_pg_opfamily(struct system_rows *rows)
 {
     uint32_t n;
@@ -175,14 +205,13 @@ void make_pg_opfamily(struct system_rows *rows)
         bool seen = false;
         for (uint32_t k = 0; k < i && !seen; k++)
             seen = o[k].family == o[i].family;
-        if (seen)
-            continue;
-        system_row_begin(rows);
-        system_row_int(rows, "oid", o[i].family);
-        system_row_int(rows, "opfmethod", o[i].method);
-        system_row_text(rows, "opfname", family_name(&o[i]));
-        system_row_int(rows, "opfnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "opfowner", OID_ROLE_CAIRN);
+        if (!seen)
+            add_family(rows, &o[i]);
+    }
+    const struct item_class *items = item_class_table(&n);
+    for (uint32_t i = 0; i < n; i++) {
+        struct opclass_info shown = show_item_class(&items[i]);
+        add_family(rows, &shown);
     }
 }
 
@@ -248,20 +277,22 @@ void make_pg_aggregate(struct system_rows *rows)
     }
 }
 
+static void add_method(struct system_rows *rows, const struct index_method_info *m, char type)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", m->oid);
+    system_row_text(rows, "amname", m->name);
+    system_row_int(rows, "amhandler", m->handler);
+    system_row_char(rows, "amtype", type);
+}
+
 void make_pg_am(struct system_rows *rows)
 {
-    static const struct {
-        uint32_t oid, handler;
-        const char *name;
-        char type;
-    } methods[] = {{2, 3, "heap", 't'}, {AM_BTREE, 330, "btree", 'i'}, {AM_HASH, 331, "hash", 'i'}};
-    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", methods[i].oid);
-        system_row_text(rows, "amname", methods[i].name);
-        system_row_int(rows, "amhandler", methods[i].handler);
-        system_row_char(rows, "amtype", methods[i].type);
-    }
+    uint32_t n;
+    const struct index_method_info *methods = index_method_table(&n);
+    add_method(rows, &(struct index_method_info){.oid = 2, .handler = 3, .name = "heap"}, 't');
+    for (uint32_t i = 0; i < n; i++)
+        add_method(rows, &methods[i], 'i');
 }
 
 void make_pg_collation(struct system_rows *rows)

@@ -5,6 +5,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_use.h"
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/func.h"
@@ -68,7 +69,9 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_text(rows, "relname", x->name);
     system_row_int(rows, "relnamespace", table->namespace_oid);
     system_row_int(rows, "relowner", table->owner);
-    system_row_int(rows, "relam", AM_BTREE);
+    system_row_int(rows, "relam", index_method(x));
+    if (x->n_options)
+        system_row_texts(rows, "reloptions", x->options, x->n_options);
     system_row_int(rows, "relfilenode", x->oid);
     add_size(rows, x->schema, false);
     system_row_char(rows, "relpersistence", persistence_of(rows, table));
@@ -179,19 +182,17 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
 static void add_index_attributes(struct system_rows *rows, const struct cat_object *obj,
                                  const struct cat_index *x)
 {
+    const char **names = index_column_names(obj->relation, x, rows->arena);
     for (uint32_t i = 0; i < x->n_keys + x->n_include; i++) {
         struct cat_column c = {.attnum = (int32_t)i + 1};
         struct cat_object index = {.oid = x->oid};
-        struct buf name = {0};
-        system_def_index_column(obj, x, i, &name);
         int32_t attnum = i < x->n_keys ? x->keys[i].attnum : x->include[i - x->n_keys];
         const struct cat_column *of = attnum ? cat_column_at(obj->relation, attnum) : NULL;
-        c.name = buf_text(&name);
+        c.name = names[i];
         c.type_oid = of ? of->type_oid : x->keys[i].type_oid;
         c.typmod = of ? of->typmod : x->keys[i].typmod;
         c.collation = of ? of->collation : x->keys[i].collation;
         add_attribute(rows, &index, &c);
-        buf_done(&name);
     }
 }
 
@@ -231,12 +232,10 @@ static void add_index_vectors(struct system_rows *rows, const struct cat_object 
     for (uint32_t i = 0; i < x->n_keys; i++) {
         const struct cat_column *c =
             x->keys[i].attnum ? cat_column_at(obj->relation, x->keys[i].attnum) : NULL;
-        const struct opclass_info *opclass =
-            opclass_default(AM_BTREE, c ? c->type_oid : x->keys[i].type_oid);
         keys[i] = x->keys[i].attnum;
         collations[i] =
             c && (!c->collation || !x->keys[i].collation) ? c->collation : x->keys[i].collation;
-        classes[i] = x->keys[i].opclass ? x->keys[i].opclass : opclass ? opclass->oid : 0;
+        classes[i] = index_class_oid(x, i);
         options[i] = (x->keys[i].desc ? 1 : 0) | (x->keys[i].nulls_first ? 2 : 0);
     }
     for (uint32_t i = 0; i < x->n_include; i++)
@@ -267,15 +266,17 @@ static void add_indexes(struct system_rows *rows, const struct cat_object *obj)
 {
     for (uint32_t i = 0; i < obj->relation->n_indexes; i++) {
         const struct cat_index *x = &obj->relation->indexes[i];
+        const struct cat_constraint *c = index_constraint(obj->relation, x);
         system_row_begin(rows);
         system_row_int(rows, "indexrelid", x->oid);
         system_row_int(rows, "indrelid", obj->oid);
         system_row_int(rows, "indnatts", x->n_keys + x->n_include);
         system_row_int(rows, "indnkeyatts", x->n_keys);
-        system_row_bool(rows, "indisunique", x->unique || x->primary);
+        system_row_bool(rows, "indisunique", index_is_unique(obj->relation, x));
         system_row_bool(rows, "indnullsnotdistinct", x->nulls_not_distinct);
-        system_row_bool(rows, "indisprimary", x->primary);
-        system_row_bool(rows, "indimmediate", true);
+        system_row_bool(rows, "indisprimary", x->primary || (c && c->kind == 'p'));
+        system_row_bool(rows, "indisexclusion", c && c->kind == 'x');
+        system_row_bool(rows, "indimmediate", !c || !c->deferrable);
         system_row_bool(rows, "indisvalid", x->valid);
         system_row_bool(rows, "indisready", true);
         system_row_bool(rows, "indislive", true);
@@ -533,10 +534,10 @@ static void add_relation_depends(struct system_rows *rows, const struct cat_obje
         if (x->constraint_oid)
             add_dependency(rows, &(struct dependency){CLASS_RELATION, x->oid, 0, CLASS_CONSTRAINT,
                                                       x->constraint_oid, 0, 'i'});
-        for (uint32_t k = 0; !x->constraint_oid && k < x->n_keys; k++)
-            if (x->keys[k].attnum)
+        for (uint32_t k = 0; !x->constraint_oid && k < r->n_columns; k++)
+            if (index_uses(x, r->columns[k].attnum))
                 add_dependency(rows, &(struct dependency){CLASS_RELATION, x->oid, 0, CLASS_RELATION,
-                                                          obj->oid, x->keys[k].attnum, 'a'});
+                                                          obj->oid, r->columns[k].attnum, 'a'});
     }
     for (const char *kind = r->view_query ? "ni" : ""; *kind; kind++)
         add_dependency(rows, &(struct dependency){CLASS_REWRITE, obj->oid, 0, CLASS_RELATION,

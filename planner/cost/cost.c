@@ -153,6 +153,10 @@ void cost_op(uint16_t kind, const struct plan_work *work, const struct cost_rows
     case PLAN_OP_SCAN:
         cost_scan(work, rows, run);
         break;
+    case PLAN_OP_KEY_SCAN:
+        cost_lookup(work, &(struct cost_rows){.in = {rows->scanned}, .scanned = rows->scanned},
+                    run);
+        break;
     case PLAN_OP_LOOKUP_JOIN:
         cost_lookup(work, rows, run);
         break;

@@ -1,255 +1,103 @@
 /* access.c: the way to one relation's rows: whole storage, spans of the primary key or an index,
  * look-ups.
  *
- * A term `column op value` with a value computable before the scan fixes or bounds a key part when
- * the value has exactly the column's type, or converts to it without loss of meaning (an integer
- * constant in range). Terms a span or a pushed test fully stands for are not evaluated again; all
- * others stay in the scan's filter, in written order. So do those whose value can fail, now() -
- * $1 * interval '1 day': only a row may find that out, and a scan whose bounds fail does without.
+ * Terms a span or a pushed test fully stands for are not evaluated again; all others stay in the
+ * scan's filter, in written order. So do those whose value can fail, now() - $1 * interval '1 day':
+ * only a row may find that out, and a scan whose bounds fail does without.
  */
+#include "planner/opt/access_int.h"
+
 #include <string.h>
 
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_table.h"
-#include "planner/opt/opt.h"
-#include "types/type/array.h"
 
-enum { SPANS_MAX = 65536, SYSTEM_ROWS = 200 };
-
-static bool is_known_before(const struct expr *e)
-{
-    return !(expr_traits(e) &
-             (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
-              EXPR_HAS_SUBQUERY | EXPR_WAITS));
-}
-
-/* ---- reading a term as column op value ---- */
-
-struct bound {
-    const struct rel_column *column;
-    enum opclass_strategy op;
-    struct expr *value;
-    uint32_t n_values; /* IN: values, op EQ */
-    struct expr **values;
-    bool each; /* = ANY: value is an array */
-    bool may_fail; /* to be computed: no row might ever have asked for it */
-    bool usable; /* else the term bounds no column */
-};
-
-/* What is looked for in a relation. */
-struct search {
-    struct rel *rel;
-    uint32_t n_terms, n_order;
-    struct expr **terms;
-    struct bound *bounds; /* of each term */
-    const struct expr_order *order;
-};
-
-static const struct expr *strip_relabel(const struct expr *e)
-{
-    while (e->op == EXPR_RELABEL)
-        e = e->args[0];
-    return e;
-}
-
-static bool is_int_type(uint32_t t)
-{
-    return t == TYPE_INT2 || t == TYPE_INT4 || t == TYPE_INT8;
-}
-
-static bool is_text_type(uint32_t t)
-{
-    return t == TYPE_TEXT || t == TYPE_VARCHAR;
-}
-
-struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
-{
-    /* A numeric constant may have more digits than the column's scale: its key bytes would lie.
-     * Such terms stay filters. */
-    if (type == TYPE_NUMERIC)
-        return NULL;
-    if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
-        return value;
-    if (!is_int_type(value->type) || !is_int_type(type))
-        return NULL;
-    if (value->op == EXPR_CONST && !value->value.null) {
-        struct datum d;
-        return type_resize_integer(value->type, &value->value, type, &d)
-                   ? expr_const(p->arena, type, -1, &d)
-                   : NULL;
-    }
-    bool widens = type == TYPE_INT8 || (type == TYPE_INT4 && value->type == TYPE_INT2);
-    struct expr *out = NULL;
-    struct err ignored;
-    if (!widens || coerce_to(p->b, value, type, -1, COERCE_IMPLICIT, &out, &ignored) != 0)
-        return NULL;
-    return out;
-}
-
-enum opclass_strategy flip_strategy(enum opclass_strategy s)
-{
-    switch (s) {
-    case STRATEGY_LT:
-        return STRATEGY_GT;
-    case STRATEGY_LE:
-        return STRATEGY_GE;
-    case STRATEGY_GE:
-        return STRATEGY_LE;
-    case STRATEGY_GT:
-        return STRATEGY_LT;
-    default:
-        return s;
-    }
-}
-
-/* column = ANY (array), elements and column being of one kind. */
-static bool read_any(const struct rel *rel, const struct expr *term,
-                     bool (*value_ok)(const struct expr *e, void *ctx), void *ctx,
-                     struct bound *out)
-{
-    const struct expr *c = strip_relabel(term->args[0]);
-    if (term->sub || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ ||
-        c->op != EXPR_COLUMN || c->rel != rel->number || !value_ok(term->args[1], ctx))
-        return false;
-    out->column = &rel->columns[c->index];
-    out->op = STRATEGY_EQ;
-    out->value = term->args[1];
-    out->each = true;
-    return out->column->type != TYPE_NUMERIC &&
-           type_is_equal_alike(out->column->type, array_element_type(term->args[1]->type));
-}
-
-/* value_ok decides which expressions may stand on the other side. */
-static bool read_bound(struct planner *p, const struct rel *rel, const struct expr *term,
-                       bool (*value_ok)(const struct expr *e, void *ctx), void *ctx,
-                       struct bound *out)
-{
-    *out = (struct bound){0};
-    if (term->op == EXPR_IN && term->sub == 0) {
-        const struct expr *c = strip_relabel(term->args[0]);
-        if (c->op != EXPR_COLUMN || c->rel != rel->number)
-            return false;
-        out->column = &rel->columns[c->index];
-        out->op = STRATEGY_EQ;
-        out->n_values = term->n_args - 1;
-        out->values = arena_array(p->arena, struct expr *, out->n_values + 1);
-        for (uint32_t i = 0; i < out->n_values; i++) {
-            if (!value_ok(term->args[i + 1], ctx) ||
-                !(out->values[i] = fit_value(p, term->args[i + 1], out->column->type)))
-                return false;
-        }
-        return true;
-    }
-    if (term->op == EXPR_ANY_ARRAY)
-        return read_any(rel, term, value_ok, ctx, out);
-    if (term->op == EXPR_COLUMN && term->type == TYPE_BOOL && term->rel == rel->number) {
-        out->column = &rel->columns[term->index];
-        out->op = STRATEGY_EQ;
-        out->value = expr_const_bool(p->arena, true);
-        return true;
-    }
-    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2)
-        return false;
-    enum opclass_strategy s = oper_strategy(term->oper);
-    if (s == STRATEGY_NONE)
-        return false;
-    for (int side = 0; side < 2; side++) {
-        const struct expr *c = strip_relabel(term->args[side]);
-        struct expr *v = term->args[1 - side];
-        if (c->op != EXPR_COLUMN || c->rel != rel->number || !value_ok(v, ctx))
-            continue;
-        out->column = &rel->columns[c->index];
-        out->op = side == 0 ? s : flip_strategy(s);
-        out->value = fit_value(p, v, out->column->type);
-        return out->value != NULL;
-    }
-    return false;
-}
-
-static bool value_before_scan(const struct expr *e, void *ctx)
-{
-    return is_known_before(e);
-}
-
-/* A value that is known before the scan. */
-static bool read_own_bound(struct planner *p, const struct rel *rel, const struct expr *term,
-                           struct bound *out)
-{
-    bool usable = read_bound(p, rel, term, value_before_scan, NULL, out);
-    if (usable && out->value)
-        out->may_fail = expr_traits(out->value) & EXPR_FALLIBLE;
-    for (uint32_t i = 0; usable && i < out->n_values; i++)
-        out->may_fail |= (expr_traits(out->values[i]) & EXPR_FALLIBLE) != 0;
-    return usable;
-}
+enum { SPANS_MAX = 65536, SYSTEM_ROWS = 200, PARTS_MAX = 32 };
 
 /* ---- matching an index ---- */
 
 struct access {
     const struct cat_index *index;
+    const struct bound_index *trees; /* NULL: its keys are columns */
+    struct phys_part *parts;
+    uint32_t n_parts;
     uint32_t n_eq; /* leading parts fixed */
-    struct bound eq[32];
-    uint32_t eq_term[32];
+    const struct bound *eq[PARTS_MAX];
     uint32_t each; /* pspan.each */
     bool may_fail; /* one of the bounds */
-    bool has_low, has_high;
-    struct bound low, high;
-    uint32_t low_term, high_term;
+    const struct bound *low, *high;
     bool unique; /* at most one row a span */
     double spans;
     bool covers, ordered, reverse;
 };
 
-static bool part_column(const struct phys_part *part, const struct bound *b)
-{
-    return part->attnum != 0 && b->column->attnum == part->attnum;
-}
-
-static void match_parts(const struct search *s, const struct phys_part *parts, uint32_t n_parts,
+static void init_access(struct planner *p, const struct rel *rel, const struct cat_index *index,
                         struct access *a)
 {
-    const struct bound *bounds = s->bounds;
-    a->spans = 1;
-    /* The table's key behind a unique one is there only to tell nulls apart: values are not. */
-    for (uint32_t k = 0; k < n_parts && k < 32 && !parts[k].tie; k++) {
-        bool fixed = false;
-        for (uint32_t t = 0; t < s->n_terms && !fixed; t++) {
-            if (!bounds[t].usable || bounds[t].op != STRATEGY_EQ ||
-                !part_column(&parts[k], &bounds[t]))
-                continue;
-            const struct bound *b = &bounds[t];
-            double n = b->values ? b->n_values : b->each ? count_items(b->value) : 1;
-            double spans = a->spans * (n < 1 ? 1 : n); /* the others are planned beside none, too */
-            if (spans > SPANS_MAX || (b->each && a->each))
-                continue;
-            if (b->each)
-                a->each = a->n_eq + 1;
-            a->may_fail |= b->may_fail;
-            a->eq[a->n_eq] = bounds[t];
-            a->eq_term[a->n_eq++] = t;
-            a->spans = spans;
-            fixed = true;
-        }
-        if (fixed)
+    *a = (struct access){.index = index, .spans = 1};
+    a->n_parts = phys_key(rel->object->relation, index, p->arena, &a->parts);
+    if (index && index_has_expressions(index))
+        a->trees = index_trees(p, rel, index);
+}
+
+/* The table's key behind a unique one is there only to tell nulls apart: values are not. */
+static bool is_part(const struct rel *rel, const struct access *a, uint32_t k, const struct expr *e)
+{
+    if (k >= a->n_parts || a->parts[k].tie)
+        return false;
+    if (a->parts[k].attnum)
+        return e->op == EXPR_COLUMN && e->rel == rel->number &&
+               rel->columns[e->index].attnum == a->parts[k].attnum;
+    return a->trees && expr_equal(e, expr_bare(a->trees->keys[k]));
+}
+
+static bool fix_part(const struct search *s, struct access *a)
+{
+    for (uint32_t i = 0; i < s->n_bounds; i++) {
+        const struct bound *b = &s->bounds[i];
+        if (b->op != STRATEGY_EQ || !is_part(s->rel, a, a->n_eq, b->subject))
             continue;
-        for (uint32_t t = 0; t < s->n_terms; t++) {
-            if (!bounds[t].usable || bounds[t].values || !part_column(&parts[k], &bounds[t]))
-                continue;
-            bool is_low = bounds[t].op == STRATEGY_GT || bounds[t].op == STRATEGY_GE;
-            bool is_high = bounds[t].op == STRATEGY_LT || bounds[t].op == STRATEGY_LE;
-            if (is_low && !a->has_low) {
-                a->has_low = true;
-                a->may_fail |= bounds[t].may_fail;
-                a->low = bounds[t];
-                a->low_term = t;
-            } else if (is_high && !a->has_high) {
-                a->has_high = true;
-                a->may_fail |= bounds[t].may_fail;
-                a->high = bounds[t];
-                a->high_term = t;
-            }
-        }
-        break;
+        double n = b->values ? b->n_values : b->each ? count_items(b->value) : 1;
+        double spans = a->spans * (n < 1 ? 1 : n); /* the others are planned beside none, too */
+        if (spans > SPANS_MAX || (b->each && a->each))
+            continue;
+        if (b->each)
+            a->each = a->n_eq + 1;
+        a->may_fail |= b->may_fail;
+        a->eq[a->n_eq++] = b;
+        a->spans = spans;
+        return true;
     }
+    return false;
+}
+
+static void match_parts(const struct search *s, struct access *a)
+{
+    while (a->n_eq < PARTS_MAX && fix_part(s, a))
+        continue;
+    for (uint32_t i = 0; i < s->n_bounds; i++) {
+        const struct bound *b = &s->bounds[i];
+        if (b->op == STRATEGY_EQ || !is_part(s->rel, a, a->n_eq, b->subject))
+            continue;
+        const struct bound **side =
+            b->op == STRATEGY_GT || b->op == STRATEGY_GE ? &a->low : &a->high;
+        if (*side)
+            continue;
+        *side = b;
+        a->may_fail |= b->may_fail;
+    }
+}
+
+/* The bounds that the spans are made of. */
+static uint32_t list_bounds(const struct access *a, const struct bound *out[PARTS_MAX + 2])
+{
+    uint32_t n = a->n_eq;
+    memcpy(out, a->eq, n * sizeof *out);
+    if (a->low)
+        out[n++] = a->low;
+    if (a->high)
+        out[n++] = a->high;
+    return n;
 }
 
 static bool covers(const struct planner *p, const struct rel *rel, const struct cat_index *x)
@@ -266,63 +114,60 @@ static bool covers(const struct planner *p, const struct rel *rel, const struct 
 }
 
 /* Does the storage's key order give the wanted order (forwards or, all flipped, backwards)? Parts
- * fixed by equality are free. */
-static bool gives_order(const struct rel *rel, const struct phys_part *parts, uint32_t n_parts,
-                        uint32_t n_eq, const struct expr_order *order, uint32_t n, bool *reverse)
+ * fixed by equality are free. An opaque expression has no value in the index by which the rows of
+ * several nodes could be merged. */
+static bool gives_order(const struct search *s, const struct access *a, bool *reverse)
 {
-    uint32_t k = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        const struct expr *e = order[i].expr;
-        if (e->op != EXPR_COLUMN || e->rel != rel->number)
+    uint32_t k = a->n_eq;
+    for (uint32_t i = 0; i < s->n_order; i++) {
+        const struct expr_order *order = &s->order[i];
+        uint32_t at = 0;
+        while (at < a->n_eq && !is_part(s->rel, a, at, order->expr))
+            at++;
+        at = at < a->n_eq ? at : k;
+        if (!is_part(s->rel, a, at, order->expr) || (!a->parts[at].attnum && a->parts[at].opaque))
             return false;
-        int32_t attnum = rel->columns[e->index].attnum;
-        bool fixed = false;
-        for (uint32_t f = 0; f < n_eq; f++)
-            fixed |= parts[f].attnum == attnum;
-        if (fixed)
+        if (at < a->n_eq)
             continue;
-        while (k < n_eq)
-            k++;
-        if (k >= n_parts || parts[k].attnum != attnum || parts[k].tie)
+        bool flipped = a->parts[k].desc != order->desc;
+        /* Read backwards, nulls change ends too; a range has none. */
+        if ((a->parts[k].nulls_first != order->nulls_first) != flipped &&
+            !(k == a->n_eq && (a->low || a->high) && !a->may_fail))
             return false;
-        bool flipped = parts[k].desc != order[i].desc;
-        /* Read backwards, nulls change ends too. */
-        if ((parts[k].nulls_first != order[i].nulls_first) != flipped)
-            return false;
-        if (i > 0 && k > n_eq && flipped != *reverse)
+        if (k > a->n_eq && flipped != *reverse)
             return false;
         *reverse = flipped;
         k++;
     }
-    return n > 0;
+    return s->n_order > 0;
 }
 
-static void learn_order(const struct rel *rel, const struct phys_part *parts, uint32_t n_parts,
-                        const struct expr_order *order, uint32_t n_order, struct access *a)
+static void learn_order(const struct search *s, struct access *a)
 {
-    const struct cat_relation *r = rel->object->relation;
+    const struct cat_relation *r = s->rel->object->relation;
     uint32_t unique_parts = a->index ? phys_unique_parts(r, a->index) : 1;
     bool unique = !a->index || a->index->primary || a->index->unique, reverse = false;
     a->unique = unique && a->n_eq >= unique_parts;
-    a->ordered = n_order && a->spans <= 1 &&
-                 gives_order(rel, parts, n_parts, a->n_eq, order, n_order, &reverse);
+    a->ordered = a->spans <= 1 && gives_order(s, a, &reverse);
     a->reverse = a->ordered && reverse;
 }
 
 /* Rows the spans lead to: those that pass the terms the spans stand for. */
-static double rows_in_spans(struct planner *p, const struct rel *rel, const struct access *a,
-                            struct expr **terms, uint32_t n_terms)
+static double rows_in_spans(struct planner *p, const struct search *s, const struct access *a)
 {
-    struct expr **inside = arena_array(p->arena, struct expr *, n_terms + 1);
-    double all = rel_known(p, rel)->rows;
-    uint32_t n = 0;
-    for (uint32_t k = 0; k < a->n_eq; k++)
-        inside[n++] = terms[a->eq_term[k]];
-    if (a->has_low)
-        inside[n++] = terms[a->low_term];
-    if (a->has_high)
-        inside[n++] = terms[a->high_term];
-    double rows = all * terms_selectivity(p, inside, n);
+    const struct bound *bounds[PARTS_MAX + 2];
+    struct expr *inside[PARTS_MAX + 2];
+    uint32_t n_bounds = list_bounds(a, bounds), n = 0;
+    double rows = rel_known(p, s->rel)->rows;
+    for (uint32_t i = 0; i < n_bounds; i++) {
+        /* Statistics know columns only; a value of an indexed expression is taken to be rare. */
+        if (!bounds[i]->column && bounds[i]->value && !bounds[i]->each && i < a->n_eq &&
+            term_selectivity(p, s->terms[bounds[i]->term]) > STAT_DEFAULT_EQUAL)
+            rows *= STAT_DEFAULT_EQUAL;
+        else if (i == 0 || bounds[i]->term != bounds[i - 1]->term)
+            inside[n++] = s->terms[bounds[i]->term];
+    }
+    rows *= terms_selectivity(p, inside, n) * index_share(p, s->rel, a->index, inside, n);
     if (a->unique && rows > a->spans)
         rows = a->spans;
     return rows < 1 ? 1 : rows;
@@ -346,8 +191,8 @@ static void choose_columns(struct planner *p, struct pnode *n, struct rel *rel,
                            const struct cat_index *index, bool key_only)
 {
     const struct cat_relation *r = rel->object->relation;
-    n->ids = arena_array(p->arena, uint32_t, rel->n_columns + 1);
-    n->outs = arena_array(p->arena, struct expr *, rel->n_columns + 2);
+    n->ids = arena_array(p->arena, uint32_t, rel->n_columns + PARTS_MAX + 1);
+    n->outs = arena_array(p->arena, struct expr *, rel->n_columns + PARTS_MAX + 2);
     n->n_outs = 0;
     bool want_key = false;
     struct phys_part *key;
@@ -379,71 +224,108 @@ static void choose_columns(struct planner *p, struct pnode *n, struct rel *rel,
     }
 }
 
-static void add_span(struct pnode *n, struct access *a, const uint32_t *pick, struct planner *p)
+void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel)
+{
+    choose_columns(p, n, rel, NULL, false);
+}
+
+static void set_side(struct pspan *s, const struct bound *b, bool inclusive)
+{
+    bool low = b->op == STRATEGY_GT || b->op == STRATEGY_GE;
+    *(low ? &s->low : &s->high) = b->value;
+    *(low ? &s->low_incl : &s->high_incl) =
+        inclusive && (b->op == STRATEGY_GE || b->op == STRATEGY_LE);
+}
+
+/* (a, b) < (x, y) over a key (a, b) is the two spans a < x and a = x, b < y. */
+static const struct bound *find_row_bound(const struct search *s, const struct access *a)
+{
+    const struct bound *b = a->low && a->low->then ? a->low : a->high;
+    if (!b || !b->then || a->spans > 1)
+        return NULL;
+    return is_part(s->rel, a, a->n_eq + 1, b->then->subject) ? b : NULL;
+}
+
+static void split_span(struct pnode *n, const struct search *s, const struct access *a,
+                       const struct bound *b)
+{
+    struct pspan *span = n->spans;
+    for (; b->then && is_part(s->rel, a, span->n_eq + 1, b->then->subject); b = b->then, span++) {
+        set_side(span, b, false);
+        span[1] = (struct pspan){
+            .n_eq = span->n_eq + 1, .eq = span->eq, .may_fail = span->may_fail, .each = span->each};
+        span->eq[span->n_eq] = b->value;
+        set_side(&span[1], b->then, true);
+        n->n_spans++;
+    }
+}
+
+static void add_span(struct planner *p, struct pnode *n, const struct access *a,
+                     const uint32_t *pick)
 {
     struct pspan *s = &n->spans[n->n_spans++];
     s->n_eq = a->n_eq;
-    s->eq = arena_array(p->arena, struct expr *, a->n_eq + 1);
+    s->eq = arena_array(p->arena, struct expr *, a->n_parts + 1);
     for (uint32_t k = 0; k < a->n_eq; k++)
-        s->eq[k] = a->eq[k].values ? a->eq[k].values[pick[k]] : a->eq[k].value;
+        s->eq[k] = a->eq[k]->values ? a->eq[k]->values[pick[k]] : a->eq[k]->value;
     s->each = a->each;
     s->may_fail = a->may_fail;
-    s->low = a->has_low ? a->low.value : NULL;
-    s->low_incl = a->has_low && a->low.op == STRATEGY_GE;
-    s->high = a->has_high ? a->high.value : NULL;
-    s->high_incl = a->has_high && a->high.op == STRATEGY_LE;
+    if (a->low)
+        set_side(s, a->low, true);
+    if (a->high)
+        set_side(s, a->high, true);
 }
 
 /* IN lists multiply: one span a combination. Equal values would give rows twice: the executor drops
- * equal spans. */
-static void add_spans(struct planner *p, struct pnode *n, struct access *a)
+ * equal spans. Sets the terms that the spans stand for. */
+static void add_spans(struct planner *p, struct pnode *n, const struct search *s,
+                      const struct access *a, bool *consumed)
 {
-    if (a->n_eq == 0 && !a->has_low && !a->has_high)
+    const struct bound *bounds[PARTS_MAX + 2], *row = find_row_bound(s, a);
+    uint32_t n_bounds = list_bounds(a, bounds), pick[PARTS_MAX] = {0}, k = 0;
+    if (n_bounds == 0)
         return;
-    n->spans = arena_array(p->arena, struct pspan, (size_t)a->spans + 1);
-    uint32_t pick[32] = {0};
-    for (;;) {
-        add_span(n, a, pick, p);
-        uint32_t k = a->n_eq;
-        while (k > 0) {
-            k--;
-            uint32_t count = a->eq[k].values ? a->eq[k].n_values : 1;
-            if (++pick[k] < count)
-                break;
-            pick[k] = 0;
-            if (k == 0)
-                return;
-        }
-        if (a->n_eq == 0)
-            return;
-    }
+    n->spans = arena_array(p->arena, struct pspan, (size_t)a->spans + (row ? a->n_parts : 1));
+    do {
+        add_span(p, n, a, pick);
+        for (k = a->n_eq; k > 0 && ++pick[k - 1] >= a->eq[k - 1]->n_values; k--)
+            pick[k - 1] = 0;
+    } while (k > 0);
+    if (row)
+        split_span(n, s, a, row);
+    for (uint32_t i = 0; i < n_bounds; i++)
+        consumed[bounds[i]->term] =
+            !a->may_fail && !bounds[i]->loose && !(row && i >= a->n_eq);
 }
 
 static void push_tests(struct planner *p, struct pnode *n, const struct search *s, bool *consumed)
 {
-    const struct bound *bounds = s->bounds;
     static const uint8_t ops[] = {[STRATEGY_LT] = PLAN_TEST_LT,
                                   [STRATEGY_LE] = PLAN_TEST_LE,
                                   [STRATEGY_EQ] = PLAN_TEST_EQ,
                                   [STRATEGY_GE] = PLAN_TEST_GE,
                                   [STRATEGY_GT] = PLAN_TEST_GT};
+    const struct bound *b = s->bounds, *end = b + s->n_bounds;
     n->tests = arena_array(p->arena, struct ptest, s->n_terms + 1);
     for (uint32_t t = 0; t < s->n_terms; t++) {
         uint32_t id;
         /* A test may not overtake a term that can fail for rows the test would drop only later. */
         if (!consumed[t] && (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)))
             break;
-        if (consumed[t] || !bounds[t].usable || bounds[t].values || bounds[t].each ||
-            !type_is_tested(bounds[t].column->type, bounds[t].column->typmod,
-                            bounds[t].op != STRATEGY_EQ) ||
-            !phys_column(s->rel->object->relation, n->index, bounds[t].column->attnum, &id))
+        while (b < end && b->term < t)
+            b++;
+        if (consumed[t] || b == end || b->term != t || !b->column || b->values || b->each ||
+            b->loose || b->may_fail ||
+            !type_is_tested(b->column->type, b->column->typmod, b->op != STRATEGY_EQ) ||
+            !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id))
             continue;
         n->tests[n->n_tests++] =
-            (struct ptest){.column_id = id, .op = ops[bounds[t].op], .value = bounds[t].value};
+            (struct ptest){.column_id = id, .op = ops[b->op], .value = b->value};
         consumed[t] = true;
     }
 }
 
+/* Expressions that it is ordered by become columns. */
 static void set_scan_order(struct planner *p, struct pnode *n, const struct access *a,
                            const struct search *s)
 {
@@ -453,37 +335,51 @@ static void set_scan_order(struct planner *p, struct pnode *n, const struct acce
     n->reverse = a->reverse;
     n->order = arena_memdup(p->arena, s->order, s->n_order * sizeof *s->order);
     n->n_order = s->n_order;
+    for (uint32_t i = 0; a->trees && i < s->n_order; i++)
+        for (uint32_t k = 0; k < a->index->n_keys && node_find(n, s->order[i].expr) < 0; k++)
+            if (!a->parts[k].attnum && is_part(s->rel, a, k, s->order[i].expr))
+                add_scan_column(n, a->parts[k].column_id, s->order[i].expr);
 }
 
-static struct pnode *make_scan(struct planner *p, const struct search *s, struct access *a)
+static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
+                                     const struct access *a, bool *consumed)
+{
+    struct pnode *n = node_new(p, PLAN_OP_SCAN, NULL, NULL);
+    n->rel = s->rel;
+    n->index = a->index;
+    n->schema = a->index ? a->index->schema : s->rel->object->relation->schema;
+    add_spans(p, n, s, a, consumed);
+    push_tests(p, n, s, consumed);
+    n->scanned = rows_in_spans(p, s, a);
+    return n;
+}
+
+static uint32_t table_key_exprs(struct planner *p, const struct rel *rel, struct expr ***out)
+{
+    struct phys_part *key;
+    uint32_t n_key = phys_key(rel->object->relation, NULL, p->arena, &key);
+    *out = arena_array(p->arena, struct expr *, n_key);
+    for (uint32_t k = 0; k < n_key; k++)
+        for (uint32_t i = 0; i < rel->n_columns; i++)
+            if (rel->columns[i].attnum == key[k].attnum)
+                (*out)[k] = rel_expr(p, rel, i);
+    return n_key;
+}
+
+static struct pnode *make_scan(struct planner *p, const struct search *s, const struct access *a)
 {
     struct rel *rel = s->rel;
-    struct expr **terms = s->terms;
-    uint32_t n_terms = s->n_terms;
-    const struct cat_relation *r = rel->object->relation;
-    struct pnode *n = node_new(p, PLAN_OP_SCAN, NULL, NULL);
-    bool *consumed = arena_array(p->arena, bool, n_terms + 1);
-    n->rel = rel;
-    n->index = a->index;
-    n->schema = a->index ? a->index->schema : r->schema;
-    for (uint32_t k = 0; k < a->n_eq; k++)
-        consumed[a->eq_term[k]] = !a->may_fail;
-    if (a->has_low)
-        consumed[a->low_term] = !a->may_fail;
-    if (a->has_high)
-        consumed[a->high_term] = !a->may_fail;
-    add_spans(p, n, a);
+    bool *consumed = arena_array(p->arena, bool, s->n_terms + 1);
+    struct pnode *n = make_spans_scan(p, s, a, consumed);
     choose_columns(p, n, rel, a->index, !a->covers);
-    push_tests(p, n, s, consumed);
-    n->scanned = rows_in_spans(p, rel, a, terms, n_terms);
-    double rows = rel_known(p, rel)->rows * terms_selectivity(p, terms, n_terms);
+    double rows = rel_known(p, rel)->rows * terms_selectivity(p, s->terms, s->n_terms);
     rows = rows < 1 ? 1 : rows < n->scanned ? rows : n->scanned;
     set_scan_order(p, n, a, s);
-    struct expr **rest = arena_array(p->arena, struct expr *, n_terms + 1);
+    struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms + 1), **values;
     uint32_t n_rest = 0;
-    for (uint32_t t = 0; t < n_terms; t++)
+    for (uint32_t t = 0; t < s->n_terms; t++)
         if (!consumed[t])
-            rest[n_rest++] = terms[t];
+            rest[n_rest++] = s->terms[t];
     if (a->covers) {
         n->terms = rest;
         n->n_terms = n_rest;
@@ -492,18 +388,12 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, struct
         return n;
     }
     /* The index gives keys; the rows themselves are looked up by them. */
-    struct phys_part *key;
-    uint32_t n_key = phys_key(r, NULL, p->arena, &key);
-    struct expr **values = arena_array(p->arena, struct expr *, n_key);
-    for (uint32_t k = 0; k < n_key; k++)
-        for (uint32_t i = 0; i < rel->n_columns; i++)
-            if (rel->columns[i].attnum == key[k].attnum)
-                values[k] = rel_expr(p, rel, i);
+    uint32_t n_key = table_key_exprs(p, rel, &values);
     double passed = rows / terms_selectivity(p, rest, n_rest);
     n->rows = passed < n->scanned ? passed : n->scanned;
     node_price(p, n);
-    struct pnode *lookup =
-        make_lookup(p, n, rel, phys_primary(r), values, n_key, true, PLAN_JOIN_INNER);
+    struct pnode *lookup = make_lookup(p, n, rel, phys_primary(rel->object->relation), values,
+                                       n_key, true, PLAN_JOIN_INNER);
     lookup->order = n->order;
     lookup->n_order = n->n_order;
     lookup->rows = lookup->scanned = n->rows;
@@ -511,6 +401,48 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, struct
     struct pnode *out = node_filter(p, lookup, rest, n_rest);
     out->rows = rows;
     return out;
+}
+
+static bool is_ordered_index(struct planner *p, const struct search *s, const struct cat_index *x)
+{
+    return x->form == INDEX_ORDERED && index_serves(p, s->rel, x, s->terms, s->n_terms);
+}
+
+static bool is_bounded_by(const struct access *a, uint32_t n_terms)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    bool any = false;
+    for (uint32_t i = list_bounds(a, bounds); i-- > 0;)
+        any |= bounds[i]->term < n_terms;
+    return any;
+}
+
+struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
+                            uint32_t n_terms, uint32_t n_own)
+{
+    const struct cat_relation *r = rel->object->relation;
+    struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
+    struct pnode *best = NULL;
+    read_bounds(p, &s);
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        struct access a;
+        if (!is_ordered_index(p, &s, &r->indexes[i]))
+            continue;
+        init_access(p, rel, &r->indexes[i], &a);
+        match_parts(&s, &a);
+        if (!is_bounded_by(&a, n_own) && !a.index->predicate)
+            continue;
+        learn_order(&s, &a);
+        struct pnode *n = make_spans_scan(p, &s, &a, arena_array(p->arena, bool, n_terms + 1));
+        n->n_outs = n->n_ids = table_key_exprs(p, rel, &n->outs);
+        n->ids = arena_array(p->arena, uint32_t, n->n_ids);
+        for (uint32_t k = 0; k < n->n_ids; k++)
+            n->ids[k] = (uint32_t)rel->columns[n->outs[k]->index].attnum;
+        n->rows = n->scanned;
+        node_price(p, n);
+        best = !best || n->cost < best->cost ? n : best;
+    }
+    return best;
 }
 
 struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel,
@@ -558,35 +490,64 @@ static double cost_in_order(struct planner *p, struct pnode *n, const struct exp
 struct choice {
     struct pnode *best;
     double cost;
+    double row_cost; /* of terms that inverted indexes answer, for who asks them of each row */
 };
 
-static void try_access(struct planner *p, const struct search *s, const struct cat_index *index,
+static bool offer(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
+                  struct choice *choice)
+{
+    double cost = cost_in_order(p, n, s->order, s->n_order);
+    double taken = limit_value(p->limit, p->offset);
+    if (taken > 0 && taken < n->rows && (!s->n_order || n->n_order))
+        rows_asked *= taken / n->rows;
+    cost += rows_asked * choice->row_cost;
+    if (choice->best && cost >= choice->cost)
+        return false;
+    choice->best = n;
+    choice->cost = cost;
+    return true;
+}
+
+static bool try_access(struct planner *p, const struct search *s, const struct cat_index *index,
                        struct choice *choice)
 {
-    struct access *a = arena_new(p->arena, struct access);
-    struct phys_part *parts;
-    uint32_t n_parts = phys_key(s->rel->object->relation, index, p->arena, &parts);
-    a->index = index;
-    match_parts(s, parts, n_parts, a);
-    a->covers = !index || index->primary || covers(p, s->rel, index);
-    learn_order(s->rel, parts, n_parts, s->order, s->n_order, a);
-    struct pnode *n = make_scan(p, s, a);
-    double cost = cost_in_order(p, n, s->order, s->n_order);
-    if (!choice->best || cost < choice->cost)
-        *choice = (struct choice){n, cost};
+    struct access a;
+    init_access(p, s->rel, index, &a);
+    match_parts(s, &a);
+    a.covers = !index || index->primary || covers(p, s->rel, index);
+    learn_order(s, &a);
+    return offer(p, s, make_scan(p, s, &a), choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0,
+                 choice);
+}
+
+/* The best of the partial indexes that parameters decide about, if it beats what is sure. */
+static struct pnode *try_guarded(struct planner *p, const struct search *s, struct choice choice)
+{
+    const struct cat_relation *r = s->rel->object->relation;
+    struct pnode *sure = choice.best;
+    struct expr *best_guard = NULL;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        struct expr *guard = x->form == INDEX_ORDERED ? index_guard(p, s, x) : NULL;
+        if (guard && try_access(p, s, x, &choice))
+            best_guard = guard;
+    }
+    return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
 }
 
 /* What a system table is asked about by OID is found by its OID, as if by an index. */
 static void find_object(struct planner *p, struct rel *rel, struct pnode *n)
 {
-    for (uint32_t t = 0; t < n->n_terms && !n->n_spans; t++) {
-        struct bound b;
-        if (!read_own_bound(p, rel, n->terms[t], &b) || b.op != STRATEGY_EQ || !b.value ||
-            b.each || b.may_fail || !system_table_key(rel->object->oid, b.column->attnum))
+    struct search s = {.rel = rel, .n_terms = n->n_terms, .terms = n->terms};
+    read_bounds(p, &s);
+    for (uint32_t i = 0; i < s.n_bounds && !n->n_spans; i++) {
+        const struct bound *b = &s.bounds[i];
+        if (b->op != STRATEGY_EQ || !b->column || !b->value || b->each || b->may_fail ||
+            !system_table_key(rel->object->oid, b->column->attnum))
             continue;
         n->spans = arena_new(p->arena, struct pspan);
         n->spans->eq = arena_new(p->arena, struct expr *);
-        *n->spans->eq = b.value;
+        *n->spans->eq = b->value;
         n->n_spans = n->spans->n_eq = 1;
     }
 }
@@ -614,44 +575,32 @@ static int plan_system(struct planner *p, struct rel *rel, struct expr **terms, 
     return 0;
 }
 
-static bool is_readable(const struct planner *p, const struct cat_index *x)
-{
-    return x->valid && !x->predicate && (x->primary || !p->opt->tables_only);
-}
-
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err)
 {
     const struct cat_relation *r = rel->object->relation;
     if (r->system)
         return plan_system(p, rel, terms, n_terms, out);
-    terms = order_terms(p, terms, n_terms);
-    struct bound *bounds = arena_array(p->arena, struct bound, n_terms + 1);
-    for (uint32_t t = 0; t < n_terms; t++)
-        bounds[t].usable = read_own_bound(p, rel, terms[t], &bounds[t]);
-    struct search s = {rel, n_terms, n_order, terms, bounds, order};
-    struct choice choice = {0};
+    struct search s = {.rel = rel,
+                       .n_terms = n_terms,
+                       .terms = order_terms(p, terms, n_terms),
+                       .n_order = n_order,
+                       .order = order};
+    struct key_scans by_keys;
+    read_bounds(p, &s);
+    plan_key_scans(p, &s, &by_keys);
+    struct choice choice = {.row_cost = by_keys.row_cost};
     try_access(p, &s, phys_primary(r), &choice);
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (!r->indexes[i].primary && is_readable(p, &r->indexes[i]))
+        if (!r->indexes[i].primary && is_ordered_index(p, &s, &r->indexes[i]))
             try_access(p, &s, &r->indexes[i], &choice);
-    *out = choice.best;
+    for (uint32_t i = 0; i < by_keys.n; i++)
+        offer(p, &s, by_keys.nodes[i], 0, &choice);
+    *out = try_guarded(p, &s, choice);
     return 0;
 }
 
 /* ---- look-up joins ---- */
-
-struct left_ctx {
-    const struct relset *left;
-};
-
-static bool value_from_left(const struct expr *e, void *ctx)
-{
-    struct left_ctx *c = ctx;
-    struct relset s = relset_of(e);
-    return relset_subset(&s, c->left) &&
-           !(expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_FALLIBLE));
-}
 
 const struct cat_index *find_lookup(struct planner *p, struct rel *rel, struct expr **terms,
                                     uint32_t n_terms, const struct relset *left,
@@ -659,22 +608,17 @@ const struct cat_index *find_lookup(struct planner *p, struct rel *rel, struct e
                                     bool *unique)
 {
     const struct cat_relation *r = rel->object->relation;
-    struct left_ctx ctx = {left};
-    struct bound *bounds = arena_array(p->arena, struct bound, n_terms + 1);
-    for (uint32_t t = 0; t < n_terms; t++)
-        bounds[t].usable = read_bound(p, rel, terms[t], value_from_left, &ctx, &bounds[t]) &&
-                           !bounds[t].values && !bounds[t].each && bounds[t].op == STRATEGY_EQ;
-    struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms, .bounds = bounds};
+    struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
     const struct cat_index *best = NULL;
+    read_join_bounds(p, &s, left);
     *n_keys = 0;
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (!is_readable(p, x) || !covers(p, rel, x->primary ? NULL : x))
+        if (!is_ordered_index(p, &s, x) || !covers(p, rel, x->primary ? NULL : x))
             continue;
-        struct access a = {0};
-        struct phys_part *parts;
-        uint32_t n_parts = phys_key(r, x, p->arena, &parts);
-        match_parts(&s, parts, n_parts, &a);
+        struct access a;
+        init_access(p, rel, x, &a);
+        match_parts(&s, &a);
         bool full = (x->primary || x->unique) && a.n_eq >= x->n_keys;
         if (a.n_eq == 0 || a.n_eq <= *n_keys)
             continue;
@@ -683,8 +627,8 @@ const struct cat_index *find_lookup(struct planner *p, struct rel *rel, struct e
         *unique = full;
         memset(consumed, 0, n_terms * sizeof *consumed);
         for (uint32_t k = 0; k < *n_keys; k++) {
-            key_values[k] = a.eq[k].value;
-            consumed[a.eq_term[k]] = true;
+            key_values[k] = a.eq[k]->value;
+            consumed[a.eq[k]->term] = true;
         }
         if (full)
             break;

@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/stack.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/access_int.h"
+#include "planner/opt/emit_index.h"
 
 /* ---- expressions ---- */
 
@@ -230,6 +231,18 @@ static void add_order(struct planner *p, struct buf *out, const char *label,
     }
 }
 
+static const char *name_part(struct planner *p, const struct pnode *n, const struct phys_part *part)
+{
+    const struct cat_column *c = cat_column_at(n->rel->object->relation, part->attnum);
+    if (part->attnum)
+        return c ? c->name : "row id";
+    struct buf text = {0};
+    expr_print(p, index_trees(p, n->rel, n->index)->keys[part->expr], &text);
+    const char *name = arena_strdup(p->arena, buf_text(&text));
+    buf_done(&text);
+    return name;
+}
+
 static void add_index_condition(struct planner *p, const struct pnode *n, struct buf *out)
 {
     struct phys_part *parts;
@@ -240,14 +253,10 @@ static void add_index_condition(struct planner *p, const struct pnode *n, struct
         return;
     }
     const struct pspan *s = &n->spans[0];
-    const struct cat_relation *r = n->rel->object->relation;
     const char *and_text = "";
     buf_printf(out, "%sIndex Cond: (", out->len ? "\n" : "");
     for (uint32_t k = 0; k <= s->n_eq; k++) {
-        const struct cat_column *c = parts[k].attnum && (k < s->n_eq || s->low || s->high)
-                                         ? cat_column_at(r, parts[k].attnum)
-                                         : NULL;
-        const char *name = c ? c->name : "expr";
+        const char *name = k < s->n_eq || s->low || s->high ? name_part(p, n, &parts[k]) : "";
         if (k < s->n_eq) {
             bool each = k + 1 == s->each;
             buf_printf(out, "%s(%s = %s", and_text, name, each ? "ANY (" : "");
@@ -386,6 +395,9 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_LOOKUP_JOIN:
     case PLAN_OP_APPLY:
         describe_join(p, n, title, details);
+        return;
+    case PLAN_OP_KEY_SCAN:
+        describe_key_scan(p, n, title, details);
         return;
     case PLAN_OP_CATALOG_SCAN:
         buf_printf(title, "Catalog Scan on %s", n->rel->object->name);

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "planner/cost/cost.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/emit_index.h"
 
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err);
 
@@ -697,6 +697,8 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
     switch (n->kind) {
     case PLAN_OP_SCAN:
         return emit_scan(p, n, out, err);
+    case PLAN_OP_KEY_SCAN:
+        return emit_key_scan(p, n, kids, out, err);
     case PLAN_OP_CATALOG_SCAN:
         return emit_catalog_scan(p, n, out, err);
     case PLAN_OP_VALUES:

@@ -2,7 +2,8 @@
  * foreign keys. */
 #include <string.h>
 
-#include "planner/opt/opt.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/opt/emit_index.h"
 
 static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
 {
@@ -32,54 +33,6 @@ static int emit_stored(struct planner *p, const struct rel *rel, const struct pn
     return rc ? rc : emit_program(p, row, NULL, &e, 1, filter, out, err);
 }
 
-/* Positions of the value columns of an index's schema in the full row. */
-static struct plan_list emit_values_of(struct planner *p, const struct cat_relation *r,
-                                       const struct kv_schema *s)
-{
-    uint32_t *items = arena_array(p->arena, uint32_t, s->n_columns + 1), n = 0;
-    for (uint32_t c = 0; c < s->n_columns; c++) {
-        bool key = false;
-        for (uint32_t k = 0; k < s->n_key; k++)
-            key |= s->key[k].column == c;
-        if (key)
-            continue;
-        items[n++] = s->columns[c].id == CATALOG_ROWID
-                         ? row_width(r)
-                         : (uint32_t)row_position(r, (int32_t)s->columns[c].id);
-    }
-    return plan_put_list(&p->pb, items, n);
-}
-
-static int emit_index(struct planner *p, const struct rel *rel, const struct pnode *row,
-                      const struct cat_index *x, plan_off *out, struct err *err)
-{
-    const struct cat_relation *r = rel->object->relation;
-    bool table = !x || x->primary;
-    const struct kv_schema *schema = table ? r->schema : x->schema;
-    struct plan_target_index t = {.unique = table || x->unique,
-                                  .nulls_not_distinct = x && x->nulls_not_distinct,
-                                  .partial = x && !x->valid,
-                                  .oid = x ? x->oid : 0};
-    t.schema = (uint16_t)emit_schema(p, schema);
-    t.name = plan_put_str(&p->pb, x ? x->name : "");
-    t.key = emit_key_parts(p, r, table ? NULL : x);
-    t.n_unique = (uint16_t)(x ? x->n_keys : 1);
-    t.values = emit_values_of(p, r, schema);
-    uint32_t *exprs = arena_array(p->arena, uint32_t, (x ? x->n_keys : 0) + 1), n = 0;
-    int rc = 0;
-    for (uint32_t k = 0; rc == 0 && x && k < x->n_keys; k++) {
-        exprs[n++] = 0;
-        if (x->keys[k].attnum == 0)
-            rc = emit_stored(p, rel, row, x->keys[k].expr, false, &exprs[n - 1], err);
-    }
-    t.exprs = plan_put_list(&p->pb, exprs, n);
-    if (rc == 0 && x && x->predicate)
-        rc = emit_stored(p, rel, row, x->predicate, true, &t.predicate, err);
-    if (rc == 0)
-        *out = plan_put(&p->pb, &t, sizeof t);
-    return rc;
-}
-
 /* ---- foreign keys ---- */
 
 /* An index of `r` whose leading keys are exactly these columns, in any order; gives for each key
@@ -89,7 +42,7 @@ static const struct cat_index *find_index_on(const struct cat_relation *r, const
 {
     for (uint32_t i = 0; i < r->n_indexes; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (x->n_keys < n || x->predicate || !x->valid)
+        if (x->n_keys < n || x->predicate || !x->valid || x->form != INDEX_ORDERED)
             continue;
         bool all = true;
         for (uint32_t k = 0; k < n && all; k++) {
@@ -261,25 +214,12 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
     return 0;
 }
 
-static int emit_indexes(struct planner *p, const struct rel *rel, const struct pnode *row,
-                        struct plan_list *out, struct err *err)
-{
-    const struct cat_relation *r = rel->object->relation;
-    uint32_t *items = arena_array(p->arena, uint32_t, r->n_indexes + 2), n = 0;
-    int rc = emit_index(p, rel, row, phys_primary(r), &items[n++], err);
-    for (uint32_t i = 0; rc == 0 && i < r->n_indexes; i++)
-        if (!r->indexes[i].primary)
-            rc = emit_index(p, rel, row, &r->indexes[i], &items[n++], err);
-    *out = plan_put_list(&p->pb, items, n);
-    return rc;
-}
-
-static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
-                       struct expr *const *set, plan_off *out, struct err *err)
+/* What it takes to store rows. */
+static int emit_storages(struct planner *p, const struct rel *rel, const struct pnode *row,
+                         struct plan_target *out, struct err *err)
 {
     const struct cat_object *obj = rel->object;
     const struct cat_relation *r = obj->relation;
-    struct pnode *row = row_input(p, rel);
     uint32_t width = row_width(r), total = width + (r->hidden_rowid ? 1 : 0), n_not_null = 0;
     struct plan_target t = {.table_oid = obj->oid, .n_row = total, .hidden_rowid = r->hidden_rowid};
     bind_use(p->b, obj->oid, KV_ROW_EXCLUSIVE);
@@ -300,7 +240,17 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     t.column_names = plan_put_list(&p->pb, names, total);
     t.row_cols = plan_put_list(&p->pb, cols, total);
     t.not_null = plan_put_list(&p->pb, not_null, n_not_null);
-    int rc = emit_indexes(p, rel, row, &t.indexes, err);
+    *out = t;
+    return emit_indexes(p, rel, row, &out->indexes, err);
+}
+
+static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
+                       struct expr *const *set, plan_off *out, struct err *err)
+{
+    const struct cat_object *obj = rel->object;
+    struct pnode *row = row_input(p, rel);
+    struct plan_target t;
+    int rc = emit_storages(p, rel, row, &t, err);
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_generated(p, rel, row, &t.generated, err);
     if (rc == 0 && command != PLAN_DELETE)
@@ -380,9 +330,8 @@ static bool sets_key(const struct rel *rel, struct expr *const *set)
 {
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        for (uint32_t k = 0; r->indexes[i].unique && k < r->indexes[i].n_keys; k++) {
-            int32_t at =
-                r->indexes[i].keys[k].attnum ? row_position(r, r->indexes[i].keys[k].attnum) : -1;
+        for (uint32_t k = 0; index_is_key(&r->indexes[i]) && k < r->indexes[i].n_keys; k++) {
+            int32_t at = row_position(r, r->indexes[i].keys[k].attnum);
             if (at < 0 || set[at] || live_column(r, (uint32_t)at)->generated_expr)
                 return true;
         }
@@ -492,6 +441,20 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
     return rc;
 }
 
+static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                     struct err *err)
+{
+    struct plan_fill f = {.with_table = n->with_table, .shared = !n->bulk};
+    struct plan_target t;
+    emit_base(p, n, kids, &f.op);
+    int rc = emit_storages(p, n->rel, row_input(p, n->rel), &t, err);
+    if (rc)
+        return rc;
+    f.target = plan_put(&p->pb, &t, sizeof t);
+    *out = plan_put(&p->pb, &f, sizeof f);
+    return 0;
+}
+
 int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, struct err *err)
 {
     const plan_off kids[2] = {child, 0};
@@ -500,6 +463,8 @@ int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, 
         return emit_insert(p, n, kids, out, err);
     case PLAN_OP_MODIFY:
         return emit_modify(p, n, kids, out, err);
+    case PLAN_OP_FILL:
+        return emit_fill(p, n, kids, out, err);
     case PLAN_OP_LOCK_ROWS:
         return emit_lock_rows(p, n, kids, out, err);
     default:

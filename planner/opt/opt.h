@@ -63,6 +63,7 @@ struct pnode {
     struct ptest *tests;
     bool ordered, reverse, with_key, full_key;
     uint8_t lock, wait;
+    struct psearch *search; /* KEY_SCAN */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
     struct expr **rows_exprs;
@@ -102,6 +103,7 @@ struct pnode {
     struct query *query;
     uint32_t n_carried;
     bool bulk;
+    bool with_table;     /* FILL */
     struct query *locks; /* LOCK_ROWS */
 };
 
@@ -110,6 +112,7 @@ struct known {
     bool asked;
     double rows, bytes;             /* rows >= 1 */
     const struct stat_table *stats; /* NULL = none */
+    struct bound_index *indexes;    /* those that were needed so far (index_trees) */
 };
 
 struct planner {

@@ -107,6 +107,7 @@ static void fill_work(struct planner *p, const struct pnode *n, struct plan_work
                             .terms = limited(count_nodes(n->terms, n->n_terms))};
     switch (n->kind) {
     case PLAN_OP_SCAN:
+    case PLAN_OP_KEY_SCAN:
     case PLAN_OP_CATALOG_SCAN:
         fill_storage(p, n, w);
         break;

@@ -2,6 +2,7 @@
  * DISTINCT, ORDER BY, LIMIT, sets, CTEs. */
 #include <string.h>
 
+#include "planner/catalog/index_kind.h"
 #include "planner/opt/opt.h"
 
 /* ---- collecting sub-expressions ---- */
@@ -625,7 +626,7 @@ bool rel_locks_column(const struct rel *rel, int32_t attnum)
 {
     const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; rel->lock == KV_LOCK_KEY_SHARE && i < r->n_indexes; i++)
-        for (uint32_t k = 0; r->indexes[i].unique && k < r->indexes[i].n_keys; k++)
+        for (uint32_t k = 0; index_is_key(&r->indexes[i]) && k < r->indexes[i].n_keys; k++)
             if (!r->indexes[i].primary && r->indexes[i].keys[k].attnum == attnum)
                 return true;
     return false;

@@ -7,6 +7,7 @@
 #define CAIRN_PLANNER_PLAN_WRITE_H
 
 #include "planner/plan/plan.h"
+#include "planner/plan/plan_index.h"
 
 /* One storage of the target: [0] is the table itself, the others its indexes. Rows are "full rows":
  * every live column of the table in attnum order (the operator's row layout), plus the hidden row
@@ -26,6 +27,14 @@ struct plan_target_index {
                                 parts' originals included */
     struct plan_list exprs;  /* programs over the full row for expression parts */
     plan_off predicate;      /* partial index: program over the full row; 0 = all rows */
+    /* Of an index with programs: full-row positions of all that its entries are made of. */
+    struct plan_list inputs;
+    struct plan_list expr_texts; /* of a unique one, beside exprs: for errors */
+    struct plan_list items; /* inverted: offsets of struct plan_item_source; exprs has every key */
+};
+
+struct plan_item_source {
+    uint32_t class_oid, type_oid;
 };
 
 struct plan_check {

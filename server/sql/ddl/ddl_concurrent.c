@@ -97,13 +97,13 @@ static int add_rows(struct ddl *d, struct filling *f, uint32_t n, uint8_t wait, 
         taken++;
     if (!rc) {
         struct batch same = pick(f->rows, f->done, results, taken, KV_ROW_OK, f->n_ids, sel);
-        rc = ddl_add_entries(d, f->table, f->index, &same, err);
+        rc = ddl_add_entries(d, f->table, f->index, f->read, &same, err);
     }
     if (!rc && changed) {
         for (uint32_t c = 0; c < f->n_ids; c++)
             vec_flatten(&changed->cols[c], changed->sel, changed->n_sel, changed->arena);
         struct batch newer = pick(changed, 0, results, taken, KV_ROW_CHANGED, f->n_ids, sel);
-        rc = ddl_add_entries(d, f->table, f->index, &newer, err);
+        rc = ddl_add_entries(d, f->table, f->index, f->read, &newer, err);
     }
     if (changed)
         batch_destroy(changed);

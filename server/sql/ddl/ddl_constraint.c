@@ -5,7 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_index.h"
 #include "server/sql/run/run.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -94,13 +94,13 @@ static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *
     x->keys = arena_array(table->arena, struct cat_key_part, n);
     for (uint32_t i = 0; i < n; i++) {
         const struct cat_column *c = cat_column_at(table->relation, columns[i]);
-        int rc = ddl_check_opclass(d, NULL, c->type_oid, err);
-        if (rc)
-            return rc;
         x->keys[i] = (struct cat_key_part){.attnum = c->attnum,
                                            .type_oid = c->type_oid,
                                            .typmod = c->typmod,
                                            .collation = c->collation};
+        int rc = ddl_index_check_key(d, x, &x->keys[i], err);
+        if (rc)
+            return rc;
     }
     return 0;
 }
@@ -145,6 +145,14 @@ static int check_adoptable(const struct cat_relation *r, const struct cat_index 
                        x->name);
     if (!x->unique)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a unique index", x->name);
+    if (!index_is_key(x)) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE,
+                index_has_expressions(x) ? "index \"%s\" contains expressions"
+                                         : "\"%s\" is a partial index",
+                x->name);
+        return err_detail(err, "Cannot create a primary key or unique constraint using such an "
+                               "index.");
+    }
     for (uint32_t i = 0; i < x->n_keys; i++) {
         if (x->keys[i].desc || x->keys[i].nulls_first)
             return err_set(err, ERR_WRONG_OBJECT_TYPE,
@@ -291,12 +299,7 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
 
 bool ddl_text_uses(const char *bound, int32_t attnum)
 {
-    char mark[24];
-    snprintf(mark, sizeof mark,
-             "\x01"
-             "c%d\"",
-             attnum);
-    return bound && strstr(bound, mark);
+    return bound_uses(bound, attnum);
 }
 
 /* Whichever of the two was added last. */
@@ -305,7 +308,7 @@ static int check_generated(const struct cat_relation *r, struct err *err)
     for (uint32_t i = 0; i < r->n_columns; i++)
         for (uint32_t k = 0; k < r->n_columns; k++) {
             const struct cat_column *by = &r->columns[k];
-            if (!by->generated_expr || !ddl_text_uses(r->columns[i].generated_expr, by->attnum))
+            if (!by->generated_expr || !bound_uses(r->columns[i].generated_expr, by->attnum))
                 continue;
             err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                     "cannot use generated column \"%s\" in column generation expression", by->name);

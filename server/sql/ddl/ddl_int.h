@@ -11,7 +11,7 @@
  *     ddl_constraint.c  keys, checks, foreign keys
  *     ddl_index.c       CREATE INDEX; ddl_concurrent.c: the rest of CREATE INDEX CONCURRENTLY
  *     ddl_reindex.c     REINDEX, tablets that do not fit
- *     ddl_rows.c        copying rows into new storages; ddl_retype.c: with other types
+ *     ddl_rows.c        storages; ddl_fill.c: rows into new ones; ddl_retype.c: with other types
  *     ddl_alter.c       ALTER TABLE
  *     ddl_rename.c      RENAME, SET SCHEMA, OWNER; ddl_comment.c: COMMENT ON
  *     ddl_drop.c        DROP, TRUNCATE
@@ -205,10 +205,6 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
                     bool reset, struct err *err) MUST_CHECK;
 /* Does an expression's bound text use the column? */
 bool ddl_text_uses(const char *bound, int32_t attnum);
-/* Fails unless an index of this operator class (NULL: the type's own) may have such a column. */
-struct opclass_info;
-int ddl_check_opclass(struct ddl *d, const struct opclass_info *opclass, uint32_t type,
-                      struct err *err) MUST_CHECK;
 struct cat_index *ddl_append_index(struct cat_object *table, bool first);
 struct cat_constraint *ddl_append_constraint(struct cat_object *table);
 int ddl_find_column(struct ddl *d, const struct cat_object *table, const char *name,
@@ -246,7 +242,8 @@ uint32_t ddl_column_ids(struct ddl *d, const struct cat_relation *r, const uint3
 /* Entries for some of the table's rows (these columns of them), in an index that others write to;
  * the rows are locked. */
 int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
-                    const struct batch *rows, struct err *err) MUST_CHECK;
+                    const struct kv_read *read, const struct batch *rows,
+                    struct err *err) MUST_CHECK;
 /* Fills one index of `table` from the table's rows. */
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
                    struct err *err) MUST_CHECK;

@@ -6,7 +6,7 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_index.h"
 #include "types/type/type.h"
 
 static bool includes(const struct ast_table_like *like, const char *what)
@@ -111,29 +111,9 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
 static int32_t same_column(const struct cat_object *from, int32_t attnum,
                            const struct cat_object *table)
 {
+    if (!attnum)
+        return 0;
     return cat_column_named(table->relation, cat_column_at(from->relation, attnum)->name)->attnum;
-}
-
-static int copy_index(struct ddl *d, const struct cat_object *from, const struct cat_index *x,
-                      struct cat_object *table, struct err *err)
-{
-    struct cat_index *copy = ddl_append_index(table, false);
-    int32_t *attnums = arena_array(table->arena, int32_t, x->n_keys + x->n_include);
-    *copy = *x;
-    copy->name = "";
-    copy->schema = NULL;
-    copy->valid = true;
-    copy->keys = arena_memdup(table->arena, x->keys, x->n_keys * sizeof *x->keys);
-    for (uint32_t i = 0; i < x->n_keys; i++)
-        copy->keys[i].attnum = attnums[i] = same_column(from, x->keys[i].attnum, table);
-    copy->include = attnums + x->n_keys;
-    for (uint32_t i = 0; i < x->n_include; i++)
-        copy->include[i] = same_column(from, x->include[i], table);
-    copy->name = arena_strdup(
-        table->arena,
-        ddl_choose_name(d, table->namespace_oid, table->name,
-                        ddl_join_names(d, table, attnums, x->n_keys + x->n_include), "idx", table));
-    return ddl_oid(d, &copy->oid, err);
 }
 
 /* The new table's index like x. */
@@ -146,7 +126,9 @@ static uint32_t same_index(const struct cat_object *from, const struct cat_index
         while (k < x->n_keys && k < y->n_keys &&
                same_column(from, x->keys[k].attnum, table) == y->keys[k].attnum)
             k++;
-        if (k == x->n_keys && k == y->n_keys && x->unique == y->unique && x->primary == y->primary)
+        if (k == x->n_keys && k == y->n_keys && x->unique == y->unique &&
+            x->primary == y->primary && x->method == y->method && !x->predicate == !y->predicate &&
+            !cat_part_comment(table, y->oid))
             return y->oid;
     }
     return 0;
@@ -188,7 +170,7 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
     int rc = ddl_find(d, like->relation, "rv", KV_ACCESS_SHARE, false, &from, err);
     for (uint32_t i = 0; !rc && includes(like, "indexes") && i < from->relation->n_indexes; i++)
         if (!from->relation->indexes[i].constraint_oid)
-            rc = copy_index(d, from, &from->relation->indexes[i], table, err);
+            rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);
     if (!rc && includes(like, "comments") && from->n_column_comments)
         copy_comments(from, table);
     return rc;

@@ -5,7 +5,7 @@
 #include "base/history.h"
 #include "base/mem.h"
 #include "base/utf8.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_index.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_schema.h"
 
@@ -177,13 +177,8 @@ static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index
                        struct err *err)
 {
     struct cat_relation *rel = table->relation;
-    int32_t *attnums = arena_array(d->arena, int32_t, x->n_keys + 1);
-    for (uint32_t i = 0; i < x->n_keys; i++)
-        attnums[i] = x->keys[i].attnum;
-    const char *columns = x->primary ? NULL : ddl_join_names(d, table, attnums, x->n_keys);
     const char *label = x->primary ? "pkey" : x->constraint_oid ? "key" : "idx";
-    x->name = arena_strdup(
-        table->arena, ddl_choose_name(d, table->namespace_oid, table->name, columns, label, table));
+    x->name = arena_strdup(table->arena, ddl_name_index(d, table, x, label));
     int rc = ddl_oid(d, &x->oid, err);
     for (uint32_t i = 0; !rc && i < rel->n_constraints; i++) {
         struct cat_constraint *c = &rel->constraints[i];

@@ -10,7 +10,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_index.h"
 #include "server/sql/run/run.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -278,26 +278,6 @@ static int retype_default(struct ddl *d, struct cat_object *table, struct cat_co
     return rc;
 }
 
-/* Operator classes that were named stay, or the type is refused. */
-static int retype_indexes(struct ddl *d, struct cat_relation *r, const struct cat_column *c,
-                          struct err *err)
-{
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++) {
-            struct cat_key_part *key = &r->indexes[i].keys[k];
-            const struct opclass_info *opclass = opclass_by_oid(key->opclass);
-            if (key->attnum != c->attnum)
-                continue;
-            key->type_oid = c->type_oid;
-            key->typmod = c->typmod;
-            key->collation = c->collation;
-            int rc = ddl_check_opclass(d, opclass, c->type_oid, err);
-            if (rc)
-                return rc;
-        }
-    return 0;
-}
-
 static bool points_at(const struct cat_object *child, uint32_t oid, int32_t attnum)
 {
     for (uint32_t i = 0; child && i < child->relation->n_constraints; i++) {
@@ -356,7 +336,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
         return rc;
     rc = ddl_check_views(d, old, c, err);
     for (uint32_t i = 0; i < old->relation->n_columns && !rc; i++) {
-        if (!ddl_text_uses(old->relation->columns[i].generated_expr, c->attnum))
+        if (!bound_uses(old->relation->columns[i].generated_expr, c->attnum))
             continue;
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "cannot alter type of a column used by a generated column");
@@ -379,8 +359,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     mine->type_oid = type;
     mine->typmod = typmod;
     mine->collation = collation;
-    rc = retype_indexes(d, t->copy->relation, mine, err);
-    return rc ? rc : retype_default(d, t->copy, mine, err);
+    return retype_default(d, t->copy, mine, err);
 }
 
 int ddl_alter_types(struct ddl *d, const struct cat_object *old,
@@ -395,6 +374,8 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
         if (cmd->kind == AST_AT_ALTER_TYPE)
             rc = retype_column(d, old, cmd, &t, err);
     }
+    for (uint32_t i = 0; i < t.n && !rc; i++)
+        rc = ddl_index_retype(d, t.copy, t.values[i].attnum, err);
     if (rc || !t.n) {
         cat_object_unref(t.copy);
         return rc;

@@ -1,0 +1,501 @@
+#include "executor/key_stream.h"
+
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/sort.h"
+#include "executor/item_key.h"
+
+enum {
+    PAGE_FIRST = 128,
+    PAGE_LEAST = 16,
+    /* Of an intersection so many parts are looked at, and the sparsest of them are read: asking a
+     * further one for a key costs as much as looking at the row. */
+    PARTS_SEEN_MAX = 64,
+    PARTS_READ_MAX = 6,
+    KEYS_FEW = 4,
+    COLLECTED_BYTES_MAX = 256 << 20,
+};
+
+enum stream_kind { STREAM_ITEM, STREAM_SET, STREAM_INTERSECTION };
+
+struct key_stream {
+    enum stream_kind kind;
+    struct key_streams *all;
+    struct key_stream *made_before;
+    bool begun;
+    struct bytes_view *keys; /* a page, the whole set, or an intersection's one key */
+    uint32_t n, at;          /* at == n: at the end */
+    bool is_last;            /* no keys follow these */
+
+    const struct kv_schema *index; /* ITEM */
+    struct buf item;               /* what its entries begin with */
+    struct batch *page;
+    uint32_t page_rows, n_seeks;
+
+    struct key_stream **parts; /* INTERSECTION: the sparsest first */
+    uint32_t n_parts;
+};
+
+void key_streams_init(struct key_streams *all, struct op *op)
+{
+    *all = (struct key_streams){.op = op};
+    arena_init(&all->arena, op->x->env.account);
+}
+
+void key_streams_done(struct key_streams *all)
+{
+    for (struct key_stream *s = all->made; s; s = s->made_before) {
+        batch_destroy(s->page);
+        buf_done(&s->item);
+    }
+    arena_done(&all->arena);
+    key_streams_init(all, all->op);
+}
+
+static struct key_stream *make_stream(struct key_streams *all, enum stream_kind kind)
+{
+    struct key_stream *s = arena_new(&all->arena, struct key_stream);
+    *s = (struct key_stream){.kind = kind, .all = all, .made_before = all->made};
+    return all->made = s;
+}
+
+static int open_entries(struct key_streams *all, const struct kv_scan_spec *spec,
+                        struct kv_scan **out, struct err *err)
+{
+    struct exec *x = all->op->x;
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, out, err);
+}
+
+static void close_entries(struct key_streams *all, struct kv_scan *scan)
+{
+    struct kv_scan_stats stats;
+    kv_scan_stats_get(scan, &stats);
+    all->op->actual.scanned += stats.rows_out;
+    all->op->actual.blocks_read += stats.blocks_read;
+    all->op->actual.remote_requests += stats.remote_requests;
+    all->op->actual.network_bytes += stats.remote_bytes;
+    kv_scan_close(all->op->x->env.task, scan);
+}
+
+static struct bytes_view row_key_at(const struct batch *entries, uint32_t i)
+{
+    const struct vec *keys = &entries->cols[0];
+    return item_key_row((const struct bytes_view *)keys->data + batch_row(entries, i));
+}
+
+/* ---- the rows of one item ---- */
+
+static void take_page(struct key_stream *s, struct batch *page)
+{
+    batch_destroy(s->page);
+    s->page = page;
+    s->n = page ? batch_count(page) : 0;
+    s->at = s->n_seeks = 0;
+    if (!page)
+        return;
+    vec_flatten(&page->cols[0], page->sel, page->n_sel, page->arena);
+    s->keys = arena_alloc(page->arena, (s->n + 1) * sizeof *s->keys);
+    for (uint32_t i = 0; i < s->n; i++)
+        s->keys[i] = row_key_at(page, i);
+}
+
+/* Pages grow while several keys of each are wanted, and shrink while they are skipped. */
+static uint32_t size_page(const struct key_stream *s)
+{
+    if (!s->page)
+        return PAGE_FIRST;
+    uint32_t rows = s->n_seeks * 64 > s->page_rows ? s->page_rows * 4 : s->page_rows / 2;
+    return rows < PAGE_LEAST ? PAGE_LEAST : rows > BATCH_ROWS ? BATCH_ROWS : rows;
+}
+
+static int read_page(struct key_stream *s, const struct bytes_view *from, bool behind,
+                     struct err *err)
+{
+    struct task *task = s->all->op->x->env.task;
+    struct buf start = {0}, end = {0};
+    struct batch *page = NULL, *more = NULL;
+    struct kv_scan *scan;
+    buf_put(&start, s->item.data, s->item.len);
+    buf_put(&start, view_data(from), from->len);
+    if (behind)
+        buf_put_u8(&start, 0);
+    buf_put(&end, s->item.data, s->item.len);
+    (void)key_prefix_end(&end);
+    s->page_rows = size_page(s);
+    struct kv_span span = {start.data, end.data, (uint32_t)start.len, (uint32_t)end.len};
+    struct kv_scan_spec spec = {.schema = s->index,
+                                .spans = &span,
+                                .n_spans = 1,
+                                .with_key = true,
+                                .ordered = true,
+                                .limit_hint = s->page_rows};
+    int rc = open_entries(s->all, &spec, &scan, err);
+    if (!rc) {
+        rc = kv_scan_next(task, scan, s->page_rows, &page, err);
+        bool is_short = !rc && page && batch_count(page) < s->page_rows;
+        if (is_short)
+            rc = kv_scan_next(task, scan, 1, &more, err);
+        s->is_last = !page || (is_short && !more);
+        batch_destroy(more);
+        take_page(s, page);
+        close_entries(s->all, scan);
+    }
+    buf_done(&start);
+    buf_done(&end);
+    return rc;
+}
+
+/* ---- moving on ---- */
+
+static int compare_keys(const void *a, const void *b, void *ctx)
+{
+    return view_compare(a, b);
+}
+
+static int settle(struct key_stream *s, struct err *err);
+
+/* To the first key that is not below `least`. */
+static int seek(struct key_stream *s, const struct bytes_view *least, struct err *err)
+{
+    if (s->at == s->n || view_compare(&s->keys[s->at], least) >= 0)
+        return 0;
+    if (s->kind == STREAM_INTERSECTION) {
+        int rc = seek(s->parts[0], least, err);
+        return rc ? rc : settle(s, err);
+    }
+    s->n_seeks++;
+    s->at += (uint32_t)sort_lower_bound(s->keys + s->at, s->n - s->at, sizeof *s->keys, least,
+                                        compare_keys, NULL);
+    return s->at < s->n || s->is_last ? 0 : read_page(s, least, false, err);
+}
+
+static int step(struct key_stream *s, struct err *err)
+{
+    if (s->kind == STREAM_INTERSECTION) {
+        int rc = step(s->parts[0], err);
+        return rc ? rc : settle(s, err);
+    }
+    s->n_seeks++;
+    return ++s->at < s->n || s->is_last ? 0 : read_page(s, &s->keys[s->n - 1], true, err);
+}
+
+/* An intersection goes on to the next key at which all its parts stand. */
+static int settle(struct key_stream *s, struct err *err)
+{
+    struct key_stream *lead = s->parts[0];
+    s->n = s->at = 0;
+    for (uint32_t i = 1; lead->at < lead->n;) {
+        if (i == s->n_parts) {
+            s->keys = &lead->keys[lead->at];
+            s->n = 1;
+            return 0;
+        }
+        struct key_stream *part = s->parts[i];
+        int rc = seek(part, &lead->keys[lead->at], err);
+        if (rc || part->at == part->n)
+            return rc;
+        bool same = view_equal(&part->keys[part->at], &lead->keys[lead->at]);
+        i = same ? i + 1 : 1;
+        rc = same ? compute_check(1, err) : seek(lead, &part->keys[part->at], err);
+        if (rc)
+            return rc;
+    }
+    return 0;
+}
+
+int key_stream_next(struct key_stream *s, const struct bytes_view **key, struct err *err)
+{
+    int rc = s->begun && s->at < s->n ? step(s, err) : 0;
+    s->begun = true;
+    *key = !rc && s->at < s->n ? &s->keys[s->at] : NULL;
+    return rc;
+}
+
+/* ---- intersections ---- */
+
+static int compare_density(const void *a, const void *b, void *ctx)
+{
+    const struct key_stream *x = a, *y = b;
+    if (x->is_last || y->is_last)
+        return x->is_last != y->is_last ? (int)y->is_last - (int)x->is_last
+                                        : (x->n > y->n) - (x->n < y->n);
+    if (!x->n || !y->n)
+        return (x->n > 0) - (y->n > 0);
+    return view_compare(&y->keys[y->n - 1], &x->keys[x->n - 1]);
+}
+
+static bool has_few(const struct key_stream *s)
+{
+    return s && (s->n == 0 || (s->is_last && s->n <= KEYS_FEW));
+}
+
+int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uint32_t n,
+                         struct key_stream **out, struct err *err)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (parts[i])
+            parts[kept++] = parts[i];
+    sort_pointers((void **)parts, kept, compare_density, NULL, NULL);
+    kept = kept && has_few(parts[0]) ? 1 : kept > PARTS_READ_MAX ? PARTS_READ_MAX : kept;
+    all->loose |= kept < n;
+    if (kept <= 1) {
+        *out = kept ? parts[0] : NULL;
+        return 0;
+    }
+    struct key_stream *s = *out = make_stream(all, STREAM_INTERSECTION);
+    s->parts = parts;
+    s->n_parts = kept;
+    return settle(s, err);
+}
+
+/* ---- sets that are collected ---- */
+
+struct collector {
+    struct key_streams *all;
+    struct arena arena; /* until it is known that they fit */
+    struct item_list keys;
+    bool overflows;
+};
+
+static void begin_set(struct collector *c, struct key_streams *all)
+{
+    *c = (struct collector){.all = all, .keys.arena = &c->arena};
+    arena_init(&c->arena, all->arena.account);
+}
+
+static void collect(struct collector *c, const struct bytes_view *key)
+{
+    const struct mem_account *account = c->arena.account;
+    uint64_t room = account && account->limit_bytes ? account->limit_bytes / 4 : UINT64_MAX;
+    item_list_push(&c->keys, view_copy(&c->arena, view_data(key), key->len));
+    c->overflows |= c->arena.total_bytes > room || c->arena.total_bytes > COLLECTED_BYTES_MAX;
+}
+
+/* The keys that were collected at least `least` times. */
+static struct key_stream *end_set(struct collector *c, uint32_t least)
+{
+    struct key_stream *s = c->overflows ? NULL : make_stream(c->all, STREAM_SET);
+    struct bytes_view *keys = c->keys.items;
+    uint32_t n = 0, times = 0;
+    if (s && c->keys.n > 1)
+        sort_stable(keys, c->keys.n, sizeof *keys, compare_keys, NULL, compute_over);
+    for (uint32_t i = 0; s && i < c->keys.n; i++) {
+        times = i && view_equal(&keys[i], &keys[i - 1]) ? times + 1 : 1;
+        if (times == least)
+            keys[n++] = keys[i];
+    }
+    if (s) {
+        s->keys = arena_array(&c->all->arena, struct bytes_view, n + 1);
+        for (s->n = 0; s->n < n; s->n++)
+            s->keys[s->n] = view_copy(&c->all->arena, view_data(&keys[s->n]), keys[s->n].len);
+        s->is_last = true;
+    }
+    c->all->loose |= !s;
+    arena_done(&c->arena);
+    return s;
+}
+
+static int collect_stream(struct collector *c, struct key_stream *s, struct err *err)
+{
+    const struct bytes_view *key = NULL;
+    int rc = 0;
+    c->overflows |= !s;
+    while (!rc && !c->overflows && !(rc = key_stream_next(s, &key, err)) && key) {
+        collect(c, key);
+        rc = compute_check(1, err);
+    }
+    return rc;
+}
+
+int key_stream_unite(struct key_streams *all, struct key_stream **parts, uint32_t n,
+                     struct key_stream **out, struct err *err)
+{
+    struct collector c;
+    int rc = 0;
+    if (n == 1) {
+        *out = parts[0];
+        return 0;
+    }
+    begin_set(&c, all);
+    for (uint32_t i = 0; i < n; i++)
+        c.overflows |= !parts[i];
+    for (uint32_t i = 0; i < n && !rc; i++)
+        rc = collect_stream(&c, parts[i], err);
+    *out = end_set(&c, 1);
+    return rc;
+}
+
+int key_stream_of_rows(struct key_streams *all, struct op *rows,
+                       const struct plan_key_part *const *parts, struct key_stream **out,
+                       struct err *err)
+{
+    struct collector c;
+    struct buf key = {0};
+    struct batch *b = NULL;
+    int rc = 0;
+    begin_set(&c, all);
+    while (!rc && !c.overflows && !(rc = op_next(rows, BATCH_ROWS, &b, err)) && b) {
+        for (uint32_t k = 0; k < b->n_cols; k++)
+            vec_flatten(&b->cols[k], b->sel, b->n_sel, b->arena);
+        for (uint32_t i = 0; !rc && i < batch_count(b); i++) {
+            buf_reset(&key);
+            for (uint32_t k = 0; !rc && k < b->n_cols; k++) {
+                struct datum value = vec_datum(&b->cols[k], batch_row(b, i));
+                rc = key_put(&key, parts[k], &value, err);
+            }
+            struct bytes_view view = view_of(key.data, (uint32_t)key.len);
+            collect(&c, &view);
+        }
+        batch_destroy(b);
+    }
+    buf_done(&key);
+    *out = end_set(&c, 1);
+    return rc;
+}
+
+/* ---- searches over items ---- */
+
+struct item_source {
+    struct key_streams *all;
+    const struct kv_schema *index;
+    uint8_t key_number;
+};
+
+static struct kv_span make_span(const struct item_source *from, const struct item_search *leaf,
+                                struct arena *arena)
+{
+    struct buf key = {0};
+    struct kv_span span = {0};
+    uint32_t open = leaf->kind == ITEM_SPAN ? ITEM_KEY_END_BYTES : 0;
+    item_key_put(&key, from->key_number, &leaf->low);
+    span.start = arena_memdup(arena, key.data, key.len);
+    span.start_len = (uint32_t)key.len;
+    buf_reset(&key);
+    item_key_put(&key, from->key_number, open ? &leaf->high : &leaf->low);
+    key.len -= open;
+    (void)key_prefix_end(&key);
+    span.end = arena_memdup(arena, key.data, key.len);
+    span.end_len = (uint32_t)key.len;
+    buf_done(&key);
+    return span;
+}
+
+static int compare_spans(const void *a, const void *b, void *ctx)
+{
+    const struct kv_span *x = a, *y = b;
+    return key_compare(x->start, x->start_len, y->start, y->start_len);
+}
+
+/* Ascending and disjoint. */
+static uint32_t join_spans(struct kv_span *spans, uint32_t n)
+{
+    uint32_t kept = 0;
+    sort_stable(spans, n, sizeof *spans, compare_spans, NULL, compute_over);
+    for (uint32_t i = 0; i < n; i++) {
+        struct kv_span *last = kept ? &spans[kept - 1] : NULL, next = spans[i];
+        if (key_compare(next.start, next.start_len, next.end, next.end_len) >= 0)
+            continue;
+        if (!last || key_compare(last->end, last->end_len, next.start, next.start_len) <= 0) {
+            spans[kept++] = next;
+        } else if (key_compare(last->end, last->end_len, next.end, next.end_len) < 0) {
+            last->end = next.end;
+            last->end_len = next.end_len;
+        }
+    }
+    return kept;
+}
+
+static int collect_spans(struct collector *c, const struct item_source *from, struct kv_span *spans,
+                         uint32_t n, struct err *err)
+{
+    struct kv_scan_spec spec = {
+        .schema = from->index, .spans = spans, .n_spans = join_spans(spans, n), .with_key = true};
+    struct kv_scan *scan;
+    struct batch *b = NULL;
+    int rc = spec.n_spans ? open_entries(c->all, &spec, &scan, err) : 0;
+    if (rc || !spec.n_spans)
+        return rc;
+    while (!c->overflows &&
+           !(rc = kv_scan_next(c->all->op->x->env.task, scan, BATCH_ROWS, &b, err)) && b) {
+        vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
+        for (uint32_t i = 0; i < batch_count(b); i++) {
+            struct bytes_view key = row_key_at(b, i);
+            collect(c, &key);
+        }
+        batch_destroy(b);
+    }
+    close_entries(c->all, scan);
+    return rc;
+}
+
+static int search_items(const struct item_source *from, const struct item_search *search,
+                        struct key_stream **out, struct err *err);
+
+/* Items and spans of them are read by one scan. */
+static int search_any(const struct item_source *from, const struct item_search *const *parts,
+                      uint32_t n, uint32_t least, struct key_stream **out, struct err *err)
+{
+    struct collector c;
+    uint32_t n_spans = 0;
+    int rc = 0;
+    begin_set(&c, from->all);
+    struct kv_span *spans = arena_array(&from->all->arena, struct kv_span, n + 1);
+    for (uint32_t i = 0; i < n && !rc && !c.overflows; i++) {
+        struct key_stream *part = NULL;
+        if (parts[i]->kind == ITEM_ONE || parts[i]->kind == ITEM_SPAN)
+            spans[n_spans++] = make_span(from, parts[i], &from->all->arena);
+        else if (!(rc = search_items(from, parts[i], &part, err)))
+            rc = collect_stream(&c, part, err);
+        compute_tick(2);
+    }
+    if (!rc)
+        rc = collect_spans(&c, from, spans, n_spans, err);
+    *out = end_set(&c, least);
+    return rc;
+}
+
+static int search_all(const struct item_source *from, const struct item_search *search,
+                      struct key_stream **out, struct err *err)
+{
+    uint32_t most = search->n_parts < PARTS_SEEN_MAX ? search->n_parts : PARTS_SEEN_MAX, n = 0;
+    struct key_stream **parts = arena_array(&from->all->arena, struct key_stream *, most + 1);
+    int rc = 0;
+    while (!rc && n < most && !(n && has_few(parts[n - 1]))) {
+        rc =
+            search_items(from, search->parts[(uint64_t)n * search->n_parts / most], &parts[n], err);
+        n++;
+    }
+    from->all->loose |= n < search->n_parts;
+    return rc ? rc : key_stream_intersect(from->all, parts, n, out, err);
+}
+
+static int search_items(const struct item_source *from, const struct item_search *search,
+                        struct key_stream **out, struct err *err)
+{
+    switch ((enum item_search_kind)search->kind) {
+    case ITEM_ONE:
+        *out = make_stream(from->all, STREAM_ITEM);
+        (*out)->index = from->index;
+        item_key_put(&(*out)->item, from->key_number, &search->low);
+        return read_page(*out, &(struct bytes_view){0}, false, err);
+    case ITEM_SPAN:
+        return search_any(from, &search, 1, 1, out, err);
+    case ITEM_OR:
+        return search_any(from, (const struct item_search *const *)search->parts, search->n_parts,
+                          search->least, out, err);
+    case ITEM_AND:
+        return search_all(from, search, out, err);
+    default:
+        from->all->loose = true;
+        *out = NULL;
+        return 0;
+    }
+}
+
+int key_stream_of_items(struct key_streams *all, const struct kv_schema *index, uint8_t key_number,
+                        const struct item_search *search, struct key_stream **out, struct err *err)
+{
+    return search_items(&(struct item_source){all, index, key_number}, search, out, err);
+}

@@ -1,0 +1,228 @@
+/* key_scan.c: KEY_SCAN: a table's rows by the keys that indexes give (executor/key_stream.h). */
+#include "base/compute.h"
+#include "executor/key_stream.h"
+#include "types/index/index_class.h"
+#include "types/type/array.h"
+
+enum { KEYS_FIRST = 64 }; /* who wants few rows pays for few */
+
+struct search {
+    const struct plan_search *plan;
+    struct program operand;
+    struct search *parts;
+};
+
+struct key_scan_op {
+    struct op op;
+    const struct plan_key_scan *plan;
+    const struct plan_key_part **key;
+    struct search search;
+    struct program recheck;
+    struct key_streams streams;
+    struct key_stream *keys; /* NULL: all */
+    bool searched, has_more;
+    uint32_t n_wanted;
+    struct arena arena; /* of one request */
+    struct kv_scan_spec spec;
+    struct kv_scan *scan;
+};
+
+/* ---- searching ---- */
+
+static int search_each(const struct item_way *way, struct item_condition c,
+                       struct item_search **out, struct err *err)
+{
+    struct array a;
+    struct bytes_view bytes = c.operand.u.bytes;
+    uint32_t n = 0;
+    if (bug_if(!array_open(&bytes, &a), err))
+        return err->code;
+    struct item_search **parts = arena_array(c.arena, struct item_search *, a.n + 1);
+    int rc = 0;
+    c.type = array_element_type(c.type);
+    while (!rc && array_next(&a, &c.operand))
+        rc = c.operand.null ? compute_check(1, err) : way->search(&c, &parts[n++], err);
+    if (!rc)
+        *out = item_search_join(c.arena, ITEM_OR, parts, n);
+    return rc;
+}
+
+static int search_items(struct key_scan_op *k, struct search *s, struct key_stream **out,
+                        struct err *err)
+{
+    struct exec *x = k->op.x;
+    const struct item_way *way = item_way_of(s->plan->class_oid);
+    struct item_search *items = NULL;
+    struct item_condition c = {.oper = plan_str(&x->plan->plan, s->plan->oper),
+                               .type = s->plan->operand_type,
+                               .host = x->env.host,
+                               .arena = &k->streams.arena};
+    int rc = program_scalar(x, &s->operand, c.arena, &c.operand, err);
+    if (!rc && c.operand.null)
+        items = item_search_join(c.arena, ITEM_OR, NULL, 0);
+    else if (!rc)
+        rc = s->plan->each ? search_each(way, c, &items, err) : way->search(&c, &items, err);
+    if (rc) { /* it is for a row to find that out */
+        err_clear(err);
+        k->streams.loose = true;
+        *out = NULL;
+        return task_check(x->env.task, err);
+    }
+    k->streams.loose |= !items->exact;
+    return key_stream_of_items(&k->streams, x->plan->schemas[s->plan->schema], s->plan->key, items,
+                               out, err);
+}
+
+static int run_search(struct key_scan_op *k, struct search *s, struct key_stream **out,
+                      struct err *err)
+{
+    if (s->plan->kind == PLAN_SEARCH_ITEMS)
+        return search_items(k, s, out, err);
+    uint32_t n = s->plan->parts.n;
+    struct key_stream **parts = arena_array(&k->streams.arena, struct key_stream *, n + 1);
+    int rc = 0;
+    for (uint32_t i = 0; i < n && !rc; i++)
+        rc = run_search(k, &s->parts[i], &parts[i], err);
+    if (rc)
+        return rc;
+    return s->plan->kind == PLAN_SEARCH_AND ? key_stream_intersect(&k->streams, parts, n, out, err)
+                                            : key_stream_unite(&k->streams, parts, n, out, err);
+}
+
+static int find_keys(struct key_scan_op *k, struct err *err)
+{
+    struct key_stream *parts[2];
+    uint32_t n = 0;
+    int rc = k->search.plan ? run_search(k, &k->search, &parts[n++], err) : 0;
+    if (!rc && k->op.child[0])
+        rc = key_stream_of_rows(&k->streams, k->op.child[0], k->key, &parts[n++], err);
+    k->searched = k->has_more = true;
+    k->n_wanted = KEYS_FIRST;
+    if (!rc)
+        rc = key_stream_unite(&k->streams, parts, n, &k->keys, err);
+    return rc ? rc : compute_check(0, err); /* sorting may have broken off */
+}
+
+/* ---- the rows ---- */
+
+static int take_keys(struct key_scan_op *k, struct err *err)
+{
+    struct kv_span *spans = arena_array(&k->arena, struct kv_span, k->n_wanted);
+    const struct bytes_view *key = NULL;
+    int rc = 0;
+    k->spec.spans = spans;
+    while (k->spec.n_spans < k->n_wanted && !(rc = key_stream_next(k->keys, &key, err)) && key)
+        spans[k->spec.n_spans++] =
+            (struct kv_span){.start = arena_memdup(&k->arena, view_data(key), key->len),
+                             .start_len = key->len,
+                             .point = true};
+    k->has_more = key != NULL;
+    k->n_wanted = k->n_wanted * 4 < BATCH_ROWS ? k->n_wanted * 4 : BATCH_ROWS;
+    return rc;
+}
+
+static int ask_for_rows(struct key_scan_op *k, struct err *err)
+{
+    struct exec *x = k->op.x;
+    arena_reset(&k->arena);
+    k->spec.spans = NULL;
+    k->spec.n_spans = 0;
+    k->has_more = false;
+    int rc = k->keys ? take_keys(k, err) : 0;
+    if (rc || (k->keys && k->spec.n_spans == 0))
+        return rc;
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &k->spec, &k->scan, err);
+}
+
+static void close_request(struct key_scan_op *k)
+{
+    struct kv_scan_stats stats;
+    if (!k->scan)
+        return;
+    kv_scan_stats_get(k->scan, &stats);
+    k->op.actual.scanned += stats.rows_out;
+    k->op.actual.blocks_read += stats.blocks_read;
+    k->op.actual.values_decoded += stats.values_decoded;
+    k->op.actual.remote_requests += stats.remote_requests;
+    k->op.actual.network_bytes += stats.remote_bytes;
+    kv_scan_close(k->op.x->env.task, k->scan);
+    k->scan = NULL;
+}
+
+static void recheck_rows(struct key_scan_op *k, struct batch *rows, struct err *err)
+{
+    uint32_t n_seen;
+    if (k->recheck.exec && k->streams.loose &&
+        program_filter(k->op.x, &k->recheck, rows, BATCH_ROWS, &n_seen, err))
+        op_fail_later(&k->op, err);
+}
+
+static int next_key_scan(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct key_scan_op *k = (struct key_scan_op *)op;
+    int rc = k->searched ? 0 : find_keys(k, err);
+    while (!rc && !*out && (k->scan || k->has_more)) {
+        if (!k->scan)
+            rc = ask_for_rows(k, err);
+        else if (!(rc = kv_scan_next(op->x->env.task, k->scan, BATCH_ROWS, out, err)) && !*out)
+            close_request(k);
+    }
+    if (!rc && *out)
+        recheck_rows(k, *out, err);
+    return rc;
+}
+
+static void rewind_key_scan(struct op *op)
+{
+    struct key_scan_op *k = (struct key_scan_op *)op;
+    close_request(k);
+    key_streams_done(&k->streams);
+    k->searched = false;
+}
+
+static void close_key_scan(struct op *op)
+{
+    rewind_key_scan(op);
+    arena_done(&((struct key_scan_op *)op)->arena);
+}
+
+static const struct op_vtable key_scan_vtable = {
+    .next = next_key_scan, .rewind = rewind_key_scan, .close = close_key_scan};
+
+/* The planner keeps searches shallow. */
+static int open_search(struct exec *x, plan_off at, struct search *out, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    out->plan = plan_at(bytes, at, struct plan_search);
+    out->parts = op_alloc(x, sizeof *out->parts * (out->plan->parts.n + 1));
+    int rc = program_open(x, out->plan->operand, &out->operand, err);
+    for (uint32_t i = 0; i < out->plan->parts.n && !rc; i++)
+        rc = open_search(x, plan_list_get(bytes, out->plan->parts, i), &out->parts[i], err);
+    return rc;
+}
+
+int op_plan_key_scan(struct exec *x, const struct plan_key_scan *plan, struct op **out,
+                     struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    if (!x->env.txn)
+        return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not search by keys");
+    int rc = op_new(x, &plan->op, sizeof(struct key_scan_op), &key_scan_vtable, out, err);
+    if (rc)
+        return rc;
+    struct key_scan_op *k = (struct key_scan_op *)*out;
+    k->plan = plan;
+    key_streams_init(&k->streams, &k->op);
+    arena_init(&k->arena, x->env.account);
+    k->key = op_alloc(x, sizeof *k->key * (plan->key.n + 1));
+    for (uint32_t i = 0; i < plan->key.n; i++)
+        k->key[i] = plan_at(bytes, plan_list_get(bytes, plan->key, i), struct plan_key_part);
+    k->spec = (struct kv_scan_spec){
+        .schema = x->plan->schemas[plan->schema],
+        .column_ids = plan->columns.n ? plan_at(bytes, plan->columns.at, uint32_t) : NULL,
+        .n_columns = (uint16_t)plan->columns.n,
+        .with_key = plan->with_key};
+    rc = program_open(x, plan->recheck, &k->recheck, err);
+    op_runs(&k->op, &k->recheck);
+    return rc || !plan->search ? rc : open_search(x, plan->search, &k->search, err);
+}

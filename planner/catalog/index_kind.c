@@ -1,0 +1,127 @@
+#include "planner/catalog/index_kind.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "parser/output_name.h"
+#include "parser/parser.h"
+#include "types/func/func.h"
+
+uint32_t index_item_class(const struct cat_index *x, uint32_t k)
+{
+    const struct cat_key_part *key = &x->keys[k];
+    const struct item_class *class = key->opclass ? item_class_by_oid(key->opclass)
+                                                  : item_class_default(x->method, key->type_oid);
+    return class ? class->oid : 0;
+}
+
+uint32_t index_class_oid(const struct cat_index *x, uint32_t k)
+{
+    if (x->keys[k].opclass)
+        return x->keys[k].opclass;
+    if (index_item_class(x, k))
+        return index_item_class(x, k);
+    const struct opclass_info *class =
+        opclass_default(x->method == INDEX_HASH ? INDEX_HASH : INDEX_BTREE, x->keys[k].type_oid);
+    return class ? class->oid : 0;
+}
+
+const char *index_class_name(const struct cat_index *x, uint32_t k)
+{
+    uint32_t oid = index_class_oid(x, k);
+    return item_class_by_oid(oid) ? item_class_by_oid(oid)->name
+           : opclass_by_oid(oid)  ? opclass_by_oid(oid)->name
+                                  : "";
+}
+
+bool index_has_expressions(const struct cat_index *x)
+{
+    for (uint32_t k = 0; k < x->n_keys; k++)
+        if (!x->keys[k].attnum)
+            return true;
+    return false;
+}
+
+bool index_is_key(const struct cat_index *x)
+{
+    return x->unique && !x->predicate && !index_has_expressions(x);
+}
+
+const struct cat_constraint *index_constraint(const struct cat_relation *r,
+                                              const struct cat_index *x)
+{
+    for (uint32_t i = 0; x->constraint_oid && i < r->n_constraints; i++)
+        if (r->constraints[i].oid == x->constraint_oid)
+            return &r->constraints[i];
+    return NULL;
+}
+
+bool index_is_unique(const struct cat_relation *r, const struct cat_index *x)
+{
+    const struct cat_constraint *c = x->unique ? NULL : index_constraint(r, x);
+    return x->unique || (c && c->kind != 'x');
+}
+
+bool bound_uses(const char *bound, int32_t attnum)
+{
+    char mark[24];
+    snprintf(mark, sizeof mark, "%cc%d\"", 1, attnum);
+    return bound && strstr(bound, mark);
+}
+
+bool index_uses(const struct cat_index *x, int32_t attnum)
+{
+    for (uint32_t k = 0; k < x->n_keys; k++)
+        if (x->keys[k].attnum ? x->keys[k].attnum == attnum : bound_uses(x->keys[k].expr, attnum))
+            return true;
+    for (uint32_t i = 0; i < x->n_include; i++)
+        if (x->include[i] == attnum)
+            return true;
+    return x->predicate && bound_uses(x->predicate, attnum);
+}
+
+/* ---- names ---- */
+
+static const char *name_column(const struct cat_relation *r, int32_t attnum)
+{
+    const struct cat_column *c = cat_column_at(r, attnum);
+    return c ? c->name : "expr";
+}
+
+/* As SELECT would call it. */
+static const char *name_expression(const struct cat_relation *r, const char *bound,
+                                   struct arena *arena)
+{
+    struct ast_res_target target = {0};
+    struct err ignored;
+    if (parse_expression(bound, strlen(bound), arena, &target.val, &ignored))
+        return "expr";
+    const char *name = ast_output_name(&target);
+    if (name[0] == 1)
+        return name_column(r, (int32_t)strtol(name + 2, NULL, 10));
+    return strcmp(name, "?column?") == 0 ? "expr" : name;
+}
+
+static bool is_among(const char *const *names, uint32_t n, const char *name)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (strcmp(names[i], name) == 0)
+            return true;
+    return false;
+}
+
+const char **index_column_names(const struct cat_relation *r, const struct cat_index *x,
+                                struct arena *arena)
+{
+    const char **names = arena_array(arena, const char *, x->n_keys + x->n_include + 1);
+    for (uint32_t i = 0; i < x->n_keys + x->n_include; i++) {
+        int32_t attnum = i < x->n_keys ? x->keys[i].attnum : x->include[i - x->n_keys];
+        const char *base =
+            attnum ? name_column(r, attnum) : name_expression(r, x->keys[i].expr, arena);
+        names[i] = base;
+        for (uint32_t number = 1; is_among(names, i, names[i]); number++)
+            names[i] = arena_printf(arena, "%s%u", base, number);
+    }
+    return names;
+}

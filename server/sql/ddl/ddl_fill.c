@@ -1,0 +1,152 @@
+/* ddl_fill.c: giving new storages the rows that a table has.
+ *
+ * Rows are read by a plain scan and handed to the executor, which makes their entries as it does
+ * for an INSERT. A storage that is this transaction's alone is written in bulk, and no row is
+ * locked.
+ */
+#include "executor/exec.h"
+#include "planner/catalog/physical.h"
+#include "planner/fill.h"
+#include "server/sql/ddl/ddl_index.h"
+#include "server/sql/session/row_id.h"
+
+/* Full rows, out of a scan or one batch. */
+struct row_source {
+    struct ddl *d;
+    struct kv_scan *scan;
+    const struct batch *rows;
+    uint32_t n_columns;
+    int32_t *places; /* of each column in what the scan gives; -1: nobody needs it */
+};
+
+static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
+                     struct err *err)
+{
+    struct row_source *source = ctx;
+    int rc = kv_scan_next(task, source->scan, rows_max, out, err);
+    struct batch *b = rc ? NULL : *out;
+    if (!b)
+        return rc;
+    struct vec *columns = arena_array(b->arena, struct vec, source->n_columns + 1);
+    const struct datum null = datum_null(PHYS_BOOL);
+    for (uint32_t c = 0; c < source->n_columns; c++) {
+        if (source->places[c] >= 0)
+            columns[c] = b->cols[source->places[c]];
+        else
+            vec_const(&columns[c], &null, b->n_rows, b->arena);
+    }
+    b->cols = columns;
+    b->n_cols = source->n_columns;
+    return 0;
+}
+
+static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
+                     struct err *err)
+{
+    struct row_source *source = ctx;
+    *out = source->rows ? batch_compact(source->rows, &source->d->s->account) : NULL;
+    source->rows = NULL;
+    return 0;
+}
+
+static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv_read *read,
+                    struct row_source *source, struct err *err)
+{
+    struct session *s = d->s;
+    struct plan plan;
+    struct exec_plan *loaded;
+    struct exec *x;
+    struct batch *none;
+    struct exec_env env = {.task = d->task,
+                           .kv = s->node->kv,
+                           .txn = d->txn,
+                           .read = read,
+                           .host = &d->host.host,
+                           .view = d->view,
+                           .account = &s->account,
+                           .source = source->scan ? scan_rows : give_rows,
+                           .source_ctx = source,
+                           .row_id = session_row_id,
+                           .row_id_ctx = s->node};
+    int rc = plan_fill(wish, &d->po, d->arena, &plan, err);
+    if (!rc)
+        rc = exec_plan_load(&plan, &loaded, err);
+    if (rc)
+        return rc;
+    const struct kv_read *read_before = d->host.read;
+    d->host.read = read;
+    rc = exec_open(loaded, &env, &x, err);
+    if (!rc) {
+        rc = exec_next(x, BATCH_ROWS, &none, err);
+        exec_close(x);
+    }
+    d->host.read = read_before;
+    exec_plan_unref(loaded);
+    return rc;
+}
+
+static bool is_needed(const struct fill_wish *wish, uint32_t id)
+{
+    const struct cat_index *primary = phys_primary(wish->table->relation);
+    return !wish->index || id == CATALOG_ROWID || index_uses(wish->index, (int32_t)id) ||
+           (primary && index_uses(primary, (int32_t)id));
+}
+
+static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
+                     struct err *err)
+{
+    const uint32_t *all;
+    struct kv_read read;
+    struct row_source source = {.d = d,
+                                .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
+    wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid;
+    source.n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
+    source.places = arena_array(d->arena, int32_t, source.n_columns + 1);
+    uint32_t *ids = arena_array(d->arena, uint32_t, source.n_columns + 1);
+    struct kv_scan_spec spec = {.schema = from->schema, .column_ids = ids};
+    for (uint32_t c = 0; c < source.n_columns; c++) {
+        source.places[c] = is_needed(wish, all[c]) ? spec.n_columns : -1;
+        if (source.places[c] >= 0)
+            ids[spec.n_columns++] = all[c];
+    }
+    int rc = ddl_read_latest(d, from->schema, &read, err);
+    if (!rc)
+        rc = kv_scan_open(d->task, d->s->node->kv, d->txn, &read, &spec, &source.scan, err);
+    if (rc)
+        return rc;
+    rc = run_fill(d, wish, &read, &source, err);
+    kv_scan_close(d->task, source.scan);
+    return rc;
+}
+
+int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
+                   struct err *err)
+{
+    const struct cat_object *committed = catalog_find(d->view->catalog, table->oid);
+    if (index->form == INDEX_EMPTY)
+        return 0;
+    /* It gets the latest rows: it is younger than its maker's snapshot too (S18). */
+    if (d->s->txn.isolation != KV_READ_COMMITTED && committed &&
+        committed->relation->storage == table->relation->storage)
+        d->s->txn.tables_only = true;
+    return fill_from(d, table->relation, &(struct fill_wish){.table = table, .index = index}, err);
+}
+
+int ddl_add_entries(struct ddl *d, const struct cat_object *table, const struct cat_index *index,
+                    const struct kv_read *read, const struct batch *rows, struct err *err)
+{
+    struct fill_wish wish = {.table = table,
+                             .index = index,
+                             .has_row_ids = table->relation->hidden_rowid,
+                             .shared = true};
+    struct row_source source = {.d = d, .rows = rows};
+    return batch_count(rows) ? run_fill(d, &wish, read, &source, err) : 0;
+}
+
+int ddl_rekey(struct ddl *d, const struct cat_object *old, struct cat_object *new, struct err *err)
+{
+    int rc = ddl_create_storages(d, new, true, err);
+    if (!rc)
+        rc = fill_from(d, old->relation, &(struct fill_wish){.table = new}, err);
+    return rc ? rc : ddl_drop_storages(d, old, err);
+}

@@ -1,0 +1,67 @@
+/* item_array.c: items of arrays and of plain values: key bytes of each element, of the value. */
+#include <string.h>
+
+#include "base/compute.h"
+#include "types/index/index_class.h"
+#include "types/type/array.h"
+
+enum { TAG_VALUE = 'v', TAG_NOTHING = 'z' };
+
+static int add_value(uint32_t type, const struct datum *value, struct item_list *out,
+                     struct err *err)
+{
+    struct datum key = type_key_bytes(type, value, out->arena);
+    item_add(out, TAG_VALUE, view_data(&key.u.bytes), key.u.bytes.len);
+    return compute_check(0, err);
+}
+
+static int search_value(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    struct bytes_view key = type_key_bytes(c->type, &c->operand, c->arena).u.bytes, open = {0};
+    if (c->oper[0] == '=')
+        *out = item_search_one(c->arena, TAG_VALUE, view_data(&key), key.len);
+    else if (c->oper[0] == '<')
+        *out = item_search_span(c->arena, TAG_VALUE, open, key);
+    else
+        *out = item_search_span(c->arena, TAG_VALUE, key, open);
+    return 0;
+}
+
+const struct item_way item_way_scalar = {" = < <= > >= ", add_value, search_value};
+
+static int add_elements(const struct datum *value, struct item_list *out, struct err *err)
+{
+    struct array a;
+    struct datum element;
+    int rc = bug_if(!array_open(&value->u.bytes, &a), err) ? err->code : 0;
+    while (!rc && array_next(&a, &element))
+        rc = element.null ? compute_check(1, err) : add_value(a.elem, &element, out, err);
+    return rc;
+}
+
+/* An array of nulls or of nothing has an item too: every other contains the empty one. */
+static int add_array(uint32_t type, const struct datum *value, struct item_list *out,
+                     struct err *err)
+{
+    uint32_t before = out->n;
+    int rc = add_elements(value, out, err);
+    if (!rc && out->n == before)
+        item_add(out, TAG_NOTHING, "", 0);
+    return rc;
+}
+
+static int search_array(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    struct item_list list = {.arena = c->arena};
+    bool equal = strcmp(c->oper, "=") == 0, within = strcmp(c->oper, "<@") == 0;
+    int rc = add_elements(&c->operand, &list, err);
+    if (rc)
+        return rc;
+    if (within || (equal && list.n == 0))
+        item_add(&list, TAG_NOTHING, "", 0);
+    *out = item_search_list(equal || strcmp(c->oper, "@>") == 0 ? ITEM_AND : ITEM_OR, &list);
+    (*out)->exact &= strcmp(c->oper, "&&") == 0;
+    return 0;
+}
+
+const struct item_way item_way_array = {" @> <@ && = ", add_array, search_array};

@@ -1,0 +1,130 @@
+/* item_jsonb.c: items of documents.
+ *
+ * Each scalar gives a hash of itself and of the keys that lead to it; arrays on the way do not
+ * count. That is all of jsonb_path_ops. jsonb_ops has the keys of the top level too, which ? asks
+ * for.
+ */
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/hash.h"
+#include "types/index/index_class.h"
+#include "types/type/array.h"
+#include "types/type/jsonb.h"
+
+enum { TAG_KEY = 'k', TAG_PATH = 'p' };
+
+static void add_scalar(struct jsonb scalar, uint64_t path, struct buf *bytes, struct item_list *out)
+{
+    uint8_t item[8];
+    buf_reset(bytes);
+    jsonb_key_append(scalar, bytes);
+    uint64_t hash = hash_bytes(bytes->data, bytes->len, path);
+    for (int i = 0; i < 8; i++)
+        item[i] = (uint8_t)(hash >> (8 * i));
+    item_add(out, TAG_PATH, item, sizeof item);
+}
+
+/* A container that is being gone through. */
+struct level {
+    struct jsonb node;
+    uint64_t path;
+    uint32_t at;
+};
+
+static int add_paths(uint32_t type, const struct datum *value, struct item_list *out,
+                     struct err *err)
+{
+    struct buf levels = {0}, bytes = {0};
+    struct level now = {.node = jsonb_of(&value->u.bytes)};
+    int rc = 0;
+    while (!(rc = compute_check(1, err))) {
+        if (now.at < jsonb_count(now.node)) {
+            struct level inner = {.node = jsonb_item(now.node, now.at), .path = now.path};
+            if (jsonb_kind(now.node) == JSON_OBJECT) {
+                struct jsonb key = jsonb_key(now.node, now.at);
+                inner.path = hash_bytes(key.at, key.len, now.path);
+            }
+            now.at++;
+            buf_put(&levels, &now, sizeof now);
+            now = inner;
+            continue;
+        }
+        if (jsonb_is_scalar(now.node))
+            add_scalar(now.node, now.path, &bytes, out);
+        if (levels.len == 0)
+            break;
+        levels.len -= sizeof now;
+        memcpy(&now, levels.data + levels.len, sizeof now);
+    }
+    buf_done(&levels);
+    buf_done(&bytes);
+    return rc;
+}
+
+static void add_string(struct jsonb node, struct item_list *out)
+{
+    if (jsonb_kind(node) != JSON_STRING)
+        return;
+    struct datum text = jsonb_scalar(node);
+    item_add(out, TAG_KEY, view_data(&text.u.bytes), text.u.bytes.len);
+}
+
+/* ? finds an object's keys, an array's strings, and a string itself. */
+static void add_keys(struct jsonb top, struct item_list *out)
+{
+    add_string(top, out);
+    for (uint32_t i = 0; i < jsonb_count(top) && !compute_over(1); i++) {
+        if (jsonb_kind(top) == JSON_OBJECT)
+            item_add(out, TAG_KEY, jsonb_key(top, i).at, jsonb_key(top, i).len);
+        else
+            add_string(jsonb_item(top, i), out);
+    }
+}
+
+static int add_keys_and_paths(uint32_t type, const struct datum *value, struct item_list *out,
+                              struct err *err)
+{
+    add_keys(jsonb_of(&value->u.bytes), out);
+    return add_paths(type, value, out, err);
+}
+
+static int search_paths(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    struct item_list list = {.arena = c->arena};
+    int rc = add_paths(c->type, &c->operand, &list, err);
+    if (rc)
+        return rc;
+    *out = item_search_list(ITEM_AND, &list);
+    (*out)->exact = false;
+    return 0;
+}
+
+static int search_keys_or_paths(const struct item_condition *c, struct item_search **out,
+                                struct err *err)
+{
+    struct item_list list = {.arena = c->arena};
+    const struct bytes_view *operand = &c->operand.u.bytes;
+    struct array keys;
+    struct datum key;
+    if (strcmp(c->oper, "@>") == 0) {
+        int rc = search_paths(c, out, err);
+        if (rc || (*out)->kind != ITEM_EVERY)
+            return rc;
+        add_keys(jsonb_of(operand), &list);
+    } else if (strcmp(c->oper, "?") == 0) {
+        item_add(&list, TAG_KEY, view_data(operand), operand->len);
+    } else {
+        if (bug_if(!array_open(operand, &keys), err))
+            return err->code;
+        while (array_next(&keys, &key) && !compute_over(1))
+            if (!key.null)
+                item_add(&list, TAG_KEY, view_data(&key.u.bytes), key.u.bytes.len);
+    }
+    *out = item_search_list(strcmp(c->oper, "?|") == 0 ? ITEM_OR : ITEM_AND, &list);
+    (*out)->exact &= c->oper[0] == '?';
+    return compute_check(0, err);
+}
+
+const struct item_way item_way_jsonb = {" @> ? ?| ?& ", add_keys_and_paths, search_keys_or_paths};
+const struct item_way item_way_jsonb_path = {" @> ", add_paths, search_paths};

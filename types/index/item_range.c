@@ -1,0 +1,85 @@
+/* item_range.c: the item of a range: the smallest cell of a tree that holds it.
+ *
+ * A bound becomes a place, the first 64 bits of its key bytes. A cell is the places that begin with
+ * the same hexadecimal digits, and is written as those. The cells that meet the places a to b are
+ * the ones above a and the span from a to b: 16 look-ups and one scan, which find few ranges that
+ * do not overlap, since a range lies in a cell only if it crosses a border within it.
+ */
+#include <string.h>
+
+#include "types/index/index_class.h"
+#include "types/type/range.h"
+
+enum { TAG_CELL = 'c', TAG_EMPTY = 'z', DIGITS = 16 };
+
+struct extent {
+    uint8_t low[DIGITS], high[DIGITS];
+};
+
+static void put_place(uint32_t type, const struct datum *value, uint8_t unbounded,
+                      uint8_t digits[DIGITS], struct arena *arena)
+{
+    memset(digits, value->null ? unbounded : 0, DIGITS);
+    if (value->null)
+        return;
+    struct bytes_view key = type_key_bytes(type, value, arena).u.bytes;
+    for (uint32_t i = 0; i < DIGITS && i / 2 < key.len; i++)
+        digits[i] = (uint8_t)(view_data(&key)[i / 2] >> (i % 2 ? 0 : 4) & 0xf);
+}
+
+/* Of a range, a multirange or one value; bounds count as included. False: it is empty. */
+static bool read_extent(uint32_t type, const struct datum *value, struct extent *out,
+                        struct arena *arena)
+{
+    uint32_t subtype = range_type_of(type)->subtype;
+    struct range range = {.lower.value = *value, .upper.value = *value};
+    if (type != subtype && !range_extent(&value->u.bytes, &range))
+        return false;
+    put_place(subtype, &range.lower.value, 0, out->low, arena);
+    put_place(subtype, &range.upper.value, 0xf, out->high, arena);
+    return true;
+}
+
+static int add_cell(uint32_t type, const struct datum *value, struct item_list *out,
+                    struct err *err)
+{
+    struct extent e;
+    uint32_t n = 0;
+    bool empty = !read_extent(type, value, &e, out->arena);
+    while (!empty && n < DIGITS && e.low[n] == e.high[n])
+        n++;
+    item_add(out, empty ? TAG_EMPTY : TAG_CELL, e.low, n);
+    return 0;
+}
+
+static struct item_search *search_meeting(const struct item_condition *c)
+{
+    struct item_search **parts = arena_array(c->arena, struct item_search *, DIGITS + 2);
+    struct extent e;
+    uint32_t n = 0;
+    if (read_extent(c->type, &c->operand, &e, c->arena)) {
+        for (; n < DIGITS; n++)
+            parts[n] = item_search_one(c->arena, TAG_CELL, e.low, n);
+        parts[n++] =
+            item_search_span(c->arena, TAG_CELL, view_of(e.low, DIGITS), view_of(e.high, DIGITS));
+    } else if (strcmp(c->oper, "@>") == 0) {
+        return item_search_every(c->arena);
+    }
+    if (strcmp(c->oper, "<@") == 0)
+        parts[n++] = item_search_one(c->arena, TAG_EMPTY, "", 0);
+    return item_search_join(c->arena, ITEM_OR, parts, n);
+}
+
+static int search_range(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    struct item_list own = {.arena = c->arena};
+    if (bug_if(!range_type_of(c->type), err))
+        return err->code;
+    bool equal = strcmp(c->oper, "=") == 0;
+    int rc = equal ? add_cell(c->type, &c->operand, &own, err) : 0;
+    *out = equal ? item_search_list(ITEM_AND, &own) : search_meeting(c);
+    (*out)->exact = false;
+    return rc;
+}
+
+const struct item_way item_way_range = {" && @> <@ -|- = ", add_cell, search_range};
