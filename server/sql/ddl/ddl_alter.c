@@ -7,7 +7,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
@@ -204,23 +204,12 @@ static int add_column(struct ddl *d, const struct cat_object *old,
 
 /* ---- what uses a column ---- */
 
-static bool index_uses(const struct cat_index *x, int32_t attnum)
-{
-    for (uint32_t i = 0; i < x->n_keys; i++)
-        if (x->keys[i].attnum == attnum)
-            return true;
-    for (uint32_t i = 0; i < x->n_include; i++)
-        if (x->include[i] == attnum)
-            return true;
-    return false;
-}
-
 static bool constraint_uses(const struct cat_constraint *c, int32_t attnum)
 {
     for (uint32_t i = 0; i < c->n_columns; i++)
         if (c->columns[i] == attnum)
             return true;
-    return ddl_text_uses(c->check_expr, attnum);
+    return bound_uses(c->check_expr, attnum);
 }
 
 /* Takes out the indexes and constraints of a column (attnum) or of a constraint. */
@@ -595,7 +584,7 @@ static int cut_generated(struct ddl *d, uint32_t oid, int32_t attnum, const char
     int rc = 0;
     for (uint32_t i = 0; i < table->relation->n_columns && !rc; i++) {
         const struct cat_column *c = &table->relation->columns[i];
-        if (!ddl_text_uses(c->generated_expr, attnum))
+        if (!bound_uses(c->generated_expr, attnum))
             continue;
         if (!cascade) {
             err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
@@ -780,23 +769,6 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     }
 }
 
-/* Storage parameters of an index are taken and left, as by CREATE INDEX. */
-static int alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
-{
-    const struct cat_object *table;
-    uint32_t at;
-    for (uint32_t i = 0; i < ast_count(stmt->cmds); i++) {
-        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
-            return session_unsupported(err, "this form of ALTER INDEX");
-    }
-    int rc = ddl_find_index(d, stmt->relation, KV_SHARE_UPDATE_EXCLUSIVE, &table, &at, err);
-    if (!rc && !table && stmt->missing_ok)
-        session_notice(d->s, "NOTICE", ERR_OK, "relation \"%s\" does not exist, skipping",
-                       stmt->relation->name);
-    return rc || table || stmt->missing_ok ? rc : ddl_refuse_index(d, stmt->relation, err);
-}
-
 /* Commands run in PostgreSQL's order, whatever the one they are written in: what goes, new types,
  * what comes. */
 enum pass { PASS_DROP, PASS_TYPE, PASS_ADD, PASS_ATTRIBUTE, PASS_KEY, PASS_CONSTRAINT, PASS_MISC };
@@ -876,7 +848,7 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     const struct cat_object *obj;
     ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (stmt->kind == AST_OBJ_INDEX)
-        return alter_index(d, stmt, err);
+        return ddl_alter_index(d, stmt, err);
     const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"
                         : stmt->kind == AST_OBJ_SEQUENCE ? "S"
                                                          : "rvS";

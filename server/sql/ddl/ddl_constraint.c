@@ -297,11 +297,6 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
     return 0;
 }
 
-bool ddl_text_uses(const char *bound, int32_t attnum)
-{
-    return bound_uses(bound, attnum);
-}
-
 /* Whichever of the two was added last. */
 static int check_generated(const struct cat_relation *r, struct err *err)
 {

@@ -203,8 +203,6 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
 /* ALTER TABLE ... SET and RESET (storage parameters). */
 int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_list *options,
                     bool reset, struct err *err) MUST_CHECK;
-/* Does an expression's bound text use the column? */
-bool ddl_text_uses(const char *bound, int32_t attnum);
 struct cat_index *ddl_append_index(struct cat_object *table, bool first);
 struct cat_constraint *ddl_append_constraint(struct cat_object *table);
 int ddl_find_column(struct ddl *d, const struct cat_object *table, const char *name,
