@@ -423,6 +423,13 @@ static int read_more(struct task *task, struct pg_conn *c, bool *over, struct er
     return rc;
 }
 
+static void end_for_stop(struct pg_conn *c)
+{
+    c->ending = true;
+    err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
+            "terminating connection due to administrator command");
+}
+
 static void run_conn(struct task *task, void *arg)
 {
     struct pg_conn *c = arg;
@@ -444,6 +451,8 @@ static void run_conn(struct task *task, void *arg)
     }
     if (!rc && !over && !c->ending)
         rc = handle_messages(task, c, &over, &err);
+    if (c->stop_by && !c->ending && c->session && session_status(c->session) == 'I')
+        end_for_stop(c);
     if (!rc && !over && !c->ending) {
         go_idle(c);
         return;
@@ -469,16 +478,20 @@ void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_s
     c->task = task_spawn(core, TASK_TXN, "session", run_conn, c);
 }
 
+/* A transaction that is cut off at its COMMIT leaves its client in doubt; most need no longer. */
+#define STOP_GRACE_NS UINT64_C(300000000)
+
 bool pgwire_stop_core(struct core *core)
 {
     struct sql_core *sc = sql_core_of(core);
     list_each_safe(struct pg_conn, c, &sc->connections, link)
     {
-        if (c->ending)
+        mono_ns now = env_mono_ns(c->node->env);
+        bool is_at_work = c->phase == CONN_READY && (c->task || session_status(c->session) != 'I');
+        c->stop_by = c->stop_by ? c->stop_by : now + STOP_GRACE_NS;
+        if (c->ending || (is_at_work && now < c->stop_by))
             continue;
-        c->ending = true;
-        err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
-                "terminating connection due to administrator command");
+        end_for_stop(c);
         if (c->task && c->phase == CONN_STARTUP) {
             sock_shutdown(c->sock);
         } else if (c->task) {

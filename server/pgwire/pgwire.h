@@ -29,7 +29,8 @@ struct sock;
 
 /* Serves the connection; owns the socket. On its core. */
 void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_sock);
-/* Asks every connection of the running core to end; true when none is left. */
+/* Asks every connection of the running core to end; true when none is left. One that is at work
+ * has a moment to end its transaction: call again. */
 bool pgwire_stop_core(struct core *core);
 
 #endif

@@ -26,6 +26,7 @@ struct pg_conn {
     bool ending;       /* to be closed with end_error once nothing runs */
     bool in_extended;  /* the message being handled is of the extended protocol */
     bool broken;       /* the socket failed: nothing is written any more */
+    mono_ns stop_by;   /* the node stops: it ends with its transaction, or then; 0 = not asked */
     struct err end_error;
     struct core_timer idle_timer;
     bool is_kept_alive; /* as keepalive says */
