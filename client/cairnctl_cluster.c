@@ -131,6 +131,7 @@ void cluster_take(struct ctl_cluster *c, const char *status)
     node->answered = node->alive = true;
     node->ready = json_true(status, "ready");
     node->troubles = json_member(status, "troubles");
+    node->warnings = json_member(status, "warnings");
     node->uptime_us = json_number(status, "uptime_us");
     node->memory_bytes = json_number(status, "memory_bytes");
     node->sessions = 0;

@@ -37,6 +37,7 @@ struct ctl_node {
     bool ready, leaving;
     char why[200];        /* it cannot be reached, says the first that answered */
     const char *troubles; /* JSON array: what keeps it from its work, in its own words */
+    const char *warnings; /* likewise, of trouble to come */
     uint64_t uptime_us, memory_bytes;
     uint32_t sessions, leads;
 };

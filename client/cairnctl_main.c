@@ -253,6 +253,11 @@ static char *replicas_text(const struct ctl_group *g, char out[CELL])
 
 /* ---- nodes and groups ---- */
 
+static const char *state_of(const struct ctl_node *n)
+{
+    return !n->alive ? "DOWN" : !n->answered ? "silent" : n->ready ? "up" : "starting";
+}
+
 static void print_nodes(const struct ctl_cluster *c, const struct options *o)
 {
     static const char *const headers[] = {">node",   "state",     "sql",    "http",    "rpc",
@@ -266,10 +271,7 @@ static void print_nodes(const struct ctl_cluster *c, const struct options *o)
             number_text(n->sessions, sessions);
             size_text(n->memory_bytes, memory);
         }
-        const char *state = !n->alive      ? "DOWN"
-                            : !n->answered ? "silent"
-                            : n->ready     ? "up"
-                                           : "starting";
+        const char *state = state_of(n);
         add_row(&s,
                 (char *[]){number_text(n->id, id), (char *)state, (char *)n->sql, (char *)n->http,
                            (char *)n->rpc, uptime, sessions, number_text(n->leads, leads), memory});
@@ -292,6 +294,10 @@ static void print_troubles(const struct ctl_cluster *c)
                           n->id, n->id) > 0;
         for (const char *t = json_next(n->troubles, NULL); t; t = json_next(n->troubles, t)) {
             printf("node %u: %s\n", n->id, json_text(t, "text", text, sizeof text));
+            any = true;
+        }
+        for (const char *w = json_next(n->warnings, NULL); w; w = json_next(n->warnings, w)) {
+            printf("warning: node %u: %s\n", n->id, json_text(w, "text", text, sizeof text));
             any = true;
         }
     }
@@ -461,6 +467,20 @@ static enum ctl_exit exit_of(const struct ctl_cluster *c)
                                       : CTL_UNAVAILABLE;
 }
 
+static void print_notes_json(const char *name, const char *list)
+{
+    char kind[32], text[500];
+    printf(",\"%s\":[", name);
+    for (const char *first = json_next(list, NULL), *t = first; t; t = json_next(list, t)) {
+        printf("%s{\"kind\":", t == first ? "" : ",");
+        backup_text_print_json(json_text(t, "kind", kind, sizeof kind));
+        printf(",\"text\":");
+        backup_text_print_json(json_text(t, "text", text, sizeof text));
+        printf("}");
+    }
+    printf("]");
+}
+
 /* The first node's answer with the verdict on all of them; the object stays open. */
 static void begin_json(const struct ctl_cluster *c, const char *first)
 {
@@ -469,7 +489,14 @@ static void begin_json(const struct ctl_cluster *c, const char *first)
     printf("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":", end ? (int)(end - first) : 0, first,
            states[c->state]);
     backup_text_print_json(c->summary);
-    printf("}");
+    printf(",\"nodes\":[");
+    for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
+        printf("%s{\"id\":%u,\"state\":\"%s\"", n > c->nodes ? "," : "", n->id, state_of(n));
+        print_notes_json("troubles", n->troubles);
+        print_notes_json("warnings", n->warnings);
+        printf("}");
+    }
+    printf("]}");
 }
 
 static int run_status(const struct ctl_cluster *c, const char *first, const struct options *o)

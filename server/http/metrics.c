@@ -85,11 +85,30 @@ static double unapplied(const struct store_group_status *g)
     return (double)(g->last_index - g->applied_index);
 }
 
+static double behind(const struct store_group_status *g)
+{
+    return (double)g->behind;
+}
+
+static void put_machine(struct task *task, const struct sql_node *node, struct buf *out)
+{
+    uint64_t free_bytes, total_bytes, stalled_ms = store_log_stalled_ms(node->store);
+    struct err err;
+    metric_print(out, "clock_offset_us", "How far this machine's clock is ahead of the others'",
+                 METRIC_GAUGE, (double)trouble_clock_offset_us(node));
+    put_gauge(out, "cluster_level", "Rises when an upgrade is finalised", store_level(node->store));
+    if (stalled_ms || fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
+        return;
+    put_gauge(out, "disk_free_bytes", "Room on the disk of the store", free_bytes);
+    put_gauge(out, "disk_bytes", "Its size", total_bytes);
+}
+
 static void put_store(struct task *task, const struct sql_node *node, struct buf *out)
 {
     struct wal_stats log;
     struct lsm_node_stats tablets;
     store_stats_get(node->store, &log, &tablets);
+    put_machine(task, node, out);
     put_log(&log, out);
     put_tablets(&tablets, out);
     struct store_scrub scrub;
@@ -105,7 +124,7 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
     struct err err;
     size_t n;
     arena_init(&arena, NULL);
-    if (!store_status(task, node->store, &arena, &groups, &n, &err)) {
+    if (!store_status_brief(task, node->store, &arena, &groups, &n, &err)) {
         put_groups(groups, n, "group_leads", "Whether this node leads the group", leads_here, out);
         put_groups(groups, n, "group_has_leader", "Whether a leader is known here", knows_leader,
                    out);
@@ -114,6 +133,8 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
         put_groups(groups, n, "group_term", "Elections raise it", term_of, out);
         put_groups(groups, n, "group_unapplied_entries", "Entries in the log, not applied yet",
                    unapplied, out);
+        put_groups(groups, n, "group_behind_entries", "Committed entries not applied here",
+                   behind, out);
     }
     arena_done(&arena);
 }

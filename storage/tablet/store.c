@@ -360,6 +360,7 @@ void store_close(struct task *task, struct store *store)
 /* ---- status ---- */
 
 struct status_call {
+    bool with_tablets;
     struct store_route_entry *route;
     struct arena *arena;
     struct store_group_status *out;
@@ -413,6 +414,7 @@ static void fill_status(struct task *task, void *arg)
     out->commit_index = raft->commit;
     out->applied_index = group->applied;
     out->current = raft->known_commit && group->applied >= raft->known_commit;
+    out->behind = raft->known_commit > group->applied ? raft->known_commit - group->applied : 0;
     out->checkpoint_index = group->checkpoint;
     uint64_t until = raft_lease_until_us(group->raft);
     out->lease_left_us = until == RAFT_NEVER ? RAFT_NEVER : until > now_us ? until - now_us : 0;
@@ -421,7 +423,8 @@ static void fill_status(struct task *task, void *arg)
     out->n_replicas = store_route_list(call->route, voters, out->nodes);
     node_set arrived = voters & store_nodes_counted(group->store);
     out->coming = atomic_load(&call->route->holders) & ~arrived;
-    fill_tablets(call, group);
+    if (call->with_tablets)
+        fill_tablets(call, group);
 }
 
 void store_stats_get(const struct store *store, struct wal_stats *log,
@@ -431,14 +434,16 @@ void store_stats_get(const struct store *store, struct wal_stats *log,
     lsm_node_stats_get(store->lsm, tablets);
 }
 
-int store_status(struct task *task, struct store *store, struct arena *arena,
-                 struct store_group_status **groups, size_t *n_groups, struct err *err)
+static int list_groups(struct task *task, struct store *store, bool with_tablets,
+                       struct arena *arena, struct store_group_status **groups, size_t *n_groups,
+                       struct err *err)
 {
     struct store_group_status *all =
         arena_array(arena, struct store_group_status, store->n_routes + 1);
     size_t n = 0;
     for (uint32_t i = 0; i < store->n_routes; i++) {
-        struct status_call call = {.route = &store->routes[i], .arena = arena, .out = &all[n]};
+        struct status_call call = {with_tablets, .route = &store->routes[i], .arena = arena,
+                                   .out = &all[n]};
         if (!store_group(store, call.route->config.group_id))
             continue;
         core_call(task, store->runtime->cores[call.route->core], TASK_TXN, fill_status, &call);
@@ -447,4 +452,16 @@ int store_status(struct task *task, struct store *store, struct arena *arena,
     *groups = all;
     *n_groups = n;
     return task_check(task, err);
+}
+
+int store_status(struct task *task, struct store *store, struct arena *arena,
+                 struct store_group_status **groups, size_t *n_groups, struct err *err)
+{
+    return list_groups(task, store, true, arena, groups, n_groups, err);
+}
+
+int store_status_brief(struct task *task, struct store *store, struct arena *arena,
+                       struct store_group_status **groups, size_t *n_groups, struct err *err)
+{
+    return list_groups(task, store, false, arena, groups, n_groups, err);
 }

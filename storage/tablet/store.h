@@ -131,6 +131,8 @@ uint64_t store_max_clock_offset_us(const struct store *store);
 bool store_is_throttling(const struct store *store);
 /* Commands are refused: there is no room for them on this node's disk. */
 bool store_is_disk_full(const struct store *store);
+/* For how long the log has waited for its disk, once that has made the node fall silent; else 0. */
+uint64_t store_log_stalled_ms(const struct store *store);
 /* Data groups of the cluster (place.h). */
 uint32_t store_data_group_count(const struct store *store);
 
@@ -229,6 +231,7 @@ struct store_group_status {
     uint32_t leader_node;
     uint64_t first_index, last_index, commit_index, applied_index, checkpoint_index;
     bool current; /* has applied all that was committed when its leader was last heard */
+    uint64_t behind; /* so many entries of those are not applied */
     uint64_t lease_left_us;
     uint64_t state_bytes;
     uint8_t n_replicas; /* that vote */
@@ -251,5 +254,9 @@ struct arena;
 /* Local groups in id order; visits each group's core. */
 int store_status(struct task *task, struct store *store, struct arena *arena,
                  struct store_group_status **groups, size_t *n_groups, struct err *err) MUST_CHECK;
+/* Without their tablets, of which there may be thousands. */
+int store_status_brief(struct task *task, struct store *store, struct arena *arena,
+                       struct store_group_status **groups, size_t *n_groups,
+                       struct err *err) MUST_CHECK;
 
 #endif

@@ -99,6 +99,15 @@ static void send_heartbeat(struct store *store, uint32_t node, const struct hear
     buf_done(&msg);
 }
 
+uint64_t store_log_stalled_ms(const struct store *store)
+{
+    struct wal_stats stats;
+    uint64_t alive_us = atomic_load(&store->log_alive_us);
+    uint64_t ms = (store_now_us(store) - alive_us) / 1000;
+    wal_stats_get(store->wal, &stats);
+    return alive_us && stats.has_pending && ms > STORE_GRAY_MS ? ms : 0;
+}
+
 /* The log writer has had something to do for too long. */
 static bool log_is_stuck(struct store *store, uint64_t now_us)
 {

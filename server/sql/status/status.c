@@ -210,14 +210,13 @@ static void put_sessions(struct task *task, struct sql_node *node, struct arena 
     buf_put_u8(out, ']');
 }
 
-static void put_troubles(struct task *task, struct sql_node *node, struct arena *arena,
-                         struct buf *out)
+static void put_troubles(const struct trouble *list, size_t n, bool warnings, struct buf *out)
 {
-    struct trouble *list;
-    size_t n = trouble_list(task, node, arena, &list);
-    buf_put_text(out, ",\"troubles\":[");
-    for (size_t i = 0; i < n; i++) {
-        buf_put_text(out, i ? ",{" : "{");
+    buf_printf(out, ",\"%s\":[", warnings ? "warnings" : "troubles");
+    for (size_t i = 0, shown = 0; i < n; i++) {
+        if (trouble_is_warning(list[i].kind) != warnings)
+            continue;
+        buf_put_text(out, shown++ ? ",{" : "{");
         put_member(out, "kind", trouble_name(list[i].kind), true);
         put_member(out, "text", list[i].text, false);
         buf_put_u8(out, '}');
@@ -238,7 +237,10 @@ void status_put(struct task *task, struct sql_node *node, struct buf *out)
         (unsigned long long)memory.resident_bytes, node->runtime->core_count);
     struct arena arena;
     arena_init(&arena, NULL);
-    put_troubles(task, node, &arena, out);
+    struct trouble *troubles;
+    size_t n_troubles = trouble_list(task, node, &arena, &troubles);
+    put_troubles(troubles, n_troubles, false, out);
+    put_troubles(troubles, n_troubles, true, out);
     if (ready) {
         char cluster[33];
         store_cluster_text(store_cluster_id(node->store), cluster);

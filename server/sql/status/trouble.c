@@ -13,11 +13,13 @@
 
 #define CLAIM_NS UINT64_C(5000000000) /* who claims a node tries again every second */
 
+enum { DISK_LOW_PERCENT = 90, LAG_ENTRIES = 1000 };
+
 const char *trouble_name(enum trouble_kind kind)
 {
-    static const char *const names[TROUBLE_KINDS] = {"waiting", "starting",  "majority",
-                                                     "clock",   "disk_full", "damage",
-                                                     "joining", "draining",  "claimed"};
+    static const char *const names[TROUBLE_KINDS] = {
+        "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
+        "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag"};
     return names[kind];
 }
 
@@ -100,12 +102,12 @@ static void list_standing(struct task *task, struct sql_node *node, struct troub
         snprintf(add(t, TROUBLE_CLAIMED)->text, sizeof t->list->text,
                  "is a cluster of its own, but another has a node at this address; to be that one, "
                  "start on an empty directory with --join naming one of the others");
-    if (serves && !store_has_quorum(node->store))
+    /* Of a node that has fallen silent, the others are not to blame. */
+    if (serves && !store_has_quorum(node->store) && !store_log_stalled_ms(node->store))
         describe_majority(task, node, add(t, TROUBLE_MAJORITY));
 }
 
-/* The median of what the others' clocks say about ours. */
-static int64_t clock_offset_us(struct sql_node *node)
+int64_t trouble_clock_offset_us(const struct sql_node *node)
 {
     int64_t found[NODE_SET_MAX];
     size_t n = 0;
@@ -121,14 +123,39 @@ static int64_t clock_offset_us(struct sql_node *node)
     return n ? found[n / 2] : 0;
 }
 
-static void describe_clock(struct sql_node *node, struct trouble *one)
+static void list_clock(struct sql_node *node, struct troubles *t)
 {
-    int64_t off_ms = clock_offset_us(node) / 1000;
-    snprintf(one->text, sizeof one->text,
-             "the clock of this machine is %lld ms %s the others', more than max_clock_offset_ms "
-             "(%llu) allows; set it right (NTP), the node then goes on by itself",
-             (long long)llabs(off_ms), off_ms < 0 ? "behind" : "ahead of",
-             (unsigned long long)store_max_clock_offset_us(node->store) / 1000);
+    long long off_ms = trouble_clock_offset_us(node) / 1000;
+    long long max_ms = (long long)store_max_clock_offset_us(node->store) / 1000;
+    bool is_fenced = hlc_is_fenced(store_hlc(node->store));
+    if (is_fenced || 2 * llabs(off_ms) > max_ms)
+        snprintf(add(t, is_fenced ? TROUBLE_CLOCK : TROUBLE_CLOCK_DRIFT)->text,
+                 sizeof t->list->text,
+                 "the clock of this machine is %lld ms %s the others', more than %s"
+                 "max_clock_offset_ms (%lld) allows; set it right (NTP)%s",
+                 llabs(off_ms), off_ms < 0 ? "behind" : "ahead of",
+                 is_fenced ? "" : "half of what ", max_ms,
+                 is_fenced ? ", the node then goes on by itself" : "");
+}
+
+static void list_disk(struct task *task, struct sql_node *node, struct troubles *t)
+{
+    uint64_t stalled_ms = store_log_stalled_ms(node->store), free_bytes, total_bytes;
+    struct err err;
+    if (stalled_ms)
+        snprintf(add(t, TROUBLE_DISK_STALL)->text, sizeof t->list->text,
+                 "the disk of %s has finished no write to the log for %llu s", node->store_path,
+                 (unsigned long long)stalled_ms / 1000);
+    else if (store_is_disk_full(node->store))
+        snprintf(add(t, TROUBLE_DISK_FULL)->text, sizeof t->list->text,
+                 "the disk of %s is full: nothing can be written until there is room",
+                 node->store_path);
+    else if (!fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err) &&
+             free_bytes < total_bytes / 100 * (100 - DISK_LOW_PERCENT))
+        snprintf(add(t, TROUBLE_DISK_LOW)->text, sizeof t->list->text,
+                 "the disk of %s is %llu %% full, %llu MB are left", node->store_path,
+                 (unsigned long long)(100 - free_bytes * 100 / total_bytes),
+                 (unsigned long long)free_bytes >> 20);
 }
 
 /* Whose rows a storage holds. */
@@ -171,6 +198,26 @@ static void list_damage(struct task *task, struct sql_node *node, struct trouble
     catalog_unref(catalog);
 }
 
+static void list_replicas(struct task *task, struct sql_node *node, struct troubles *t)
+{
+    struct store_group_status *groups;
+    struct err err;
+    size_t n;
+    if (store_status_brief(task, node->store, t->arena, &groups, &n, &err))
+        return;
+    for (const struct store_group_status *g = groups; g < groups + n; g++) {
+        if (g->quarantine)
+            snprintf(add(t, TROUBLE_DAMAGE)->text, sizeof t->list->text,
+                     "the copy of group %u here is damaged, and counts again once it is refilled",
+                     g->group_id);
+        else if (g->behind >= LAG_ENTRIES)
+            snprintf(add(t, TROUBLE_LAG)->text, sizeof t->list->text,
+                     "the copy of group %u here is %llu entries behind", g->group_id,
+                     (unsigned long long)g->behind);
+    }
+    list_damage(task, node, t);
+}
+
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out)
 {
@@ -179,14 +226,10 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
         list_start(task, node, &t);
     if (node->store) {
         list_standing(task, node, &t);
-        if (hlc_is_fenced(store_hlc(node->store)))
-            describe_clock(node, add(&t, TROUBLE_CLOCK));
-        if (store_is_disk_full(node->store))
-            snprintf(add(&t, TROUBLE_DISK_FULL)->text, sizeof t.list->text,
-                     "the disk of %s is full: nothing can be written until there is room",
-                     node->store_path);
+        list_clock(node, &t);
+        list_disk(task, node, &t);
         if (atomic_load(&node->accepting))
-            list_damage(task, node, &t);
+            list_replicas(task, node, &t);
     }
     *out = t.list;
     return t.n;
@@ -201,8 +244,9 @@ void trouble_watch(struct task *task, struct sql_node *node, bool seen[TROUBLE_K
     size_t n = trouble_list(task, node, &arena, &list);
     for (size_t i = 0; i < n; i++) {
         here[list[i].kind] = true;
+        int level = trouble_is_warning(list[i].kind) ? LOG_WARN : LOG_ERROR;
         if (!seen[list[i].kind])
-            log_event(node->log, list[i].kind == TROUBLE_DRAINING ? LOG_INFO : LOG_ERROR, "trouble",
+            log_event(node->log, list[i].kind == TROUBLE_DRAINING ? LOG_INFO : level, "trouble",
                       LOG_TEXT("kind", trouble_name(list[i].kind)),
                       LOG_TEXT("reason", list[i].text));
     }

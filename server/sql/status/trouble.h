@@ -12,6 +12,13 @@
  *     joining     it is new: it serves once it has its copies
  *     draining    it is drained or leaves: it serves, but clients should go elsewhere
  *     claimed     it is a cluster of its own at the address of another cluster's node
+ *     disk_stall  the log waits for its disk: the node has fallen silent, and others lead
+ *
+ * Warnings tell of trouble to come. The node is ready and healthy with them.
+ *
+ *     disk_low    the disk is nine tenths full
+ *     clock_drift the clock is off by more than half of what is allowed
+ *     lag         a replica has many entries to catch up on
  */
 #ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 #define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
@@ -28,6 +35,10 @@ enum trouble_kind {
     TROUBLE_JOINING,
     TROUBLE_DRAINING,
     TROUBLE_CLAIMED,
+    TROUBLE_DISK_STALL,
+    TROUBLE_DISK_LOW, /* the first of the warnings */
+    TROUBLE_CLOCK_DRIFT,
+    TROUBLE_LAG,
     TROUBLE_KINDS
 };
 
@@ -37,6 +48,12 @@ struct trouble {
 };
 
 const char *trouble_name(enum trouble_kind kind);
+static inline bool trouble_is_warning(enum trouble_kind kind)
+{
+    return kind >= TROUBLE_DISK_LOW;
+}
+/* How far this machine's clock is ahead: the median of what the others' say. */
+int64_t trouble_clock_offset_us(const struct sql_node *node);
 /* On core 0. The list lies in the arena; 0 = all is well. */
 size_t trouble_list(struct task *task, struct sql_node *node, struct arena *arena,
                     struct trouble **out);
