@@ -5,6 +5,7 @@
 #include "base/compute.h"
 #include "base/stack.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/coerce_user.h"
 #include "planner/opt/opt.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -122,11 +123,10 @@ static int copy_row(struct binder *b, struct query *q, struct rel *target, struc
         const struct cat_column *c = &r->columns[i];
         if (c->dropped)
             continue;
-        if (!row[at]) {
-            int rc = bind_default_of(b, target->object, c, &row[at], err);
-            if (rc)
-                return rc;
-        }
+        int rc = row[at] ? coerce_column(b, row[at], c, &row[at], err)
+                         : bind_default_of(b, target->object, c, &row[at], err);
+        if (rc)
+            return rc;
         q->targets[at].expr = row[at];
         q->targets[at].name = c->name;
         at++;

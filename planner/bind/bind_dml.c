@@ -6,6 +6,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 
 enum { FUNC_NEXTVAL = 1574 };
 
@@ -51,11 +52,12 @@ int bind_default_of(struct binder *b, const struct cat_object *table,
         rc = make_nextval(b, column->sequence_oid, &e, err);
     else if (column->has_default && column->default_expr)
         rc = bind_stored(b, table, UINT32_MAX, column->default_expr, &e, err);
-    else {
+    else if (column->generated_expr) {
         *out = expr_const_null(b->arena, column->type_oid, column->typmod);
         return 0;
-    }
-    return rc ? rc : coerce_assign(b, e, column->type_oid, column->typmod, column->name, out, err);
+    } else
+        return bind_type_default(b, column, out, err);
+    return rc ? rc : coerce_column(b, e, column, out, err);
 }
 
 /* ---- the target ---- */
@@ -221,7 +223,7 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
                 s->clause = CLAUSE_VALUES;
                 rc = bind_expr(b, s, row->items[c], &e, err);
                 if (rc == 0)
-                    rc = coerce_assign(b, e, col->type_oid, col->typmod, col->name, &e, err);
+                    rc = coerce_column(b, e, col, &e, err);
             }
             if (rc == 0 && s->has_srf && n_rows > 1) {
                 err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -294,14 +296,14 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
         if (source->kind == REL_SUBQUERY && e->type == TYPE_UNKNOWN) {
             /* A literal below takes the column's type there. */
             struct expr **at = &source->query->targets[i].expr;
-            int rc = coerce_assign(b, *at, c->type_oid, c->typmod, c->name, at, err);
+            int rc = coerce_column(b, *at, c, at, err);
             if (rc)
                 return rc;
             source->columns[i].type = (*at)->type;
             source->columns[i].typmod = (*at)->typmod;
             e = expr_column(b->arena, source->number, i, (*at)->type, (*at)->typmod);
         }
-        int rc = coerce_assign(b, e, c->type_oid, c->typmod, c->name, &e, err);
+        int rc = coerce_column(b, e, c, &e, err);
         if (rc)
             return rc;
         row[row_position(r, c->attnum)] = e;
@@ -442,7 +444,7 @@ static int set_one(struct binder *b, struct scope *s, const struct ast_res_targe
         return c->generated_expr ? 0 : bind_default_of(b, target->object, c, &row[at], err);
     s->clause = CLAUSE_SET;
     rc = bind_expr(b, s, value, &row[at], err);
-    return rc ? rc : coerce_assign(b, row[at], c->type_oid, c->typmod, c->name, &row[at], err);
+    return rc ? rc : coerce_column(b, row[at], c, &row[at], err);
 }
 
 static int set_from_query(struct binder *b, struct scope *s, const struct ast_multi_assign *m,
@@ -463,7 +465,7 @@ static int set_from_query(struct binder *b, struct scope *s, const struct ast_mu
         if (rc == 0)
             rc = check_assignable(b, c, m->source, AST_OVERRIDING_NONE, false, err);
         if (rc == 0)
-            rc = coerce_assign(b, values[k], c->type_oid, c->typmod, c->name, &row[at], err);
+            rc = coerce_column(b, values[k], c, &row[at], err);
     }
     return rc;
 }

@@ -149,6 +149,12 @@ int bind_conversion(const struct planner_options *options, uint32_t from, uint32
                      out, err);
 }
 
+int coerce_column(struct binder *b, struct expr *e, const struct cat_column *column,
+                  struct expr **out, struct err *err)
+{
+    return coerce_assign(b, e, cat_column_declared(column), column->typmod, column->name, out, err);
+}
+
 int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
                       struct err *err)
 {
@@ -158,5 +164,5 @@ int bind_type_default(struct binder *b, const struct cat_column *column, struct 
         return 0;
     const char *bound = domain->oid == column->domain_oid ? domain->type->base.default_expr : NULL;
     int rc = bound ? bind_stored(b, NULL, UINT32_MAX, bound, out, err) : 0;
-    return rc ? rc : coerce_assign(b, *out, column->domain_oid, -1, column->name, out, err);
+    return rc ? rc : coerce_column(b, *out, column, out, err);
 }

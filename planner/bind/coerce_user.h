@@ -23,6 +23,9 @@ int bind_domain_constraints(struct binder *b, struct expr **e, uint32_t declared
 /* A domain's check, as written or as stored, with `value` for VALUE. */
 int bind_domain_check(struct binder *b, const struct ast_node *check, struct expr *value,
                       struct expr **out, struct err *err) MUST_CHECK;
+/* coerce_assign to what the column is declared as. */
+int coerce_column(struct binder *b, struct expr *e, const struct cat_column *column,
+                  struct expr **out, struct err *err) MUST_CHECK;
 /* What a column without a default of its own gets: that of its domain, or null. */
 int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
                       struct err *err) MUST_CHECK;

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "planner/catalog/catalog.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/descriptor.pb-c.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat.h"
@@ -363,6 +364,52 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     return 0;
 }
 
+static Cairn__CatType *type_out_of(struct arena *arena, const struct cat_type *t)
+{
+    Cairn__CatType *out = arena_new(arena, Cairn__CatType);
+    cairn__cat_type__init(out);
+    out->kind = char_out(arena, t->kind);
+    out->n_labels = t->labels.n;
+    out->labels = arena_array(arena, Cairn__CatLabel *, t->labels.n);
+    for (uint32_t i = 0; i < t->labels.n; i++) {
+        Cairn__CatLabel *label = out->labels[i] = arena_new(arena, Cairn__CatLabel);
+        cairn__cat_label__init(label);
+        label->oid = t->labels.items[i].oid;
+        label->name = text_out(t->labels.items[i].name);
+        label->place = t->labels.items[i].place;
+    }
+    if (t->kind == 'd')
+        column_out(arena, &t->base, out->column = arena_new(arena, pb_column));
+    out->n_constraints = t->n_constraints;
+    out->constraints = arena_array(arena, pb_constraint *, t->n_constraints);
+    for (uint32_t i = 0; i < t->n_constraints; i++)
+        constraint_out(arena, &t->constraints[i],
+                       out->constraints[i] = arena_new(arena, pb_constraint));
+    return out;
+}
+
+static int type_in_of(const Cairn__CatType *t, struct cat_object *obj, struct err *err)
+{
+    struct arena *arena = obj->arena;
+    struct cat_type *out = obj->type = arena_new(arena, struct cat_type);
+    out->kind = t ? t->kind[0] : 0;
+    if (!t || out->kind != (type_is_enum(obj->oid) ? 'e' : 'd') ||
+        (out->kind == 'd' && (!t->column || !type_info(t->column->type_oid))))
+        return err_set(err, ERR_DATA_CORRUPTED, "the stored type \"%s\" cannot be read", obj->name);
+    out->labels.n = (uint32_t)t->n_labels;
+    out->labels.items = arena_array(arena, struct user_label, t->n_labels);
+    for (size_t i = 0; i < t->n_labels; i++)
+        out->labels.items[i] = (struct user_label){
+            t->labels[i]->oid, arena_strdup(arena, t->labels[i]->name), t->labels[i]->place};
+    if (t->column)
+        column_in(arena, t->column, &out->base);
+    out->n_constraints = (uint32_t)t->n_constraints;
+    out->constraints = arena_array(arena, struct cat_constraint, t->n_constraints);
+    for (size_t i = 0; i < t->n_constraints; i++)
+        constraint_in(arena, t->constraints[i], &out->constraints[i]);
+    return 0;
+}
+
 void cat_object_encode(const struct cat_object *obj, struct buf *out)
 {
     struct arena scratch;
@@ -389,6 +436,9 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
     if (obj->relation) {
         pb.body_case = CAIRN__CAT_OBJECT__BODY_RELATION;
         pb.relation = relation_out(&scratch, obj->relation);
+    } else if (obj->type) {
+        pb.body_case = CAIRN__CAT_OBJECT__BODY_TYPE;
+        pb.type = type_out_of(&scratch, obj->type);
     } else if (obj->class_oid == CLASS_NAMESPACE) {
         cairn__cat_namespace__init(&ns);
         pb.body_case = CAIRN__CAT_OBJECT__BODY_NAMESPACE_;
@@ -432,6 +482,9 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
         obj->role->create_db = pb->role->create_db;
         obj->role->create_role = pb->role->create_role;
     }
+    if (obj->class_oid == CLASS_TYPE)
+        return type_in_of(pb->body_case == CAIRN__CAT_OBJECT__BODY_TYPE ? pb->type : NULL, obj,
+                          err);
     if (pb->body_case == CAIRN__CAT_OBJECT__BODY_RELATION)
         return relation_in(arena, pb->relation, &obj->relation, err);
     return 0;

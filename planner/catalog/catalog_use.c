@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "types/type/user_type.h"
+#include "planner/catalog/catalog_type.h"
 
 struct walk {
     uint32_t self;
@@ -36,7 +36,7 @@ static void visit_column(const struct walk *w, const struct cat_relation *r,
 {
     enum cat_part part = r->view_query ? CAT_WHOLE : CAT_COLUMN;
     uint32_t attnum = (uint32_t)c->attnum, number = r->view_query ? 0 : attnum;
-    visit_oid(w, part, number, c->domain_oid ? c->domain_oid : c->type_oid);
+    visit_oid(w, part, number, cat_column_declared(c));
     visit_text(w, part, number, c->generated_expr);
     visit_text(w, CAT_DEFAULT, attnum, c->default_expr);
 }
@@ -60,6 +60,14 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
     }
 }
 
+static void visit_type(const struct walk *w, const struct cat_type *t)
+{
+    visit_oid(w, CAT_WHOLE, 0, cat_column_declared(&t->base));
+    visit_text(w, CAT_WHOLE, 0, t->base.default_expr);
+    for (uint32_t i = 0; i < t->n_constraints; i++)
+        visit_text(w, CAT_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_expr);
+}
+
 void cat_uses_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx)
 {
     struct walk w = {obj->oid, visit, ctx};
@@ -67,6 +75,8 @@ void cat_uses_visit(const struct cat_object *obj, cat_use_visitor *visit, void *
         visit_oid(&w, CAT_WHOLE, 0, obj->uses[i]);
     if (obj->relation)
         visit_relation(&w, obj->relation);
+    if (obj->type)
+        visit_type(&w, obj->type);
 }
 
 struct use_list {

@@ -214,6 +214,7 @@ static const struct {
     {2753, make_pg_opfamily},
     {3079, make_pg_extension},
     {3456, make_pg_collation},
+    {3501, make_pg_enum},
     {3541, make_pg_range},
     {12000, make_pg_roles},
     {12014, make_pg_user},
@@ -237,6 +238,7 @@ static const struct {
     uint32_t oid;
     const char *column;
 } keys[] = {
+    {1247, "oid"},
     {1249, "attrelid"}, {1259, "oid"},      {2224, "seqrelid"},   {2604, "adrelid"},  {2606, "oid"},
     {2606, "conrelid"}, {2610, "indrelid"}, {2610, "indexrelid"}, {2618, "ev_class"},
 };

@@ -1,4 +1,4 @@
-/* system_rows_builtin.c: rows of what is compiled in: types, functions, operators, casts, operator
+/* system_rows_builtin.c: rows of what is compiled in: functions, operators, casts, operator
  * classes. */
 #include <stdio.h>
 #include <string.h>
@@ -11,41 +11,6 @@
 #include "types/type/type.h"
 
 enum { LANGUAGE_INTERNAL = 12, LANGUAGE_PLPGSQL = 15, AM_HASH = 405 };
-
-void make_pg_type(struct system_rows *rows)
-{
-    uint32_t n;
-    const struct type_info *t = type_table(&n);
-    for (uint32_t i = 0; i < n; i++, t++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", t->oid);
-        system_row_text(rows, "typname", t->name);
-        system_row_int(rows, "typnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "typowner", OID_ROLE_CAIRN);
-        system_row_int(rows, "typlen", t->len);
-        system_row_bool(rows, "typbyval", t->byval);
-        system_row_char(rows, "typtype", t->kind);
-        system_row_char(rows, "typcategory", t->category);
-        system_row_bool(rows, "typispreferred", t->preferred);
-        system_row_bool(rows, "typisdefined", true);
-        system_row_char(rows, "typdelim", t->delim);
-        system_row_int(rows, "typrelid", t->relid);
-        system_row_int(rows, "typsubscript", t->subscript);
-        system_row_int(rows, "typelem", t->elem);
-        system_row_int(rows, "typarray", t->array);
-        system_row_int(rows, "typinput", t->in);
-        system_row_int(rows, "typoutput", t->out);
-        system_row_int(rows, "typreceive", t->recv);
-        system_row_int(rows, "typsend", t->send);
-        system_row_int(rows, "typmodin", t->modin);
-        system_row_int(rows, "typmodout", t->modout);
-        system_row_int(rows, "typanalyze", t->analyze);
-        system_row_char(rows, "typalign", t->align);
-        system_row_char(rows, "typstorage", t->storage);
-        system_row_int(rows, "typtypmod", -1);
-        system_row_int(rows, "typcollation", t->collation);
-    }
-}
 
 static void add_proc(struct system_rows *rows, const struct func_info *f)
 {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_def.h"
@@ -116,9 +117,10 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "oid", obj->oid);
     system_row_text(rows, "relname", obj->name);
     system_row_int(rows, "relnamespace", obj->namespace_oid);
+    system_row_int(rows, "reltype", cat_object_type(obj));
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' ? AM_HEAP : 0);
-    system_row_int(rows, "relfilenode", kind == 'v' ? 0 : obj->oid);
+    system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' ? 0 : obj->oid);
     add_size(rows, r->schema, kind == 'r' && r->system);
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
@@ -159,12 +161,12 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_begin(rows);
     system_row_int(rows, "attrelid", obj->oid);
     system_row_text(rows, "attname", c->name);
-    system_row_int(rows, "atttypid", c->dropped ? 0 : c->type_oid);
+    system_row_int(rows, "atttypid", c->dropped ? 0 : cat_column_declared(c));
     system_row_int(rows, "attstattarget", -1);
     system_row_int(rows, "attnum", c->attnum);
     system_row_int(rows, "attndims", c->ndims);
     system_row_int(rows, "attcacheoff", -1);
-    system_row_int(rows, "atttypmod", c->typmod);
+    system_row_int(rows, "atttypmod", c->domain_oid ? -1 : c->typmod);
     add_type_shape(rows, c->type_oid);
     system_row_bool(rows, "attnotnull", c->not_null && !c->dropped);
     system_row_bool(rows, "atthasdef", (c->default_expr || c->generated_expr) && !c->dropped);
@@ -329,7 +331,7 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_bool(rows, "condeferrable", c->deferrable);
     system_row_bool(rows, "condeferred", c->initially_deferred);
     system_row_bool(rows, "convalidated", c->kind == 'p' || c->kind == 'u' || c->validated);
-    system_row_int(rows, "conrelid", obj->oid);
+    system_row_int(rows, obj->type ? "contypid" : "conrelid", obj->oid);
     system_row_int(rows, "conindid", c->index_oid);
     system_row_int(rows, "confrelid", c->ref_table);
     system_row_char(rows, "confupdtype", foreign ? (c->on_update ? c->on_update : 'a') : ' ');
@@ -352,7 +354,13 @@ static void add_constraints(struct system_rows *rows, const struct cat_object *o
 
 void make_pg_constraint(struct system_rows *rows)
 {
+    const struct cat_object *domain;
     visit_relations(rows, false, add_constraints);
+    if (rows->object && find_relation(rows->view, rows->object))
+        return;
+    for (uint64_t at = 0; (domain = catalog_view_next(rows->view, CLASS_TYPE, &at));)
+        for (uint32_t i = 0; i < domain->type->n_constraints; i++)
+            add_constraint(rows, domain, &domain->type->constraints[i]);
 }
 
 /* ---- pg_attrdef ---- */
@@ -568,6 +576,22 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
     add_dependency(rows, &d);
 }
 
+/* An array is part of its type, a row type of its relation; a composite type is the other way. */
+static void add_type_depends(struct system_rows *rows, const struct cat_object *obj, uint32_t type)
+{
+    add_dependency(rows, &(struct dependency){CLASS_TYPE, type | USER_TYPE_ARRAY, 0, CLASS_TYPE,
+                                              type, 0, 'i'});
+    if (obj->relation && obj->relation->kind == 'c')
+        add_dependency(rows,
+                       &(struct dependency){CLASS_RELATION, obj->oid, 0, CLASS_TYPE, type, 0, 'i'});
+    else if (obj->relation)
+        add_dependency(rows,
+                       &(struct dependency){CLASS_TYPE, type, 0, CLASS_RELATION, obj->oid, 0, 'i'});
+    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
+        add_dependency(rows, &(struct dependency){CLASS_CONSTRAINT, obj->type->constraints[i].oid,
+                                                  0, CLASS_TYPE, type, 0, 'a'});
+}
+
 static void add_object_depends(struct system_rows *rows, const struct cat_object *obj)
 {
     const struct cat_object *parent = catalog_view_object(rows->view, obj->parent_oid);
@@ -575,6 +599,8 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
     if (catalog_view_namespace_name(rows->view, obj->namespace_oid))
         add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, CLASS_NAMESPACE,
                                                   obj->namespace_oid, 0, 'n'});
+    if (cat_object_type(obj))
+        add_type_depends(rows, obj, cat_object_type(obj));
     if (parent)
         add_dependency(rows, &(struct dependency){obj->class_oid, obj->oid, 0, parent->class_oid,
                                                   parent->oid, 0, 'a'});
@@ -618,7 +644,8 @@ static void add_part_description(struct system_rows *rows, const struct cat_obje
         add_description(rows, obj->oid, obj->class_oid, (int32_t)part, eq + 1);
     else if (catalog_view_index_by_oid(rows->view, part, &at))
         add_description(rows, part, CLASS_RELATION, 0, eq + 1);
-    else if (catalog_view_constraint(rows->view, part, &con))
+    else if (catalog_view_constraint(rows->view, part, &con) ||
+             catalog_domain_constraint(rows->view, part, &con))
         add_description(rows, part, CLASS_CONSTRAINT, 0, eq + 1);
 }
 
@@ -629,7 +656,9 @@ void make_pg_description(struct system_rows *rows)
     while ((obj = catalog_view_next(rows->view, 0, &at))) {
         if (obj->db_oid == 0)
             continue;
-        if (obj->comment)
+        if (obj->comment && obj->relation && obj->relation->kind == 'c')
+            add_description(rows, cat_object_type(obj), CLASS_TYPE, 0, obj->comment);
+        else if (obj->comment)
             add_description(rows, obj->oid, obj->class_oid, 0, obj->comment);
         for (uint32_t i = 0; i < obj->n_column_comments; i++)
             add_part_description(rows, obj, obj->column_comments[i]);

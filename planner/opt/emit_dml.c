@@ -2,6 +2,7 @@
  * foreign keys. */
 #include <string.h>
 
+#include "planner/bind/coerce_user.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/emit_index.h"
 
@@ -203,7 +204,7 @@ static int emit_generated(struct planner *p, const struct rel *rel, const struct
             continue;
         int rc = bind_stored(p->b, rel->object, rel->number, c->generated_expr, &e, err);
         if (rc == 0)
-            rc = coerce_assign(p->b, e, c->type_oid, c->typmod, c->name, &e, err);
+            rc = coerce_column(p->b, e, c, &e, err);
         if (rc == 0)
             rc = emit_program(p, row, NULL, &e, 1, false, &g.program, err);
         if (rc)

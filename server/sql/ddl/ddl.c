@@ -20,6 +20,8 @@ const char *ddl_kind_name(char relkind)
         return "view";
     case 'S':
         return "sequence";
+    case 'c':
+        return "type";
     case 'i':
         return "index";
     default:
@@ -218,7 +220,7 @@ static int report_no_relation(struct ddl *d, const struct ast_range_var *rv, boo
 
 static int refuse_kind(const char *name, const char *kinds, struct err *err)
 {
-    const char *want = kinds[0] == 'v' ? "view" : kinds[0] == 'S' ? "sequence" : "table";
+    const char *want = kinds[0] == 'c' ? "composite type" : ddl_kind_name(kinds[0]);
     return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name, want);
 }
 

@@ -1,11 +1,16 @@
 /* ddl_admit.c: what is asked of every object before it is stored. */
+#include <string.h>
+
+#include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "storage/kv_level.h"
 
 static bool is_known_to_all_versions(const struct cat_object *obj)
 {
-    return obj->class_oid == CLASS_RELATION || obj->class_oid == CLASS_NAMESPACE ||
-           obj->class_oid == CLASS_DATABASE || obj->class_oid == CLASS_ROLE;
+    if (obj->relation)
+        return obj->relation->kind != 'c' && !(obj->relation->schema && obj->relation->view_query);
+    return obj->class_oid == CLASS_NAMESPACE || obj->class_oid == CLASS_DATABASE ||
+           obj->class_oid == CLASS_ROLE;
 }
 
 static int check_level(struct ddl *d, const struct cat_object *obj, struct err *err)
@@ -17,7 +22,7 @@ static int check_level(struct ddl *d, const struct cat_object *obj, struct err *
 static int use_object(struct ddl *d, const struct cat_object *user, const struct cat_use *use,
                       struct err *err)
 {
-    int rc = use->named != use->oid ? check_level(d, user, err) : 0;
+    int rc = type_is_user(use->named) ? check_level(d, user, err) : 0;
     if (!rc)
         rc = ddl_lock_object(d, use->oid, KV_ACCESS_SHARE, err);
     if (!rc && !catalog_view_object(d->view, use->oid))
@@ -26,11 +31,76 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
     return rc;
 }
 
+/* ---- a relation brings a type ---- */
+
+static int check_type_name(struct ddl *d, const struct cat_object *new, struct err *err)
+{
+    if (!catalog_view_named(d->view, CLASS_TYPE, new->namespace_oid, new->name))
+        return 0;
+    err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", new->name);
+    return err_hint(err, "A relation has an associated type of the same name, so you must use a "
+                         "name that doesn't conflict with any existing type.");
+}
+
+static bool has_same_row(const struct cat_relation *a, const struct cat_relation *b)
+{
+    for (uint32_t i = 0; a->n_columns == b->n_columns && i < a->n_columns; i++) {
+        const struct cat_column *x = &a->columns[i], *y = &b->columns[i];
+        if (cat_column_declared(x) != cat_column_declared(y) || x->typmod != y->typmod ||
+            strcmp(x->name, y->name) != 0)
+            return false;
+    }
+    return a->n_columns == b->n_columns;
+}
+
+static const struct cat_column *find_holding(const struct cat_relation *r,
+                                             const struct cat_object *const *holders, uint32_t n)
+{
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        for (uint32_t k = 0; k < n && !r->columns[i].dropped; k++)
+            if (user_type_object(cat_column_declared(&r->columns[i])) == holders[k]->oid)
+                return &r->columns[i];
+    return NULL;
+}
+
+/* Stored rows spell out their fields: a row type stays as it is while a table holds its values. */
+static int check_row_change(struct ddl *d, const struct cat_object *new, struct err *err)
+{
+    const struct cat_object **holders;
+    uint32_t n = catalog_type_holders(d->view, new, d->arena, &holders);
+    if (find_holding(new->relation, holders, n))
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "composite type %s cannot be made a member of itself", new->name);
+    for (uint32_t i = 1; i < n; i++) {
+        const struct cat_relation *r = holders[i]->relation;
+        const struct cat_column *c = r && r->schema ? find_holding(r, holders, n) : NULL;
+        if (c)
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "cannot alter %s \"%s\" because column \"%s.%s\" uses %s",
+                           ddl_kind_name(new->relation->kind), new->name, holders[i]->name, c->name,
+                           new->relation->kind == 'c' ? "it" : "its row type");
+    }
+    return 0;
+}
+
+static int check_row_type(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                          struct err *err)
+{
+    if (!new->relation || !cat_object_type(new))
+        return 0;
+    bool named = !old || old->namespace_oid != new->namespace_oid || strcmp(old->name, new->name);
+    if (named && check_type_name(d, new, err))
+        return err->code;
+    return !old || has_same_row(old->relation, new->relation) ? 0 : check_row_change(d, new, err);
+}
+
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
               struct err *err)
 {
     struct cat_use *had = NULL, *has;
     int rc = old || is_known_to_all_versions(new) ? 0 : check_level(d, new, err);
+    if (!rc)
+        rc = check_row_type(d, old, new, err);
     uint32_t n_has = d->restores_all ? 0 : cat_uses_list(new, d->arena, &has);
     uint32_t n_had = old && n_has ? cat_uses_list(old, d->arena, &had) : 0;
     for (uint32_t i = 0; i < n_has && !rc; i++) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_type.h"
 
 static const struct {
     enum ast_object_kind kind;
@@ -86,6 +87,9 @@ const char *ddl_part_name(struct ddl *d, const struct cat_object *obj, const str
 {
     const struct cat_constraint *constraint;
     uint32_t at;
+    if (obj->type)
+        return catalog_domain_constraint(d->view, use->number, &constraint) ? constraint->name
+                                                                            : NULL;
     if (use->part == CAT_CONSTRAINT)
         return catalog_view_constraint(d->view, use->number, &constraint) ? constraint->name : NULL;
     if (use->part == CAT_INDEX)
@@ -104,6 +108,10 @@ const char *ddl_describe_part(struct ddl *d, const struct cat_object *obj,
     uint32_t at;
     if (!name)
         return whole;
+    if (obj->type)
+        return arena_printf(d->arena, "constraint %s", name);
+    if (obj->relation->kind == 'c')
+        return arena_printf(d->arena, "column %s of composite %s", name, whole);
     if (use->part == CAT_CONSTRAINT)
         return arena_printf(d->arena, "constraint %s on %s", name, whole);
     if (use->part == CAT_INDEX)

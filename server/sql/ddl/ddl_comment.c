@@ -2,10 +2,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_type.h"
 
-static bool has_part(const struct cat_relation *r, uint32_t part)
+static bool has_part(const struct cat_object *obj, uint32_t part)
 {
+    const struct cat_relation *r = obj->relation;
+    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
+        if (obj->type->constraints[i].oid == part)
+            return true;
+    if (!r)
+        return false;
     const struct cat_column *c = part < CATALOG_OID_FIRST ? cat_column_at(r, (int32_t)part) : NULL;
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (r->indexes[i].oid == part)
@@ -22,7 +28,7 @@ void ddl_put_part_comment(struct cat_object *table, uint32_t part, const char *t
     uint32_t kept = 0;
     for (uint32_t i = 0; i < table->n_column_comments; i++) {
         uint32_t other = (uint32_t)strtoul(table->column_comments[i], NULL, 10);
-        if (other != part && has_part(table->relation, other)) /* parts may have gone since */
+        if (other != part && has_part(table, other)) /* parts may have gone since */
             list[kept++] = table->column_comments[i];
     }
     if (text && *text)
@@ -58,7 +64,7 @@ static int comment_column(struct ddl *d, const struct ast_comment_stmt *stmt, st
     const struct cat_object *table;
     const struct cat_column *c;
     const char *schema;
-    int rc = find_table(d, stmt, "rv", &table, err);
+    int rc = find_table(d, stmt, "rvc", &table, err);
     if (!rc)
         rc = ddl_find_column(d, table, ddl_last_name(stmt->object, &schema), &c, err);
     return rc ? rc : comment_part(d, table, (uint32_t)c->attnum, stmt->text, err);
@@ -117,6 +123,8 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
         return comment_column(d, stmt, err);
     case AST_OBJ_TABCONSTRAINT:
         return comment_constraint(d, stmt, err);
+    case AST_OBJ_DOMCONSTRAINT:
+        return ddl_comment_domain_constraint(d, stmt, err);
     case AST_OBJ_INDEX:
         return comment_index(d, stmt, err);
     case AST_OBJ_SCHEMA:

@@ -1,5 +1,5 @@
 /* ddl_drop_part.c: CASCADE takes a column, default, constraint or index as ALTER or DROP would. */
-#include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_type.h"
 
 static int drop_index_named(struct ddl *d, struct ast_range_var *index, struct err *err)
 {
@@ -32,6 +32,10 @@ int ddl_drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use, struct
     const char *name = obj ? ddl_part_name(d, obj, use) : NULL;
     if (!name)
         return 0;
+    if (obj->type)
+        return ddl_drop_domain_constraint(d, obj, use->number, err);
+    if (obj->relation->kind == 'c')
+        return ddl_drop_attribute(d, obj, (int32_t)use->number, err);
     name = arena_strdup(d->arena, name);
     const char *tag = arena_strdup(d->arena, d->result->tag);
     struct ast_range_var *rv = ast_new(d->arena, range_var);

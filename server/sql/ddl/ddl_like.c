@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "types/type/type.h"
@@ -38,7 +39,7 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     int rc = 0;
     system_def_name(out, c->name);
     buf_put_text(out, " ");
-    type_format(c->type_oid, c->typmod, out);
+    type_format(cat_column_declared(c), c->typmod, out);
     if (t && c->collation != t->collation)
         buf_put_text(out, c->collation == 951 ? " COLLATE \"POSIX\"" : " COLLATE \"C\"");
     buf_put_text(out, c->not_null ? " NOT NULL" : "");
@@ -91,7 +92,7 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     const struct cat_object *from;
     struct parse_result parsed;
     struct buf sql = {0};
-    int rc = ddl_find(d, like->relation, "rv", KV_ACCESS_SHARE, false, &from, err);
+    int rc = ddl_find(d, like->relation, "rvc", KV_ACCESS_SHARE, false, &from, err);
     if (rc)
         return rc;
     buf_put_text(&sql, "CREATE TABLE t (");
@@ -167,7 +168,7 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
                   struct err *err)
 {
     const struct cat_object *from;
-    int rc = ddl_find(d, like->relation, "rv", KV_ACCESS_SHARE, false, &from, err);
+    int rc = ddl_find(d, like->relation, "rvc", KV_ACCESS_SHARE, false, &from, err);
     for (uint32_t i = 0; !rc && includes(like, "indexes") && i < from->relation->n_indexes; i++)
         if (!from->relation->indexes[i].constraint_oid)
             rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);

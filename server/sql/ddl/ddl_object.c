@@ -4,7 +4,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
@@ -36,6 +36,7 @@ static int take_view_columns(struct ddl *d, struct cat_object *obj,
                                             .name = arena_strdup(obj->arena, name),
                                             .type_oid = type,
                                             .typmod = columns[i].typmod,
+                                            .domain_oid = columns[i].domain_oid,
                                             .collation = columns[i].collation};
     }
     r->next_attnum = (int32_t)n + 1;
@@ -436,11 +437,7 @@ static int check_role_unused(struct ddl *d, const struct cat_object *role, struc
             continue;
         err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                 "role \"%s\" cannot be dropped because some objects depend on it", role->name);
-        return err_detail(err, "owner of %s %s",
-                          obj->relation                      ? ddl_kind_name(obj->relation->kind)
-                          : obj->class_oid == CLASS_DATABASE ? "database"
-                                                             : "schema",
-                          obj->name);
+        return err_detail(err, "owner of %s", ddl_describe(d, obj));
     }
     for (at = 0; (obj = catalog_next(d->view->catalog, &at));) {
         const struct cat_object *database = catalog_view_object(d->view, obj->db_oid);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_type.h"
 
 const char *ddl_last_name(const struct ast_node *object, const char **schema)
 {
@@ -97,7 +97,7 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
 {
     const struct cat_object *obj;
     const struct cat_column *c;
-    int rc = ddl_find(d, stmt->relation, "rv", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    int rc = ddl_find(d, stmt->relation, "rvc", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
     c = cat_column_named(obj->relation, stmt->sub_name);
@@ -201,7 +201,8 @@ static int move_object(struct ddl *d, const struct ast_alter_schema_stmt *stmt, 
 
 int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
 {
-    bool part = stmt->kind == AST_OBJ_COLUMN || stmt->kind == AST_OBJ_TABCONSTRAINT;
+    bool part = stmt->kind == AST_OBJ_COLUMN || stmt->kind == AST_OBJ_TABCONSTRAINT ||
+                stmt->kind == AST_OBJ_ATTRIBUTE;
     ddl_tag(d, arena_printf(d->arena, "ALTER %s",
                             ast_object_kind_name(part ? stmt->relation_kind : stmt->kind)));
     switch (stmt->kind) {
@@ -210,6 +211,9 @@ int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *er
     case AST_OBJ_SEQUENCE:
     case AST_OBJ_INDEX:
         return rename_relation(d, stmt, err);
+    case AST_OBJ_DOMCONSTRAINT:
+        return ddl_rename_domain_constraint(d, stmt, err);
+    case AST_OBJ_ATTRIBUTE:
     case AST_OBJ_COLUMN:
         return rename_column(d, stmt, err);
     case AST_OBJ_TABCONSTRAINT:

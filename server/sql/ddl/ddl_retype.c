@@ -9,6 +9,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/run/run.h"
@@ -318,20 +319,23 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
 {
     const struct cat_column *c;
     const struct ast_column_def *def = ast_to(column_def, cmd->def);
-    uint32_t type;
-    int32_t typmod;
+    struct cat_column to = {0};
+    uint32_t declared = 0;
+    int32_t typmod = -1;
     int rc = ddl_find_column(d, old, cmd->name, &c, err);
     if (!rc && value_of(t->values, t->n, c->attnum))
         rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of column \"%s\" twice",
                      c->name);
     if (!rc)
-        rc = bind_type_name(&d->po, def->type, d->arena, &type, &typmod, err);
+        rc = bind_declared_type(&d->po, def->type, d->arena, &declared, &typmod, err);
+    catalog_type_declare(d->view, declared, typmod, &to);
+    uint32_t type = to.type_oid, collation = to.collation;
+    typmod = to.typmod;
     if (!rc)
         rc = ddl_check_type(d, c->name, type, err);
-    uint32_t collation = rc ? 0 : type_info(type)->collation;
     if (!rc && ast_count(def->collation))
         rc = ddl_collation(d, def->collation, type, &collation, err);
-    if (rc || (!cmd->expr && c->type_oid == type && c->typmod == typmod &&
+    if (rc || (!cmd->expr && cat_column_declared(c) == declared && c->typmod == typmod &&
                c->collation == collation))
         return rc;
     rc = ddl_check_views(d, old, c, err);
@@ -345,7 +349,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     }
     if (!rc)
         rc = lock_other_ends(d, old, c->attnum, err);
-    bool rewrites = cmd->expr || !is_same_stored(c, type, typmod);
+    bool rewrites = cmd->expr || to.domain_oid || !is_same_stored(c, type, typmod);
     if (!rc && rewrites && (cmd->expr || !foreign_keeps_values(c, type, typmod)))
         rc = foreign_check_rewrite(d->task, d->s, old, c->attnum, err);
     if (rc)
@@ -358,6 +362,7 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     struct cat_column *mine = (struct cat_column *)cat_column_at(t->copy->relation, c->attnum);
     mine->type_oid = type;
     mine->typmod = typmod;
+    mine->domain_oid = to.domain_oid;
     mine->collation = collation;
     return retype_default(d, t->copy, mine, err);
 }

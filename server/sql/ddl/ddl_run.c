@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_type.h"
 
 bool ddl_handles(const struct ast_node *stmt)
 {
@@ -71,11 +72,6 @@ static int refuse(const struct ast_node *stmt, struct err *err)
         {AST_reassign_owned_stmt, "REASSIGN OWNED"},
         {AST_refresh_stmt, "REFRESH MATERIALIZED VIEW"},
         {AST_cluster_stmt, "CLUSTER"},
-        {AST_create_domain_stmt, "CREATE DOMAIN"},
-        {AST_alter_domain_stmt, "ALTER DOMAIN"},
-        {AST_create_enum_stmt, "CREATE TYPE ... AS ENUM"},
-        {AST_alter_enum_stmt, "ALTER TYPE"},
-        {AST_composite_type_stmt, "CREATE TYPE"},
         {AST_create_range_stmt, "CREATE TYPE ... AS RANGE"},
         {AST_alter_function_stmt, "ALTER FUNCTION"},
     };
@@ -89,6 +85,24 @@ static int refuse(const struct ast_node *stmt, struct err *err)
     if (ast_is(unsupported_stmt, stmt))
         return session_unsupported(err, ast_to(unsupported_stmt, stmt)->name);
     return session_unsupported(err, "this statement");
+}
+
+static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err *err)
+{
+    switch (ast_tag_of(stmt)) {
+    case AST_create_enum_stmt:
+        return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
+    case AST_alter_enum_stmt:
+        return ddl_alter_enum(d, ast_to(alter_enum_stmt, stmt), err);
+    case AST_create_domain_stmt:
+        return ddl_create_domain(d, ast_to(create_domain_stmt, stmt), err);
+    case AST_alter_domain_stmt:
+        return ddl_alter_domain(d, ast_to(alter_domain_stmt, stmt), err);
+    case AST_composite_type_stmt:
+        return ddl_create_composite(d, ast_to(composite_type_stmt, stmt), err);
+    default:
+        return refuse(stmt, err);
+    }
 }
 
 static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
@@ -133,6 +147,8 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
     case AST_truncate_stmt:
         return ddl_truncate(d, ast_to(truncate_stmt, stmt), err);
     case AST_alter_table_stmt:
+        if (ast_to(alter_table_stmt, stmt)->kind == AST_OBJ_TYPE)
+            return ddl_alter_composite(d, ast_to(alter_table_stmt, stmt), err);
         return ddl_alter_table(d, ast_to(alter_table_stmt, stmt), err);
     case AST_rename_stmt:
         return ddl_rename(d, ast_to(rename_stmt, stmt), err);
@@ -149,7 +165,7 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
     case AST_reindex_stmt:
         return ddl_reindex(d, ast_to(reindex_stmt, stmt), err);
     default:
-        return refuse(stmt, err);
+        return dispatch_type(d, stmt, err);
     }
 }
 
@@ -204,6 +220,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
      * another run. */
     if (!rc)
         rc = dispatch(&d, ast_copy(&arena, stmt), err);
+    if (rc)
+        catalog_type_name_error(d.view, err);
     ddl_done(&d);
     return rc;
 }

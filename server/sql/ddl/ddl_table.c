@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_dml.h"
+#include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/ddl/ddl_temp.h"
@@ -67,8 +68,6 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
 static int column_collation(struct ddl *d, const struct ast_column_def *def, struct cat_column *c,
                             struct err *err)
 {
-    const struct type_info *t = type_info(c->type_oid);
-    c->collation = t ? t->collation : 0;
     return ast_count(def->collation)
                ? ddl_collation(d, def->collation, c->type_oid, &c->collation, err)
                : 0;
@@ -115,12 +114,12 @@ static int column_type(struct ddl *d, const struct ast_column_def *def, struct c
     *serial = serial_of != 0;
     if (serial_of && ast_count(def->type->array_bounds))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "array of serial is not implemented");
-    c->type_oid = serial_of;
-    c->typmod = -1;
-    int rc =
-        serial_of ? 0 : bind_type_name(&d->po, def->type, d->arena, &c->type_oid, &c->typmod, err);
+    uint32_t declared = serial_of;
+    int32_t typmod = -1;
+    int rc = *serial ? 0 : bind_declared_type(&d->po, def->type, d->arena, &declared, &typmod, err);
     if (rc)
         return rc;
+    catalog_type_declare(d->view, declared, typmod, c);
     rc = ddl_check_type(d, def->name, c->type_oid, err);
     if (rc)
         return rc;
@@ -505,6 +504,7 @@ static int columns_of_query(struct ddl *d, struct cat_object *table, const struc
                                  .name = arena_strdup(table->arena, name),
                                  .type_oid = type,
                                  .typmod = columns[i].typmod,
+                                 .domain_oid = columns[i].domain_oid,
                                  .collation = columns[i].collation};
         if (!c->collation && type_info(type))
             c->collation = type_info(type)->collation;

@@ -1,0 +1,146 @@
+/* ddl_enum.c: CREATE TYPE ... AS ENUM, ADD VALUE, RENAME VALUE.
+ *
+ * Rows hold the places of labels, so that none of these touches a table or waits for its users. */
+#include <string.h>
+
+#include "server/sql/ddl/ddl_type.h"
+
+/* Labels in a row lie PLACE_STEP apart. One that goes between two takes at most PLACE_NEAR from the
+ * younger of them: "before 'other'" or "after the last one added" can be said 16,000 times. */
+#define PLACE_STEP (INT64_C(1) << 46)
+#define PLACE_NEAR (INT64_C(1) << 32)
+enum { LABEL_BYTES_MAX = 63, LABELS_MAX = 32768 };
+
+static const struct user_label *find_label(const struct cat_object *obj, const char *name)
+{
+    return user_label_named(&obj->type->labels, name, strlen(name));
+}
+
+static int check_label(const char *name, struct err *err)
+{
+    if (strlen(name) <= LABEL_BYTES_MAX && name[0] != 1)
+        return 0;
+    err_set(err, ERR_INVALID_NAME, "invalid enum label \"%s\"", name);
+    return name[0] == 1 ? err_detail(err, "Labels cannot begin with U+0001.")
+                        : err_detail(err, "Labels must be %d bytes or less.", LABEL_BYTES_MAX);
+}
+
+static int refuse_many(struct err *err)
+{
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "an enum can have at most %d labels",
+                   LABELS_MAX);
+}
+
+static int find_place(const struct user_labels *labels, uint32_t at, int64_t *place,
+                      struct err *err)
+{
+    const struct user_label *below = at ? &labels->items[at - 1] : NULL;
+    const struct user_label *above = at < labels->n ? &labels->items[at] : NULL;
+    if (!below || !above) {
+        *place = below ? below->place + PLACE_STEP : above ? above->place - PLACE_STEP : 0;
+        return 0;
+    }
+    int64_t half = (above->place - below->place) / 2, away = half < PLACE_NEAR ? half : PLACE_NEAR;
+    *place = below->oid > above->oid ? below->place + away : above->place - away;
+    if (away)
+        return 0;
+    err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "no room is left between the labels \"%s\" and \"%s\"",
+            below->name, above->name);
+    return err_hint(err,
+                    "Create the type anew, and change its columns with ALTER COLUMN ... TYPE.");
+}
+
+/* There is room for one more. */
+static int insert_label(struct ddl *d, struct cat_object *obj, uint32_t at, const char *name,
+                        struct err *err)
+{
+    struct user_labels *labels = &obj->type->labels;
+    struct user_label label = {.name = arena_strdup(obj->arena, name)};
+    int rc = check_label(name, err);
+    if (!rc)
+        rc = find_place(labels, at, &label.place, err);
+    if (!rc)
+        rc = ddl_oid(d, &label.oid, err);
+    if (rc)
+        return rc;
+    memmove(&labels->items[at + 1], &labels->items[at], (labels->n++ - at) * sizeof label);
+    labels->items[at] = label;
+    task_tick(d->task, 1 + labels->n / 16);
+    return task_check(d->task, err);
+}
+
+int ddl_create_enum(struct ddl *d, const struct ast_create_enum_stmt *stmt, struct err *err)
+{
+    struct cat_object *obj;
+    uint32_t n = ast_count(stmt->values);
+    ddl_tag(d, "CREATE TYPE");
+    int rc = n > LABELS_MAX ? refuse_many(err) : ddl_new_type(d, stmt->name, 'e', &obj, err);
+    if (rc)
+        return rc;
+    obj->type->labels.items = arena_array(obj->arena, struct user_label, n + 1);
+    for (uint32_t i = 0; i < n && !rc; i++) {
+        const char *name = ast_string_at(stmt->values, i);
+        rc = find_label(obj, name) ? err_set(err, ERR_UNIQUE_VIOLATION,
+                                             "enum label \"%s\" is given more than once", name)
+                                   : insert_label(d, obj, i, name, err);
+    }
+    return ddl_put_unless(rc, d, NULL, obj, err);
+}
+
+static int find_existing(const struct cat_object *obj, const char *name, uint32_t *at,
+                         struct err *err)
+{
+    const struct user_label *label = find_label(obj, name);
+    if (!label)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "\"%s\" is not an existing enum label",
+                       name);
+    *at = (uint32_t)(label - obj->type->labels.items);
+    return 0;
+}
+
+static int add_value(struct ddl *d, struct cat_object *obj, const struct ast_alter_enum_stmt *stmt,
+                     struct err *err)
+{
+    struct user_labels *labels = &obj->type->labels;
+    uint32_t at = labels->n;
+    if (labels->n >= LABELS_MAX)
+        return refuse_many(err);
+    if (stmt->neighbor && find_existing(obj, stmt->neighbor, &at, err))
+        return err->code;
+    struct user_label *grown = arena_array(obj->arena, struct user_label, labels->n + 1);
+    memcpy(grown, labels->items, labels->n * sizeof *grown);
+    labels->items = grown;
+    return insert_label(d, obj, at + (stmt->neighbor && stmt->after), stmt->new_value, err);
+}
+
+int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt, struct err *err)
+{
+    const struct cat_object *old;
+    uint32_t at = 0;
+    ddl_tag(d, "ALTER TYPE");
+    int rc = ddl_find_object(d, AST_OBJ_TYPE, ddl_name_node(d, stmt->name),
+                             KV_SHARE_UPDATE_EXCLUSIVE, false, &old, err);
+    if (!rc && !type_is_enum(old->oid))
+        rc = err_set(err, ERR_WRONG_OBJECT_TYPE, "%s is not an enum",
+                     ddl_type_name(d, cat_object_type(old)));
+    if (!rc)
+        rc = check_label(stmt->new_value, err);
+    if (!rc && stmt->old_value)
+        rc = find_existing(old, stmt->old_value, &at, err);
+    if (rc)
+        return rc;
+    if (find_label(old, stmt->new_value)) {
+        if (!stmt->if_not_exists)
+            return err_set(err, ERR_DUPLICATE_OBJECT, "enum label \"%s\" already exists",
+                           stmt->new_value);
+        session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
+                       "enum label \"%s\" already exists, skipping", stmt->new_value);
+        return 0;
+    }
+    struct cat_object *copy = cat_object_copy(old);
+    if (stmt->old_value)
+        copy->type->labels.items[at].name = arena_strdup(copy->arena, stmt->new_value);
+    else
+        rc = add_value(d, copy, stmt, err);
+    return ddl_put_unless(rc, d, old, copy, err);
+}

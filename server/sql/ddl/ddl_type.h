@@ -1,0 +1,51 @@
+/* ddl_type.h: CREATE and ALTER of enums, domains and composite types.
+ *
+ *     ddl_type.c       their names
+ *     ddl_enum.c, ddl_domain.c, ddl_composite.c
+ *
+ * How they are kept: planner/catalog/catalog_type.h. The rest of their statements: ddl_class.h.
+ */
+#ifndef CAIRN_SERVER_SQL_DDL_TYPE_H
+#define CAIRN_SERVER_SQL_DDL_TYPE_H
+
+#include "planner/catalog/catalog_type.h"
+#include "server/sql/ddl/ddl_class.h"
+
+/* The schema and a new OID for a type of this name, which is not taken. */
+int ddl_place_type(struct ddl *d, const struct ast_list *name, uint32_t *namespace_oid,
+                   uint32_t *oid, struct err *err) MUST_CHECK;
+/* An enum ('e') or domain ('d') without a body yet. */
+int ddl_new_type(struct ddl *d, const struct ast_list *name, char kind, struct cat_object **out,
+                 struct err *err) MUST_CHECK;
+/* ddl_put if rc is 0; else lets `take_new` go and returns rc. */
+int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
+                   struct err *err) MUST_CHECK;
+/* A name as ddl_find_object takes it. */
+const struct ast_node *ddl_name_node(struct ddl *d, const struct ast_list *name);
+/* "s.mood", as the session would write it. */
+const char *ddl_type_name(struct ddl *d, uint32_t type);
+
+int ddl_create_enum(struct ddl *d, const struct ast_create_enum_stmt *stmt,
+                    struct err *err) MUST_CHECK;
+int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt,
+                   struct err *err) MUST_CHECK;
+int ddl_create_domain(struct ddl *d, const struct ast_create_domain_stmt *stmt,
+                      struct err *err) MUST_CHECK;
+int ddl_alter_domain(struct ddl *d, const struct ast_alter_domain_stmt *stmt,
+                     struct err *err) MUST_CHECK;
+int ddl_rename_domain_constraint(struct ddl *d, const struct ast_rename_stmt *stmt,
+                                 struct err *err) MUST_CHECK;
+int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *stmt,
+                                  struct err *err) MUST_CHECK;
+/* Of a domain that is locked. */
+int ddl_drop_domain_constraint(struct ddl *d, const struct cat_object *domain, uint32_t oid,
+                               struct err *err) MUST_CHECK;
+int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *stmt,
+                         struct err *err) MUST_CHECK;
+int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt,
+                        struct err *err) MUST_CHECK;
+/* Of a composite type that is locked. */
+int ddl_drop_attribute(struct ddl *d, const struct cat_object *composite, int32_t attnum,
+                       struct err *err) MUST_CHECK;
+
+#endif
