@@ -5,6 +5,7 @@
 
 #include "base/row.h"
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
@@ -103,6 +104,16 @@ static int has_rows(struct ddl *d, const struct cat_object *table, bool *any, st
     return rc;
 }
 
+/* As an assignment to the column it is checked too. */
+static const char *spell_domain_default(struct ddl *d, const struct cat_column *c)
+{
+    const struct cat_object *domain = catalog_domain(d->view, c->domain_oid);
+    const char *bound = c->default_expr;
+    if (!bound && domain && domain->oid == c->domain_oid)
+        bound = domain->type->base.default_expr;
+    return bound ? bound : "NULL";
+}
+
 /* The column's value for each row there is, when one value will not do for all: SQL, or "" when it
  * is generated. NULL: it will. */
 static int find_row_value(struct ddl *d, const struct cat_column *c, const char **sql,
@@ -116,6 +127,8 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
     if (c->identity)
         *sql =
             arena_printf(d->arena, "pg_catalog.nextval(%u::pg_catalog.regclass)", c->sequence_oid);
+    if (!*sql && c->domain_oid)
+        *sql = spell_domain_default(d, c);
     if (*sql || !c->default_expr)
         return 0;
     int rc = parse_expression(c->default_expr, strlen(c->default_expr), d->arena, &parsed, err);

@@ -416,7 +416,9 @@ static int check_types(struct ddl *d, const struct cat_object *table,
             continue;
         const struct opclass_info *x = opclass_default(AM_BTREE, a->type_oid),
                                   *y = opclass_default(AM_BTREE, b->type_oid);
-        if ((x && y && x->family == y->family) || (y && casts_to(a->type_oid, y->type)))
+        /* One class serves all enums, all rows or all arrays, but compares only those of a type. */
+        bool generic = y && (type_info(y->type)->flags & TYPE_PSEUDO);
+        if ((x && y && x->family == y->family && !generic) || (y && casts_to(a->type_oid, y->type)))
             continue;
         err_set(err, ERR_DATATYPE_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
                 name);
