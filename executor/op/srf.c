@@ -207,7 +207,8 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     default:
         g->from_kernel = func_rows_is(func);
         if (g->from_kernel) {
-            int rc = func_rows_open(&g->array, func, x->expr_env.env, args, n, &g->arena, err);
+            int rc = func_rows_open(&g->array, func, x->expr_env.env, x->env.host, args, n,
+                                    &g->arena, err);
             g->running = rc == 0;
             return rc;
         }

@@ -14,6 +14,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/host/host.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/statement/grow_tables.h"
 #include "server/sql/statement/temp_sweep.h"
@@ -248,6 +249,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
+    notify_open(&node->sql);
     struct address a;
     if (!rc)
         rc = split_address(node->config.rpc, &a, err);
@@ -546,6 +548,7 @@ static void stop_all(struct task *task, struct node *node)
     while (!drain_sessions(task, node, 1000))
         ; /* nothing is left that they could wait for */
     temp_sweep_stop(task, &node->sql);
+    notify_stop(task, &node->sql);
     if (node->grower)
         task_join(task, node->grower);
     if (node->ddl_ready)
@@ -558,6 +561,7 @@ static void stop_all(struct task *task, struct node *node)
         store_close(task, node->store);
     if (node->ddl_ready)
         ddl_node_done(&node->sql);
+    notify_close(&node->sql);
     steward_destroy(node->sql.steward);
     if (node->placement)
         placement_destroy(node->placement);
@@ -639,6 +643,7 @@ void node_run(struct task *task, void *arg)
         log_event(node->sql.log, LOG_INFO, "ready", LOG_TEXT("sql", node->config.sql));
         node->config.ready(node->config.arg);
         temp_sweep_start(&node->sql);
+        notify_start(&node->sql);
         serve(task, node);
     } else if (rc && (node->config.recover || !atomic_load(&node->stop_asked))) {
         node->failed = true;

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
 
 static void run_conn(struct task *task, void *arg);
@@ -360,6 +361,26 @@ static void wake_conn(struct sock *sock, void *arg)
         c->task = task_spawn(c->core, TASK_TXN, "session", run_conn, c);
 }
 
+void conn_notified(struct session_client *client)
+{
+    struct pg_conn *c = container_of(client, struct pg_conn, client);
+    if (c->task || c->ending || !notify_is_waiting(c->session))
+        return;
+    c->notified = true;
+    sock_on_readable(c->sock, NULL, NULL);
+    wake_conn(c->sock, c);
+}
+
+static int send_notifications(struct task *task, struct pg_conn *c, struct err *err)
+{
+    int rc = 0;
+    while (!rc && !c->ending && notify_is_waiting(c->session)) {
+        message_notifications(c);
+        rc = conn_flush(task, c, err);
+    }
+    return rc;
+}
+
 static void idle_too_long(struct core *core, struct core_timer *timer)
 {
     struct pg_conn *c = container_of(timer, struct pg_conn, idle_timer);
@@ -405,9 +426,11 @@ static void go_idle(struct pg_conn *c)
     keep_alive(c);
     int64_t ms = session_status(c->session) == 'I' ? set->idle_session_timeout
                                                    : set->idle_in_transaction_session_timeout;
+    if (ms > 0 && !c->notified)
+        c->idle_since = env_mono_ns(c->node->env);
+    c->notified = false;
     if (ms > 0)
-        core_timer_start(c->core, &c->idle_timer,
-                         env_mono_ns(c->node->env) + (uint64_t)ms * 1000000);
+        core_timer_start(c->core, &c->idle_timer, c->idle_since + (uint64_t)ms * 1000000);
     else
         core_timer_stop(c->core, &c->idle_timer);
     c->task = NULL;
@@ -446,13 +469,15 @@ static void run_conn(struct task *task, void *arg)
         task_deadline_set(task, TASK_FOREVER, ERR_CONNECTION_FAILURE, "");
         if (!rc && !over)
             rc = conn_flush(task, c, &err);
-    } else if (!c->ending) {
+    } else if (!c->ending && !c->notified) {
         rc = read_more(task, c, &over, &err);
     }
     if (!rc && !over && !c->ending)
         rc = handle_messages(task, c, &over, &err);
     if (c->stop_by && !c->ending && c->session && session_status(c->session) == 'I')
         end_for_stop(c);
+    if (!rc && !over)
+        rc = send_notifications(task, c, &err);
     if (!rc && !over && !c->ending) {
         go_idle(c);
         return;

@@ -5,6 +5,7 @@
 
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/sql/notify/notify.h"
 #include "types/type/text.h"
 
 /* ---- out ---- */
@@ -94,8 +95,27 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     message_end(c, at);
 }
 
+void message_notifications(struct pg_conn *c)
+{
+    struct notification note;
+    bool got;
+    while (!c->ending) {
+        c->ending = notify_next(c->session, &note, &got, &c->end_error) != 0;
+        if (c->ending || !got)
+            return;
+        size_t at = message_begin(c, 'A');
+        buf_put_be32(&c->out, note.pid);
+        encoding_put(c, note.channel);
+        encoding_put(c, note.payload);
+        message_end(c, at);
+        task_tick(c->task, 1 + TASK_BYTES(c->out.len - at));
+    }
+}
+
 void message_ready(struct pg_conn *c)
 {
+    if (c->session->notify)
+        message_notifications(c);
     session_setting_report(c->session);
     size_t at = message_begin(c, 'Z');
     buf_put_u8(&c->out, (uint8_t)session_status(c->session));
@@ -275,6 +295,7 @@ const struct session_client_ops conn_client_ops = {
     .copy_out_end = client_copy_out_end,
     .copy_in_begin = client_copy_in_begin,
     .copy_in = client_copy_in,
+    .notified = conn_notified,
     .terminate = client_terminate,
 };
 

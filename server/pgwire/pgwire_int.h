@@ -27,7 +27,9 @@ struct pg_conn {
     bool in_extended;  /* the message being handled is of the extended protocol */
     bool broken;       /* the socket failed: nothing is written any more */
     mono_ns stop_by;   /* the node stops: it ends with its transaction, or then; 0 = not asked */
+    bool notified;     /* its fiber was begun for notifications, not for something to read */
     struct err end_error;
+    mono_ns idle_since;
     struct core_timer idle_timer;
     bool is_kept_alive; /* as keepalive says */
     struct sock_keepalive keepalive;
@@ -57,6 +59,8 @@ static inline size_t conn_pending(const struct pg_conn *c)
 {
     return c->in_len - c->in_at;
 }
+/* session_client_ops.notified */
+void conn_notified(struct session_client *client);
 /* True when a whole message is here; *type its kind. */
 bool conn_peek(const struct pg_conn *c, char *type);
 
@@ -72,6 +76,8 @@ int encoding_convert_tail(struct pg_conn *c, size_t at, struct err *err) MUST_CH
 size_t message_begin(struct pg_conn *c, char type);
 void message_end(struct pg_conn *c, size_t at);
 void message_error(struct pg_conn *c, const struct err *e, const char *severity);
+/* Those that wait, if the session is between transactions. May end the connection. */
+void message_notifications(struct pg_conn *c);
 void message_ready(struct pg_conn *c);
 void message_parameter(struct session_client *client, const char *name, const char *value);
 

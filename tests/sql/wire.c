@@ -26,7 +26,7 @@
  * session.
  *
  * Answers: T:name/type,name/type  t:23,25  D:value,value  C:SELECT 1  E:SQLSTATE message @ context
- * Z:I, others by their letter.
+ * Z:I  A:channel=payload, others by their letter.
  */
 #include "tests/support/wire.h"
 
@@ -99,7 +99,7 @@ static void say(char type, const uint8_t *body, size_t len, struct buf *out)
 {
     struct buf_reader r = buf_reader_of(body, len);
     buf_printf(out, "%c", type);
-    if (strchr("TtDCENZSd", type))
+    if (strchr("TtDCENZSdA", type))
         buf_put_text(out, ":");
     if (type == 'T')
         say_columns(&r, out);
@@ -110,6 +110,8 @@ static void say(char type, const uint8_t *body, size_t len, struct buf *out)
             buf_printf(out, "%s%u", i ? "," : "", buf_take_be32(&r));
     else if (type == 'E' || type == 'N')
         buf_printf(out, "%s %s", field(body, 'C'), field(body, 'M'));
+    else if (type == 'A') /* without the sender's number */
+        buf_printf(out, "%s=%s", body + 4, body + 4 + strlen((const char *)body + 4) + 1);
     else if (type == 'S')
         buf_printf(out, "%s=%s", body, body + strlen((const char *)body) + 1);
     else if (type == 'C' || type == 'Z' || type == 'd')

@@ -14,8 +14,8 @@ enum { FUNC_ROWS_VALUES_MAX = 6 }; /* of one row */
 bool func_rows_is(uint32_t func);
 /* No argument is null. The rows lie in the arena. */
 int func_rows_open(struct array *rows, uint32_t func, const struct type_env *env,
-                   const struct datum *args, uint32_t n, struct arena *arena,
-                   struct err *err) MUST_CHECK;
+                   struct expr_host *host, const struct datum *args, uint32_t n,
+                   struct arena *arena, struct err *err) MUST_CHECK;
 /* The next row's values, copied into the arena; false at the end. */
 bool func_rows_next(struct array *rows, struct arena *arena, struct datum *out);
 

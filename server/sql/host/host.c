@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/sequence.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
 #include "types/type/array.h"
 
@@ -127,6 +128,18 @@ static int refuse_function(enum host_func func, struct err *err)
                    func_info(oids[func])->name);
 }
 
+static void answer_channels(struct host_answer *a)
+{
+    struct array_builder b;
+    const char *name;
+    array_begin(&b, TYPE_TEXT);
+    for (size_t at = 0; (name = notify_next_channel(a->host->session, &at));) {
+        struct datum d = datum_bytes(name, (uint32_t)strlen(name));
+        array_add(&b, &d);
+    }
+    *a->out = array_end(&b, a->arena);
+}
+
 /* What a session remembers: settings, sequences it used, its random numbers. */
 static int state_call(struct host_answer *a, enum host_func func, struct err *err)
 {
@@ -146,6 +159,16 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
     case HOST_LASTVAL:
         rc = sequence_lastval(s, a->view, &value, err);
         break;
+    case HOST_PG_NOTIFY:
+        answer_text(a, ""); /* void */
+        return notify_send(s, a->args[0].null ? "" : arg_text(a, 0),
+                           a->args[1].null ? "" : arg_text(a, 1), err);
+    case HOST_PG_LISTENING_CHANNELS:
+        answer_channels(a);
+        return 0;
+    case HOST_PG_NOTIFICATION_QUEUE_USAGE:
+        a->out->u.f64 = notify_queue_usage(s->node);
+        return 0;
     case HOST_SETSEED:
         return answer_setseed(a, err);
     default:

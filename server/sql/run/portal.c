@@ -602,6 +602,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
     bool fresh = p->state == PORTAL_NEW;
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
+    struct notify_step *notify = s->txn.notify;
     uint64_t mark = target->to_client ? s->client->ops->mark(s->client) : 0;
     for (int attempt = 0;; attempt++) {
         bool began;
@@ -624,6 +625,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
         release_run(task, p);
         drop_stored(p);
         advisory_undo(task, s, advisory);
+        s->txn.notify = notify;
         if (retry == KV_RETRY_GATE) {
             rc = wait_for_gate(task, s, p, began, locks, err);
             if (rc && rc != ERR_SERIALIZATION_FAILURE)

@@ -165,6 +165,7 @@ struct session_savepoint {
     const struct foreign_modes *foreign_modes;
     const struct advisory_held *advisory;
     const struct sequence_held *sequences;
+    struct notify_step *notify;
     uint32_t locks; /* object_lock_count then */
     bool read_only;
 };
@@ -191,6 +192,7 @@ struct session_txn {
     const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
     const struct advisory_held *advisory;       /* server/sql/advisory's: keys it has locked */
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
+    struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
     bool tables_only;   /* an index is younger than its snapshot: plans do without */

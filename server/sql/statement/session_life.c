@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/statement/statement.h"
@@ -182,6 +183,7 @@ void session_destroy(struct task *task, struct session *s)
     portal_drop_all(task, s);
     advisory_release_all(task, s);
     host_session_done(s);
+    notify_session_done(s);
     list_remove(&s->link);
     intmap_remove(&s->sql_core->by_pid, s->pid);
     if (s->temp.oid)

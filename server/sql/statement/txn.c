@@ -9,6 +9,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/statement/statement.h"
 
 /* ---- ends ---- */
@@ -73,6 +74,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = ddl_temp_commit(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = ddl_before_commit(s, err);
+    if (!rc && t->notify)
+        rc = notify_before_commit(task, s, err);
     if (rc) {
         txn_abort(task, s);
         return rc;
@@ -88,6 +91,10 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         if (rc)
             portal_drop_since(task, s, 0, false);
     }
+    notify_end(task, s,
+               !rc                                      ? NOTIFY_COMMITTED
+               : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? NOTIFY_UNKNOWN
+                                                        : NOTIFY_ABORTED);
     end_transaction(task, s, !rc);
     return rc;
 }
@@ -107,6 +114,7 @@ void txn_abort(struct task *task, struct session *s)
 {
     portal_drop_since(task, s, 0, false);
     abort_storage(task, s);
+    notify_end(task, s, NOTIFY_ABORTED);
     end_transaction(task, s, false);
 }
 
@@ -130,6 +138,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
     }
     s->txn.advisory = sp->advisory;
     s->txn.sequences = sp->sequences;
+    s->txn.notify = sp->notify;
     if (s->txn.overlay)
         catalog_overlay_rollback(s->txn.overlay, sp->seq);
     s->view_stamp++; /* what was planned since then may know changes that are undone */
@@ -245,6 +254,7 @@ static int savepoint_statement(struct task *task, struct session *s,
         sp->settings = session_settings_ref(s->settings);
         sp->settings_session = session_settings_ref(s->settings_session);
         sp->sequences = s->txn.sequences;
+        sp->notify = s->txn.notify;
         sp->foreign_modes = s->txn.foreign_modes;
         sp->read_only = s->txn.read_only;
         s->txn.savepoints = sp;

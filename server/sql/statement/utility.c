@@ -11,6 +11,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/notify/notify.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/statement/statement.h"
@@ -362,6 +363,7 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
         return 0;
     portal_drop_all(task, s);
     advisory_release_all(task, s);
+    notify_unlisten(s, NULL);
     deallocate_all(s);
     reset_all(s);
     s->role_oid = s->session_role_oid;
@@ -412,9 +414,18 @@ static int maintain(struct task *task, struct utility_run *u, struct err *err)
     case AST_constraints_set_stmt:
         snprintf(u->tag, sizeof u->tag, "SET CONSTRAINTS");
         return foreign_set_modes(task, u->s, ast_to(constraints_set_stmt, u->node), err);
+    case AST_listen_stmt:
+        snprintf(u->tag, sizeof u->tag, "LISTEN");
+        return notify_listen(task, u->s, ast_to(listen_stmt, u->node)->name, err);
     case AST_unlisten_stmt:
         snprintf(u->tag, sizeof u->tag, "UNLISTEN");
+        notify_unlisten(u->s, ast_to(unlisten_stmt, u->node)->name);
         return 0;
+    case AST_notify_stmt: {
+        const struct ast_notify_stmt *stmt = ast_to(notify_stmt, u->node);
+        snprintf(u->tag, sizeof u->tag, "NOTIFY");
+        return notify_send(u->s, stmt->name, stmt->payload ? stmt->payload : "", err);
+    }
     case AST_unsupported_stmt:
         return session_unsupported(err, ast_to(unsupported_stmt, u->node)->name);
     default:
@@ -452,6 +463,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
     s->txn.ran_statement |= !ast_is(lock_stmt, u->node); /* which takes no snapshot */
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
+    struct notify_step *notify = s->txn.notify;
     for (int attempt = 0;; attempt++) {
         uint32_t seq = kv_savepoint(session_kv(s));
         int rc = session_view_refresh(task, s, err);
@@ -470,6 +482,7 @@ static int run_ddl_once(struct task *task, struct utility_run *u, struct command
             return err->code;
         struct err trouble;
         advisory_undo(task, s, advisory);
+        s->txn.notify = notify;
         if (undo_ddl(task, s, retry, seq, locks, &trouble)) {
             if (retry == KV_RETRY_GATE)
                 *err = trouble;

@@ -1,0 +1,219 @@
+#include "server/sql/notify/notify.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "server/sql/notify/relay.h"
+#include "storage/kv_level.h"
+
+enum step_kind { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
+
+/* In the transaction's arena, the last one first. */
+struct notify_step {
+    struct notify_step *before;
+    struct notify_step *after; /* once they are ordered for the commit */
+    uint8_t kind;              /* enum step_kind */
+    uint16_t len;
+    char text[]; /* channel NUL payload NUL; UNLISTEN of all has an empty channel */
+};
+
+struct notify_session {
+    struct subscriber *subscriber; /* NULL: it has no channels, and nothing waits for it */
+    struct relay_txn txn;
+    bool commits; /* txn is begun */
+};
+
+static struct notify_session *need_state(struct session *s)
+{
+    if (!s->notify)
+        s->notify = mem_zalloc(1, sizeof *s->notify);
+    return s->notify;
+}
+
+static const char *payload_of(const struct notify_step *step)
+{
+    return step->text + strlen(step->text) + 1;
+}
+
+/* ---- statements ---- */
+
+static void add_step(struct session *s, enum step_kind kind, const char *channel,
+                     const char *payload)
+{
+    struct notify_step *last = s->txn.notify;
+    if (last && last->kind == kind && !strcmp(last->text, channel) &&
+        !strcmp(payload_of(last), payload))
+        return;
+    size_t first = strlen(channel) + 1, len = first + strlen(payload) + 1;
+    struct notify_step *step = arena_alloc(&s->txn.arena, sizeof *step + len);
+    *step = (struct notify_step){.before = last, .kind = (uint8_t)kind, .len = (uint16_t)len};
+    memcpy(step->text, channel, first);
+    memcpy(step->text + first, payload, len - first);
+    s->txn.notify = step;
+    need_state(s);
+}
+
+static int check_room(struct session *s, const char *channel, struct err *err)
+{
+    if (!*channel)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "channel name cannot be empty");
+    if (strlen(channel) > NOTES_CHANNEL_MAX)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "channel name too long");
+    if (mem_is_over(&s->account))
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for notifications");
+    return 0;
+}
+
+int notify_listen(struct task *task, struct session *s, const char *channel, struct err *err)
+{
+    struct notify_session *n = need_state(s);
+    int rc = check_room(s, channel, err);
+    if (!rc && !n->subscriber)
+        rc = kv_level_known(task, s->node->kv, KV_LEVEL_OBJECTS, "listen for notifications", err);
+    if (!rc && !n->subscriber)
+        rc = relay_listen(task, s, &n->subscriber, err);
+    if (!rc)
+        add_step(s, STEP_LISTEN, channel, "");
+    return rc;
+}
+
+void notify_unlisten(struct session *s, const char *channel)
+{
+    if (s->notify && s->notify->subscriber)
+        add_step(s, STEP_UNLISTEN, channel ? channel : "", "");
+}
+
+int notify_send(struct session *s, const char *channel, const char *payload, struct err *err)
+{
+    int rc = check_room(s, channel, err);
+    if (!rc && strlen(payload) > NOTES_PAYLOAD_MAX)
+        rc = err_set(err, ERR_INVALID_PARAMETER_VALUE, "payload string too long");
+    if (!rc)
+        add_step(s, STEP_NOTIFY, channel, payload);
+    return rc;
+}
+
+const char *notify_next_channel(const struct session *s, size_t *at)
+{
+    const struct subscriber *l = s->notify ? s->notify->subscriber : NULL;
+    while (l && *at < l->channels.entry_count) {
+        const struct hashmap_entry *e = &l->channels.entries[(*at)++];
+        if (e->value)
+            return e->key;
+    }
+    return NULL;
+}
+
+/* ---- the commit ---- */
+
+/* The first step, from which `after` leads on. *notifies: one of them does. */
+static const struct notify_step *order_steps(struct task *task, struct session *s, bool *notifies)
+{
+    struct notify_step *after = NULL;
+    *notifies = false;
+    for (struct notify_step *step = s->txn.notify; step; step = step->before) {
+        step->after = after;
+        after = step;
+        *notifies |= step->kind == STEP_NOTIFY;
+        task_tick(task, 1);
+    }
+    return after;
+}
+
+/* Of equal ones the first. */
+static int write_notes(struct task *task, const struct notify_step *step, struct buf *out,
+                       struct err *err)
+{
+    struct hashmap seen;
+    hashmap_init(&seen);
+    for (; step && out->len <= NOTES_BYTES_MAX; step = step->after) {
+        task_tick(task, 2 + TASK_BYTES(step->len));
+        if (step->kind == STEP_NOTIFY && !hashmap_put(&seen, step->text, step->len, out))
+            notes_add(out, step->text, payload_of(step));
+    }
+    hashmap_done(&seen);
+    if (out->len <= NOTES_BYTES_MAX)
+        return 0;
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                   "a transaction's notifications may take at most %d MB", NOTES_BYTES_MAX >> 20);
+}
+
+int notify_before_commit(struct task *task, struct session *s, struct err *err)
+{
+    bool notifies;
+    const struct notify_step *first = order_steps(task, s, &notifies);
+    if (!notifies)
+        return 0;
+    int rc = kv_level_known(task, s->node->kv, KV_LEVEL_OBJECTS, "send notifications", err);
+    if (rc)
+        return rc;
+    struct notify_session *n = s->notify;
+    struct buf notes = {0};
+    relay_begin(s->node, &n->txn);
+    n->commits = true;
+    notes_begin(&notes, &n->txn.id, s->db_oid, s->pid);
+    rc = write_notes(task, first, &notes, err);
+    if (!rc)
+        rc = relay_intend(task, s->node, &n->txn, &notes, err);
+    buf_done(&notes);
+    return rc;
+}
+
+static void change_channels(struct task *task, struct session *s, struct subscriber *l)
+{
+    bool notifies;
+    for (const struct notify_step *step = order_steps(task, s, &notifies); step;
+         step = step->after) {
+        if (step->kind == STEP_LISTEN)
+            subscriber_add(l, step->text);
+        else if (step->kind == STEP_UNLISTEN)
+            subscriber_remove(l, *step->text ? step->text : NULL);
+        task_tick(task, 2);
+    }
+}
+
+void notify_end(struct task *task, struct session *s, enum notify_outcome outcome)
+{
+    struct notify_session *n = s->notify;
+    if (!n)
+        return;
+    struct subscriber *l = n->subscriber;
+    if (l && outcome == NOTIFY_COMMITTED)
+        change_channels(task, s, l);
+    /* As in PostgreSQL, what came during a transaction that left all channels is not told. */
+    if (l && !l->channels.count) {
+        relay_unlisten(l);
+        n->subscriber = NULL;
+    }
+    if (n->commits)
+        relay_end(task, s->node, &n->txn, outcome);
+    n->commits = false;
+}
+
+void notify_session_done(struct session *s)
+{
+    if (s->notify && s->notify->subscriber)
+        relay_unlisten(s->notify->subscriber);
+    free(s->notify);
+    s->notify = NULL;
+}
+
+/* ---- for the client ---- */
+
+bool notify_is_waiting(const struct session *s)
+{
+    return s->notify && s->notify->subscriber && !s->txn.settings &&
+           subscriber_has_news(s->notify->subscriber);
+}
+
+int notify_next(struct session *s, struct notification *out, bool *got, struct err *err)
+{
+    struct subscriber *l = s->notify && !s->txn.settings ? s->notify->subscriber : NULL;
+    int rc = 0;
+    *got = false;
+    while (l && !(rc = subscriber_next(l, out, got, err)) && *got)
+        if (hashmap_get(&l->channels, out->channel, strlen(out->channel))) /* else left since */
+            break;
+    return rc;
+}

@@ -1,0 +1,33 @@
+/* Fuzzes the decoder of notifications between nodes: what it accepts is written again the same. */
+#include <assert.h>
+#include <string.h>
+
+#include "server/sql/notify/notes.h"
+#include "tests/fuzz/fuzz_main.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct notes notes;
+    struct err err;
+    struct buf again = {0};
+    const char *channel, *payload;
+    if (notes_decode(data, size, &notes, &err))
+        return 0;
+    notes_begin(&again, &notes.id, notes.db_oid, notes.pid);
+    while (notes_take(&notes, &channel, &payload)) {
+        assert(*channel && strlen(channel) <= NOTES_CHANNEL_MAX);
+        notes_add(&again, channel, payload);
+    }
+    assert(again.len == size && memcmp(again.data, data, size) == 0);
+    buf_done(&again);
+    return 0;
+}
+
+void fuzz_draw(struct prng *prng, struct buf *out)
+{
+    static const char text[] = "0123456789012345678901234567890123456789012345678901234567890123";
+    struct kv_txn_id id = {.gateway = 1, .boot_epoch = 2, .number = prng_next(prng)};
+    notes_begin(out, &id, 5, 7);
+    for (uint64_t n = prng_below(prng, 4); n > 0; n--)
+        notes_add(out, text + prng_below(prng, sizeof text), text + prng_below(prng, sizeof text));
+}
