@@ -55,6 +55,11 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
         uint32_t oid = catalog_view_namespace(v, schema);
         return oid ? find_in(v, oid, name) : 0;
     }
+    bool temp_first = v->temp_oid != 0;
+    for (uint32_t i = 0; i < v->n_search_path; i++)
+        temp_first &= v->search_path[i] != v->temp_oid;
+    if (temp_first)
+        type = find_in(v, v->temp_oid, name);
     for (uint32_t i = 0; i < v->n_search_path && !type; i++)
         type = find_in(v, v->search_path[i], name);
     return type;

@@ -3,17 +3,19 @@
 #include <string.h>
 
 #include "executor/remote.h"
+#include "planner/catalog/catalog_type.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/array.h"
 
 /* ---- pg_stats ---- */
 
 /* In text form, as pg_stats shows them whatever their type. */
-static void add_values(struct system_rows *rows, const char *column, const struct stat_column *c,
-                       const struct datum *values, uint32_t n)
+static void add_values(struct system_rows *rows, const struct session *s, const char *column,
+                       const struct stat_column *c, const struct datum *values, uint32_t n)
 {
     if (!n)
         return;
+    struct type_env env = {.names = &catalog_type_names, .names_ctx = (void *)&s->view};
     struct arena arena;
     struct array_builder b;
     struct buf text = {0};
@@ -22,7 +24,7 @@ static void add_values(struct system_rows *rows, const char *column, const struc
     for (uint32_t i = 0; i < n; i++) {
         struct err ignored;
         buf_reset(&text);
-        if (type_out(&type_env_default, c->type, &values[i], &text, &ignored))
+        if (type_out(&env, c->type, &values[i], &text, &ignored))
             buf_reset(&text);
         struct datum word = datum_bytes(text.data, (uint32_t)text.len);
         array_add(&b, &word);
@@ -66,9 +68,9 @@ static void add_column(struct system_rows *rows, const struct session *s,
     system_row_float(rows, "null_frac", c->null_frac);
     system_row_int(rows, "avg_width", (int64_t)(c->width + 0.5));
     system_row_float(rows, "n_distinct", c->distinct);
-    add_values(rows, "most_common_vals", c, c->common, c->n_common);
+    add_values(rows, s, "most_common_vals", c, c->common, c->n_common);
     add_floats(rows, "most_common_freqs", c->common_frac, c->n_common);
-    add_values(rows, "histogram_bounds", c, c->bounds, c->n_bounds);
+    add_values(rows, s, "histogram_bounds", c, c->bounds, c->n_bounds);
 }
 
 void host_add_stats(struct system_rows *rows, const struct session *s)
