@@ -30,6 +30,7 @@ struct index_build {
     uint32_t table, index; /* OIDs */
     storage_id storage;    /* that is read; another one is read from the start */
     struct buf after;      /* key of the last row that has its entry */
+    struct buf end;        /* behind the last row that may lack one */
     /* BUILD_TABLES: those behind `table` have their turn. */
     uint32_t schema; /* OID; 0: all */
     bool concurrently;

@@ -10,6 +10,7 @@
  * Whatever ends it before leaves the index invalid: writers keep it, nobody reads it. Between its
  * transactions the table has no lock. Who changes the table meanwhile changes the index too.
  */
+#include "base/key.h"
 #include "server/sql/ddl/ddl_int.h"
 
 enum { FILL_ROWS = BATCH_ROWS };
@@ -28,16 +29,49 @@ static const struct cat_index *find_index(struct ddl *d, const struct cat_object
 
 /* ---- some rows ---- */
 
+/* Rows that come from now on bring their entries. Following them, a table with rising keys would
+ * never be done. */
+static int find_end(struct ddl *d, const struct kv_schema *schema, const struct kv_read *read,
+                    struct err *err)
+{
+    struct buf *end = &d->result->build.end;
+    struct kv_scan_spec spec = {
+        .schema = schema, .with_key = true, .ordered = true, .reverse = true, .limit_hint = 1};
+    struct kv_scan *scan;
+    struct batch *last = NULL;
+    buf_reset(end);
+    int rc = kv_scan_open(d->task, d->s->node->kv, d->txn, read, &spec, &scan, err);
+    if (rc)
+        return rc;
+    rc = kv_scan_next(d->task, scan, 1, &last, err);
+    kv_scan_close(d->task, scan);
+    if (rc || !last)
+        return rc;
+    vec_flatten(&last->cols[0], last->sel, last->n_sel, last->arena);
+    struct bytes_view key = vec_datum(&last->cols[0], batch_row(last, 0)).u.bytes;
+    buf_put(end, view_data(&key), key.len);
+    buf_put_u8(end, 0);
+    batch_destroy(last);
+    return 0;
+}
+
 static int scan_rows(struct ddl *d, const struct kv_schema *schema, const struct kv_read *read,
                      const uint32_t *ids, uint32_t n_ids, struct batch **rows, struct err *err)
 {
-    const struct buf *after = &d->result->build.after;
-    struct kv_span span = {.start = after->data, .start_len = (uint32_t)after->len};
+    const struct buf *after = &d->result->build.after, *end = &d->result->build.end;
+    if (!after->len && find_end(d, schema, read, err))
+        return err->code;
+    if (!end->len || key_compare(after->data, after->len, end->data, end->len) >= 0)
+        return 0;
+    struct kv_span span = {.start = after->data,
+                           .start_len = (uint32_t)after->len,
+                           .end = end->data,
+                           .end_len = (uint32_t)end->len};
     struct kv_scan_spec spec = {.schema = schema,
                                 .column_ids = ids,
                                 .n_columns = (uint16_t)n_ids,
                                 .spans = &span,
-                                .n_spans = after->len ? 1 : 0,
+                                .n_spans = 1,
                                 .with_key = true,
                                 .ordered = true,
                                 .limit_hint = FILL_ROWS};

@@ -517,6 +517,7 @@ static int run_ddl_steps(struct task *task, struct utility_run *u, bool *begun, 
         rc = task_sleep(task, UINT64_C(100000000), err);
     }
     buf_done(&result.build.after);
+    buf_done(&result.build.end);
     return rc;
 }
 
