@@ -10,6 +10,7 @@ unpack() {
 }
 format_of() { od -An -tu1 -j8 -N1 "$(node_store "$1")/IDENTITY" | tr -d ' '; }
 level() { sql "$(node_url "$1")" -c "SELECT cairn_upgrade_check() ->> 'level'"; }
+new_form() { sql "$(node_url "$1")" -c "CREATE TYPE mood AS ENUM ('fine')" 2>&1; }
 
 NODES=1 start_cluster "$1"
 program=$(level 1)
@@ -19,15 +20,20 @@ stop_cluster
 
 unpack
 NODES=1 start_cluster "$1"
+check 'a node alone is finalised by what needs it' " $program 3" "$(new_form 1) $(level 1) $(format_of 1)"
+check 'and says so' 1 "$(grep -c 'event=finalised' "$(node_store 1).log")"
+stop_cluster
+
+unpack
+NODES=1 start_cluster "$1"
 check 'an old store is left as it is' '5 1' "$(level 1) $(format_of 1)"
 for n in 2 3; do
     machine $n
     start_node $n
+    eventually sql "$(node_url $n)" -c 'SELECT 1'
 done
-eventually status status --wait --timeout 1
-eventually sql "$(node_url 2)" -c 'SELECT 1'
-eventually sql "$(node_url 3)" -c 'SELECT 1'
 check 'nodes that join take its level' '5 2' "$(level 3) $(format_of 3)"
+check 'a new form names the command' 1 "$(new_form 2 | grep -c 'HINT.*cairnctl upgrade finalize')"
 check 'a dry run' '0 dry run' "$(ctl upgrade finalize --dry-run | cut -d : -f 1)"
 eventually status status
 stop_node 3
@@ -41,6 +47,7 @@ start_node 3
 eventually status upgrade check --wait
 check 'finalised' "0 the cluster is finalised at level $program" "$(ctl upgrade finalize --wait)"
 check 'in every store' '3 3 3' "$(format_of 1) $(format_of 2) $(format_of 3)"
+check 'a new form' '' "$(new_form 3)"
 check 'twice' false "$(sql "$(node_url 2)" -c "SELECT cairn_upgrade_finalize() ->> 'changed'")"
 stop_node 2
 start_node 2

@@ -25,6 +25,7 @@ switch_to() { # BUILD_DIR NODE
             -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
     done
 }
+new_form() { sql "$(node_url 1)" -c "CREATE TYPE mood AS ENUM ('fine')" 2>&1; }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
@@ -35,6 +36,7 @@ for round in $(seq "${ROUNDS:-1}"); do
         switch_to "$new" $n
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
+    check 'a new form waits' 1 "$(new_form | grep -c 'before the upgrade is finalised')"
     check 'a dry run' 0 "$(ctl upgrade finalize --dry-run | cut -c 1)"
     for n in 2 3 1; do
         switch_to "$old" $n
@@ -45,6 +47,7 @@ for n in 3 1 2; do
     switch_to "$new" $n
 done
 check 'finalised' '0 the cluster is finalised' "$(ctl upgrade finalize --wait | cut -c 1-26)"
+check 'a new form' '' "$(new_form)"
 
 stop_node 2
 BUILD=$old
