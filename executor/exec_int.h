@@ -41,6 +41,8 @@ struct op {
     bool by_row;      /* INSERT, UPDATE: RETURNING wants each row before the next one is computed */
     bool keeps_first; /* children[0] answers the same again: not started over with its parent */
     bool ended;
+    uint32_t rows_expected; /* SCAN: a LIMIT above will probably do with so many; 0 = unknown */
+    bool rows_suffice;      /* and surely */
     struct batch *pending; /* overproduced: the rest of it */
     bool failed;           /* stop is raised at the next call */
     struct err *stop;

@@ -12,7 +12,7 @@
 struct lookup_op {
     struct op op;
     const struct plan_lookup_join *plan;
-    const struct kv_schema *schema;
+    const struct kv_schema *schema; /* that has the right columns */
     uint32_t n_keys, n_left, n_right;
     struct program *keys;
     struct program residual;
@@ -100,21 +100,12 @@ static struct kv_span *make_spans(struct lookup_op *l, struct want *wants, uint3
     return spans;
 }
 
-static int collect_answers(struct lookup_op *l, const struct kv_span *spans, uint32_t n_spans,
-                           struct err *err)
+static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
+                           struct batch_list *out, struct err *err)
 {
     struct exec *x = l->op.x;
-    const struct plan *plan = &x->plan->plan;
-    struct kv_scan_spec spec = {
-        .schema = l->schema,
-        .n_columns = (uint16_t)l->plan->columns.n,
-        .spans = spans,
-        .n_spans = n_spans,
-        .column_ids = l->plan->columns.n ? plan_at(plan, l->plan->columns.at, uint32_t) : NULL,
-        .with_key = l->plan->with_key,
-        .with_span = true};
     struct kv_scan *scan;
-    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &spec, &scan, err);
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, &scan, err);
     if (rc)
         return rc;
     for (;;) {
@@ -122,7 +113,7 @@ static int collect_answers(struct lookup_op *l, const struct kv_span *spans, uin
         rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
-        rc = batch_list_add(x, &l->found, b, "a lookup join", err);
+        rc = batch_list_add(x, out, b, "a lookup join", err);
         batch_destroy(b);
         if (rc)
             break;
@@ -135,6 +126,71 @@ static int collect_answers(struct lookup_op *l, const struct kv_span *spans, uin
     l->op.actual.blocks_read += stats.blocks_read;
     l->op.actual.values_decoded += stats.values_decoded;
     kv_scan_close(x->env.task, scan);
+    return rc;
+}
+
+static struct kv_scan_spec make_request(const struct lookup_op *l, const struct kv_schema *schema,
+                                        struct plan_list columns, bool with_key)
+{
+    const struct plan *plan = &l->op.x->plan->plan;
+    return (struct kv_scan_spec){.schema = schema,
+                                 .n_columns = (uint16_t)columns.n,
+                                 .column_ids =
+                                     columns.n ? plan_at(plan, columns.at, uint32_t) : NULL,
+                                 .with_key = with_key,
+                                 .with_span = true};
+}
+
+/* The rows that a batch of an index's entries leads to, each with its entry's ordinal. */
+static int follow_entries(struct lookup_op *l, const struct batch *entries, struct err *err)
+{
+    const struct plan *plan = &l->op.x->plan->plan;
+    struct kv_scan_spec spec = make_request(l, l->schema, l->plan->columns, l->plan->with_key);
+    struct kv_span *spans = arena_array(entries->arena, struct kv_span, entries->n_rows + 1);
+    const int32_t *ordinals = entries->cols[entries->n_cols - 1].data;
+    uint32_t first = l->found.n;
+    struct buf key = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < entries->n_rows && !rc; i++) {
+        buf_reset(&key);
+        for (uint32_t k = 0; k < l->plan->table_key.n && !rc; k++) {
+            struct datum value = vec_datum(&entries->cols[k], i);
+            plan_off part = plan_list_get(plan, l->plan->table_key, k);
+            rc = key_put(&key, plan_at(plan, part, struct plan_key_part), &value, err);
+        }
+        spans[i] = (struct kv_span){.start = arena_memdup(entries->arena, key.data, key.len),
+                                    .start_len = (uint32_t)key.len,
+                                    .point = true};
+    }
+    buf_done(&key);
+    spec.spans = spans;
+    spec.n_spans = entries->n_rows;
+    if (!rc && spec.n_spans)
+        rc = collect_answers(l, &spec, &l->found, err);
+    for (uint32_t b = first; b < l->found.n; b++) {
+        const struct batch *rows = l->found.batches[b];
+        int32_t *own = rows->cols[rows->n_cols - 1].data;
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            own[i] = ordinals[own[i]];
+    }
+    return rc;
+}
+
+static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t n_spans,
+                     struct err *err)
+{
+    bool through = l->plan->table_key.n > 0;
+    struct batch_list entries = {0};
+    struct kv_scan_spec spec =
+        make_request(l, l->op.x->plan->schemas[l->plan->schema],
+                     through ? l->plan->table_key_ids : l->plan->columns,
+                     !through && l->plan->with_key);
+    spec.spans = spans;
+    spec.n_spans = n_spans;
+    int rc = collect_answers(l, &spec, through ? &entries : &l->found, err);
+    for (uint32_t b = 0; b < entries.n && !rc; b++)
+        rc = follow_entries(l, entries.batches[b], err);
+    batch_list_clear(&entries);
     return rc;
 }
 
@@ -187,7 +243,7 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
     rc = make_keys(l, wants, &n_wants, err);
     struct kv_span *spans = rc ? NULL : make_spans(l, wants, n_wants, &n_spans);
     if (rc == 0 && n_spans)
-        rc = collect_answers(l, spans, n_spans, err);
+        rc = find_rows(l, spans, n_spans, err);
     if (rc == 0)
         chain_answers(l, n_spans);
     l->at = 0;
@@ -228,9 +284,39 @@ static struct batch *make_pairs(struct lookup_op *l, const uint32_t *left, const
     return b;
 }
 
+/* Those that pass the residual, and rows without a partner if none of their pairs did. */
+static int choose_pairs(struct lookup_op *l, struct batch *b, const uint32_t *left,
+                        const uint32_t *right, struct err *err)
+{
+    uint16_t *sel = arena_alloc(b->arena, b->n_rows * sizeof *sel);
+    uint32_t n = 0, at = 0, seen;
+    if (!l->residual.exec && l->plan->join_type <= PLAN_JOIN_LEFT)
+        return 0;
+    b->sel = sel;
+    b->n_sel = 0;
+    for (uint32_t i = 0; i < b->n_rows; i++)
+        if (right[i] != UINT32_MAX)
+            sel[b->n_sel++] = (uint16_t)i;
+    int rc = l->residual.exec && b->n_sel
+                 ? program_filter(l->op.x, &l->residual, b, BATCH_ROWS, &seen, err)
+                 : 0;
+    uint16_t *kept = arena_alloc(b->arena, b->n_rows * sizeof *kept);
+    for (uint32_t i = 0; i < b->n_rows && !rc; i++) {
+        bool passes = at < b->n_sel && b->sel[at] == i;
+        at += passes;
+        l->matched[left[i]] |= passes;
+        if (passes || (right[i] == UINT32_MAX && !l->matched[left[i]]))
+            kept[n++] = (uint16_t)i;
+    }
+    b->sel = kept;
+    b->n_sel = n;
+    return rc;
+}
+
 static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, struct err *err)
 {
     uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0, live = batch_count(l->left);
+    bool keeps_left = l->plan->join_type == PLAN_JOIN_LEFT;
     while (l->at < live && n < max) {
         if (!l->row_started) {
             l->cursor = l->ordinal[l->at] < 0 ? UINT32_MAX : l->first[l->ordinal[l->at]];
@@ -240,24 +326,26 @@ static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, str
             left[n] = l->at;
             right[n++] = l->cursor;
         }
-        if (l->cursor == UINT32_MAX) {
-            l->at++;
-            l->row_started = false;
+        /* LEFT: behind its pairs the row itself, in case that none of them counts. */
+        bool alone = keeps_left && (l->residual.exec || l->ordinal[l->at] < 0 ||
+                                    l->first[l->ordinal[l->at]] == UINT32_MAX);
+        if (l->cursor != UINT32_MAX || (alone && n == max))
+            break;
+        if (alone) {
+            left[n] = l->at;
+            right[n++] = UINT32_MAX;
         }
+        l->at++;
+        l->row_started = false;
     }
     if (n == 0)
         return 0;
     struct batch *b = make_pairs(l, left, right, n);
-    if (l->residual.exec) {
-        uint32_t seen;
-        int rc = program_filter(l->op.x, &l->residual, b, BATCH_ROWS, &seen, err);
-        if (rc) {
-            batch_destroy(b);
-            return rc;
-        }
+    int rc = choose_pairs(l, b, left, right, err);
+    if (rc) {
+        batch_destroy(b);
+        return rc;
     }
-    for (uint32_t i = 0; i < batch_count(b); i++)
-        l->matched[left[batch_row(b, i)]] = true;
     bool pairs = l->plan->join_type == PLAN_JOIN_INNER || l->plan->join_type == PLAN_JOIN_LEFT;
     if (!pairs || batch_count(b) == 0) {
         batch_destroy(b);
@@ -267,21 +355,12 @@ static int emit_pairs(struct lookup_op *l, uint32_t max, struct batch **out, str
     return 0;
 }
 
-/* LEFT: unmatched rows beside nulls. SEMI, ANTI: the rows themselves. */
+/* SEMI, ANTI: the rows themselves. */
 static void finish_left(struct lookup_op *l, struct batch **out)
 {
     uint32_t live = batch_count(l->left), n = 0;
     uint16_t type = l->plan->join_type;
-    if (type == PLAN_JOIN_LEFT) {
-        uint32_t left[BATCH_ROWS], right[BATCH_ROWS];
-        for (uint32_t i = 0; i < live; i++) {
-            if (l->matched[i])
-                continue;
-            left[n] = i;
-            right[n++] = UINT32_MAX;
-        }
-        *out = n ? make_pairs(l, left, right, n) : NULL;
-    } else if (type != PLAN_JOIN_INNER) {
+    if (type == PLAN_JOIN_SEMI || type == PLAN_JOIN_ANTI) {
         uint16_t *sel = arena_alloc(l->left->arena, (live + 1) * sizeof *sel);
         for (uint32_t i = 0; i < live; i++)
             if (l->matched[i] == (type == PLAN_JOIN_SEMI))
@@ -343,7 +422,7 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     struct lookup_op *l = (struct lookup_op *)*out;
     const struct plan *bytes = &x->plan->plan;
     l->plan = plan;
-    l->schema = x->plan->schemas[plan->schema];
+    l->schema = x->plan->schemas[plan->table_key.n ? plan->table_schema : plan->schema];
     l->n_keys = plan->key_programs.n;
     l->n_left = l->op.child[0]->plan->n_cols;
     l->n_right = plan->columns.n + (plan->with_key ? 1 : 0);

@@ -249,6 +249,31 @@ static int read_count(struct op *op, struct program *p, const char *what, enum e
     return 0;
 }
 
+/* The index's entries and the rows they lead to are as many. */
+static bool follows_entries(const struct op *op)
+{
+    const struct plan_lookup_join *lookup = (const struct plan_lookup_join *)op->plan;
+    const struct plan_op *child = op->child[0]->plan;
+    return lookup->full_key && !lookup->residual && child->kind == PLAN_OP_SCAN &&
+           ((const struct plan_scan *)child)->table_oid == lookup->table_oid;
+}
+
+/* Tells the scans that rows come straight from how few are wanted. */
+static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t depth)
+{
+    enum { DEPTH_MAX = 32 };
+    uint16_t kind = op->plan->kind;
+    op->rows_expected = rows;
+    op->rows_suffice = suffice;
+    if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
+        (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
+        suffice = false;
+    else if (kind != PLAN_OP_PROJECT && kind != PLAN_OP_APPEND && kind != PLAN_OP_LOOKUP_JOIN)
+        return;
+    for (int i = 0; i < 2 && op->child[i] && depth < DEPTH_MAX; i++)
+        expect_rows(op->child[i], rows, suffice, depth + 1);
+}
+
 static int learn_limit(struct limit_op *l, struct err *err)
 {
     bool null = true;
@@ -262,6 +287,8 @@ static int learn_limit(struct limit_op *l, struct err *err)
         rc = read_count(&l->op, &l->limit, "LIMIT", ERR_INVALID_ROW_COUNT_IN_LIMIT, &l->left, &null,
                         err);
     l->endless = null;
+    bool few = !null && l->left < BATCH_ROWS && l->skip < BATCH_ROWS;
+    expect_rows(l->op.child[0], few ? (uint32_t)(l->left + l->skip) : 0, !l->plan->with_ties, 0);
     l->known = true;
     l->in_ties = false;
     return rc;

@@ -28,6 +28,7 @@ struct scan_op {
     struct arena arena; /* of one opening: span bytes, test values */
     struct buf bytes;
     bool empty, may_fail;
+    uint32_t page_rows; /* of the next batch, while they grow under a LIMIT; 0 = all it holds */
     struct batch *held; /* filtered up to some row only */
 };
 
@@ -261,6 +262,8 @@ static int open_scan(struct scan_op *s, struct err *err)
         rc = make_tests(s, err);
     if (rc || s->empty)
         return rc;
+    s->page_rows = s->op.rows_expected;
+    s->spec.limit_hint = s->op.rows_suffice && !s->filter.exec ? s->op.rows_expected : 0;
     return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
 }
 
@@ -330,9 +333,9 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
             if (rc || s->empty)
                 return rc;
         }
-        uint32_t want = program_pure(&s->filter) ? BATCH_ROWS : rows_max;
-        int rc = kv_scan_next(op->x->env.task, s->scan, s->filter.exec ? BATCH_ROWS : want,
-                              &s->held, err);
+        uint32_t want = s->page_rows && s->page_rows < BATCH_ROWS ? s->page_rows : BATCH_ROWS;
+        s->page_rows = 4 * want + 16;
+        int rc = kv_scan_next(op->x->env.task, s->scan, want, &s->held, err);
         if (rc)
             return rc;
         if (!s->held) {

@@ -42,13 +42,15 @@ static void cost_scan(const struct plan_work *w, const struct cost_rows *r, stru
         run->network = loops * COST_ROUND_TRIP + r->out * w->width * COST_NETWORK_BYTE;
 }
 
-/* Outer rows are looked up a batch at a time: one request a tablet, side by side. */
+/* Outer rows are looked up a batch at a time: one request a tablet, side by side. With
+ * `calls`, each row that an index gives is looked up once more, in its table. */
 static void cost_lookup(const struct plan_work *w, const struct cost_rows *r, struct cost_time *run)
 {
-    double batches = ceil(r->in[0] / BATCH_ROWS);
+    double batches = ceil(r->in[0] / BATCH_ROWS) * (1 + w->calls);
     run->cpu = batches * at_least(w->tablets, 1) * COST_SCAN_OPEN +
                r->in[0] * (COST_LOOKUP + w->keys * COST_KEY) +
                r->scanned * (w->columns * COST_VALUE + w->terms * COST_TERM) +
+               r->scanned * w->calls * COST_LOOKUP +
                r->out * w->width * COST_BYTE;
     run->storage = r->scanned * w->cold * COST_DISK_BYTE;
     if (w->flags & PLAN_WORK_REMOTE)

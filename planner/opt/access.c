@@ -113,6 +113,12 @@ static bool covers(const struct planner *p, const struct rel *rel, const struct 
     return true;
 }
 
+static bool may_have_nulls(const struct search *s, const struct access *a, uint32_t k)
+{
+    const struct cat_column *c = cat_column_at(s->rel->object->relation, a->parts[k].attnum);
+    return !(c && c->not_null) && !(k == a->n_eq && (a->low || a->high));
+}
+
 /* Does the storage's key order give the wanted order (forwards or, all flipped, backwards)? Parts
  * fixed by equality are free. An opaque expression has no value in the index by which the rows of
  * several nodes could be merged. */
@@ -130,9 +136,9 @@ static bool gives_order(const struct search *s, const struct access *a, bool *re
         if (at < a->n_eq)
             continue;
         bool flipped = a->parts[k].desc != order->desc;
-        /* Read backwards, nulls change ends too; a range has none. */
+        /* Read backwards, nulls change ends too. */
         if ((a->parts[k].nulls_first != order->nulls_first) != flipped &&
-            !(k == a->n_eq && (a->low || a->high) && !a->may_fail))
+            may_have_nulls(s, a, k))
             return false;
         if (k > a->n_eq && flipped != *reverse)
             return false;
@@ -380,6 +386,8 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     for (uint32_t t = 0; t < s->n_terms; t++)
         if (!consumed[t])
             rest[n_rest++] = s->terms[t];
+    if (a->ordered && !n_rest && limit_value(p->limit, p->offset) <= BATCH_ROWS)
+        n->limit = p->limit;
     if (a->covers) {
         n->terms = rest;
         n->n_terms = n_rest;
@@ -460,7 +468,8 @@ struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel
     n->n_keys = n_keys;
     n->full_key = unique;
     struct pnode right = {0};
-    choose_columns(p, &right, rel, index, false);
+    n->through = index && !index->primary && !covers(p, rel, index);
+    choose_columns(p, &right, rel, n->through ? NULL : index, false);
     n->ids = right.ids;
     n->n_ids = right.n_ids;
     n->with_key = right.with_key;
@@ -602,36 +611,41 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
 
 /* ---- look-up joins ---- */
 
-const struct cat_index *find_lookup(struct planner *p, struct rel *rel, struct expr **terms,
-                                    uint32_t n_terms, const struct relset *left,
-                                    struct expr **key_values, uint32_t *n_keys, bool *consumed,
-                                    bool *unique)
+static bool reads_left(const struct access *a)
+{
+    bool any = false;
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        any |= (expr_traits(a->eq[k]->value) & EXPR_HAS_COLUMN) != 0;
+    return any;
+}
+
+void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                  const struct relset *left, struct lookup_way ways[LOOKUP_WAYS])
 {
     const struct cat_relation *r = rel->object->relation;
     struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
-    const struct cat_index *best = NULL;
+    memset(ways, 0, LOOKUP_WAYS * sizeof *ways);
     read_join_bounds(p, &s, left);
-    *n_keys = 0;
-    for (uint32_t i = 0; i < r->n_indexes; i++) {
+    for (uint32_t i = 0; s.n_bounds && i < r->n_indexes && !ways[LOOKUP_COVERING].unique; i++) {
         const struct cat_index *x = &r->indexes[i];
-        if (!is_ordered_index(p, &s, x) || !covers(p, rel, x->primary ? NULL : x))
-            continue;
         struct access a;
+        if (!is_ordered_index(p, &s, x))
+            continue;
         init_access(p, rel, x, &a);
         match_parts(&s, &a);
+        bool through = a.n_eq && !covers(p, rel, x->primary ? NULL : x);
         bool full = (x->primary || x->unique) && a.n_eq >= x->n_keys;
-        if (a.n_eq == 0 || a.n_eq <= *n_keys)
+        struct lookup_way *way = &ways[through ? LOOKUP_THROUGH : LOOKUP_COVERING];
+        if (way->unique || (!full && a.n_eq <= way->n_keys) || (through && !reads_left(&a)))
             continue;
-        best = x;
-        *n_keys = full ? x->n_keys : a.n_eq;
-        *unique = full;
-        memset(consumed, 0, n_terms * sizeof *consumed);
-        for (uint32_t k = 0; k < *n_keys; k++) {
-            key_values[k] = a.eq[k]->value;
-            consumed[a.eq[k]->term] = true;
+        *way = (struct lookup_way){.index = x,
+                                   .keys = arena_array(p->arena, struct expr *, a.n_eq),
+                                   .n_keys = full ? x->n_keys : a.n_eq,
+                                   .consumed = arena_array(p->arena, bool, n_terms),
+                                   .unique = full};
+        for (uint32_t k = 0; k < way->n_keys; k++) {
+            way->keys[k] = a.eq[k]->value;
+            way->consumed[a.eq[k]->term] = true;
         }
-        if (full)
-            break;
     }
-    return best;
 }

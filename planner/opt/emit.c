@@ -508,6 +508,18 @@ static int emit_nested_join(struct planner *p, struct pnode *n, const plan_off *
     return rc;
 }
 
+static void emit_table_key(struct planner *p, const struct cat_relation *r,
+                           struct plan_lookup_join *j)
+{
+    struct phys_part *parts;
+    uint32_t n = phys_key(r, NULL, p->arena, &parts), *ids = arena_array(p->arena, uint32_t, n);
+    for (uint32_t k = 0; k < n; k++)
+        ids[k] = (uint32_t)parts[k].attnum;
+    j->table_schema = (uint16_t)emit_schema(p, r->schema);
+    j->table_key = emit_key_parts(p, r, NULL);
+    j->table_key_ids = plan_put_list(&p->pb, ids, n);
+}
+
 static int emit_lookup_join(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                             struct err *err)
 {
@@ -521,6 +533,8 @@ static int emit_lookup_join(struct planner *p, struct pnode *n, const plan_off *
                            n->index && !n->index->primary ? n->index : NULL);
     j.table_oid = n->rel->object->oid;
     j.index_oid = n->index ? n->index->oid : 0;
+    if (n->through)
+        emit_table_key(p, n->rel->object->relation, &j);
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < n->n_keys; i++)
         rc = emit_one(p, n->child[0], n->left_keys[i], &keys[i], err);
@@ -591,7 +605,7 @@ static bool scan_travels(const struct pnode *n)
     for (uint32_t i = 0; i < n->n_tests; i++)
         if (!travels(n->tests[i].value))
             return false;
-    return n->lock == 0 && !(n->n_spans && n->rows <= 64);
+    return n->lock == 0 && !n->limit && !(n->n_spans && n->rows <= 64);
 }
 
 /* The scan below a chain of filters and projections that may run where the data is; NULL = stays at

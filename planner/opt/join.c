@@ -25,6 +25,7 @@ struct unit {
     uint32_t n_terms;
     struct query_param *params; /* lateral: must come after what they read */
     uint32_t n_params;
+    bool leads; /* its rows come in the order that a LIMIT takes the first of */
 };
 
 struct group {
@@ -57,6 +58,18 @@ static void filter_unit(struct planner *p, struct unit *u, struct expr **terms, 
 
 /* ---- one relation ---- */
 
+static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                      const struct expr_order *order, uint32_t n_order, struct unit *out,
+                      struct err *err)
+{
+    int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
+    out->rel = rel->object->relation->system ? NULL : rel;
+    out->leads = !rc && p->limit && out->node->n_order;
+    out->terms = terms;
+    out->n_terms = n_terms;
+    return rc;
+}
+
 static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, uint32_t n_order, struct unit *out,
                      struct err *err)
@@ -66,11 +79,7 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     relset_add(&out->rels, rel->number);
     switch (rel->kind) {
     case REL_TABLE:
-        rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
-        out->rel = rel->object->relation->system ? NULL : rel;
-        out->terms = terms;
-        out->n_terms = n_terms;
-        return rc;
+        return plan_table(p, rel, terms, n_terms, order, n_order, out, err);
     case REL_SUBQUERY:
         rc = push_terms(p, rel, &terms, &n_terms, err);
         if (rc == 0)
@@ -268,11 +277,13 @@ static double rows_found(struct planner *p, const struct rel *rel, const struct 
     double rows = rel_known(p, rel)->rows;
     struct expr **keys = arena_array(p->arena, struct expr *, n_keys + 1);
     uint32_t n = 0;
-    for (uint32_t k = 0; k < n_keys; k++)
+    for (uint32_t k = 0; k < n_keys && k < index->n_keys; k++) {
+        rows *= index->keys[k].attnum ? 1 : STAT_DEFAULT_EQUAL;
         for (uint32_t i = 0; i < rel->n_columns; i++)
             if (rel->columns[i].attnum == index->keys[k].attnum)
                 keys[n++] = expr_column(p->arena, rel->number, i, rel->columns[i].type,
                                         rel->columns[i].typmod);
+    }
     return unique ? left : left * rows / exprs_distinct(p, keys, n, rows);
 }
 
@@ -282,25 +293,28 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
     if (!r->rel || (type != PLAN_JOIN_INNER && type != PLAN_JOIN_LEFT && type != PLAN_JOIN_SEMI &&
                     type != PLAN_JOIN_ANTI))
         return NULL;
-    uint32_t n = n_terms + r->n_terms, n_keys;
-    struct expr **all = arena_array(p->arena, struct expr *, n + 1),
-                **keys = arena_array(p->arena, struct expr *, 64);
+    uint32_t n = n_terms + r->n_terms;
+    struct expr **all = arena_array(p->arena, struct expr *, n + 1);
+    struct lookup_way ways[LOOKUP_WAYS];
+    struct pnode *best = NULL;
     memcpy(all, r->terms, r->n_terms * sizeof *all);
     memcpy(all + r->n_terms, terms, n_terms * sizeof *all);
-    bool *consumed = arena_array(p->arena, bool, n + 1), unique = false;
-    const struct cat_index *x =
-        find_lookup(p, r->rel, all, n, &l->rels, keys, &n_keys, consumed, &unique);
-    if (!x)
-        return NULL;
-    struct pnode *node = make_lookup(p, l->node, r->rel, x, keys, n_keys, unique, type);
-    node->terms = arena_array(p->arena, struct expr *, n + 1);
-    for (uint32_t i = 0; i < n; i++)
-        if (!consumed[i])
-            node->terms[node->n_terms++] = all[i];
-    node->scanned = rows_found(p, r->rel, x, n_keys, unique, l->node->rows);
-    node->rows = rows;
-    node_price(p, node);
-    return node;
+    find_lookups(p, r->rel, all, n, &l->rels, ways);
+    for (const struct lookup_way *w = ways; w < ways + LOOKUP_WAYS; w++) {
+        if (!w->index)
+            continue;
+        struct pnode *node =
+            make_lookup(p, l->node, r->rel, w->index, w->keys, w->n_keys, w->unique, type);
+        node->terms = arena_array(p->arena, struct expr *, n + 1);
+        for (uint32_t i = 0; i < n; i++)
+            if (!w->consumed[i])
+                node->terms[node->n_terms++] = all[i];
+        node->scanned = rows_found(p, r->rel, w->index, w->n_keys, w->unique, l->node->rows);
+        node->rows = rows;
+        node_price(p, node);
+        best = !best || node->cost < best->cost ? node : best;
+    }
+    return best;
 }
 
 static struct pnode *apply_join(struct planner *p, const struct unit *l, const struct unit *r,
@@ -413,7 +427,16 @@ static int join_units(struct planner *p, const struct unit *l, const struct unit
     }
     sort_terms(p, terms, n_terms, &l->rels, &r->rels, &t);
     t.rows = unit_rows(p, l, r, &t, type);
-    struct pnode *best = NULL;
+    struct pnode *best = null_aware ? NULL
+                         : l->leads ? lookup_join(p, l, r, terms, n_terms, t.rows, type)
+                         : r->leads && type == PLAN_JOIN_INNER
+                             ? lookup_join(p, r, l, terms, n_terms, t.rows, type)
+                             : NULL;
+    out->leads = best != NULL;
+    if (best) {
+        out->node = forget_computed(p, best);
+        return 0;
+    }
     if (t.n_hash)
         best = hash_join(p, l, r, &t, type);
     if (best && type == PLAN_JOIN_INNER) {
@@ -545,7 +568,8 @@ static int order_by_dp(struct planner *p, struct group *g, struct unit *out, str
                                     false, &joined, err);
                 if (rc)
                     return rc;
-                if (!best[set].node || joined.node->cost < best[set].node->cost)
+                if (!best[set].node || joined.leads > best[set].leads ||
+                    (joined.leads == best[set].leads && joined.node->cost < best[set].node->cost))
                     best[set] = joined;
             }
         }
@@ -639,6 +663,23 @@ static int order_as_written(struct planner *p, struct group *g, struct unit *out
     return 0;
 }
 
+/* One input of a join. Under a LIMIT the one that the order is about may lead. */
+static int plan_side(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
+                     const struct expr_order *order, uint32_t n_order, struct unit *out,
+                     struct err *err)
+{
+    struct expr *limit = p->limit;
+    struct relset rels = {0};
+    relset_add_join(&rels, j);
+    if (!limit || !n_order || !reads(order->expr, &rels)) {
+        p->limit = NULL;
+        n_order = 0;
+    }
+    int rc = plan_tree(p, j, terms, n_terms, order, n_order, out, err);
+    p->limit = limit;
+    return rc;
+}
+
 static int plan_group(struct planner *p, struct group *g, struct join_node **nodes, uint32_t n,
                       const struct expr_order *order, uint32_t n_order, struct unit *out,
                       struct err *err)
@@ -652,8 +693,8 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
         struct expr **terms;
         relset_add_join(&rels, nodes[i]);
         uint32_t n_terms = take_terms(p, g, &rels, &terms);
-        int rc = plan_tree(p, nodes[i], terms, n_terms, n == 1 ? order : NULL, n == 1 ? n_order : 0,
-                           &g->units[i], err);
+        int rc = n == 1 ? plan_tree(p, nodes[i], terms, n_terms, order, n_order, g->units, err)
+                        : plan_side(p, nodes[i], terms, n_terms, order, n_order, &g->units[i], err);
         if (rc)
             return rc;
         lateral |= is_lateral(&g->units[i]);
@@ -685,7 +726,8 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
 /* ---- outer, semi and anti joins ---- */
 
 static int plan_outer(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
-                      struct unit *out, struct err *err)
+                      const struct expr_order *order, uint32_t n_order, struct unit *out,
+                      struct err *err)
 {
     struct group on = {0};
     if (j->on)
@@ -711,15 +753,29 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
                            ? 0
                            : take_terms(p, &on, &right_rels, &right_terms);
     struct unit l = {0}, r = {0};
-    int rc = plan_tree(p, j->left, down, n_down, NULL, 0, &l, err);
+    int rc = plan_side(p, j->left, down, n_down, order, n_order, &l, err);
     if (rc == 0)
-        rc = plan_tree(p, j->right, right_terms, n_right, NULL, 0, &r, err);
+        rc = plan_side(p, j->right, right_terms, n_right, NULL, 0, &r, err);
     if (rc == 0)
         rc = join_units(p, &l, &r, on.terms, on.n_terms, j->type, j->null_aware, out, err);
     if (rc == 0)
         filter_unit(p, out, above, n_above);
     return rc;
 }
+
+static int plan_top(struct planner *p, struct join_node *from, struct expr **terms,
+                    uint32_t n_terms, const struct expr_order *order, uint32_t n_order,
+                    struct unit *out, struct err *err)
+{
+    struct group g = {0};
+    struct join_node **nodes = NULL;
+    uint32_t n = 0, cap = 0;
+    collect(p, &g, from, &nodes, &n, &cap);
+    for (uint32_t i = 0; i < n_terms; i++)
+        add_term(p, &g, terms[i]);
+    return plan_group(p, &g, nodes, n, order, n_order, out, err);
+}
+
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,
                      uint32_t n_terms, const struct expr_order *order, uint32_t n_order,
@@ -728,14 +784,18 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
     if (from->is_leaf)
         return plan_leaf(p, p->b->rels[from->rel], terms, n_terms, order, n_order, out, err);
     if (from->type != PLAN_JOIN_INNER)
-        return plan_outer(p, from, terms, n_terms, out, err);
-    struct group g = {0};
-    struct join_node **nodes = NULL;
-    uint32_t n = 0, cap = 0;
-    collect(p, &g, from, &nodes, &n, &cap);
-    for (uint32_t i = 0; i < n_terms; i++)
-        add_term(p, &g, terms[i]);
-    return plan_group(p, &g, nodes, n, order, n_order, out, err);
+        return plan_outer(p, from, terms, n_terms, order, n_order, out, err);
+    return plan_top(p, from, terms, n_terms, order, n_order, out, err);
+}
+
+/* Those may be planned twice; a subquery is changed by it. */
+static bool has_tables_only(const struct planner *p, const struct join_node *j, uint32_t *n)
+{
+    if (!j || ++*n >= 2 * DP_MAX)
+        return false;
+    if (j->is_leaf)
+        return p->b->rels[j->rel]->kind == REL_TABLE;
+    return has_tables_only(p, j->left, n) && has_tables_only(p, j->right, n);
 }
 
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,
@@ -749,16 +809,22 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
         *out = node_filter(p, one, terms, n_terms);
         return 0;
     }
-    struct unit unit = {0};
-    struct group g = {0};
-    struct join_node **nodes = NULL;
-    uint32_t n = 0, cap = 0;
-    collect(p, &g, from, &nodes, &n, &cap);
-    for (uint32_t i = 0; i < n_terms; i++)
-        add_term(p, &g, terms[i]);
-    if (n > 1 || !nodes[0]->is_leaf)
+    struct expr *limit = p->limit, *offset = p->offset;
+    struct unit all = {0}, first = {0};
+    uint32_t n_tables = 0;
+    if (!from->is_leaf)
         p->limit = p->offset = NULL; /* a join may need any share of its inputs */
-    int rc = plan_group(p, &g, nodes, n, order, n_order, &unit, err);
-    *out = unit.node;
+    int rc = plan_top(p, from, terms, n_terms, order, n_order, &all, err);
+    *out = all.node;
+    if (rc || from->is_leaf || !n_order || limit_value(limit, offset) <= 0 ||
+        !has_tables_only(p, from, &n_tables))
+        return rc;
+    /* Or few of them: one table is read in the order wanted, and the others are looked up. */
+    p->limit = limit;
+    p->offset = offset;
+    rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
+    if (!rc && first.leads && cost_of_part(first.node, limit_value(limit, offset)) <
+                                  node_sort(p, all.node, order, n_order, limit, offset)->cost)
+        *out = first.node;
     return rc;
 }

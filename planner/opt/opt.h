@@ -63,6 +63,7 @@ struct pnode {
     struct ptest *tests;
     bool ordered, reverse, with_key, full_key;
     uint8_t lock, wait;
+    bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
@@ -206,18 +207,28 @@ double cost_of_part(const struct pnode *n, double rows);
  * wanted, may be NULL. */
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err);
-/* The best index for looking up rel by equality with outer expressions; NULL = none. Fills keys by
- * leading key part. */
-const struct cat_index *find_lookup(struct planner *p, struct rel *rel, struct expr **terms,
-                                    uint32_t n_terms, const struct relset *left,
-                                    struct expr **key_values, uint32_t *n_keys, bool *consumed,
-                                    bool *unique);
+/* A way to look rows up by equality with outer expressions. */
+struct lookup_way {
+    const struct cat_index *index;
+    struct expr **keys; /* by leading key part */
+    uint32_t n_keys;
+    bool *consumed; /* by term */
+    bool unique;
+};
+/* The best that has all used columns, and the best that only leads to the rows. */
+enum { LOOKUP_COVERING, LOOKUP_THROUGH, LOOKUP_WAYS };
+void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                  const struct relset *left, struct lookup_way ways[LOOKUP_WAYS]);
 struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel,
                           const struct cat_index *index, struct expr **keys, uint32_t n_keys,
                           bool unique, uint8_t join_type);
 /* The value as an expression of the column's type, or NULL when its meaning could change. */
 struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type);
 enum opclass_strategy flip_strategy(enum opclass_strategy s); /* of value op column */
+
+/* extremes.c: *rows, all that q's aggregate calls are computed from, become the few that decide. */
+int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
+                  struct pnode **rows, struct err *err);
 
 /* join.c */
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,

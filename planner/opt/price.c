@@ -114,6 +114,7 @@ static void fill_work(struct planner *p, const struct pnode *n, struct plan_work
     case PLAN_OP_LOOKUP_JOIN:
         fill_storage(p, n, w);
         w->keys = limited(n->n_keys);
+        w->calls = n->through;
         break;
     case PLAN_OP_PROJECT:
         w->terms = limited(count_computed(n));

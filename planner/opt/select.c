@@ -295,6 +295,8 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         return rc;
     struct collect calls = {.p = p, .op = EXPR_AGG};
     collect_all(q, &calls);
+    if (!q->has_srf && (rc = plan_extremes(p, q, calls.items, calls.n, node, err)))
+        return rc;
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);
     bool own_order = sort_for_calls(p, &calls, node);

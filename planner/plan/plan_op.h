@@ -229,7 +229,7 @@ struct plan_nested_join {
 };
 
 /* children[0]'s rows in batches -> point or prefix look-ups in a storage -> output left ++ right
- * columns. */
+ * columns, in children[0]'s order. */
 struct plan_lookup_join {
     struct plan_op op;
     uint16_t join_type; /* INNER, LEFT, SEMI, ANTI */
@@ -242,6 +242,11 @@ struct plan_lookup_join {
     struct plan_list tests;
     plan_off residual; /* over left ++ right */
     uint32_t table_oid, index_oid;
+    /* An index that lacks some of the columns only gives the table's key, and the table
+     * all of them. No parts: it has them. */
+    uint16_t table_schema;
+    struct plan_list table_key;     /* plan_key_part */
+    struct plan_list table_key_ids; /* of its columns in the index */
 };
 
 /* LATERAL and subqueries that stay: children[0] outer; children[1] is opened per distinct outer

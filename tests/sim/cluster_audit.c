@@ -243,7 +243,7 @@ static int compare_index(struct view *v, struct kv_txn *txn, const struct cat_ob
     uint32_t *columns = arena_array(&v->arena, uint32_t, r->n_columns + 1), n = 0;
     struct rows rows[2];
     struct kv_read read;
-    if (index->predicate || !index->valid)
+    if (index->predicate || !index->valid || index->form != INDEX_ORDERED)
         return 0;
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (!r->columns[i].dropped && phys_column(r, index, r->columns[i].attnum, &columns[n]))

@@ -321,24 +321,26 @@ static char *ask_cairn(struct runner *r, const char *sql)
     return ask(r, &r->cairn, sql).text;
 }
 
-/* An index's columns, as `ORDER BY` wants them, read in its order and in the table's: the same
- * rows.
- */
-static bool is_index_whole(struct runner *r, const char *table, char *columns, struct answer *a)
+/* Of an index, a line each: a query that reads it, a tab, one that reads the table for the same. */
+static const char index_queries[] =
+    "SELECT format(CASE amname WHEN 'gin' THEN"
+    "  'SELECT %2$s FROM %1$s WHERE %2$s && ARRAY(SELECT unnest(%2$s) FROM %1$s) AND %3$s\t"
+    "SELECT %2$s FROM %1$s WHERE (%2$s)[1] IS NOT NULL AND %3$s'"
+    "  ELSE 'SELECT %2$s FROM %1$s WHERE %3$s ORDER BY %4$s LIMIT 100000\t"
+    "SELECT %2$s FROM %1$s WHERE coalesce(%3$s, false) LIMIT 100000' END,"
+    "  indrelid::regclass, string_agg(pg_get_indexdef(indexrelid, k, true), ', ' ORDER BY k),"
+    "  coalesce(pg_get_expr(indpred, indrelid), 'true'),"
+    "  string_agg(pg_get_indexdef(indexrelid, k, true) ||"
+    "    CASE indoption[k - 1] WHEN 0 THEN '' ELSE ' DESC' END, ', ' ORDER BY k))"
+    " FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am a ON a.oid = relam,"
+    "  generate_series(1, indnkeyatts) k WHERE indrelid::regclass::text ~ '^[tu][1-3]$'"
+    " GROUP BY indexrelid, indrelid, amname, pg_get_expr(indpred, indrelid)";
+
+static bool is_index_whole(struct runner *r, const char *by_index, const char *by_table,
+                           struct answer *a)
 {
-    char sql[600], plain[200];
-    size_t n = 0;
-    for (const char *p = columns; *p && n + 1 < sizeof plain; p++)
-        if (strncmp(p, " DESC", 5) == 0)
-            p += 4;
-        else
-            plain[n++] = *p;
-    plain[n] = 0;
-    snprintf(sql, sizeof sql, "SELECT %s FROM %s", plain, table);
-    char *whole = ask_cairn(r, sql);
-    snprintf(sql, sizeof sql, "SELECT %s FROM %s ORDER BY %s", plain, table, columns);
-    char *ordered = ask_cairn(r, sql);
-    bool same = strcmp(whole, ordered) == 0;
+    char *whole = ask_cairn(r, by_table), *ordered = ask_cairn(r, by_index);
+    bool same = strcmp(whole, ordered) == 0 && !strstr(whole, "ERROR");
     if (!same)
         snprintf(r->states, sizeof r->states, "index");
     if (!same && a) {
@@ -351,20 +353,17 @@ static bool is_index_whole(struct runner *r, const char *table, char *columns, s
     return same;
 }
 
-/* "CREATE INDEX i ON public.t USING btree (a, b DESC)", a line each. */
 static bool are_indexes_whole(struct runner *r, struct answer *a)
 {
-    char *list = ask_cairn(r, "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'"), *save;
+    char *list = ask_cairn(r, index_queries), *save;
     bool whole = true;
     for (char *line = strtok_r(list, "\n", &save); line && whole;
          line = strtok_r(NULL, "\n", &save)) {
-        char *table = strstr(line, " ON public."), *open = strchr(line, '(');
-        if (!table || !open)
+        char *by_table = strchr(line, '\t');
+        if (!by_table)
             continue;
-        table += 11;
-        table[strcspn(table, " ")] = 0;
-        open[strcspn(open, ")")] = 0;
-        whole = strspn(table, "tu123") != strlen(table) || is_index_whole(r, table, open + 1, a);
+        *by_table++ = 0;
+        whole = is_index_whole(r, line, by_table, a);
     }
     free(list);
     return whole;

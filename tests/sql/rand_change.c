@@ -273,14 +273,44 @@ static void rename_one(struct rand_gen *g, struct rand_shape *t)
     c->letter = letter;
 }
 
+/* Expressions are of any type's values, so that they outlast a change of it. */
+static void put_key(struct rand_gen *g, const struct rand_change_column *c)
+{
+    unsigned dice = rand_draw(g, 100);
+    if (dice < 15)
+        fprintf(g->out, "nullif(%c, NULL)", c->letter);
+    else if (dice < 25)
+        fprintf(g->out, "(%c IS NULL)", c->letter);
+    else if (dice < 35 && strchr("iln", c->type))
+        fprintf(g->out, "(%c * 2)", c->letter);
+    else if (dice < 35 && strchr("tv", c->type))
+        fprintf(g->out, "upper(%c)", c->letter);
+    else
+        fputc(c->letter, g->out);
+    fputs(rand_chance(g, 30) ? " DESC" : "", g->out);
+}
+
 static void make_index(struct rand_gen *g, struct rand_shape *t)
 {
     const struct rand_change_column *a = pick_column(g, t), *b = pick_column(g, t);
-    fprintf(g->out, "CREATE %sINDEX %s_x%d ON %s (%c%s", rand_chance(g, 15) ? "UNIQUE " : "",
-            name_of(t), t->n_indexes++, name_of(t), a->letter, rand_chance(g, 30) ? " DESC" : "");
-    if (rand_chance(g, 40))
-        fprintf(g->out, ", %c", b->letter);
-    fputs(")", g->out);
+    bool unique = rand_chance(g, 15);
+    fprintf(g->out, "CREATE %sINDEX %s_x%d ON %s ", unique ? "UNIQUE " : "", name_of(t),
+            t->n_indexes++, name_of(t));
+    if (!unique && rand_chance(g, 20)) {
+        fprintf(g->out, "USING gin ((ARRAY[%c, %c]))", a->letter, a->letter);
+    } else {
+        fputs("(", g->out);
+        put_key(g, a);
+        if (rand_chance(g, 40))
+            fprintf(g->out, ", %c", b->letter);
+        fputs(")", g->out);
+        if (rand_chance(g, 20))
+            fprintf(g->out, " INCLUDE (%c)", pick_column(g, t)->letter);
+    }
+    if (rand_chance(g, 15))
+        fprintf(g->out, " WHERE %c IS %sNULL", b->letter, rand_chance(g, 70) ? "NOT " : "");
+    else if (rand_chance(g, 15) && strchr("iln", b->type))
+        fprintf(g->out, " WHERE %c > 5", b->letter);
 }
 
 /* ---- the next one ---- */
