@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/sqlstate.h"
+
 static const char sqlstates[ERR_COUNT][6] = {
     [ERR_OK] = "00000",
 #define ERR(name, sqlstate) [ERR_##name] = sqlstate,
@@ -90,8 +92,26 @@ int err_position(struct err *err, int32_t position)
     return err->code;
 }
 
+enum { SPELLED = 1 << 30 }; /* sqlstate.h */
+
+int sqlstate_code(const char *sqlstate)
+{
+    int code = err_code_of_sqlstate(sqlstate);
+    if (strcmp(sqlstates[code], sqlstate) == 0)
+        return code;
+    code = SPELLED;
+    for (int i = 0; i < 5; i++)
+        code |= ((sqlstate[i] - '0') & 63) << 6 * i;
+    return code;
+}
+
 const char *err_sqlstate(int code)
 {
+    static _Thread_local char spelled[6];
+    for (int i = 0; code >= SPELLED && i < 5; i++)
+        spelled[i] = (char)('0' + (code >> 6 * i & 63));
+    if (code >= SPELLED)
+        return spelled;
     if (code < 0 || code >= ERR_COUNT)
         return "XX000";
     return sqlstates[code];

@@ -566,6 +566,11 @@ int stack_call_sized(size_t bytes, stack_fn *fn, void *arg, struct err *err)
     return result;
 }
 
+int stack_call_roomy(size_t bytes, stack_fn *fn, void *arg, struct err *err)
+{
+    return stack_left() >= bytes ? fn(arg) : call_on_new_segment(fn, arg, err);
+}
+
 int stack_call(stack_fn *fn, void *arg, struct err *err)
 {
     if (stack_left() >= STACK_RESERVE)

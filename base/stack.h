@@ -46,6 +46,9 @@ typedef int stack_fn(void *arg);
  * returned, or ERR_STATEMENT_TOO_COMPLEX (54001) with err set and fn not called. */
 MUST_CHECK int stack_call(stack_fn *fn, void *arg, struct err *err);
 
+/* The same for a function that needs `bytes`, less than a segment has. */
+MUST_CHECK int stack_call_roomy(size_t bytes, stack_fn *fn, void *arg, struct err *err);
+
 /* fn(arg) on a stack of at least `bytes`, whatever is left here: for code that does not ask at each
  * level but whose depth is known beforehand, or that starts from scratch (a nested SQL statement).
  * Costs a mapping; untouched pages cost nothing. The limit does not apply: the caller has bounded

@@ -31,6 +31,7 @@
 struct exec;
 struct exec_plan;
 struct spill_space; /* executor/spill.h */
+struct trigger_host; /* executor/trigger_host.h */
 struct exec_remote; /* fragments on other nodes: executor/remote.h */
 
 /* A plan ready to run: checked, its schemas decoded. Immutable and counted; may be shared by
@@ -90,6 +91,7 @@ struct exec_env {
     int (*foreign)(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                    struct err *err);
     void *foreign_ctx;
+    struct trigger_host *triggers; /* NULL where no table with triggers is written */
 };
 
 /* env is copied; what it points to must outlive the execution. */

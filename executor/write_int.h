@@ -28,6 +28,11 @@ struct target {
     struct target_index *indexes;
     struct program *checks, *generated;
     uint32_t failed_row; /* the one an error tells about */
+    struct triggers *triggers; /* trigger.h */
+    /* What they do at the end of the statement; NULL: there are none. */
+    int (*at_end)(struct target *t, struct err *err);
+    uint32_t writes_seen;      /* target_watch */
+    const uint32_t *ids;       /* target_ids, once they were needed for that */
 };
 
 int target_open(struct exec *x, plan_off at, struct target *out, struct err *err);

@@ -1,5 +1,6 @@
 #include "executor/writers.h"
 
+#include "executor/trigger_host.h"
 #include "executor/write_int.h"
 
 struct written {
@@ -57,10 +58,11 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
 
 static int check_keys(struct foreign_keys *f, struct err *err)
 {
-    int rc = foreign_check(f, err);
+    const struct trigger_host *host = f->t->x->env.triggers;
+    int rc = host && host->is_replica ? 0 : foreign_check(f, err);
     batch_list_clear(&f->added);
     batch_list_clear(&f->removed);
-    return rc;
+    return rc || !f->t->at_end ? rc : f->t->at_end(f->t, err);
 }
 
 int writers_settle(struct foreign_keys *f, bool shares, struct err *err)

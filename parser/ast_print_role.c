@@ -184,9 +184,51 @@ static void print_reassign_owned_stmt(struct printer *p, const void *node)
     print_clause(p, " TO ", s->new_role);
 }
 
+static void print_trigger_events(struct printer *p, const struct ast_create_trigger_stmt *s)
+{
+    print_text(p, s->timing == AST_TRIGGER_BEFORE  ? " BEFORE "
+                  : s->timing == AST_TRIGGER_AFTER ? " AFTER "
+                                                   : " INSTEAD OF ");
+    for (uint32_t i = 0; i < s->events->count; i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, s->events->items[i]);
+        print_format(p, "%s%s%s", i ? " OR " : "", e->name, e->arg ? " OF " : "");
+        if (e->arg)
+            print_strings(p, ast_to(node_list, e->arg)->items);
+    }
+}
+
+static void print_create_trigger_stmt(struct printer *p, const void *node)
+{
+    const struct ast_create_trigger_stmt *s = node;
+    print_format(p, "CREATE %s%sTRIGGER ", s->replace ? "OR REPLACE " : "",
+                 s->is_constraint ? "CONSTRAINT " : "");
+    print_name(p, s->name);
+    print_trigger_events(p, s);
+    print_clause(p, " ON ", s->relation);
+    print_clause(p, " FROM ", s->from);
+    print_text(p, s->deferrable ? " DEFERRABLE" : "");
+    print_text(p, s->initially_deferred ? " INITIALLY DEFERRED" : "");
+    for (uint32_t i = 0; i < ast_count(s->referencing); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, s->referencing->items[i]);
+        print_format(p, "%s %s AS ", i ? "" : " REFERENCING", e->name);
+        print_name(p, ast_to(string, e->arg)->text);
+    }
+    print_text(p, s->for_each_row ? " FOR EACH ROW" : " FOR EACH STATEMENT");
+    print_clause(p, " WHEN (", s->when);
+    print_text(p, s->when ? ") EXECUTE FUNCTION " : " EXECUTE FUNCTION ");
+    print_dotted(p, s->function);
+    print_text(p, "(");
+    for (uint32_t i = 0; i < ast_count(s->args); i++) {
+        print_text(p, i ? ", " : "");
+        print_literal(p, ast_string_at(s->args, i));
+    }
+    print_text(p, ")");
+}
+
 print_fn *print_role_fn(enum ast_tag tag)
 {
     static print_fn *const printers[AST_TAG_COUNT] = {
+        [AST_create_trigger_stmt] = print_create_trigger_stmt,
         [AST_role_spec] = print_role_spec,
         [AST_create_role_stmt] = print_create_role_stmt,
         [AST_alter_role_stmt] = print_alter_role_stmt,

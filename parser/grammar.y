@@ -134,6 +134,7 @@ stmt(A) ::= copy_stmt(B). { A = B; }
 stmt(A) ::= create_as_stmt(B). { A = B; }
 stmt(A) ::= create_domain_stmt(B). { A = B; }
 stmt(A) ::= create_function_stmt(B). { A = B; }
+stmt(A) ::= create_trigger_stmt(B). { A = &B->node; }
 stmt(A) ::= create_mat_view_stmt(B). { A = B; }
 stmt(A) ::= create_role_stmt(B). { A = B; }
 stmt(A) ::= create_schema_stmt(B). { A = B; }
@@ -2303,6 +2304,65 @@ alter_type_cmd(A) ::= ALTER(S) ATTRIBUTE col_id(N) opt_set_data TYPE type_name(T
                       opt_drop_behavior(D). {
     A = build_at_type(ps, S.start, N, T, C, NULL); A->behavior = (enum ast_drop_behavior)D.value; }
 
+%type create_trigger_stmt {struct ast_create_trigger_stmt *}
+create_trigger_stmt(A) ::= CREATE(S) opt_or_replace(X) TRIGGER name(N) trigger_action_time(T) trigger_events(E) ON qualified_name(R)
+                         trigger_referencing(F) trigger_for_spec(O) trigger_action(B). {
+    A = B; A->node.start = A->node.at = S.start; A->replace = X.value; A->name = N.text; A->timing = T.value; A->events = E;
+    A->relation = R; A->referencing = F; A->for_each_row = O.value; }
+create_trigger_stmt(A) ::= CREATE(S) opt_or_replace(X) CONSTRAINT TRIGGER name(N) AFTER trigger_events(E) ON qualified_name(R)
+                         opt_constr_from_table(F) constraint_attribute_spec(C) FOR EACH ROW trigger_action(B). {
+    struct ast_constraint when = {0};
+    build_constraint_attrs(ps, &when, C, CAS_DEFER, "TRIGGER");
+    A = B; A->node.start = A->node.at = S.start; A->replace = X.value; A->name = N.text; A->events = E; A->relation = R; A->from = F;
+    A->is_constraint = A->for_each_row = true; A->deferrable = when.deferrable; A->initially_deferred = when.initially_deferred; }
+trigger_action_time(A) ::= BEFORE(B). { A = B; A.value = AST_TRIGGER_BEFORE; }
+trigger_action_time(A) ::= AFTER(B). { A = B; A.value = AST_TRIGGER_AFTER; }
+trigger_action_time(A) ::= INSTEAD(B) OF. { A = B; A.value = AST_TRIGGER_INSTEAD; }
+%type trigger_events {struct ast_list *}
+trigger_events(A) ::= trigger_one_event(B). { A = LIST1(B); }
+trigger_events(A) ::= trigger_events(B) OR trigger_one_event(C). { A = ADD(B, C); }
+%type trigger_one_event {struct ast_node *}
+trigger_one_event(A) ::= INSERT(S). { A = build_def(ps, S.start, "insert", NULL); }
+trigger_one_event(A) ::= DELETE(S). { A = build_def(ps, S.start, "delete", NULL); }
+trigger_one_event(A) ::= TRUNCATE(S). { A = build_def(ps, S.start, "truncate", NULL); }
+trigger_one_event(A) ::= UPDATE(S). { A = build_def(ps, S.start, "update", NULL); }
+trigger_one_event(A) ::= UPDATE(S) OF name_list(L). { A = build_def(ps, S.start, "update", build_node_list(ps, S.start, L)); }
+%type opt_constr_from_table {struct ast_range_var *}
+opt_constr_from_table(A) ::= FROM qualified_name(B). { A = B; }
+opt_constr_from_table(A) ::= . { A = NULL; }
+%type trigger_referencing {struct ast_list *}
+trigger_referencing(A) ::= REFERENCING trigger_transitions(B). { A = B; }
+trigger_referencing(A) ::= . { A = NULL; }
+%type trigger_transitions {struct ast_list *}
+trigger_transitions(A) ::= transition_kind(K) opt_as col_id(N). { A = LIST1(build_def(ps, K.start, K.text, STRING(N))); }
+trigger_transitions(A) ::= trigger_transitions(B) transition_kind(K) opt_as col_id(N). {
+    A = ADD(B, build_def(ps, K.start, K.text, STRING(N))); }
+transition_kind(A) ::= OLD(B) TABLE. { A = B; A.text = "old table"; }
+transition_kind(A) ::= NEW(B) TABLE. { A = B; A.text = "new table"; }
+transition_kind(A) ::= OLD(B) ROW. { A = B; A.text = "old row"; }
+transition_kind(A) ::= NEW(B) ROW. { A = B; A.text = "new row"; }
+trigger_for_spec(A) ::= FOR(B) trigger_for_opt_each ROW. { A = B; A.value = 1; }
+trigger_for_spec(A) ::= FOR(B) trigger_for_opt_each STATEMENT. { A = B; A.value = 0; }
+trigger_for_spec(A) ::= . { A = TOKEN_NONE; }
+trigger_for_opt_each ::= EACH.
+trigger_for_opt_each ::= .
+%type trigger_action {struct ast_create_trigger_stmt *}
+trigger_action(A) ::= trigger_when(W) EXECUTE(S) function_or_procedure func_name(F) LPAREN trigger_func_args(L) RPAREN. {
+    A = NEW(create_trigger_stmt, S); A->when = W; A->function = F; A->args = L; }
+%type trigger_when {struct ast_node *}
+trigger_when(A) ::= WHEN LPAREN a_expr(B) RPAREN. { A = B; }
+trigger_when(A) ::= . { A = NULL; }
+function_or_procedure ::= FUNCTION.
+function_or_procedure ::= PROCEDURE.
+%type trigger_func_args {struct ast_list *}
+trigger_func_args(A) ::= trigger_func_arg(B). { A = LIST1(STRING(B)); }
+trigger_func_args(A) ::= trigger_func_args(B) COMMA trigger_func_arg(C). { A = ADD(B, STRING(C)); }
+trigger_func_args(A) ::= . { A = NULL; }
+trigger_func_arg(A) ::= ICONST(B). { A = B; A.text = arena_printf(ps->arena, "%d", B.value); }
+trigger_func_arg(A) ::= FCONST(B). { A = B; }
+trigger_func_arg(A) ::= sconst(B). { A = B; }
+trigger_func_arg(A) ::= col_label(B). { A = B; }
+
 %type create_function_stmt {struct ast_node *}
 create_function_stmt(A) ::= CREATE(S) opt_or_replace(X) FUNCTION func_name(N) func_args_with_defaults(L) RETURNS
                           func_return(R) opt_createfunc_opt_list(O) opt_routine_body(B). {
@@ -2649,6 +2709,8 @@ rename_stmt(A) ::= ALTER(S) INDEX opt_if_exists(X) qualified_name(R) RENAME TO n
     A = build_rename(ps, S.start, AST_OBJ_INDEX, AST_OBJ_INDEX, R, NULL, NULL, N.text, X.value); }
 rename_stmt(A) ::= ALTER(S) TABLE opt_if_exists(X) relation_expr(R) RENAME CONSTRAINT name(C) TO name(N). {
     A = build_rename(ps, S.start, AST_OBJ_TABCONSTRAINT, AST_OBJ_TABLE, R, NULL, C.text, N.text, X.value); }
+rename_stmt(A) ::= ALTER(S) TRIGGER name(C) ON any_name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_TRIGGER, AST_OBJ_TRIGGER, NULL, build_name_node(ps, ADD(T, STRING(C))), NULL, N.text, 0); }
 rename_stmt(A) ::= ALTER(S) SCHEMA name(C) RENAME TO name(N). {
     A = build_rename(ps, S.start, AST_OBJ_SCHEMA, 0, NULL, NULL, C.text, N.text, 0); }
 rename_stmt(A) ::= ALTER(S) DATABASE name(C) RENAME TO name(N). {

@@ -21,6 +21,8 @@
 #include "types/expr/tree.h"
 #include "types/type/type.h"
 
+struct planner_variables;
+
 struct planner_options {
     const struct catalog_view *view;
     const struct type_env
@@ -29,6 +31,7 @@ struct planner_options {
     size_t text_len;
     uint32_t n_param_types;
     const uint32_t *param_types; /* 0 = infer */
+    const struct planner_variables *variables; /* of a routine (variable.h); NULL = none */
     bool params_extend; /* more parameters than n_param_types may occur and be inferred (Parse
                            message) */
     bool explain;       /* fill titles and details */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/trigger.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
 #include "types/type/type.h"
@@ -192,6 +193,30 @@ static bool touch_key(struct insert_op *ins, struct bytes_view key, struct arena
     return added;
 }
 
+static int replace_existing(struct insert_op *ins, struct batch *old, const struct bytes_view *key,
+                            struct batch *new_row, struct err *err)
+{
+    struct target *t = &ins->target;
+    bool live = true;
+    int rc = t->triggers ? triggers_before(t, old, key, new_row, &live, err) : 0;
+    if (rc || !live)
+        return rc;
+    rc = target_complete(t, new_row, err);
+    if (rc == 0)
+        rc = target_check_untouched(t, old, key, "updated", err);
+    if (rc == 0)
+        rc = target_replace(t, old, new_row, err);
+    if (rc == 0 && t->plan->foreign_keys.n)
+        rc = note_update(ins, old, new_row, err);
+    if (rc == 0 && t->triggers)
+        rc = triggers_note(t, old, new_row, err);
+    if (rc == 0)
+        rc = return_rows(ins, new_row, true, err);
+    if (rc == 0 && ins->plan->role.counts)
+        ins->op.x->affected++;
+    return rc;
+}
+
 /* *gone: the row that was in the way is not any more. */
 static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t row,
                            uint32_t conflict_at, bool *gone, struct err *err)
@@ -211,6 +236,7 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
         return err_hint(err, "Ensure that no rows proposed for insertion within the same command "
                              "have duplicate constrained values.");
     }
+    target_watch(t);
     /* Old row beside the proposed one. */
     struct batch *both = batch_for(x, t->n_row * 2);
     both->n_rows = 1;
@@ -237,15 +263,7 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
             }
         }
         if (rc == 0)
-            rc = target_complete(t, new_row, err);
-        if (rc == 0)
-            rc = target_replace(t, old, new_row, err);
-        if (rc == 0 && t->plan->foreign_keys.n)
-            rc = note_update(ins, old, new_row, err);
-        if (rc == 0)
-            rc = return_rows(ins, new_row, true, err);
-        if (rc == 0 && ins->plan->role.counts)
-            x->affected++;
+            rc = replace_existing(ins, old, &key, new_row, err);
         batch_destroy(new_row);
     }
     batch_destroy(both);
@@ -339,6 +357,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
             rc = touch_rows(ins, &written, err);
         if (rc == 0 && t->plan->foreign_keys.n)
             rc = batch_list_add(x, &ins->foreign.added, &written, "INSERT", err);
+        if (rc == 0 && t->triggers)
+            rc = triggers_note(t, NULL, &written, err);
         if (rc == 0)
             rc = return_rows(ins, &written, false, err);
     }
@@ -351,16 +371,38 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
     return rc;
 }
 
+/* BEFORE ROW: *in becomes the rows that the triggers make of it, each in its place. */
+static int run_triggers(struct insert_op *ins, struct batch **in, struct err *err)
+{
+    struct exec *x = ins->op.x;
+    struct batch *given = *in, *rows = *in = batch_slice(x, given, 0, batch_count(given));
+    uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
+    bool *live = memset(arena_alloc(rows->arena, rows->n_rows), 1, rows->n_rows);
+    int rc = triggers_before(&ins->target, NULL, NULL, rows, live, err);
+    if (rc && x->env.failed_row)
+        *x->env.failed_row = batch_row(given, ins->target.failed_row);
+    batch_destroy(given);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        if (live[i])
+            sel[rows->n_sel++] = (uint16_t)i;
+    rows->sel = sel;
+    return rc;
+}
+
 /* Until all is written, or by row: until there is one to return. */
 static int run_insert(struct insert_op *ins, struct err *err)
 {
     struct exec *x = ins->op.x;
     ins->bulk = ins->plan->on_conflict == PLAN_CONFLICT_ERROR &&
                 kv_storage_is_private(x->env.txn, ins->target.indexes[0].schema);
+    bool looks = false; /* a trigger may look for the rows before its own */
+    if (ins->target.triggers && triggers_begin(&ins->target, &looks, err))
+        return err->code;
+    ins->bulk &= !ins->target.triggers;
     while (!ins->op.by_row || ins->at == ins->out.n) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows: they are taken one by one. */
-        bool single = ins->op.by_row || ins->plan->on_conflict == PLAN_CONFLICT_UPDATE;
+        bool single = looks || ins->op.by_row || ins->plan->on_conflict == PLAN_CONFLICT_UPDATE;
         uint32_t want = single ? 1 : BATCH_ROWS;
         int rc = op_next(ins->op.child[0], want, &in, err);
         if (rc)
@@ -369,13 +411,15 @@ static int run_insert(struct insert_op *ins, struct err *err)
             ins->done = true;
             break;
         }
-        bool again;
-        do { /* DO UPDATE: the row in the way may have gone before it was locked */
+        if (ins->target.triggers)
+            rc = run_triggers(ins, &in, err);
+        /* DO UPDATE: the row in the way may have gone before it was locked. */
+        for (bool again = batch_count(in) > 0; !rc && again;) {
             again = false;
             rc = task_check(x->env.task, err);
             if (!rc)
                 rc = take_batch(ins, in, &again, err);
-        } while (!rc && again);
+        }
         batch_destroy(in);
         if (rc)
             return rc;
@@ -405,6 +449,7 @@ static void close_insert(struct op *op)
     batch_list_clear(&ins->foreign.added);
     batch_list_clear(&ins->foreign.removed);
     batch_list_clear(&ins->moved);
+    triggers_close(&ins->target);
 }
 
 static const struct op_vtable insert_vtable = {next_insert, NULL, close_insert};
@@ -441,6 +486,7 @@ static int take_over(struct insert_op *ins, struct exec *before, struct err *err
         return err->code;
     struct insert_op *old = (struct insert_op *)before->root;
     ins->op.x->affected = before->affected;
+    triggers_take_over(&ins->target, &old->target);
     ins->foreign.added = old->foreign.added;
     old->foreign.added = (struct batch_list){0};
     return 0;
@@ -460,6 +506,8 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     ins->foreign.t = &ins->target;
     ins->foreign.moved = &ins->moved;
     rc = target_open(x, plan->target, &ins->target, err);
+    if (rc == 0)
+        rc = triggers_open(&ins->target, err);
     if (rc == 0)
         order_indexes(ins);
     ins->set = op_alloc(x, sizeof *ins->set * (plan->set.n + 1));

@@ -9,6 +9,7 @@
 
 #include "base/compute.h"
 #include "executor/relock.h"
+#include "executor/trigger.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
 #include "types/type/type.h"
@@ -26,6 +27,7 @@ struct modify_op {
     struct arena arena;
     uint32_t at;
     bool update, filled, done, returns;
+    bool writes_each; /* a trigger may look for the rows before its own */
 };
 
 /* A target row joined more than once is changed once. */
@@ -75,8 +77,6 @@ static int make_new_rows(struct modify_op *m, struct batch *rows, struct batch *
         if (m->set[c].exec)
             vec_flatten(&new_rows->cols[c], NULL, 0, rows->arena);
     new_rows->n_cols = t->n_row;
-    if (rc == 0)
-        rc = target_complete(t, new_rows, err);
     if (rc) {
         batch_destroy(new_rows);
         return rc;
@@ -128,6 +128,29 @@ static int note_foreign(struct modify_op *m, struct batch *old, struct batch *ne
     return batch_list_add(m->op.x, &m->foreign.added, &come, "UPDATE", err);
 }
 
+static const struct bytes_view *keys_of(const struct modify_op *m, const struct batch *rows)
+{
+    return rows->cols[m->target.n_row].data;
+}
+
+/* BEFORE ROW: both batches lose the rows that a trigger leaves out. */
+static int run_triggers(struct modify_op *m, struct batch **old, struct batch **new_rows,
+                        struct err *err)
+{
+    uint32_t n = (*old)->n_rows;
+    bool *live = memset(arena_alloc((*old)->arena, n), 1, n);
+    int rc = triggers_before(&m->target, *old, keys_of(m, *old), *new_rows, live, err);
+    if (rc || !memchr(live, 0, n))
+        return rc;
+    struct batch **both[] = {new_rows, old};
+    for (int i = *new_rows ? 0 : 1; i < 2; i++) {
+        struct batch *all = *both[i];
+        *both[i] = keep_live(m, all, live);
+        batch_destroy(all);
+    }
+    return 0;
+}
+
 /* Locks, re-checks and computes one batch; what to write is kept until all batches are through. */
 static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
 {
@@ -150,11 +173,15 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
     }
     if (m->update)
         rc = make_new_rows(m, kept, &new_rows, err);
+    if (rc == 0 && m->target.triggers)
+        rc = run_triggers(m, &kept, &new_rows, err);
+    if (rc == 0 && m->update)
+        rc = target_complete(&m->target, new_rows, err);
     if (rc == 0)
         rc = note_foreign(m, kept, new_rows, err);
-    if (rc == 0)
+    if (rc == 0 && kept->n_rows)
         rc = batch_list_add(x, &m->old_rows, kept, "UPDATE", err);
-    if (rc == 0 && m->update)
+    if (rc == 0 && kept->n_rows && m->update)
         rc = batch_list_add(x, &m->new_rows, new_rows, "UPDATE", err);
     batch_destroy(new_rows);
     batch_destroy(kept);
@@ -179,9 +206,12 @@ static int write_all(struct modify_op *m, struct err *err)
 {
     struct target *t = &m->target;
     int rc = 0;
+    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++)
+        rc = target_check_untouched(t, m->old_rows.batches[b], keys_of(m, m->old_rows.batches[b]),
+                                    m->update ? "updated" : "deleted", err);
     /* A statement in one batch frees and takes keys in any order; larger ones move keys batch by
      * batch after all deletes. */
-    if (m->update && m->old_rows.n > 1 && m->plan->key_changes)
+    if (rc == 0 && m->update && m->old_rows.n > 1 && m->plan->key_changes)
         return target_replace_all(t, &m->old_rows, &m->new_rows, err);
     for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++)
         rc = m->update ? target_replace(t, m->old_rows.batches[b], m->new_rows.batches[b], err)
@@ -190,29 +220,57 @@ static int write_all(struct modify_op *m, struct err *err)
 }
 
 /* Writes what was prepared. */
-static int finish_modify(struct modify_op *m, struct err *err)
+static int write_prepared(struct modify_op *m, struct err *err)
 {
-    batch_list_clear(&m->in);
     int rc = write_all(m, err);
-    if (rc == 0)
-        rc = writers_settle(&m->foreign, m->plan->role.shares, err);
     for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++) {
+        struct batch *old = m->old_rows.batches[b];
+        struct batch *new_rows = m->update ? m->new_rows.batches[b] : NULL;
         if (m->plan->role.counts)
-            m->op.x->affected += m->old_rows.batches[b]->n_rows;
+            m->op.x->affected += old->n_rows;
         if (m->returns && !m->op.by_row)
-            rc = add_output(m, m->old_rows.batches[b], m->update ? m->new_rows.batches[b] : NULL,
-                            err);
+            rc = add_output(m, old, new_rows, err);
+        if (rc == 0 && m->target.triggers)
+            rc = triggers_note(&m->target, old, new_rows, err);
     }
     batch_list_clear(&m->old_rows);
     batch_list_clear(&m->new_rows);
     return rc;
 }
 
+static int finish_modify(struct modify_op *m, struct err *err)
+{
+    batch_list_clear(&m->in);
+    int rc = write_prepared(m, err);
+    return rc ? rc : writers_settle(&m->foreign, m->plan->role.shares, err);
+}
+
+static int read_input(struct modify_op *m, struct err *err)
+{
+    target_watch(&m->target);
+    int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
+    return rc ? rc : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
+}
+
+static int write_each(struct modify_op *m, const struct batch *rows, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < batch_count(rows); i++) {
+        struct batch *row = batch_slice(m->op.x, rows, i, 1);
+        rc = prepare_batch(m, row, err);
+        batch_destroy(row);
+        if (rc == 0)
+            rc = write_prepared(m, err);
+    }
+    return rc;
+}
+
 static int run_modify(struct modify_op *m, struct err *err)
 {
-    int rc = batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
+    int rc = read_input(m, err);
     for (uint32_t b = 0; rc == 0 && b < m->in.n; b++)
-        rc = prepare_batch(m, m->in.batches[b], err);
+        rc = m->writes_each ? write_each(m, m->in.batches[b], err)
+                            : prepare_batch(m, m->in.batches[b], err);
     return rc ? rc : finish_modify(m, err);
 }
 
@@ -221,7 +279,7 @@ static int next_by_row(struct modify_op *m, struct batch **out, struct err *err)
 {
     struct exec *x = m->op.x;
     uint32_t at = m->at / BATCH_ROWS;
-    int rc = m->filled ? 0 : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
+    int rc = m->filled ? 0 : read_input(m, err);
     m->filled = true;
     for (; rc == 0 && !*out && at < m->in.n; at = m->at / BATCH_ROWS) {
         struct batch *rows = m->in.batches[at], *row;
@@ -233,6 +291,8 @@ static int next_by_row(struct modify_op *m, struct batch **out, struct err *err)
         if (rc == 0 && m->old_rows.n > before)
             rc = add_output(m, m->old_rows.batches[before],
                             m->update ? m->new_rows.batches[before] : NULL, err);
+        if (rc == 0 && m->writes_each)
+            rc = write_prepared(m, err);
         if (rc == 0 && m->out.n) {
             *out = m->out.batches[0];
             m->out.n = 0;
@@ -269,6 +329,7 @@ static void close_modify(struct op *op)
                            &m->out, &m->foreign.added, &m->foreign.removed};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++)
         batch_list_clear(all[i]);
+    triggers_close(&m->target);
     row_table_done(&m->touched);
     arena_done(&m->arena);
 }
@@ -292,6 +353,8 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     arena_init(&m->arena, x->env.account);
     row_table_init(&m->touched, 1, &m->arena);
     rc = target_open(x, plan->target, &m->target, err);
+    if (rc == 0)
+        rc = triggers_open(&m->target, err);
     if (rc)
         return rc;
     uint32_t n = m->target.n_row, *columns = op_alloc(x, sizeof *columns * (n + 1)),

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "types/type/array.h"
 
@@ -23,6 +24,8 @@ static const char *clause_name(enum clause c)
         [CLAUSE_FROM_FUNCTION] = "functions in FROM",
         [CLAUSE_FILTER] = "FILTER",
         [CLAUSE_GENERATED] = "column generation expressions",
+        [CLAUSE_CALL] = "CALL arguments",
+        [CLAUSE_WHEN] = "trigger WHEN conditions",
         [CLAUSE_HAVING] = "HAVING",
         [CLAUSE_WINDOW] = "window definitions",
     };
@@ -672,6 +675,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
 {
     const struct ast_func_call *call = r->call;
     const struct func_info *func = r->func;
+    const struct stored_func *stored = bind_stored_func(func);
     int rc = check_plain(b, call, err);
     if (rc)
         return rc;
@@ -688,12 +692,16 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
             return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED,
                                "set-returning functions are not allowed in %s",
                                clause_name(s->clause), err);
+        s->has_srf = true;
+        if (stored)
+            return bind_routine_call(b, stored, call, r->args, out, err);
         *out = make_expr(b, EXPR_SRF, r);
         if (strcmp(func->name, "string_to_table") == 0)
             unnest_string(b, *out);
-        s->has_srf = true;
         return 0;
     }
+    if (stored)
+        return bind_routine_call(b, stored, call, r->args, out, err);
     if (!func->kernel)
         return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported",
                            call_name(call), err);

@@ -5,6 +5,7 @@
 
 #include "base/compute.h"
 #include "base/mem.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
@@ -874,7 +875,7 @@ static int bind_node(struct binder *b, struct scope *s, const struct ast_node *n
     case AST_a_const:
         return bind_const(b, ast_to(a_const, node), out, err);
     case AST_column_ref:
-        return scope_find_column(b, s, ast_to(column_ref, node), out, err);
+        return bind_name(b, s, ast_to(column_ref, node), out, err);
     case AST_param_ref:
         return bind_param(b, ast_to(param_ref, node), out, err);
     case AST_a_expr:

@@ -4,10 +4,12 @@
 
 #include "parser/output_name.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/text.h"
+#include "types/type/user_type.h"
 
 struct join_node *bind_leaf(struct binder *b, struct rel *rel)
 {
@@ -384,14 +386,45 @@ static int check_top_level(struct binder *b, const struct ast_node *at, const st
 }
 
 /* A function in FROM reads columns of items to its left: bound as a lateral SELECT of its own. */
+/* The relation over a function's own columns, the targets of q. Where its one value, `e`, is a row,
+ * the fields stand in its place. */
+static struct rel *show_function(struct binder *b, struct query *q, struct expr *e,
+                                 const char *alias)
+{
+    struct target *fields, *own = q->targets;
+    uint32_t n = e && type_is_record(e->type) ? bind_record_fields(b, e, &fields) : 0;
+    if (n) {
+        q->targets = arena_array(b->arena, struct target, n + 1);
+        for (uint32_t i = 0; i < n; i++) {
+            const struct expr *like = fields[i].expr;
+            struct expr *field = expr_new(b->arena, EXPR_FIELD, like->type, like->typmod, 1);
+            field->args[0] = own[0].expr;
+            field->index = like->op == EXPR_FIELD ? like->index : i;
+            q->targets[i] = (struct target){.name = fields[i].name, .expr = field};
+        }
+        if (q->n_targets > 1) /* WITH ORDINALITY */
+            q->targets[n] = own[1];
+        q->n_targets += n - 1;
+    }
+    struct rel *rel = bind_new_rel(b, REL_SUBQUERY, alias);
+    rel->query = q;
+    rel->lateral = true;
+    rel->scalar = !n && q->n_targets == 1;
+    rel->n_columns = rel->n_visible = q->n_targets;
+    rel->columns = arena_array(b->arena, struct rel_column, q->n_targets + 1);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        rel->columns[i] = (struct rel_column){q->targets[i].name, q->targets[i].expr->type,
+                                              q->targets[i].expr->typmod};
+    return rel;
+}
+
 static int bind_function_rel(struct binder *b, struct scope *s, const struct ast_range_function *f,
                              struct rel **out, struct err *err)
 {
-    if (ast_count(f->functions) != 1 || ast_count(f->column_defs))
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not supported",
-                       ast_count(f->column_defs) ? "a column definition list for a function"
-                                                 : "ROWS FROM with several functions");
-    if ((*out = bind_table_function(b, f)))
+    if (ast_count(f->functions) != 1)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "a column definition list for several functions is not supported");
+    if (!f->column_defs && (*out = bind_table_function(b, f)))
         return rename_columns(b, *out, f->alias, err);
     const struct ast_range_function_item *item =
         ast_to(range_function_item, f->functions->items[0]);
@@ -404,6 +437,8 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
         rc = coerce_unknown_text(b, e, &e, err);
     if (rc == 0)
         rc = check_top_level(b, item->func, e, err);
+    if (rc == 0)
+        rc = bind_routine_columns(b, e, f->column_defs ? f->column_defs : item->column_defs, err);
     if (rc)
         return rc;
     const char *alias = f->alias ? f->alias->name : name;
@@ -421,7 +456,7 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
             (struct rel_column){.name = outs[i].name, .type = outs[i].type, .typmod = -1};
     if (!n_outs)
         fn->columns[fn->n_columns++] = (struct rel_column){
-            .name = f->alias ? alias : name, .type = e->type, .typmod = e->typmod};
+            .name = bind_value_name(b, e, alias), .type = e->type, .typmod = e->typmod};
     if (f->ordinality)
         fn->columns[fn->n_columns++] =
             (struct rel_column){.name = "ordinality", .type = TYPE_INT8, .typmod = -1};
@@ -434,14 +469,8 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
             (struct target){.name = fn->columns[i].name,
                             .expr = expr_column(b->arena, fn->number, i, fn->columns[i].type,
                                                 fn->columns[i].typmod)};
-    struct rel *rel = bind_new_rel(b, REL_SUBQUERY, alias);
-    rel->query = q;
-    rel->lateral = true;
-    rel->scalar = fn->n_columns == 1;
-    rel->n_columns = rel->n_visible = fn->n_columns;
-    rel->columns = arena_memdup(b->arena, fn->columns, fn->n_columns * sizeof *fn->columns);
-    *out = rel;
-    return rename_columns(b, rel, f->alias, err);
+    *out = show_function(b, q, n_outs ? NULL : e, alias);
+    return rename_columns(b, *out, f->alias, err);
 }
 
 /* json_each and the like: their columns are named one by one. */
@@ -731,11 +760,15 @@ static int bind_join_here(void *arg)
 int bind_from_item(struct binder *b, struct scope *s, const struct ast_node *item,
                    struct join_node **out, struct err *err)
 {
+    const struct ast_range_function *rows;
     int rc = bind_check_rels(b, err);
     if (rc)
         return rc;
     switch ((enum ast_tag)item->tag) {
     case AST_range_var:
+        rows = bind_transition_table(b, ast_to(range_var, item));
+        if (rows && !find_cte(s, ast_to(range_var, item)->name))
+            return bind_function(b, s, rows, out, err);
         return bind_range_var(b, s, ast_to(range_var, item), out, err);
     case AST_range_subselect:
         return bind_subselect(b, s, ast_to(range_subselect, item), out, err);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
@@ -103,6 +104,9 @@ uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fi
     const struct func_out *outs;
     if (!row && type_is_named_row(e->type))
         return bind_named_fields(b, e, fields);
+    uint32_t known = row ? 0 : bind_routine_fields(b, e, fields);
+    if (known)
+        return known;
     uint32_t n = row                 ? row->n_args - (row->sub != 0)
                  : e->op == EXPR_SRF ? func_outs(e->func, &outs)
                                      : 0;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "parser/output_name.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "storage/kv.h"
 #include "types/type/user_type.h"
@@ -91,7 +92,7 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
         const struct ast_res_target *item = ast_to(res_target, list->items[i]);
         int rc;
         if (is_star(item->val)) {
-            rc = scope_expand_star(b, s, ast_to(column_ref, item->val), targets, n, &cap, err);
+            rc = bind_star(b, s, ast_to(column_ref, item->val), targets, n, &cap, err);
             if (rc == 0 && bind_stores(b)) /* for bound.c */
                 ((struct ast_res_target *)item)->indirection =
                     scope_star_columns(b, s, ast_to(column_ref, item->val));

@@ -114,6 +114,8 @@ enum clause {
     CLAUSE_WINDOW,
     CLAUSE_DISTINCT_ON,
     CLAUSE_GENERATED,
+    CLAUSE_CALL,
+    CLAUSE_WHEN,
 };
 
 struct scope {
@@ -200,6 +202,11 @@ struct scope_rel *scope_find_rel(struct scope *s, const char *schema, const char
 struct expr *scope_outer(struct binder *b, struct scope *from, struct scope *owner,
                          struct expr *expr);
 
+/* bound.c: the bound text of a tree that `b` has bound with records_refs. table: whose columns it
+ * names, or NULL. */
+int bind_make_bound(const struct binder *b, const struct ast_node *tree,
+                    const struct cat_object *table, const char **bound, struct err *err);
+
 /* bind_type.c: see planner.h */
 
 /* coerce.c */
@@ -231,6 +238,7 @@ struct call_args {
     const char **names; /* of arguments given as name => value; NULL: none is */
     uint32_t n;
     bool variadic; /* the last is VARIADIC array */
+    bool of_procedure;
 };
 /* The function a call means. `call` becomes what it takes: coerced, in its order, complete. *func
  * NULL: a cast of the one argument to *result. For aggregates and SRFs the caller makes the node.

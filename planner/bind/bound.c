@@ -151,8 +151,8 @@ static void write_names(const struct binder *b, struct ast_node *query)
     ast_walk(query, b->arena, write_stars, b->arena);
 }
 
-static int make_bound(const struct binder *b, const struct ast_node *tree,
-                      const struct cat_object *table, const char **bound, struct err *err)
+int bind_make_bound(const struct binder *b, const struct ast_node *tree,
+                    const struct cat_object *table, const char **bound, struct err *err)
 {
     struct mark_args args = {b->opt, b->arena, table, err, 0};
     ast_walk((struct ast_node *)tree, b->arena, mark_node, &args);
@@ -194,7 +194,7 @@ int bind_default(const struct planner_options *options, const struct ast_node *e
     if (rc == 0)
         rc = coerce_assign(&b, e, cat_column_declared(column), column->typmod, column->name, tree,
                            err);
-    return rc ? rc : make_bound(&b, expr, NULL, bound, err);
+    return rc ? rc : bind_make_bound(&b, expr, NULL, bound, err);
 }
 
 static int mark_value(struct ast_node *node, void *arena)
@@ -216,7 +216,7 @@ int bind_domain_expr(const struct planner_options *options, const struct ast_nod
     if (rc)
         return rc;
     ast_walk((struct ast_node *)expr, arena, mark_value, arena);
-    return make_bound(&b, expr, NULL, bound, err);
+    return bind_make_bound(&b, expr, NULL, bound, err);
 }
 
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
@@ -252,7 +252,7 @@ int bind_table_expr(const struct planner_options *options, const struct ast_node
         return bind_error(&b, expr, err);
     }
     *tree = e;
-    return make_bound(&b, expr, table, bound, err);
+    return bind_make_bound(&b, expr, table, bound, err);
 }
 
 /* ---- views ---- */
@@ -312,5 +312,5 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
     *depends = b.depends;
     *n_depends = b.n_depends;
     write_names(&b, (struct ast_node *)query);
-    return make_bound(&b, query, NULL, bound, err);
+    return bind_make_bound(&b, query, NULL, bound, err);
 }

@@ -5,8 +5,18 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/resolve_int.h"
 #include "types/type/array.h"
+
+static uint32_t inputs_of(const struct func_info *f, const struct func_in **in)
+{
+    const struct stored_func *stored = bind_stored_func(f);
+    if (!stored)
+        return func_ins(f->oid, in);
+    *in = stored->ins;
+    return f->n_args;
+}
 
 /* The parameters that `call`'s arguments go to; false: f has no such names, or no default for one
  * that is left out. */
@@ -15,7 +25,7 @@ static bool match_names(struct binder *b, const struct func_info *f, const struc
 {
     const struct func_in *in;
     bool given[ARGS_MAX] = {false};
-    uint32_t n = func_ins(f->oid, &in);
+    uint32_t n = inputs_of(f, &in);
     if (n != f->n_args || call->n > n || n > ARGS_MAX)
         return false;
     uint8_t *places = arena_array(b->arena, uint8_t, call->n + 1);
@@ -39,6 +49,11 @@ static bool match_names(struct binder *b, const struct func_info *f, const struc
     return true;
 }
 
+static uint32_t schema_of(const struct func_info *f)
+{
+    return bind_stored_func(f) ? bind_stored_func(f)->object->namespace_oid : OID_PG_CATALOG;
+}
+
 static void add_func(struct binder *b, struct choice *choice, const struct func_info *f,
                      const struct call_args *call)
 {
@@ -59,12 +74,17 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         return;
     }
     c.n_defaults = f->n_args > call->n ? f->n_args - call->n : 0;
+    for (uint32_t i = 0; bind_stored_func(f) && i < choice->n; i++)
+        if (schema_of(choice->items[i].func) != schema_of(f) &&
+            memcmp(choice->items[i].types, c.types, call->n * sizeof *c.types) == 0)
+            return; /* hidden by one that is earlier on the path */
     choice->items[choice->n++] = c;
 }
 
 static int report_no_func(struct binder *b, const char *name, const struct call_args *call,
-                          bool ambiguous, const struct ast_node *at, struct err *err)
+                          uint32_t found, const struct ast_node *at, struct err *err)
 {
+    bool ambiguous = found > 1; /* one: it is of the other kind */
     struct buf text;
     buf_init(&text);
     buf_printf(&text, "%s(", name);
@@ -75,16 +95,23 @@ static int report_no_func(struct binder *b, const char *name, const struct call_
         buf_put_text(&text, type_name(call->items[i]->type, b->arena));
     }
     buf_put_text(&text, ")");
+    const char *kind = call->of_procedure ? "procedure" : "function";
     if (ambiguous) {
-        err_set(err, ERR_AMBIGUOUS_FUNCTION, "function %s is not unique", buf_text(&text));
-        err_hint(err, "Could not choose a best candidate function. You might need to add explicit "
-                      "type casts.");
+        err_set(err, ERR_AMBIGUOUS_FUNCTION, "%s %s is not unique", kind, buf_text(&text));
+        err_hint(err,
+                 "Could not choose a best candidate %s. You might need to add explicit type casts.",
+                 kind);
+    } else if (found) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "%s is %sa procedure", buf_text(&text),
+                call->of_procedure ? "not " : "");
+        err_hint(err, call->of_procedure ? "To call a function, use SELECT."
+                                         : "To call a procedure, use CALL.");
     } else {
-        err_set(err, ERR_UNDEFINED_FUNCTION, "function %s does not exist", buf_text(&text));
-        err_hint(
-            err,
-            "No function matches the given name and argument types. You might need to add explicit "
-            "type casts.");
+        err_set(err, ERR_UNDEFINED_FUNCTION, "%s %s does not exist", kind, buf_text(&text));
+        err_hint(err,
+                 "No %s matches the given name and argument types. You might need to add explicit "
+                 "type casts.",
+                 kind);
     }
     buf_done(&text);
     return bind_error(b, at, err);
@@ -162,6 +189,16 @@ static void gather_variadic(struct binder *b, const struct func_info *f, struct 
     call->n = f->n_args;
 }
 
+static int bind_default_argument(struct binder *b, const struct ast_node *tree, struct expr **out,
+                                 struct err *err)
+{
+    struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
+    b->view_depth++; /* it is no part of the statement's text */
+    int rc = bind_expr(b, &s, tree, out, err);
+    b->view_depth--;
+    return rc;
+}
+
 /* Puts the arguments in the parameters' order and adds the defaults of those left out. */
 static int arrange(struct binder *b, const struct candidate *c, struct call_args *call,
                    struct err *err)
@@ -170,7 +207,7 @@ static int arrange(struct binder *b, const struct candidate *c, struct call_args
     if (c->expanded || (call->n == f->n_args && !c->places))
         return 0;
     const struct func_in *in;
-    uint32_t n = func_ins(f->oid, &in);
+    uint32_t n = inputs_of(f, &in);
     if (n != f->n_args)
         return err_set(err, ERR_INTERNAL_ERROR, "defaults of function %s are not known", f->name);
     struct expr **full = arena_array(b->arena, struct expr *, n);
@@ -183,7 +220,7 @@ static int arrange(struct binder *b, const struct candidate *c, struct call_args
             continue;
         rc = parse_expression(in[i].value, strlen(in[i].value), b->arena, &tree, err);
         if (rc == 0)
-            rc = bind_expr(b, NULL, tree, &full[i], err);
+            rc = bind_default_argument(b, tree, &full[i], err);
         if (rc == 0)
             rc = coerce_to(b, full[i], f->args[i], -1, COERCE_IMPLICIT, &full[i], err);
     }
@@ -231,7 +268,7 @@ static int check_names(struct binder *b, const struct call_args *call, const str
 }
 
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
-static int choose(struct binder *b, const char *text, bool foreign, const char *full,
+static int choose(struct binder *b, const char *text, const char *schema, const char *full,
                   const struct call_args *call, const struct ast_node *at, struct candidate *chosen,
                   uint32_t *result, struct err *err)
 {
@@ -240,15 +277,21 @@ static int choose(struct binder *b, const char *text, bool foreign, const char *
         types[i] = call->items[i]->type;
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
+    bool foreign = schema && strcmp(schema, "pg_catalog") != 0;
     uint32_t first, count = foreign ? 0 : func_find(text, strlen(text), &first);
     for (uint32_t i = 0; i < count; i++)
         add_func(b, choice, func_by_name(first + i), call);
+    for (const struct stored_func *f = bind_find_routines(b, schema, text); f; f = f->next, count++)
+        add_func(b, choice, &f->info, call);
     *chosen = (struct candidate){0};
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct candidate *c = &choice->items[i];
-        if (memcmp(c->types, types, call->n * sizeof *types) == 0 &&
-            (!chosen->func || chosen->expanded))
+        if (memcmp(c->types, types, call->n * sizeof *types) != 0)
+            continue;
+        if (!chosen->func || chosen->expanded)
             *chosen = *c;
+        else if (!c->expanded && bind_stored_func(c->func)) /* f(a) and f(a, b DEFAULT ...) */
+            return report_no_func(b, full, call, 2, at, err);
     }
     if (chosen->func || (!foreign && is_cast_call(text, call, result)))
         return 0;
@@ -265,7 +308,7 @@ static int choose(struct binder *b, const char *text, bool foreign, const char *
         return bind_error(b, at, err);
     }
     if (choice->n != 1)
-        return report_no_func(b, full, call, choice->n > 1, at, err);
+        return report_no_func(b, full, call, choice->n, at, err);
     *chosen = choice->items[0];
     return 0;
 }
@@ -277,7 +320,6 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     uint32_t parts = ast_count(name);
     const char *text = ast_string_at(name, parts - 1);
     const char *schema = parts > 1 ? ast_string_at(name, parts - 2) : NULL;
-    bool foreign = schema && strcmp(schema, "pg_catalog") != 0;
     if (call->n > ARGS_MAX) {
         err_set(err, ERR_TOO_MANY_ARGUMENTS, "cannot pass more than %d arguments to a function",
                 ARGS_MAX);
@@ -287,7 +329,9 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     struct candidate chosen;
     int rc = check_names(b, call, at, err);
     if (rc == 0)
-        rc = choose(b, text, foreign, full, call, at, &chosen, result, err);
+        rc = choose(b, text, schema, full, call, at, &chosen, result, err);
+    if (rc == 0 && (chosen.func && chosen.func->kind == 'p') != call->of_procedure)
+        rc = report_no_func(b, full, call, 1, at, err);
     *func = rc ? NULL : chosen.func;
     if (rc || !*func)
         return rc;

@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/view_names.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
@@ -276,6 +277,19 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
     buf_done(&text);
 }
 
+static void name_routine(struct unmark_args *a, struct ast_func_call *call)
+{
+    const char *mark = ast_string_at(call->name, 0);
+    const struct cat_object *obj =
+        mark[0] == 1 ? catalog_view_object(a->view, (uint32_t)strtoul(mark + 1, NULL, 10)) : NULL;
+    if (obj && obj->function)
+        call->name = ast_name_list(a->arena,
+                                   routine_is_visible(a->view, obj)
+                                       ? NULL
+                                       : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                   arena_strdup(a->arena, obj->name));
+}
+
 static int unmark_node(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
@@ -283,17 +297,21 @@ static int unmark_node(struct ast_node *node, void *arg)
         show_literal(a, ast_to(type_cast, node));
     if (ast_is(type_name, node))
         name_type(a, ast_to(type_name, node));
+    if (ast_is(func_call, node))
+        name_routine(a, ast_to(func_call, node));
     if (ast_is(select_stmt, node))
         expand_stars(a, ast_to(select_stmt, node));
     if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
         name_table(a, ast_to(range_var, node));
     if (ast_is(column_ref, node) && a->table) {
         struct ast_column_ref *ref = ast_to(column_ref, node);
+        uint32_t last = ref->fields->count - 1; /* a trigger's has OLD or NEW before it */
         const char *name =
-            ast_is(string, ref->fields->items[0]) ? ast_string_at(ref->fields, 0) : "";
+            ast_is(string, ref->fields->items[last]) ? ast_string_at(ref->fields, last) : "";
         if (name[0] == 1 && name[1] == 'c') {
             const struct cat_column *c = cat_column_at(a->table->relation, atoi(name + 2));
-            ref->fields = ast_name_list(a->arena, NULL, c ? c->name : "?");
+            ref->fields = ast_name_list(a->arena, last ? ast_string_at(ref->fields, 0) : NULL,
+                                        c ? c->name : "?");
         }
     }
     if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type)) {

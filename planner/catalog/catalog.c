@@ -131,7 +131,7 @@ struct overlay_change {
 
 struct catalog_overlay {
     uint32_t n, capacity;
-    uint64_t next_number;
+    uint64_t next_number, stamp;
     struct overlay_change *changes; /* in the order made */
     struct trie index;              /* the changed objects as they are now */
 };
@@ -153,6 +153,11 @@ void catalog_overlay_destroy(struct catalog_overlay *o)
     trie_done(&o->index);
     free(o->changes);
     free(o);
+}
+
+uint64_t catalog_overlay_stamp(const struct catalog_overlay *o)
+{
+    return o ? o->stamp : 0;
 }
 
 bool catalog_overlay_empty(const struct catalog_overlay *o)
@@ -179,6 +184,7 @@ void catalog_overlay_put(struct catalog_overlay *o, uint32_t oid, struct cat_obj
         o->capacity = o->capacity ? o->capacity * 2 : 8;
         o->changes = mem_resize(o->changes, o->capacity * sizeof *o->changes);
     }
+    o->stamp++;
     o->changes[o->n++] = (struct overlay_change){seq, trie_share(&o->index)};
     const struct cat_object *old = find_by(&o->index, CATALOG_CHANGED, oid);
     if (old)
@@ -194,6 +200,7 @@ void catalog_overlay_put(struct catalog_overlay *o, uint32_t oid, struct cat_obj
 void catalog_overlay_rollback(struct catalog_overlay *o, uint32_t seq)
 {
     while (o->n && o->changes[o->n - 1].seq >= seq) {
+        o->stamp++;
         trie_done(&o->index);
         o->index = o->changes[--o->n].before;
     }

@@ -151,6 +151,7 @@ struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
     bool system;
     bool unpopulated;  /* a materialized view WITH NO DATA */
+    bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
     bool hidden_rowid; /* no primary key: keyed by a row id no one sees (column id CATALOG_ROWID) */
     uint32_t n_columns;
     struct cat_column *columns;
@@ -185,6 +186,8 @@ struct cat_role {
 };
 
 struct cat_type;
+struct cat_function;
+struct cat_trigger;
 
 struct cat_object {
     uint32_t oid, db_oid, class_oid, namespace_oid, owner;
@@ -203,6 +206,8 @@ struct cat_object {
     struct cat_relation *relation; /* CLASS_RELATION */
     struct cat_role *role;         /* CLASS_ROLE */
     struct cat_type *type;         /* CLASS_TYPE */
+    struct cat_function *function; /* CLASS_PROC (routine.h) */
+    struct cat_trigger *trigger;   /* CLASS_TRIGGER */
     struct arena *arena;           /* owns it all */
     int32_t refs;                  /* atomic */
 };
@@ -261,6 +266,8 @@ struct catalog_overlay;
 struct catalog_overlay *catalog_overlay_create(void);
 void catalog_overlay_destroy(struct catalog_overlay *o);
 bool catalog_overlay_empty(const struct catalog_overlay *o);
+/* Another number after every change and every rollback of one; 0 for NULL. */
+uint64_t catalog_overlay_stamp(const struct catalog_overlay *o);
 /* Takes the caller's reference. object NULL = dropped. seq: kv sequence the change was made at. */
 void catalog_overlay_put(struct catalog_overlay *o, uint32_t oid, struct cat_object *take_object,
                          uint32_t seq);

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/descriptor.pb-c.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/routine_codec.h"
 #include "planner/stat/stat.h"
 
 typedef Cairn__CatColumn pb_column;
@@ -286,6 +287,7 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->referenced_by = r->referenced_by;
     out->hidden_rowid = r->hidden_rowid;
     out->unpopulated = r->unpopulated;
+    out->keys_disabled = r->keys_disabled;
     if (r->statistics) {
         struct buf bytes = {0};
         stat_encode(r->statistics, &bytes);
@@ -321,6 +323,7 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->kind = r->kind[0];
     rel->hidden_rowid = r->hidden_rowid;
     rel->unpopulated = r->unpopulated;
+    rel->keys_disabled = r->keys_disabled;
     rel->n_columns = (uint32_t)r->n_columns;
     rel->columns = arena_array(arena, struct cat_column, r->n_columns);
     for (size_t i = 0; i < r->n_columns; i++)
@@ -456,6 +459,7 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
         pb.body_case = CAIRN__CAT_OBJECT__BODY_ROLE;
         pb.role = &role;
     }
+    routine_body_out(obj, &scratch, &pb);
     size_t size = cairn__cat_object__get_packed_size(&pb);
     cairn__cat_object__pack(&pb, buf_extend(out, size));
     arena_done(&scratch);
@@ -475,6 +479,8 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     obj->column_comments = arena_array(arena, const char *, pb->n_column_comments);
     for (size_t i = 0; i < pb->n_column_comments; i++)
         obj->column_comments[i] = arena_strdup(arena, pb->column_comments[i]);
+    if (routine_body_in(pb, obj, err))
+        return ERR_DATA_CORRUPTED;
     if (pb->body_case == CAIRN__CAT_OBJECT__BODY_ROLE) {
         obj->role = arena_new(arena, struct cat_role);
         obj->role->superuser = pb->role->superuser;

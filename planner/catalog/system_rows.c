@@ -200,6 +200,7 @@ static const struct {
     {2601, make_pg_am},
     {2602, make_pg_amop},
     {2603, make_pg_amproc},
+    {2620, make_pg_trigger},
     {2604, make_pg_attrdef},
     {2605, make_pg_cast},
     {2606, make_pg_constraint},

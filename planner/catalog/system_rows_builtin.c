@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/agg.h"
 #include "types/func/func.h"
@@ -10,7 +11,7 @@
 #include "types/type/range.h"
 #include "types/type/type.h"
 
-enum { LANGUAGE_INTERNAL = 12, LANGUAGE_PLPGSQL = 15, AM_HASH = 405 };
+enum { LANGUAGE_INTERNAL = 12, AM_HASH = 405 };
 
 static void add_proc(struct system_rows *rows, const struct func_info *f)
 {
@@ -44,7 +45,9 @@ void make_pg_proc(struct system_rows *rows)
     uint32_t n;
     const struct func_info *f = func_table(&n);
     for (uint32_t i = 0; i < n; i++)
-        add_proc(rows, &f[i]);
+        if (!routine_is_caller(f[i].oid))
+            add_proc(rows, &f[i]);
+    add_stored_procs(rows);
 }
 
 void make_pg_operator(struct system_rows *rows)

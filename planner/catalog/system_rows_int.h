@@ -31,6 +31,9 @@ typedef void system_rows_maker(struct system_rows *rows);
 system_rows_maker make_pg_class, make_pg_attribute, make_pg_index, make_pg_constraint,
     make_pg_attrdef, make_pg_sequence, make_pg_depend, make_pg_description, make_pg_shdescription,
     make_pg_rewrite;
+/* system_rows_routine.c */
+void add_stored_procs(struct system_rows *rows);
+void make_pg_trigger(struct system_rows *rows);
 /* system_rows_view.c */
 system_rows_maker make_pg_views, make_pg_tables, make_pg_indexes, make_pg_roles, make_pg_user,
     make_pg_authid, make_pg_database, make_pg_namespace, make_pg_stat_all_tables,

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/func.h"
@@ -129,7 +130,10 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);
     system_row_int(rows, "relchecks", count_checks(r));
     system_row_bool(rows, "relhasrules", kind == 'v');
-    system_row_bool(rows, "relhastriggers", has_foreign_keys(r));
+    const struct cat_object **triggers;
+    system_row_bool(rows, "relhastriggers",
+                    has_foreign_keys(r) ||
+                        cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", true);
     system_row_char(rows, "relreplident", kind == 'r' && !r->system ? 'd' : 'n');
     if (r->n_options)

@@ -2,6 +2,7 @@
  * objects (databases, schemas, roles). */
 #include <string.h>
 
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
 
@@ -45,7 +46,10 @@ void make_pg_tables(struct system_rows *rows)
         system_row_text(rows, "tableowner", name_of(rows, obj->owner));
         system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
         system_row_bool(rows, "hasrules", false);
-        system_row_bool(rows, "hastriggers", obj->relation->n_referenced_by > 0);
+        const struct cat_object **triggers;
+        system_row_bool(rows, "hastriggers",
+                        obj->relation->n_referenced_by > 0 ||
+                            cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
         system_row_bool(rows, "rowsecurity", false);
     }
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/catalog/routine.h"
 #include "planner/opt/access_int.h"
 #include "planner/opt/emit_index.h"
 
@@ -95,6 +96,14 @@ static void print_func(struct planner *p, const struct expr *e, struct buf *out)
         return;
     }
     const struct func_info *f = func_info(e->func);
+    struct routine_call call;
+    if (routine_call_of(e, p->arena, &call)) { /* without what tells the caller which it is */
+        struct expr *shown = expr_clone(p->arena, e->op == EXPR_SRF ? e->args[0] : e);
+        shown->args++;
+        shown->n_args--;
+        e = shown;
+        f = arena_memdup(p->arena, &(struct func_info){.name = call.name}, sizeof *f);
+    }
     buf_printf(out, "%s(%s", f ? f->name : "?",
                e->agg && e->agg->star       ? "*"
                : e->agg && e->agg->distinct ? "DISTINCT "
@@ -384,6 +393,13 @@ static const char *plain_title(const struct pnode *n)
     }
 }
 
+static const char *function_name(struct planner *p, const struct rel *rel)
+{
+    struct routine_call call;
+    bool stored = rel->n_args && routine_call_of(rel->args[0], p->arena, &call) && call.returns_set;
+    return stored ? call.name : func_info(rel->func)->name;
+}
+
 void describe_node(struct planner *p, const struct pnode *n, struct buf *title, struct buf *details)
 {
     switch (n->kind) {
@@ -403,7 +419,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         buf_printf(title, "Catalog Scan on %s", n->rel->object->name);
         break;
     case PLAN_OP_FUNCTION_SCAN:
-        buf_printf(title, "Function Scan on %s", func_info(n->rel->func)->name);
+        buf_printf(title, "Function Scan on %s", function_name(p, n->rel));
         break;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);

@@ -5,6 +5,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/emit_index.h"
+#include "planner/opt/emit_trigger.h"
 
 static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
 {
@@ -256,8 +257,11 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
         rc = emit_generated(p, rel, row, &t.generated, err);
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_checks(p, rel, row, &t.checks, err);
+    if (rc == 0 && !obj->relation->keys_disabled)
+        rc = emit_foreign_keys(p, obj, command, emit_columns_set(p, obj, set), &t.foreign_keys,
+                               err);
     if (rc == 0)
-        rc = emit_foreign_keys(p, obj, command, set, &t.foreign_keys, err);
+        rc = emit_triggers(p, obj, command, set, &t.triggers, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);
     return rc;

@@ -71,6 +71,15 @@ struct plan_foreign_key {
     struct plan_list other_typmods;
 };
 
+/* One of the table's triggers that the operator may fire. */
+struct plan_trigger {
+    uint32_t oid;
+    uint32_t type;   /* enum cat_trigger_type, with only those events that the operator has */
+    char enabled;    /* 'O', 'R', 'A' */
+    bool has_tables; /* REFERENCING */
+    plan_off when;   /* program over the old full row and the new one; 0 = always */
+};
+
 struct plan_target {
     uint32_t table_oid;
     plan_off schema_name, table_name;
@@ -83,6 +92,7 @@ struct plan_target {
     struct plan_list foreign_keys; /* offsets of struct plan_foreign_key */
     bool hidden_rowid;
     struct plan_list generated; /* offsets of struct plan_generated */
+    struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
 };
 
 /* What a writing operator is to its statement. */

@@ -41,6 +41,8 @@ struct expr_host {
     int (*wait_call)(struct task *task, struct expr_host *host, enum host_func func,
                      const struct datum *args, uint32_t n_args, struct arena *arena,
                      struct datum *out, struct err *err);
+    /* The kernel of the functions through which a plan calls what a user has defined. */
+    func_kernel routine;
     uint32_t
         rows_ahead; /* during wait_call: calls of this batch still to come, this one included */
     void *ctx;      /* the implementer's */

@@ -1,0 +1,107 @@
+/* bind_alone.c: what routines compute without a plan: expressions, casts, the arguments of CALL. */
+#include "planner/bind/bind_routine.h"
+#include "planner/catalog/catalog_type.h"
+
+/* ---- expressions ---- */
+
+/* nextval('s') keeps its sequence from being dropped, which a plan sees to. */
+static bool locks_relation(const struct binder *b)
+{
+    for (uint32_t i = 0; i < b->n_depends; i++) {
+        const struct cat_object *obj = catalog_view_object(b->view, b->depends[i]);
+        if (b->locks[i] && obj && obj->relation && obj->relation->sequence)
+            return true;
+    }
+    return false;
+}
+
+static bool is_bare(const struct ast_select_stmt *select)
+{
+    struct arena scratch;
+    struct ast_select_stmt bare = {.node = select->node, .targets = select->targets};
+    arena_init(&scratch, NULL);
+    bool same = ast_count(select->targets) == 1 && ast_equal(&bare.node, &select->node, &scratch);
+    arena_done(&scratch);
+    return same;
+}
+
+int plan_expression(const struct ast_node *select, const struct planner_options *options,
+                    struct arena *arena, struct expr **out, const char **name, struct err *err)
+{
+    enum { NEEDS_PLAN = EXPR_HAS_SUBQUERY | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF };
+    struct binder b;
+    struct query *q;
+    *out = NULL;
+    if (!ast_is(select_stmt, select) || !is_bare(ast_to(select_stmt, select)))
+        return 0;
+    bind_init(&b, options, arena);
+    int rc = bind_query(&b, NULL, ast_copy(arena, select), false, &q, err);
+    if (rc || q->n_targets != 1 || (expr_traits(q->targets[0].expr) & NEEDS_PLAN) ||
+        locks_relation(&b))
+        return rc;
+    *name = q->targets[0].name;
+    return expr_fold(arena, q->targets[0].expr, options->env, false, out, err);
+}
+
+int plan_cast(uint32_t from, uint32_t to, int32_t typmod, const struct planner_options *options,
+              struct arena *arena, struct expr **out, struct err *err)
+{
+    struct binder b;
+    bind_init(&b, options, arena);
+    struct expr *e = expr_new(arena, EXPR_PARAM, from == TYPE_UNKNOWN ? TYPE_TEXT : from, -1, 0);
+    if (!plan_is_assignable(options, e->type, to)) {
+        struct expr *read =
+            expr_new(arena, EXPR_CAST_IO, catalog_type_base(b.view, to, NULL), -1, 1);
+        read->args[0] = e;
+        e = read;
+    }
+    return coerce_to(&b, e, to, typmod, COERCE_ASSIGNMENT, out, err);
+}
+
+bool plan_is_assignable(const struct planner_options *options, uint32_t from, uint32_t to)
+{
+    return coerce_possible(from, catalog_type_base(options->view, to, NULL), COERCE_ASSIGNMENT);
+}
+
+/* ---- CALL ---- */
+
+static int bind_argument(struct binder *b, const struct ast_node *arg, struct call_args *args,
+                         struct err *err)
+{
+    struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_CALL};
+    if (ast_is(named_arg, arg)) {
+        args->names[args->n] = ast_to(named_arg, arg)->name;
+        arg = ast_to(named_arg, arg)->arg;
+    }
+    if (bind_expr(b, &s, arg, &args->items[args->n], err))
+        return err->code;
+    if (!(expr_traits(args->items[args->n++]) & EXPR_HAS_SUBQUERY))
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in CALL argument");
+    return bind_error(b, arg, err);
+}
+
+int plan_call(const struct ast_func_call *call, const struct planner_options *options,
+              struct arena *arena, struct expr **out, struct err *err)
+{
+    struct binder b;
+    uint32_t n = ast_count(call->args), result;
+    const struct func_info *func;
+    struct call_args args = {.items = arena_array(arena, struct expr *, n + 1),
+                             .names = arena_array(arena, const char *, n + 1),
+                             .variadic = call->variadic,
+                             .of_procedure = true};
+    bool named = false;
+    bind_init(&b, options, arena);
+    for (uint32_t i = 0; i < n; i++) {
+        named |= ast_is(named_arg, call->args->items[i]);
+        if (bind_argument(&b, call->args->items[i], &args, err))
+            return err->code;
+    }
+    args.names = named ? args.names : NULL;
+    if (resolve_func(&b, call->name, &args, &call->node, &func, &result, err))
+        return err->code;
+    if (bug_if(!func || !bind_stored_func(func), err))
+        return err->code;
+    return bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
+}

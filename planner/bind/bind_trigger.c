@@ -1,0 +1,98 @@
+/* bind_trigger.c: the WHEN condition of a trigger, as it is written and as it is stored. */
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
+
+/* stored: columns are called by their numbers. */
+static int bind_when(struct binder *b, const struct cat_object *table, const struct ast_node *when,
+                     bool stored, struct rel *rows[2], struct expr **out, struct err *err)
+{
+    struct scope s = {.query = arena_new(b->arena, struct query)};
+    for (int i = 0; i < 2; i++) {
+        struct rel *rel = rows[i] = bind_object_rel(b, table);
+        rel->alias = i ? "new" : "old";
+        for (uint32_t c = 0; stored && c < rel->n_visible; c++)
+            rel->columns[c].name = arena_printf(b->arena, "\001c%d", rel->columns[c].attnum);
+        if (scope_add_rel(b, &s, rel, true, err))
+            return err->code;
+    }
+    return bind_bool(b, &s, when, CLAUSE_WHEN, "WHEN", out, err);
+}
+
+int bind_stored_when(struct binder *b, const struct cat_object *table, const char *bound,
+                     struct rel *rows[2], struct expr **out, struct err *err)
+{
+    struct ast_node *tree;
+    int rc = parse_expression(bound, strlen(bound), b->arena, &tree, err);
+    b->view_depth++; /* it knows neither the statement's text nor its variables */
+    if (!rc)
+        rc = bind_when(b, table, tree, true, rows, out, err);
+    b->view_depth--;
+    return rc;
+}
+
+struct check {
+    struct binder *b;
+    const struct cat_object *table;
+    uint32_t type;
+    struct rel *rows[2];
+    const char *problem;
+    int code;
+};
+
+static bool check_use(const struct expr *e, void *arg, bool *stop)
+{
+    struct check *c = arg;
+    bool column = e->op == EXPR_COLUMN, is_new = column && e->rel == c->rows[1]->number;
+    const struct cat_column *used =
+        is_new ? cat_column_at(c->table->relation, c->rows[1]->columns[e->index].attnum) : NULL;
+    c->code = e->op == EXPR_SUBQUERY ? ERR_FEATURE_NOT_SUPPORTED : ERR_INVALID_OBJECT_DEFINITION;
+    if (e->op == EXPR_SUBQUERY)
+        c->problem = "cannot use subquery in trigger WHEN condition";
+    else if (column && !(c->type & TRIGGER_ROW))
+        c->problem = "statement trigger's WHEN condition cannot reference column values";
+    else if (column && !is_new && (c->type & TRIGGER_INSERT))
+        c->problem = "INSERT trigger's WHEN condition cannot reference OLD values";
+    else if (is_new && (c->type & TRIGGER_DELETE))
+        c->problem = "DELETE trigger's WHEN condition cannot reference NEW values";
+    else if (used && used->generated_expr && (c->type & TRIGGER_BEFORE))
+        c->problem = "BEFORE trigger's WHEN condition cannot reference NEW generated columns";
+    *stop = c->problem != NULL;
+    return true;
+}
+
+static int number_column(struct ast_node *node, void *arg)
+{
+    const struct check *c = arg;
+    struct ast_column_ref *ref = ast_to(column_ref, node);
+    const struct ast_list *names = ast_is(column_ref, node) ? ref->fields : NULL;
+    struct ast_node *field = ast_count(names) == 2 ? names->items[1] : NULL;
+    const struct cat_column *column =
+        ast_is(string, field) ? cat_column_named(c->table->relation, ast_to(string, field)->text)
+                              : NULL;
+    if (column)
+        ref->fields = ast_name_list(c->b->arena, ast_string_at(names, 0),
+                                    arena_printf(c->b->arena, "\001c%d", column->attnum));
+    return 0;
+}
+
+int bind_trigger_when(const struct planner_options *options, struct ast_node *when,
+                      const struct cat_object *table, uint32_t type, struct arena *arena,
+                      const char **bound, struct err *err)
+{
+    struct binder b;
+    struct expr *e;
+    struct check check = {&b, table, type};
+    bind_init(&b, options, arena);
+    b.records_refs = true;
+    if (bind_when(&b, table, when, false, check.rows, &e, err))
+        return err->code;
+    expr_walk(e, check_use, &check);
+    if (check.problem) {
+        err_set(err, (enum err_code)check.code, "%s", check.problem);
+        return bind_error(&b, when, err);
+    }
+    ast_walk(when, arena, number_column, &check);
+    return bind_make_bound(&b, when, NULL, bound, err);
+}

@@ -1,0 +1,14 @@
+/* emit_trigger.h: the triggers that a writing operator fires. */
+#ifndef CAIRN_PLANNER_OPT_EMIT_TRIGGER_H
+#define CAIRN_PLANNER_OPT_EMIT_TRIGGER_H
+
+#include "planner/opt/opt.h"
+
+/* set: what an UPDATE or ON CONFLICT DO UPDATE assigns, by full-row position. */
+int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
+                  struct expr *const *set, struct plan_list *out, struct err *err) MUST_CHECK;
+/* `set` as it is where a BEFORE ROW trigger may change any column: none of it is NULL. */
+struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,
+                                     struct expr *const *set);
+
+#endif
