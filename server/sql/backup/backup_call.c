@@ -44,6 +44,8 @@ static void put_tables(struct call *c)
     for (size_t i = c->view.tables.entry_count; i-- > 0; task_tick(c->task, 10)) {
         const struct cat_object *table = c->view.tables.entries[i].value;
         char name[200];
+        if (ddl_restore_is_temporary(&c->view.objects, table))
+            continue;
         snprintf(name, sizeof name, "%s.%s.%s", backup_view_name(&c->view, table->db_oid),
                  backup_view_name(&c->view, table->namespace_oid), table->name);
         put_table(&c->answer, table->relation->schema, name);

@@ -2,6 +2,7 @@
 
 #include "base/row.h"
 #include "base/task.h"
+#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/physical.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
@@ -120,7 +121,8 @@ struct reading {
     struct buf key; /* key, ts, object: of the version before, which is the newer one */
     hlc_time ts;
     struct cat_object *object;
-    hlc_time from;
+    struct buf losses;       /* u32 OID of a schema, u64 when one of its tables lost values */
+    struct intmap temporary; /* OIDs of sessions' schemas, gone ones too */
 };
 
 static int take_version(struct task *task, struct backup_view *view, struct reading *r,
@@ -130,8 +132,12 @@ static int take_version(struct task *task, struct backup_view *view, struct read
     bool is_newest = key_compare(v->key, v->key_len, r->key.data, r->key.len) != 0;
     if (v->kind == HISTORY_PUT && decode_object(task, v, &obj, err))
         return err->code;
-    if (!is_newest && r->ts > r->from && has_lost_values(schema_of(obj), schema_of(r->object)))
-        r->from = r->ts;
+    if (obj && obj->class_oid == CLASS_NAMESPACE && temp_is_schema_name(obj->name))
+        intmap_put(&r->temporary, obj->oid, r);
+    if (obj && !is_newest && has_lost_values(schema_of(obj), schema_of(r->object))) {
+        buf_put_le32(&r->losses, obj->namespace_oid);
+        buf_put_le64(&r->losses, r->ts);
+    }
     cat_object_unref(r->object);
     r->object = obj;
     r->ts = v->ts;
@@ -140,14 +146,28 @@ static int take_version(struct task *task, struct backup_view *view, struct read
     return is_newest && obj ? add_object(view, obj, err) : 0;
 }
 
+/* Temporary tables are no part of a backup: what they lose makes no gap. */
+static hlc_time find_last_loss(const struct reading *r, hlc_time floor)
+{
+    hlc_time last = floor;
+    for (struct buf_reader in = buf_reader_of(r->losses.data, r->losses.len);
+         buf_reader_left(&in);) {
+        uint32_t schema = buf_take_le32(&in);
+        hlc_time ts = buf_take_le64(&in);
+        last = ts > last && !intmap_get(&r->temporary, schema) ? ts : last;
+    }
+    return last;
+}
+
 int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn *txn,
                      hlc_time floor, hlc_time ts, hlc_time *from, struct err *err)
 {
     const struct kv_schema *schema = catalog_storage_schema(CATALOG_OBJECT);
-    struct reading r = {.from = floor};
+    struct reading r = {0};
     struct buf page = {0};
     uint8_t flags = 0;
     int rc = 0;
+    intmap_init(&r.temporary);
     buf_reserve(&r.key, KEY_BYTES);
     while (!rc && !(flags & HISTORY_LAST)) {
         struct history_range range = {0, floor, ts, r.ts, r.key.data, r.key.len};
@@ -161,8 +181,10 @@ int backup_view_read(struct task *task, struct backup_view *view, struct kv_txn 
             rc = fail_malformed(err);
     }
     if (!rc)
-        *from = flags & HISTORY_COLLECTED ? ts : r.from;
+        *from = flags & HISTORY_COLLECTED ? ts : find_last_loss(&r, floor);
     cat_object_unref(r.object);
+    intmap_done(&r.temporary);
+    buf_done(&r.losses);
     buf_done(&r.key);
     buf_done(&page);
     return rc;

@@ -5,7 +5,9 @@
 #include "base/history.h"
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/ddl_restore_uses.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_schema.h"
 
@@ -75,6 +77,36 @@ static int check_name(struct ddl_restore *r, struct err *err)
     return err_hint(err, "Give the restored table another name with --as.");
 }
 
+/* Columns, NOT NULL, keys and indexes stay. A domain is checks and a default: its base type
+ * stays. */
+static void cut_ties(struct cat_object *table)
+{
+    struct cat_relation *rel = table->relation;
+    uint32_t kept = 0;
+    for (struct cat_column *c = rel->columns; c < rel->columns + rel->n_columns; c++) {
+        c->default_expr = c->generated_expr = NULL;
+        c->has_default = false;
+        c->identity = 0;
+        c->sequence_oid = c->domain_oid = 0;
+    }
+    for (uint32_t i = 0; i < rel->n_constraints; i++)
+        if (rel->constraints[i].kind != 'c' && rel->constraints[i].kind != 'f')
+            rel->constraints[kept++] = rel->constraints[i];
+    rel->n_constraints = kept;
+    rel->n_referenced_by = rel->n_depends = table->n_column_comments = 0;
+    table->comment = rel->view_query = NULL;
+    rel->unpopulated = false;
+}
+
+static int check_table(struct ddl_restore *r, struct err *err)
+{
+    struct cat_object *table = cat_object_copy(r->wish.table);
+    cut_ties(table);
+    int rc = ddl_restore_check_uses(&r->d, r->wish.objects, table, err);
+    cat_object_unref(table);
+    return rc ? rc : check_name(r, err);
+}
+
 int ddl_restore_open(struct task *task, struct session *s, const struct ddl_restore_wish *wish,
                      struct ddl_restore **out, struct err *err)
 {
@@ -92,7 +124,7 @@ int ddl_restore_open(struct task *task, struct session *s, const struct ddl_rest
     s->txn.ran_statement = true;
     int rc = ddl_begin(&r->d, err);
     if (!rc)
-        rc = wish->table ? check_name(r, err) : check_unused(r, NULL, err);
+        rc = wish->table ? check_table(r, err) : check_unused(r, NULL, err);
     if (rc)
         ddl_restore_close(r);
     else
@@ -116,6 +148,12 @@ static void add_target(struct ddl_restore *r, storage_id id, const struct cat_ob
     intmap_put(&r->targets, id, t);
 }
 
+bool ddl_restore_is_temporary(const struct intmap *objects, const struct cat_object *obj)
+{
+    const struct cat_object *schema = intmap_get(objects, obj->namespace_oid);
+    return schema && temp_is_schema_name(schema->name);
+}
+
 static int put_object(struct ddl_restore *r, struct cat_object *take_obj, struct err *err)
 {
     task_tick(r->d.task, TICK_OBJECT);
@@ -125,7 +163,8 @@ static int put_object(struct ddl_restore *r, struct cat_object *take_obj, struct
             cat_object_unref(take_obj);
             return err->code;
         }
-        add_target(r, id, take_obj);
+        if (r->wish.table || !ddl_restore_is_temporary(r->wish.objects, take_obj))
+            add_target(r, id, take_obj);
     }
     return ddl_put(&r->d, NULL, take_obj, err);
 }
@@ -152,32 +191,16 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
     return rc;
 }
 
-/* Columns, NOT NULL, keys and indexes stay. */
-static void cut_ties(struct cat_object *table)
-{
-    struct cat_relation *rel = table->relation;
-    uint32_t kept = 0;
-    for (struct cat_column *c = rel->columns; c < rel->columns + rel->n_columns; c++) {
-        c->default_expr = c->generated_expr = NULL;
-        c->has_default = false;
-        c->identity = 0;
-        c->sequence_oid = 0;
-    }
-    for (uint32_t i = 0; i < rel->n_constraints; i++)
-        if (rel->constraints[i].kind == 'p' || rel->constraints[i].kind == 'u')
-            rel->constraints[kept++] = rel->constraints[i];
-    rel->n_constraints = kept;
-    rel->n_referenced_by = rel->n_depends = table->n_column_comments = 0;
-    table->comment = NULL;
-}
-
 /* A new OID and name for an index and its constraint. A constraint without a name has not had its
  * turn: its OID is still the backup's, which a new one may equal. */
 static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
                        struct err *err)
 {
     struct cat_relation *rel = table->relation;
-    const char *label = x->primary ? "pkey" : x->constraint_oid ? "key" : "idx";
+    const char *label = x->primary           ? "pkey"
+                        : !x->constraint_oid ? "idx"
+                        : x->unique          ? "key"
+                                             : "excl";
     x->name = arena_strdup(table->arena, ddl_name_index(d, table, x, label));
     int rc = ddl_oid(d, &x->oid, err);
     for (uint32_t i = 0; !rc && i < rel->n_constraints; i++) {

@@ -34,4 +34,7 @@ int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err) MUS
 /* Fails unless every storage has had its turn. */
 int ddl_restore_check_whole(const struct ddl_restore *r, struct err *err) MUST_CHECK;
 
+/* Does it lie in a session's schema? Such a table is restored without rows, and then swept away. */
+bool ddl_restore_is_temporary(const struct intmap *objects, const struct cat_object *obj);
+
 #endif

@@ -1,0 +1,61 @@
+#!/bin/sh
+# A backup carries types, routines, triggers and every kind of index, and leaves temporary tables out.
+. "$(dirname "$0")/common.sh"
+HERE=$(dirname "$0")/backups
+NODES=1 start_cluster "$1"
+BAK=$DIR/backup
+q() { sql "$(node_url 1)" -c "$1" 2>&1; }
+look() {
+    sql "$(node_url 1)" -f "$HERE/objects_look.sql" 2>&1
+    pg_dump "$(node_url 1)" 2>&1 | grep -v 'restrict '
+}
+has_lines() { [ "$(wc -l <"$DIR/rounds")" -ge "$1" ]; }
+await_round() { eventually has_lines $(($(wc -l <"$DIR/rounds") + 2)); }
+has_temporary() { [ "$(q "SELECT count(*) FROM pg_class WHERE relname = 'scratch'")" = "$1" ]; }
+new_cluster() {
+    stop_cluster
+    rm -rf "$DIR/nodes"
+    NODES=$1 start_cluster "$BUILD"
+}
+
+sql "$(node_url 1)" -f "$HERE/objects.sql" >/dev/null || exit 1
+look >"$DIR/before"
+
+# Temporary tables come and go under an archive, and one stays.
+mkfifo "$DIR/session"
+sql "$(node_url 1)" <"$DIR/session" &
+exec 3>"$DIR/session"
+echo 'CREATE TEMP TABLE scratch AS SELECT generate_series(1, 1000) i;' >&3
+eventually has_temporary 1
+: >"$DIR/rounds"
+"$BUILD/cairnctl" backup archive "$BAK" --every 0.05 --pace 100 --json --url "$(node_http 1)" >>"$DIR/rounds" 3>&- &
+archive=$!
+STARTED="$STARTED $archive"
+await_round
+kill -STOP "$archive"
+q 'CREATE TEMP TABLE brief AS SELECT 1 AS a'
+q 'CREATE TEMP TABLE briefer (a int); TRUNCATE briefer'
+kill -CONT "$archive"
+await_round
+kill -TERM "$archive"
+wait "$archive"
+exec 3>&-
+check 'no gap' 1 "$(status backup ls "$BAK" --json | grep -o '"from"' | wc -l)"
+check 'none of their rows' 0 "$(grep -c '"rows":1[0-9][0-9][0-9]' "$DIR/rounds")"
+
+q "ALTER TYPE hue ADD VALUE 'black' BEFORE 'red'"
+ends 0 'restored public.paint2' restore "$BAK" --table paint --as paint2
+check 'one table' 20 "$(q 'SELECT count(*) FROM paint p JOIN paint2 r USING (id) WHERE p::text = r::text')"
+check 'its index on an expression' 1 "$(q "INSERT INTO paint2 (id, name, hue) VALUES (21, 'PAINT 4', 'blue')" | grep -c 'duplicate key')"
+q "ALTER TYPE hue RENAME VALUE 'red' TO 'white'"
+ends 5 'it uses "hue"' restore "$BAK" --table paint --as paint3
+
+new_cluster 1
+q "CREATE TABLE paint (id int PRIMARY KEY); CREATE TYPE hue AS ENUM ('other')"
+ends 5 'is not here as it was' restore "$BAK" --table paint --as paint2
+
+new_cluster 3
+ends 0 'restored as of' restore "$BAK"
+eventually has_temporary 0
+check 'all of it' '' "$(look | diff "$DIR/before" -)"
+end_rounds
