@@ -4,6 +4,7 @@
 
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_spread.h"
 
 uint16_t ddl_shards(const struct cat_relation *r)
 {
@@ -19,6 +20,7 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
         return rc;
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
+    ddl_lay_out(d, table, *schema);
     return kv_storage_create(d->task, d->txn, *schema, rewritten, table->arena, err);
 }
 
