@@ -245,6 +245,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     if (!rc) {
         node->sql.steward = steward_create(node->rpc, node->placement, node->dir);
         steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
+        steward_set_delay(node->sql.steward, set->rebalance_delay);
         rc = ddl_node_init(&node->sql, err);
     }
     node->ddl_ready = !rc;
@@ -391,8 +392,10 @@ static void apply_settings(struct node *node)
     const struct settings *set = &node->sql.defaults->s;
     atomic_store(&node->sql.log->level, set->log_level);
     atomic_store(&node->sql.log->user_data, set->log_user_data);
-    if (node->sql.steward)
-        steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
+    if (!node->sql.steward)
+        return;
+    steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
+    steward_set_delay(node->sql.steward, set->rebalance_delay);
 }
 
 /* Into *defaults, which is replaced. */

@@ -587,8 +587,7 @@ struct store_group_config *placement_groups(const struct placement *p, struct ar
     const struct store_identity *id = &p->config.dir->identity;
     *n = 1 + id->n_data_groups;
     struct store_group_config *groups = arena_array(arena, struct store_group_config, *n);
-    uint32_t n_founders = id->roster.version ? id->roster.n_founders : id->n_nodes;
-    place_groups(n_founders, id->n_data_groups, groups);
+    store_identity_groups(id, groups);
     return groups;
 }
 

@@ -3,7 +3,7 @@
  *     order    u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce
  *              sized rpc, sql, http address | sized address dialled
  *     answer   u32 node | u8 changed | u8 done | sized text
- *              payload, to JOIN: the roster that has the node (store_dir.h)
+ *              payload, to JOIN: the roster that has the node (store_dir.h); to EXPLAIN: JSON
  *
  * Fails: PROTOCOL_VIOLATION for anything else.
  */

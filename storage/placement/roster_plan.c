@@ -144,6 +144,39 @@ static bool recount(struct store_identity *id, const struct roster_sight *sight,
             set_standing(r, going & r->aside, GONE, out));
 }
 
+static bool open_groups(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out)
+{
+    if (!id->roster.n_closed || !is_settled(id, sight))
+        return false;
+    id->roster.n_closed = 0;
+    say(out, "%u data groups take tablets", id->n_data_groups);
+    return true;
+}
+
+void roster_rebalance(struct store_identity *id, const struct balance_step *step,
+                      struct roster_outcome *out)
+{
+    struct store_roster *r = &id->roster;
+    node_set ends = node_set_of(step->from) | node_set_of(step->to);
+    assert(id->level >= STORE_SPREAD_LEVEL);
+    spell_out(id);
+    if (step->kind == BALANCE_ADD) {
+        assert(step->group == id->n_data_groups + 2);
+        r->holders[++id->n_data_groups] = r->born[r->n_added++] = step->holders;
+        r->n_closed++;
+    } else {
+        r->holders[step->group - 1] ^= ends;
+        if (step->back)
+            r->holders[step->back - 1] ^= ends;
+    }
+    assert(node_set_count(r->holders[step->group - 1]) == PLACE_REPLICAS);
+    assert(!step->back || node_set_count(r->holders[step->back - 1]) == PLACE_REPLICAS);
+    r->version++;
+    *out = (struct roster_outcome){.changed = true};
+    say(out, "%s", step->text);
+}
+
 void roster_tend(struct store_identity *id, const struct roster_sight *sight,
                  struct roster_outcome *out)
 {
@@ -152,7 +185,7 @@ void roster_tend(struct store_identity *id, const struct roster_sight *sight,
     spell_out(id);
     move_copies(id, sight, out);
     if (!out->changed && sight->has_spread && id->roster.version)
-        out->changed = recount(id, sight, out);
+        out->changed = recount(id, sight, out) || open_groups(id, sight, out);
     id->roster.version += out->changed;
 }
 
@@ -364,6 +397,8 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
     spell_out(id);
     if (order->verb == ROSTER_JOIN)
         rc = admit(id, sight, order, out, err);
+    else if (order->verb == ROSTER_EXPLAIN)
+        out->done = true;
     else if (order->verb == ROSTER_FINALIZE)
         rc = finalize(id, sight, out, err);
     else if (!out->node || out->node > id->n_nodes)

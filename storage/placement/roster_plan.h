@@ -13,10 +13,12 @@
  * 2. A copy is given up only for one on a node that answers; only an order makes them fewer.
  * 3. No step leaves a majority of those that count silent.
  * 4. Nobody is gone without an order: an operator's, or an empty store's at the same address.
+ * 5. A new group takes tablets only once a roster that has it has spread (docs/tablets.md, P3).
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_ROSTER_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_ROSTER_PLAN_H
 
+#include "storage/placement/balance.h"
 #include "storage/tablet/store_dir.h"
 
 struct roster_sight {
@@ -40,6 +42,7 @@ enum roster_verb {
     ROSTER_REPLACE,
     ROSTER_RECOMMISSION,
     ROSTER_FINALIZE, /* the level of the nodes' programs becomes the cluster's (kv_level.h) */
+    ROSTER_EXPLAIN,  /* changes nothing: how even it is (balancer.h); dry run: with the plan */
     ROSTER_VERBS_END
 };
 
@@ -66,5 +69,8 @@ int roster_obey(struct store_identity *id, const struct roster_sight *sight,
                 struct err *err) MUST_CHECK;
 void roster_tend(struct store_identity *id, const struct roster_sight *sight,
                  struct roster_outcome *out);
+/* A step of BALANCE_ADD or BALANCE_COPY, found for this roster. */
+void roster_rebalance(struct store_identity *id, const struct balance_step *step,
+                      struct roster_outcome *out);
 
 #endif

@@ -6,11 +6,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rpc.h"
+#include "storage/placement/balancer.h"
 #include "storage/placement/placement.h"
 #include "storage/placement/roster_msg.h"
+#include "storage/placement/survey.h"
 
 enum {
     TEND_MS = 100,
+    BALANCE_MS = 1000,
     /* Support that was promised has run out, and the locks of who lost it with it
      * (docs/transactions.md, S13). */
     SPREAD_MS = 1700,
@@ -26,7 +29,8 @@ struct steward {
     const struct store_dir *dir;
     struct store *_Atomic store; /* NULL: not started, or stopped */
     _Atomic uint64_t patience_ms;
-    struct task *fiber;
+    struct task *fiber, *balancing;
+    struct balancer *balancer;
     /* Counted in its own turns, so that standing still itself makes nobody look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
     mono_ns joined_at; /* when it last let a node in; 0 = never */
@@ -72,14 +76,15 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
 static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
 {
     bool finalizes = verb == ROSTER_FINALIZE; /* the steward of an older program does not know it */
-    uint32_t needed = finalizes ? RPC_LEVEL : STORE_ROSTER_LEVEL;
+    uint32_t needed = finalizes || verb == ROSTER_EXPLAIN ? RPC_LEVEL : STORE_ROSTER_LEVEL;
+    const char *what = finalizes                ? "the upgrade cannot be finalised"
+                       : verb == ROSTER_EXPLAIN ? "nothing is evened out"
+                                                : "nodes cannot join, drain or leave";
     for (uint32_t node = 0; (node = node_set_next(alive, node));) {
         if (rpc_version_of(s->rpc, node).level >= needed)
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                "%s while node %u runs an older version of Cairn",
-                finalizes ? "the upgrade cannot be finalised" : "nodes cannot join, drain or leave",
-                node);
+                "%s while node %u runs an older version of Cairn", what, node);
         return err_hint(err, "Upgrade that node first.");
     }
     return 0;
@@ -89,6 +94,19 @@ static int refuse_for_now(struct err *err)
 {
     err_set(err, ERR_CANNOT_CONNECT_NOW, "the cluster cannot decide now: group 1 has no leader");
     return err_hint(err, "A majority of its nodes must be up; cairnctl status names the others.");
+}
+
+static int propose(struct task *task, struct store *store, const struct store_identity *next,
+                   const char *reason, struct err *err)
+{
+    bool taken = false;
+    if (store_roster_propose(task, store, next, &taken, err))
+        return err->code;
+    if (!taken)
+        return refuse_for_now(err);
+    log_event(task->env->log, LOG_INFO, "roster", LOG_U64("version", next->roster.version),
+              LOG_TEXT("reason", reason));
+    return 0;
 }
 
 /* Obeys, or without an order takes the step that is due. */
@@ -104,15 +122,8 @@ static int decide(struct task *task, struct steward *s, struct store *store,
         rc = roster_obey(next, &sight, order, out, err);
     else if (!rc)
         roster_tend(next, &sight, out);
-    if (!rc && out->changed && !(order && order->dry_run)) {
-        bool taken = false;
-        rc = store_roster_propose(task, store, next, &taken, err);
-        if (!rc && !taken)
-            rc = refuse_for_now(err);
-        if (!rc)
-            log_event(task->env->log, LOG_INFO, "roster", LOG_U64("version", next->roster.version),
-                      LOG_TEXT("reason", out->text));
-    }
+    if (!rc && out->changed && !(order && order->dry_run))
+        rc = propose(task, store, next, out->text, err);
     free(next);
     return rc;
 }
@@ -132,6 +143,54 @@ static void run_steward(struct task *task, void *arg)
         if (store_leads_roster(store) && decide(task, s, store, NULL, &outcome, &err))
             log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
     }
+}
+
+/* ---- evening out ---- */
+
+static int even_out(struct task *task, struct steward *s, struct store *store, struct err *err)
+{
+    struct roster_sight sight;
+    struct balance_step step;
+    struct roster_outcome outcome;
+    balancer_survey(task, s->balancer, store);
+    if (s->dir->identity.roster.version != store_roster_version(store))
+        return 0; /* the view would be of the one before */
+    look(s, store, &sight);
+    balancer_choose(s->balancer, store, &sight, &step);
+    if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
+        balancer_advise(task, s->balancer, &step);
+    if (step.kind != BALANCE_ADD && step.kind != BALANCE_COPY)
+        return 0;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    *next = s->dir->identity;
+    roster_rebalance(next, &step, &outcome);
+    int rc = propose(task, store, next, outcome.text, err);
+    free(next);
+    return rc;
+}
+
+/* Beside the other fiber, which must not wait for surveys. */
+static void run_balancing(struct task *task, void *arg)
+{
+    struct steward *s = arg;
+    struct store *store = atomic_load(&s->store);
+    struct err err;
+    while (!task_sleep(task, BALANCE_MS * MS, &err)) {
+        if (!store_leads_roster(store))
+            balancer_forget(s->balancer);
+        else if (even_out(task, s, store, &err))
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
+    }
+}
+
+static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                     struct err *err)
+{
+    struct steward *s = ctx;
+    struct store *store = atomic_load(&s->store);
+    if (!store || !in->from)
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
+    return survey_serve(task, store, in->msg, in->msg_len, &out->msg, err);
 }
 
 /* ---- orders ---- */
@@ -162,6 +221,11 @@ static void obey(struct task *task, void *arg)
         o->rc = decide(task, s, store, &o->order, &outcome, o->err);
     if (o->rc)
         return;
+    if (o->order.verb == ROSTER_EXPLAIN) {
+        struct roster_sight sight;
+        look(s, store, &sight);
+        balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
+    }
     roster_outcome_put(&o->out->msg, &outcome);
     if (o->order.verb != ROSTER_JOIN)
         return;
@@ -219,8 +283,9 @@ static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struc
     return 0;
 }
 
-int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
-                  struct roster_outcome *out, struct err *err)
+/* payload: may be NULL. */
+static int give_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                      struct roster_outcome *out, struct buf *payload, struct err *err)
 {
     struct buf msg = {0};
     struct rpc_reply reply = {0};
@@ -230,8 +295,23 @@ int steward_order(struct task *task, struct steward *steward, const struct roste
     if (rc)
         return rc;
     rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);
+    if (payload)
+        buf_put(payload, reply.payload, reply.payload_len);
     rpc_reply_done(&reply);
     return rc;
+}
+
+int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                  struct roster_outcome *out, struct err *err)
+{
+    return give_order(task, steward, order, out, NULL, err);
+}
+
+int steward_explain(struct task *task, struct steward *steward, bool plans,
+                    struct roster_outcome *out, struct buf *members, struct err *err)
+{
+    struct roster_order order = {.verb = ROSTER_EXPLAIN, .dry_run = plans};
+    return give_order(task, steward, &order, out, members, err);
 }
 
 /* ---- life ---- */
@@ -243,7 +323,9 @@ struct steward *steward_create(struct rpc *rpc, struct placement *placement,
     s->rpc = rpc;
     s->placement = placement;
     s->dir = dir;
+    s->balancer = balancer_create(rpc, dir);
     rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_order, s);
+    rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_survey, s);
     return s;
 }
 
@@ -252,6 +334,8 @@ void steward_start(struct task *task, struct steward *steward, struct store *sto
     atomic_store(&steward->store, store);
     steward->fiber =
         task_spawn_joinable(task_core(task), TASK_TXN, "steward", run_steward, steward);
+    steward->balancing =
+        task_spawn_joinable(task_core(task), TASK_TXN, "balancer", run_balancing, steward);
 }
 
 void steward_set_patience(struct steward *steward, uint64_t patience_ms)
@@ -259,16 +343,30 @@ void steward_set_patience(struct steward *steward, uint64_t patience_ms)
     atomic_store(&steward->patience_ms, patience_ms);
 }
 
+void steward_set_delay(struct steward *steward, int64_t delay_ms)
+{
+    balancer_set_delay(steward->balancer, delay_ms);
+}
+
+bool steward_is_at_rest(const struct steward *steward)
+{
+    return balancer_is_at_rest(steward->balancer);
+}
+
 void steward_stop(struct task *task, struct steward *steward)
 {
     if (!steward->fiber)
         return;
     task_cancel(steward->fiber, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_cancel(steward->balancing, ERR_ADMIN_SHUTDOWN, "the node is stopping");
     task_join(task, steward->fiber);
+    task_join(task, steward->balancing);
     atomic_store(&steward->store, NULL);
 }
 
 void steward_destroy(struct steward *steward)
 {
+    if (steward)
+        balancer_destroy(steward->balancer);
     free(steward);
 }

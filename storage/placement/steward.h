@@ -7,9 +7,10 @@
  *
  * Every node has one; it acts while the node leads. It keeps nothing but clocks, which start anew
  * with each leadership, so the next one goes on from the roster; two at once only refuse each
- * other. Each decision is a line `roster` in its log, with the reason.
+ * other. Where nothing is more urgent it evens out (balancer.h). Each decision is a line
+ * `roster` in its log, with the reason.
  *
- * On core 0, but for steward_order and steward_set_patience.
+ * On core 0, but for steward_order, steward_explain and the settings.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_STEWARD_H
 #define CAIRN_STORAGE_PLACEMENT_STEWARD_H
@@ -27,10 +28,17 @@ struct steward *steward_create(struct rpc *rpc, struct placement *placement,
 void steward_start(struct task *task, struct steward *steward, struct store *store);
 /* A node that is silent for so long counts as dead; 0 = never. */
 void steward_set_patience(struct steward *steward, uint64_t patience_ms);
+/* rebalance_delay; negative: nothing is evened out. */
+void steward_set_delay(struct steward *steward, int64_t delay_ms);
+/* It acts, and no groups or copies are about to come or move. */
+bool steward_is_at_rest(const struct steward *steward);
 /* Finds the one that acts. Fails as roster_obey does, with 55000 while a node runs an older
  * version, and with 57P03 when none was found for seconds: the order may count all the same. */
 int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
                   struct roster_outcome *out, struct err *err) MUST_CHECK;
+/* balancer_explain there; fails likewise. */
+int steward_explain(struct task *task, struct steward *steward, bool plans,
+                    struct roster_outcome *out, struct buf *members, struct err *err) MUST_CHECK;
 void steward_stop(struct task *task, struct steward *steward); /* before store_leave */
 void steward_destroy(struct steward *steward);                 /* after rpc_stop; NULL is fine */
 

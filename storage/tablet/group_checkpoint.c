@@ -440,17 +440,17 @@ static void tell_end(const struct group *group, struct raft_start *start)
 }
 
 static int start_raft(struct group *group, const struct raft_hard_state *hard_state,
-                      const struct recovered *rec, struct err *err)
+                      const struct recovered *rec, uint64_t boot_us, struct err *err)
 {
     struct store *store = group->store;
     struct raft_config config;
     fill_raft_config(group, &config);
     struct raft_start start = {.now_us = store_now_us(store),
-                               .boot_us = store->first_boot ? 0 : store->boot_us,
+                               .boot_us = boot_us,
                                .hard_state = *hard_state,
                                .entries = rec->entries,
                                .entries_count = rec->count};
-    if (!store->first_boot)
+    if (boot_us)
         start.read_limit =
             store_read_limit_now(store) + hlc_make(store_max_clock_offset_us(store), 0);
     tell_end(group, &start);
@@ -466,6 +466,16 @@ static int start_raft(struct group *group, const struct raft_hard_state *hard_st
     return rc;
 }
 
+int group_restart_raft(struct group *group, const struct raft_hard_state *hard_state,
+                       struct err *err)
+{
+    struct raft *before = group->raft;
+    int rc = start_raft(group, hard_state, &(struct recovered){0}, store_now_us(group->store), err);
+    if (!rc)
+        raft_destroy(before);
+    return rc;
+}
+
 static int recover_log(struct task *task, struct group *group, struct recovered *rec,
                        struct raft_hard_state *hard_state, struct err *err)
 {
@@ -475,7 +485,7 @@ static int recover_log(struct task *task, struct group *group, struct recovered 
         struct wal_recovery met;
         wal_recovery_get(group->store->wal, &met);
         rec->entries = mem_zalloc(1, sizeof(struct raft_entry *));
-        if (!group->checkpoint && !met.lost_unknown)
+        if (!group->checkpoint && (!met.lost_unknown || group->route->is_new))
             return 0; /* it never wrote anything */
         hard_state->quarantine = RAFT_HARD_STATE_LOST;
         return reset_log(task, group, hard_state, err);
@@ -606,6 +616,7 @@ static int go_on_alone(struct task *task, struct group *group, struct recovered 
 
 int group_recover(struct task *task, struct group *group, struct err *err)
 {
+    uint64_t boot_us = group->store->first_boot ? 0 : group->store->boot_us;
     int rc = load_checkpoint(task, group, err);
     if (!rc)
         rc = open_tablets(task, group, err);
@@ -618,7 +629,7 @@ int group_recover(struct task *task, struct group *group, struct err *err)
     if (!rc && store_is_alone(group->store))
         rc = go_on_alone(task, group, &rec, err);
     if (!rc)
-        rc = start_raft(group, &hard_state, &rec, err);
+        rc = start_raft(group, &hard_state, &rec, boot_us, err);
     if (rc == ERR_DATA_CORRUPTED && rec.entries && !store_is_alone(group->store)) {
         /* What was read is no log: go on without it, as a replica that must be refilled. */
         drop_entries(&rec);
@@ -626,9 +637,10 @@ int group_recover(struct task *task, struct group *group, struct err *err)
             hard_state.quarantine = RAFT_LOG_LOST;
         rc = reset_log(task, group, &hard_state, err);
         if (!rc)
-            rc = start_raft(group, &hard_state, &rec, err);
+            rc = start_raft(group, &hard_state, &rec, boot_us, err);
     }
-    if (!rc && hard_state.quarantine != RAFT_HEALTHY && group->store->log)
+    if (!rc && hard_state.quarantine != RAFT_HEALTHY && group->store->log &&
+        node_set_has(atomic_load(&group->route->holders), group->store->node))
         log_event(group->store->log, LOG_ERROR, "group_quarantined", LOG_U64("group", group->id),
                   LOG_U64("kind", hard_state.quarantine));
     drop_entries(&rec);

@@ -8,6 +8,7 @@
  *     group_checkpoint.c  checkpoints, log truncation, recovery
  *     group_snapshot.c    snapshots out and in
  *     group_steer.c       replicas and the lead move to other nodes
+ *     group_shed.c        what is left of a replica that has moved
  *
  * How a turn goes. Whatever happens (a message, a completed write, a timer, a proposal) is stepped
  * into raft at once and marks the group; at the end of the core's turn group_act acts on everything
@@ -36,6 +37,7 @@ enum {
     GROUP_RAFT_CACHE_BYTES = 2 << 20,
     GROUP_QUIESCE_MS = 5000,
     GROUP_OUTRUN_MS = 800,   /* a leader whose log stands still while those of the others get on */
+    GROUP_LULL_MS = 250,     /* new transactions wait so long at most for the lead to move */
     GROUP_TRANSFER_MS = 600, /* a little more than raft's own bound */
 };
 
@@ -217,7 +219,17 @@ bool group_propose_roster(struct group *group, const void *bytes, size_t size_by
 /* One step, if this replica leads and one is due. */
 void group_steer(struct group *group);
 /* Gives the lead to the node (0 = the best one) in a lull, or `anyway` after waiting for one. */
-bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, bool anyway);
+bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, uint32_t lull_ms,
+                     bool anyway);
+/* The same once, unless it has other steps to take or the heir could not lead. */
+void group_follow_advice(struct task *task, struct group *group, uint32_t heir, uint32_t lull_ms,
+                         bool anyway);
+
+/* ---- group_shed.c ---- */
+
+/* Gives up log, state and tablets, if there are any and nothing is at work on them. Not while the
+ * store closes. */
+void group_shed(struct task *task, struct group *group, node_set holders);
 
 /* ---- group_log.c ---- */
 
@@ -286,6 +298,10 @@ void group_checkpoint_start(struct group *group, raft_index upto);
 /* State store, tablets, log: everything a start needs. */
 int group_recover(struct task *task, struct group *group, struct err *err) MUST_CHECK;
 
+/* Another raft, of the checkpoint and an empty log. */
+int group_restart_raft(struct group *group, const struct raft_hard_state *hard_state,
+                       struct err *err) MUST_CHECK;
+
 /* ---- group_mend.c ---- */
 
 /* Looks for tablets with files that cannot be read; sees to it that they are made whole. */
@@ -295,6 +311,9 @@ int group_on_copy(struct task *task, void *ctx, const struct rpc_in *in, struct 
 
 /* ---- group_snapshot.c ---- */
 
+/* Takes `state`, and stands where `head` says. */
+void group_state_replace(struct group *group, const struct group_checkpoint_head *head,
+                         struct state_map *state);
 void group_snapshot_send(struct group *group, const struct raft_snapshot_request *request);
 int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
                       struct rpc_stream *stream, struct err *err);

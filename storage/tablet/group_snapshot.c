@@ -245,8 +245,8 @@ static int replace_tablets(struct task *task, struct group *group, const struct 
     return rc;
 }
 
-static void take_state(struct group *group, const struct group_checkpoint_head *head,
-                       struct state_map *state)
+void group_state_replace(struct group *group, const struct group_checkpoint_head *head,
+                         struct state_map *state)
 {
     group_queue_clear(group);
     group_chunks_done(&group->chunks);
@@ -292,7 +292,7 @@ static int install(struct task *task, struct group *group, struct receiving *r, 
     }
     /* The log is reset by what raft asks for next; after a crash before that, by recovery. */
     if (!rc)
-        take_state(group, &head, &state);
+        group_state_replace(group, &head, &state);
     else
         store_fail(group->store, err); /* half way: only recovery knows where it stands */
     state_map_done(&state);

@@ -12,16 +12,16 @@
 #include "storage/tablet/group_int.h"
 
 enum {
-    LULL_MS = 250,       /* new transactions wait so long at most */
-    LULL_APART_MS = 750, /* and are served again before the next try */
+    LULL_APART_MS = 750, /* new transactions are served again before the next try */
     LULL_TRIES = 30      /* then long transactions lose their locks */
 };
 #define MS UINT64_C(1000000)
 
-bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, bool anyway)
+bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, uint32_t lull_ms,
+                     bool anyway)
 {
     const struct group_machine_ops *ops = group->store->config.machine;
-    mono_ns until = env_mono_ns(group->store->env) + LULL_MS * MS;
+    mono_ns until = env_mono_ns(group->store->env) + lull_ms * MS;
     struct err err;
     bool calm = !ops->lull, moved = false;
     while (!calm && group_is_leader(group) && env_mono_ns(group->store->env) < until) {
@@ -39,8 +39,28 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, b
 static void run_hand_over(struct task *task, void *arg)
 {
     struct group *group = arg;
-    if (!group_hand_over(task, group, group->heir, ++group->heir_tries > LULL_TRIES))
+    if (!group_hand_over(task, group, group->heir, GROUP_LULL_MS, ++group->heir_tries > LULL_TRIES))
         group_pause(task, group, LULL_APART_MS);
+    group->heir = 0;
+    group_spawned_end(group);
+}
+
+static bool may_inherit(const struct group *group, uint32_t node)
+{
+    const struct store *store = group->store;
+    return node != store->node && store_node_alive(store, node) &&
+           !store_node_drains(store, node) && raft_conf_is_voter(raft_conf_of(group->raft), node);
+}
+
+void group_follow_advice(struct task *task, struct group *group, uint32_t heir, uint32_t lull_ms,
+                         bool anyway)
+{
+    if (group->heir || !group_is_leader(group) || !may_inherit(group, heir) ||
+        atomic_load(&group->route->settled) != atomic_load(&group->route->holders))
+        return;
+    group->heir = heir;
+    group->busy++;
+    group_hand_over(task, group, heir, lull_ms < GROUP_LULL_MS ? lull_ms : GROUP_LULL_MS, anyway);
     group->heir = 0;
     group_spawned_end(group);
 }
@@ -49,11 +69,9 @@ static void run_hand_over(struct task *task, void *arg)
  * is passed over. 0: there is none. */
 static uint32_t choose_heir(const struct group *group, node_set holders)
 {
-    const struct store *store = group->store;
     node_set fit = 0;
     for (uint32_t node = 0; (node = node_set_next(holders, node));)
-        if (node != store->node && store_node_alive(store, node) &&
-            !store_node_drains(store, node) && raft_conf_is_voter(raft_conf_of(group->raft), node))
+        if (may_inherit(group, node))
             fit |= node_set_of(node);
     uint32_t heir = 0;
     for (uint32_t i = 0; fit && i <= (group->id + group->heir_tries) % node_set_count(fit); i++)

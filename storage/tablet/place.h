@@ -1,13 +1,11 @@
 /* place.h: which group holds what, and where the groups begin. Pure functions.
  *
- * Group 1 carries the catalog and other system data, groups 2 .. 1 + D the data (D is a constant of
- * the cluster, in every store's identity). Each group has min(nodes, 3) replicas; leaders-to-be
+ * Group 1 carries the catalog and other system data, groups 2 .. 1 + D the data (D stands in every
+ * store's identity, and rises with the nodes). Each group has min(nodes, 3) replicas; leaders-to-be
  * (the first named) are spread.
  *
- * Shard i of a storage and of everything that names it as home lies in data group 2 + i mod D. So
- * all tables of one shard, with all their indexes, share group 2 and a transaction over them
- * commits in one entry; a table of many shards uses all groups, and its indexes of equally many
- * shards lie beside it.
+ * A storage's schema names the group of each shard (kv_spread.h). Where it names none, shard i lies
+ * in data group 2 + i mod D.
  *
  * Storages below PLACE_SYSTEM_STORAGES belong to the catalog: group 1.
  */

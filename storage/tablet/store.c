@@ -1,11 +1,11 @@
 /* store.c: opening and closing a store; its status. See store.h. */
 #include "storage/tablet/store.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/arena.h"
-#include "base/hash.h"
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/place.h"
@@ -68,64 +68,19 @@ static int compare_routes(const void *a, const void *b)
     return (x->config.group_id > y->config.group_id) - (x->config.group_id < y->config.group_id);
 }
 
-struct open_call {
-    struct store_core *sc;
-    struct store_route_entry *route;
-    int rc;
-    struct err *err;
-};
-
-static void open_group(struct task *task, void *arg)
-{
-    struct open_call *call = arg;
-    call->rc = group_open(task, call->sc, call->route, &call->route->group, call->err);
-}
-
-static void start_group(struct task *task, void *arg)
-{
-    struct open_call *call = arg;
-    struct group *group = call->route->group;
-    group_start(group);
-    /* The first named replica of a new group leads it, so that leaders begin spread. */
-    if (call->sc->store->first_boot && call->route->config.nodes[0] == call->sc->store->node) {
-        struct raft_event event = {.kind = RAFT_EV_CAMPAIGN};
-        group_step(group, &event);
-    }
-}
-
 static int open_groups(struct task *task, struct store *store, struct err *err)
 {
     const struct store_config *config = &store->config;
-    store->routes = calloc(config->n_groups + 1, sizeof *store->routes);
-    if (!store->routes)
-        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    assert(config->n_groups <= 1 + PLACE_DATA_GROUPS_MAX);
+    store->routes = mem_zalloc(1 + PLACE_DATA_GROUPS_MAX, sizeof *store->routes);
     for (size_t i = 0; i < config->n_groups; i++)
         store->routes[i].config = config->groups[i];
+    qsort(store->routes, config->n_groups, sizeof *store->routes, compare_routes);
+    for (size_t i = 0; i < config->n_groups; i++)
+        store->routes[i].holders = place_nodes_of(&store->routes[i].config);
     store->n_routes = (uint32_t)config->n_groups;
-    qsort(store->routes, store->n_routes, sizeof *store->routes, compare_routes);
-    for (uint32_t i = 0; i < store->n_routes; i++) {
-        struct store_route_entry *route = &store->routes[i];
-        route->core = (uint32_t)(hash_u64(route->config.group_id, 0) % store->runtime->core_count);
-        route->holders = place_nodes_of(&route->config);
-    }
     store_roster_publish(store);
-    for (uint32_t i = 0; i < store->n_routes; i++) {
-        struct store_route_entry *route = &store->routes[i];
-        struct open_call call = {.sc = &store->cores[route->core], .route = route, .err = err};
-        core_call(task, call.sc->core, TASK_CONSENSUS, open_group, &call);
-        if (call.rc)
-            return call.rc;
-    }
-    return 0;
-}
-
-static void start_groups(struct task *task, struct store *store)
-{
-    for (uint32_t i = 0; i < store->n_routes; i++) {
-        struct store_route_entry *route = &store->routes[i];
-        struct open_call call = {.sc = &store->cores[route->core], .route = route};
-        core_call(task, call.sc->core, TASK_CONSENSUS, start_group, &call);
-    }
+    return store_groups_open(task, store, 0, store->n_routes, err);
 }
 
 static struct store *create_store(struct env *env, struct store_dir *dir,
@@ -140,6 +95,7 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->rpc = config->rpc;
     store->node = dir->identity.node_id;
     wait_queue_init(&store->roster_news);
+    mutex_init(&store->adopting);
     store->boot_us = store_now_us(store);
     if (!store->config.max_clock_offset_us)
         store->config.max_clock_offset_us = STORE_CLOCK_OFFSET_US;
@@ -247,7 +203,7 @@ int store_open(struct task *task, struct env *env, struct store_dir *take_dir,
     }
     *out = store; /* callbacks may ask the floor above for it */
     atomic_store(&config->port->store, store);
-    start_groups(task, store);
+    store_groups_start(task, store, 0);
     store_live_start(store);
     store->upkeep =
         task_spawn_joinable(runtime->cores[0], TASK_BACKGROUND, "store_upkeep", run_upkeep, store);
@@ -266,7 +222,7 @@ static void hand_over(struct task *task, void *arg)
     const struct store *store = group->store;
     if (group->role == RAFT_LEADER && !store_is_alone(store) && store_has_quorum(store) &&
         env_mono_ns(store->env) < store->handover_until)
-        group_hand_over(task, group, 0, true);
+        group_hand_over(task, group, 0, GROUP_LULL_MS, true);
 }
 
 /* Whoever was handed leadership meanwhile says so at once rather than by silence. */
@@ -438,10 +394,10 @@ static int list_groups(struct task *task, struct store *store, bool with_tablets
                        struct arena *arena, struct store_group_status **groups, size_t *n_groups,
                        struct err *err)
 {
-    struct store_group_status *all =
-        arena_array(arena, struct store_group_status, store->n_routes + 1);
+    uint32_t n_routes = store->n_routes;
+    struct store_group_status *all = arena_array(arena, struct store_group_status, n_routes + 1);
     size_t n = 0;
-    for (uint32_t i = 0; i < store->n_routes; i++) {
+    for (uint32_t i = 0; i < n_routes; i++) {
         struct status_call call = {with_tablets, .route = &store->routes[i], .arena = arena,
                                    .out = &all[n]};
         if (!store_group(store, call.route->config.group_id))

@@ -52,6 +52,7 @@ enum {
     STORE_METHOD_PLACEMENT = 4, /* placement/ */
     STORE_METHOD_COPY = 5,      /* stream, bulk class; STORE_COPY_LEVEL */
     STORE_METHOD_ORDER = 6,     /* placement/; STORE_ROSTER_LEVEL */
+    STORE_METHOD_SURVEY = 7,    /* placement/; STORE_SPREAD_LEVEL */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
 
@@ -79,6 +80,7 @@ enum store_bug {
     STORE_BUG_LOG_CUT_AHEAD = 8,          /* the log is shortened ahead of the checkpoint */
     STORE_BUG_RESET_LOST = 16,            /* the log is not told of a snapshot put in place */
     STORE_BUG_OLD_LOG_KEPT = 32, /* a start believes the log that a snapshot made void */
+    STORE_BUG_SHED_EARLY = 64,   /* a replica forgets all once the roster wants it elsewhere */
 };
 
 struct store_config {
@@ -133,7 +135,7 @@ bool store_is_throttling(const struct store *store);
 bool store_is_disk_full(const struct store *store);
 /* For how long the log has waited for its disk, once that has made the node fall silent; else 0. */
 uint64_t store_log_stalled_ms(const struct store *store);
-/* Data groups of the cluster (place.h). */
+/* Data groups of the cluster that take tablets (place.h). Only rises. */
 uint32_t store_data_group_count(const struct store *store);
 
 /* ---- groups and routes ---- */
@@ -148,11 +150,21 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
 /* Teaches the route cache what a "leader elsewhere" answer said; a local replica knows better and
  * ignores it. */
 void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node);
+/* Their ids are 1 to this. Only rises. */
 uint32_t store_group_count(const struct store *store);
+/* Where the roster wants its replicas. */
+node_set store_group_holders(const struct store *store, uint32_t group_id);
 /* The core a local group lives on. */
 struct core *store_group_core(const struct store *store, uint32_t group_id);
 /* The local replica; NULL when none. Use it on its core only. */
 struct group *store_group(const struct store *store, uint32_t group_id);
+
+/* False: it is not led here. *bytes: of its tablets' files. */
+bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes);
+/* One try to give the group's lead to the node, if it is led here and in place: in a lull that
+ * comes within lull_ms, or then `anyway`. */
+void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,
+                     uint32_t lull_ms, bool anyway);
 
 /* ---- the roster (docs/members.md) ---- */
 

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/env.h"
 #include "base/rpc.h"
+#include "storage/tablet/store.h"
 
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};
 enum { IDENTITY_HEAD = 16, FORMAT_AT = 8, CRC_AT = 12, ROSTER_AT = 49, RESERVE_BYTES = 64 << 10 };
@@ -25,6 +26,12 @@ static void put_roster(struct buf *out, const struct store_identity *id)
     buf_put_le64(out, id->roster.gone);
     for (uint32_t i = 0; i <= id->n_data_groups; i++)
         buf_put_le64(out, id->roster.holders[i]);
+    if (id->level < STORE_SPREAD_LEVEL)
+        return;
+    buf_put_le32(out, id->roster.n_added);
+    buf_put_le32(out, id->roster.n_closed);
+    for (uint32_t i = 0; i < id->roster.n_added; i++)
+        buf_put_le64(out, id->roster.born[i]);
 }
 
 void store_identity_encode(const struct store_identity *identity, struct buf *out)
@@ -73,6 +80,22 @@ void store_text_take(struct buf_reader *in, char *out, size_t size)
     out[len] = 0;
 }
 
+static bool take_added(struct buf_reader *in, struct store_identity *id)
+{
+    struct store_roster *r = &id->roster;
+    r->n_added = buf_take_le32(in);
+    r->n_closed = buf_take_le32(in);
+    if ((r->n_added && r->n_added >= id->n_data_groups) || r->n_closed > r->n_added)
+        return false;
+    for (uint32_t i = 0; i < r->n_added; i++) {
+        r->born[i] = buf_take_le64(in);
+        if (node_set_count(r->born[i]) != PLACE_REPLICAS ||
+            r->born[i] & ~node_set_upto(id->n_nodes))
+            return false;
+    }
+    return true;
+}
+
 static bool take_roster(struct buf_reader *in, struct store_identity *id)
 {
     struct store_roster *r = &id->roster;
@@ -87,6 +110,8 @@ static bool take_roster(struct buf_reader *in, struct store_identity *id)
         if (!r->holders[i] || node_set_count(r->holders[i]) > PLACE_REPLICAS)
             return false;
     }
+    if (id->level >= STORE_SPREAD_LEVEL && !take_added(in, id))
+        return false;
     return r->n_founders && r->n_founders <= id->n_nodes &&
            !(r->gone & ~node_set_upto(id->n_nodes)) && !(named & ~store_identity_known(id)) &&
            !(r->aside & r->spare) && store_identity_counted(id);
@@ -158,6 +183,19 @@ uint32_t store_identity_roster_version(const void *data, size_t len)
     const uint8_t *bytes = data;
     bool has_one = len >= ROSTER_AT + 4 && load_le32(bytes + FORMAT_AT) > 1;
     return has_one ? load_le32(bytes + ROSTER_AT) : 0;
+}
+
+void store_identity_groups(const struct store_identity *id, struct store_group_config *groups)
+{
+    const struct store_roster *r = &id->roster;
+    uint32_t n_first = id->n_data_groups - r->n_added;
+    place_groups(r->version ? r->n_founders : id->n_nodes, n_first, groups);
+    for (uint32_t i = 0; i < r->n_added; i++) {
+        struct store_group_config *g = &groups[1 + n_first + i];
+        *g = (struct store_group_config){.group_id = PLACE_DATA_GROUP_FIRST + n_first + i};
+        for (uint32_t node = 0; (node = node_set_next(r->born[i], node));)
+            g->nodes[g->n_replicas++] = node;
+    }
 }
 
 void store_cluster_text(const uint8_t cluster_id[16], char *out)

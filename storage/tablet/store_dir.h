@@ -12,7 +12,8 @@
  *     16  u8[16] cluster id     32  u32 node id               36  u32 boot epoch
  *     40  u32 data groups       44  u32 nodes               48  u8 complete
  *     49  from format 2 on: u32 version of the roster; format 3: u32 level of the cluster
- *         with a roster: u32 founders, u64 aside, spare, leaving, gone, per group u64 holders
+ *         with a roster: u32 founders, u64 aside, spare, leaving, gone, per group u64 holders;
+ *                   from level 7 on: u32 groups added, u32 closed, per added group u64 born
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
  *                   with a roster: u64 nonce, u32 drained epoch
  *
@@ -25,8 +26,8 @@
  * to anybody, so that what an earlier boot promised is never taken for a promise of this one.
  *
  * Invariants
- * 1. Cluster id, node id, the number of data groups, once written, never change; `complete`, the
- *    number of nodes, the roster's version and the level never go back.
+ * 1. Cluster id, node id and where a group was born, once written, never change; `complete`, the
+ *    numbers of nodes and of data groups, the roster's version and the level never go back.
  * 2. IDENTITY is replaced atomically; a damaged one is DATA_CORRUPTED, never taken for a fresh
  *    store. A directory without IDENTITY but with a log is refused too.
  *
@@ -51,6 +52,7 @@ struct task;
 
 enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 3 };
 enum { STORE_LEVEL_UNWRITTEN = 5 }; /* programs up to this level keep none */
+enum { STORE_SPREAD_LEVEL = 7 };    /* from this one on groups become more and are evened out */
 
 struct store_node {
     uint32_t id;
@@ -69,6 +71,9 @@ struct store_roster {
     node_set leaving;    /* are to go */
     node_set gone;       /* for ever; in no other set */
     node_set holders[1 + PLACE_DATA_GROUPS_MAX]; /* where the replicas of group i + 1 belong */
+    uint32_t n_added;  /* the last groups: they were not there when the cluster was formed */
+    uint32_t n_closed; /* the last of these: they take no tablets yet */
+    node_set born[PLACE_DATA_GROUPS_MAX]; /* the first voters of each added group */
 };
 
 struct store_identity {
@@ -102,6 +107,9 @@ static inline node_set store_identity_counted(const struct store_identity *id)
 {
     return store_identity_serving(id) & ~id->roster.spare;
 }
+
+/* Fills groups[1 + n_data_groups]: where each began. */
+void store_identity_groups(const struct store_identity *id, struct store_group_config *groups);
 
 struct store_dir {
     struct env *env;

@@ -80,6 +80,7 @@ struct store_route_entry {
     _Atomic node_set holders; /* where it belongs */
     _Atomic node_set settled; /* where it is, as applied here; none while it is being changed */
     _Atomic bool leads;
+    bool is_new; /* has come in this boot: no log was ever written for it here */
     uint32_t core;
     _Atomic uint32_t leader_hint;
 };
@@ -105,8 +106,10 @@ struct store {
     uint64_t boot_us; /* boot clock when it opened */
     bool first_boot;
     struct store_core *cores;         /* [runtime->core_count] */
-    struct store_route_entry *routes; /* [n_routes], ascending group id */
-    uint32_t n_routes;
+    struct store_route_entry *routes; /* ascending group id; with room for all there may be */
+    _Atomic uint32_t n_routes;        /* raised by core 0 when the next one's group is open */
+    _Atomic uint32_t n_open_groups;   /* data groups that take tablets */
+    struct mutex adopting;            /* core 0: one roster at a time */
     struct store_peer *peers; /* by node id */
     struct core_timer live_timer;
     _Atomic uint64_t log_alive_us; /* when the log writer was last seen to make progress */
@@ -189,6 +192,14 @@ void store_live_start(struct store *store);
 void store_live_stop(struct store *store);
 /* Support came, or other nodes count: how long is there a majority? */
 void store_live_recount(struct store *store);
+
+/* store_groups.c: opens the replicas of the routes from `first` to before `end`, whose configs are
+ * filled; starts them. On core 0. */
+int store_groups_open(struct task *task, struct store *store, uint32_t first, uint32_t end,
+                      struct err *err) MUST_CHECK;
+void store_groups_start(struct task *task, struct store *store, uint32_t first);
+/* The same for those that the identity has and the store has not. */
+int store_groups_add(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 
 /* store_roster.c: from now on everything goes by the identity's roster; the keeper's fiber. */
 void store_roster_publish(struct store *store);

@@ -26,6 +26,7 @@ void store_roster_publish(struct store *store)
         atomic_store(&store->routes[i].holders, roster->holders[i]);
     for (uint32_t i = 0; i < id->n_nodes; i++)
         atomic_store(&store->peers[i + 1].drained_epoch, id->nodes[i].drained_epoch);
+    atomic_store(&store->n_open_groups, store->n_routes - 1 - roster->n_closed);
     atomic_store(&store->n_nodes, id->n_nodes);
     atomic_store(&store->known, store_identity_known(id));
     atomic_store(&store->serving, store_identity_serving(id));
@@ -44,6 +45,7 @@ static void merge_roster(struct store_identity *id, void *arg)
     const struct store_identity *news = arg;
     if (news->roster.version <= id->roster.version)
         return;
+    assert(news->n_data_groups >= id->n_data_groups);
     assert(news->n_nodes >= id->n_nodes && !(id->roster.gone & ~news->roster.gone));
     for (uint32_t i = 0; i < news->n_nodes; i++) {
         struct store_node node = news->nodes[i];
@@ -54,6 +56,7 @@ static void merge_roster(struct store_identity *id, void *arg)
         id->nodes[i] = node;
     }
     id->n_nodes = news->n_nodes;
+    id->n_data_groups = news->n_data_groups;
     id->roster = news->roster;
     if (news->level > id->level) /* a node that was alone may have raised its own meanwhile */
         id->level = news->level;
@@ -66,7 +69,8 @@ static void follow_identity(struct store *store)
     store_roster_publish(store);
 }
 
-static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
+static int keep_newer(struct task *task, struct store *store, const struct buf *bytes,
+                      struct err *err)
 {
     const struct store_identity *id = &store->dir->identity;
     if (store_identity_roster_version(bytes->data, bytes->len) <= id->roster.version)
@@ -78,8 +82,23 @@ static int adopt(struct task *task, struct store *store, const struct buf *bytes
     if (!rc)
         rc = store_dir_update(task, store->dir, merge_roster, news, err);
     free(news);
+    return rc;
+}
+
+/* Nothing goes by a roster before its groups are open here (docs/tablets.md, P2). */
+static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
+{
+    const struct store_identity *id = &store->dir->identity;
+    if (store_identity_roster_version(bytes->data, bytes->len) <= store_roster_version(store) &&
+        id->roster.version == store_roster_version(store))
+        return 0;
+    mutex_lock_always(task, &store->adopting);
+    int rc = keep_newer(task, store, bytes, err);
+    if (!rc)
+        rc = store_groups_add(task, store, err);
     if (!rc)
         follow_identity(store);
+    mutex_unlock(task, &store->adopting);
     return rc;
 }
 
@@ -101,10 +120,11 @@ static void raise_level(struct task *task, void *arg)
 {
     struct raising *r = arg;
     uint32_t before = store_level(r->store);
+    mutex_lock_always(task, &r->store->adopting);
     r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, NULL, r->err);
-    if (r->rc)
-        return;
-    follow_identity(r->store);
+    if (!r->rc)
+        follow_identity(r->store);
+    mutex_unlock(task, &r->store->adopting);
     if (store_level(r->store) > before && r->store->log)
         log_event(r->store->log, LOG_WARN, "finalised", LOG_U64("level", store_level(r->store)),
                   LOG_TEXT("effect", "older versions of Cairn do not open this store any more"));
@@ -183,9 +203,33 @@ int store_roster_propose(struct task *task, struct store *store, const struct st
 
 /* ---- the keeper ---- */
 
+struct steering {
+    struct group *group;
+    node_set gone_to; /* it has been moved away from here, and is whole on these */
+};
+
 static void steer_group(struct task *task, void *arg)
 {
-    group_steer(arg);
+    const struct steering *s = arg;
+    group_steer(s->group);
+    if (s->gone_to)
+        group_shed(task, s->group, s->gone_to);
+}
+
+/* docs/tablets.md, P4. Older programs would not know what is left of it. */
+static node_set find_successors(const struct store *store, node_set holders)
+{
+    if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)
+        return 0;
+    if (store_has_bug(store, STORE_BUG_SHED_EARLY))
+        return holders;
+    for (uint32_t node = 0; (node = node_set_next(holders, node));) {
+        struct store_report report = store_report_of(store, node);
+        if (!store_node_alive(store, node) || !report.in_place ||
+            report.roster_version != store_roster_version(store))
+            return 0;
+    }
+    return holders;
 }
 
 static int keep(struct task *task, struct store *store, struct err *err)
@@ -199,7 +243,8 @@ static int keep(struct task *task, struct store *store, struct err *err)
         rc = follow_group(task, store, &a, NULL, err);
     for (uint32_t i = 0; !rc && store_roster_version(store) && i < store->n_routes; i++) {
         const struct store_route_entry *route = &store->routes[i];
-        core_call(task, store->runtime->cores[route->core], TASK_TXN, steer_group, route->group);
+        struct steering s = {route->group, find_successors(store, atomic_load(&route->holders))};
+        core_call(task, store->runtime->cores[route->core], TASK_TXN, steer_group, &s);
     }
     return rc;
 }

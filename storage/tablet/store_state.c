@@ -66,7 +66,7 @@ bool store_is_disk_full(const struct store *store)
 
 uint32_t store_data_group_count(const struct store *store)
 {
-    return store->dir->identity.n_data_groups;
+    return atomic_load(&store->n_open_groups);
 }
 
 hlc_time store_read_limit_now(struct store *store)
@@ -130,6 +130,11 @@ void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
 uint32_t store_group_count(const struct store *store)
 {
     return store->n_routes;
+}
+
+node_set store_group_holders(const struct store *store, uint32_t group_id)
+{
+    return atomic_load(&store_find(store, group_id)->holders);
 }
 
 struct core *store_group_core(const struct store *store, uint32_t group_id)

@@ -22,15 +22,14 @@ static void know_store(struct kv *kv, struct store *store)
     kv->self = store_node_id(store);
     kv->boot_epoch = store_boot_epoch(store);
     kv->offset_us = store_max_clock_offset_us(store);
-    kv->n_data_groups = store_group_count(store) - 1;
-    assert(kv->self && kv->n_data_groups <= PLACE_DATA_GROUPS_MAX); /* kv->groups has room */
+    assert(kv->self);
 }
 
 static void *create_machine(void *factory, struct group *group)
 {
     struct kv *kv = factory;
     know_store(kv, group_store(group));
-    assert(!atomic_load(&kv->groups[group_id(group)]));
+    assert(group_id(group) <= TXN_GROUP_ID_MAX && !atomic_load(&kv->groups[group_id(group)]));
     struct txn_group *g = txn_group_create(kv, group);
     atomic_store(&kv->groups[group_id(group)], g);
     return g;
@@ -52,6 +51,8 @@ static void apply_machine(void *machine, struct group_apply *apply,
 static void state_loaded(void *machine)
 {
     /* What the leader derives from the state store it builds when it starts leading. */
+    struct txn_group *g = machine;
+    g->applied = group_applied(g->group); /* none, of a replica that was shed */
 }
 
 static void leader_started(void *machine, raft_term term)

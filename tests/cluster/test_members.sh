@@ -3,7 +3,7 @@
 # with an empty disk, a fourth machine takes a decommissioned one's copies, one stays dead and
 # returns. In the end none of the first nodes is left, and nothing acknowledged is lost.
 . "$(dirname "$0")/common.sh"
-NODES=1 start_cluster "$1"
+SETTINGS='rebalance_delay = -1' NODES=1 start_cluster "$1"
 make_tables
 
 serves() { eventually sql "$(node_url "$1")" -c 'SELECT 1'; }

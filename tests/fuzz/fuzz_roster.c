@@ -63,6 +63,11 @@ void fuzz_draw(struct prng *prng, struct buf *out)
                                        .aside = prng_below(prng, 15),
                                        .leaving = prng_below(prng, 16),
                                        .holders = {7, 1 + prng_below(prng, 14)}};
+    if (id->level && prng_below(prng, 2)) {
+        id->level = STORE_SPREAD_LEVEL;
+        id->roster.holders[++id->n_data_groups] = id->roster.born[id->roster.n_added++] = 14;
+        id->roster.n_closed = (uint32_t)prng_below(prng, 3);
+    }
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;
     store_identity_encode(id, out);

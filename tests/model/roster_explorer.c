@@ -1,9 +1,11 @@
-/* roster_explorer: catalog leases while the nodes of a cluster change (docs/members.md, M1 to M6).
+/* roster_explorer: catalog leases while the nodes of a cluster change (docs/members.md, M1 to M6;
+ * docs/tablets.md, P3).
  *
  * The steward commits the rosters of a script one after the other; each node takes over any of them
  * at any later time, or never. Two nodes are watched, whichever: one that changes tables and one
  * that serves statements. Others give them support, which runs out at any moment. While both hold a
  * lease the first must know the second, and must not be able to conclude that its lease is over.
+ * And the second must know every group into which the first may put a tablet.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +16,17 @@
 
 enum { NODES = 4, ROSTERS_MAX = 8, CHANGER = 0, SERVER = 1 };
 
-enum rule { KNOWN_FIRST, ONE_AT_A_TIME, ASIDE_FIRST, NO_NEWER, SPREAD, RUN_OUT, STRICT, RULES };
+enum rule {
+    KNOWN_FIRST,
+    ONE_AT_A_TIME,
+    ASIDE_FIRST,
+    NO_NEWER,
+    SPREAD,
+    RUN_OUT,
+    STRICT,
+    CLOSED,
+    RULES
+};
 static const struct rule_words rules[RULES] = {
     {"known-first", "M2", "a node is known in one roster, and serves from a later one on"},
     {"one-at-a-time", "M2", "who counts differs by one node from roster to roster"},
@@ -23,13 +35,16 @@ static const struct rule_words rules[RULES] = {
     {"spread", "M4", "a step waits until a majority has the roster before it"},
     {"run-out", "M4", "and until what these promised under older ones has run out"},
     {"strict", "M5", "a lease is over when more than half say so, not half"},
+    {"closed-first", "P3", "a group is born in one roster, and takes tablets from a later one on"},
 };
 
-enum violation { NONE, UNKNOWN, TAKEN_FOR_OUT, STUCK };
-static const char *const violations[] = {"none", "a node serves that is not told of changes",
-                                         "a node serves that is taken for cut off", "stuck"};
+enum violation { NONE, UNKNOWN, TAKEN_FOR_OUT, UNSEEN, STUCK };
+static const char *const violations[] = {
+    "none", "a node serves that is not told of changes", "a node serves that is taken for cut off",
+    "a node serves that does not know a group with tablets", "stuck"};
 
-/* Steps: k known, s serves as a spare, c counts, a aside, g gone; each with its node. */
+/* Steps: k known, s serves as a spare, c counts, a aside, g gone; each with its node.
+ * b0: a group is born, o0: it takes tablets. */
 static const struct script {
     struct world world;
     int founders;
@@ -44,10 +59,12 @@ static const struct script {
     {{"wiped", "a dead node counts no more before the new one does", false, true, 490621},
      3,
      "k4a3c4g3"},
+    {{"group", "a fourth node gets a new group", false, true, 717903}, 3, "k4s4b0o0"},
 };
 
 struct roster {
     unsigned known, serving, counted;
+    bool has_group, is_open;
     bool waits; /* for the one before it to have spread */
 };
 
@@ -69,6 +86,8 @@ struct state {
 /* Without its rule a step is taken together with the one before. */
 static bool is_merged(const bool *on, char before, char step)
 {
+    if (step == 'o')
+        return !on[CLOSED];
     if (before == 'k')
         return step != 'k' && !on[KNOWN_FIRST];
     return step == 'g' ? !on[ASIDE_FIRST] : !on[ONE_AT_A_TIME];
@@ -80,7 +99,9 @@ static void read_script(const struct script *script, struct model *m)
     r.serving = r.counted = r.known;
     m->rosters[m->n_rosters++] = r;
     for (const char *at = script->steps; *at; at += 2) {
-        unsigned node = 1u << (at[1] - '1');
+        unsigned node = 1u << (at[1] - '0') >> 1;
+        r.has_group |= *at == 'b';
+        r.is_open |= *at == 'o';
         r.known = (r.known & ~node) | (*at != 'g' ? node : 0);
         r.serving = (r.serving & ~node) | (*at == 's' || *at == 'c' ? node : 0);
         r.counted = (r.counted & ~node) | (*at == 'c' ? node : 0);
@@ -116,6 +137,8 @@ static enum violation judge(const struct model *m, const struct state *s)
         return NONE;
     if (!(r->known >> s->watched[SERVER] & 1))
         return UNKNOWN;
+    if (r->is_open && !m->rosters[s->version[s->watched[SERVER]]].has_group)
+        return UNSEEN;
     bool out = m->on[STRICT] ? is_majority(~supporters(s, SERVER), r->counted)
                              : !is_majority(supporters(s, SERVER), r->counted);
     return out ? TAKEN_FOR_OUT : NONE;
@@ -216,7 +239,7 @@ static const struct planted planted[] = {
     {"replace", {"known-first"}, UNKNOWN},  {"replace", {"one-at-a-time"}, TAKEN_FOR_OUT},
     {"replace", {"aside-first"}, UNKNOWN},  {"replace", {"no-newer"}, UNKNOWN},
     {"replace", {"spread"}, TAKEN_FOR_OUT}, {"replace", {"run-out"}, UNKNOWN},
-    {"shrink", {"strict"}, TAKEN_FOR_OUT},
+    {"shrink", {"strict"}, TAKEN_FOR_OUT},  {"group", {"closed-first"}, UNSEEN},
 };
 
 int main(int argc, char **argv)

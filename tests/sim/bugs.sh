@@ -53,6 +53,7 @@ if [ "${2:-all}" = all ]; then
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     cluster locks-unchecked 256 5
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
+    cluster shed-early 0 20 "--members --store-bug 64"
 fi
 echo "$found passed, $missed failed"
 [ "$missed" -eq 0 ]

@@ -2,9 +2,25 @@
 
 #include <string.h>
 
-#include "storage/tablet/place.h"
+#include "storage/tablet/group_int.h"
 #include "tests/sim/cluster_work.h"
 #include "tests/sim/env_sim.h"
+
+/* A node that was to be replaced, came back and has no successor waits for the operator's word; so
+ * does one that is only drained. */
+static void take_back(struct client *cl, uint32_t node)
+{
+    if (client_change_node(cl))
+        sql_run(cl->task, &cl->c,
+                "SELECT cairn_node_recommission(%u) WHERE cairn_node_replace(%u, true)::text "
+                "LIKE '%%start one with%%'",
+                node, node);
+    if (client_change_node(cl))
+        sql_run(cl->task, &cl->c,
+                "SELECT cairn_node_recommission(%u) "
+                "WHERE cairn_node_decommission(%u, true) ->> 'changed' = 'true'",
+                node, node);
+}
 
 void members_operate(struct task *task, void *arg)
 {
@@ -24,17 +40,11 @@ void members_operate(struct task *task, void *arg)
             strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
             work_judge(w, &cl.c, verb);
     }
-    /* A node that was to be replaced, came back and has no successor waits for his word. */
     struct err err;
     (void)!task_sleep(task, 20 * SIM_SECOND, &err);
     for (node = 1; node <= w->n_nodes + w->result->wipes; node++)
         for (int tries = 0; tries < 3; tries++)
-            if (client_change_node(&cl))
-                sql_run(
-                    task, &cl.c,
-                    "SELECT cairn_node_recommission(%u) WHERE cairn_node_replace(%u, true)::text "
-                    "LIKE '%%start one with%%'",
-                    node, node);
+            take_back(&cl, node);
     sql_done(&cl.c);
     w->running--;
 }
@@ -54,4 +64,19 @@ uint32_t members_settled(const struct store *store)
                    store_nodes_counted(store) == holding && !store_nodes_leaving(store) &&
                    !store_groups_moving(store, &held);
     return settled ? node_set_count(store_nodes(store)) : 0;
+}
+
+bool members_have_share(const struct store *store)
+{
+    uint32_t n_nodes = node_set_count(store_nodes(store)), n_groups = store_group_count(store) - 1;
+    uint32_t copies = 0;
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + n_groups; group++) {
+        if (node_set_has(store_group_holders(store, group), store_node_id(store)))
+            copies++;
+        else if (store_find(store, group)->group->n_tablets)
+            return false;
+    }
+    return n_groups >= n_nodes && store_data_group_count(store) == n_groups &&
+           copies >= PLACE_REPLICAS * n_groups / n_nodes &&
+           copies <= (PLACE_REPLICAS * n_groups + n_nodes - 1) / n_nodes;
 }

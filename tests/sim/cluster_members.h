@@ -10,5 +10,8 @@ void members_operate(struct task *task, void *arg);
 /* How many nodes this store knows, if they all serve and stay and its groups have come to rest on
  * three of them; else 0. */
 uint32_t members_settled(const struct store *store);
+/* Has this node its share of the data groups' copies, are there enough and do all take tablets, and
+ * is nothing left here of those that have moved away? */
+bool members_have_share(const struct store *store);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "server/node/node.h"
 #include "storage/placement/steward.h"
+#include "storage/tablet/store_int.h"
 #include "tests/sim/cluster_audit.h"
 #include "tests/sim/cluster_change.h"
 #include "tests/sim/cluster_members.h"
@@ -37,7 +38,7 @@ struct world {
     uint32_t lost;                    /* the node whose disk was emptied last */
     struct sim_disk_faults disk;
     uint64_t memtable_bytes, segment_bytes;
-    bool calm;
+    bool calm, evens_out;
 };
 
 static void say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
@@ -70,8 +71,11 @@ static void note_ready(void *arg)
 {
     struct machine *m = arg;
     m->ready = true;
-    if (m->w->config->members)
+    if (m->w->config->members) {
         steward_set_patience(m->node->sql.steward, 1500);
+        steward_set_delay(m->node->sql.steward, m->w->evens_out ? 300 : -1);
+    }
+    m->node->store->config.bugs = m->w->config->store_bugs;
     if (m->w->config->changes & 1u << CHANGE_TABLETS)
         m->node->sql.defaults->s.tablet_size_max = 4;
 }
@@ -334,7 +338,10 @@ static bool is_checked(struct sim *sim, void *arg)
 static bool is_settled(struct sim *sim, void *arg)
 {
     struct world *w = arg;
-    return w->result->failed || (!w->work->running && count_settled(w) == w->n);
+    bool settled = !w->work->running && count_settled(w) == w->n;
+    for (uint32_t i = 0; settled && w->evens_out && i < w->n; i++)
+        settled = members_have_share(w->machines[i].node->store);
+    return w->result->failed || settled;
 }
 
 /* Twice: an order may have been on its way. */
@@ -345,8 +352,10 @@ static void await_members(struct world *w)
         if (!sim_run_until(w->sim, is_settled, w, 200 * SIM_SECOND))
             cluster_work_fail(w->work, "nodes and copies do not come to rest");
     }
-    if (!w->result->failed)
-        w->result->rosters = store_roster_version(w->machines[0].node->store);
+    if (w->result->failed)
+        return;
+    w->result->rosters = store_roster_version(w->machines[0].node->store);
+    w->result->groups = store_group_count(w->machines[0].node->store);
 }
 
 static bool is_down(struct sim *sim, void *arg)
@@ -454,6 +463,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->result = result;
     w->work = work;
     w->n = config->members ? CLUSTER_NODES + (uint32_t)(config->seed % 3) : CLUSTER_NODES;
+    w->evens_out = config->members && config->seed % 4;
     w->sim = sim_create(&(struct sim_config){.seed = config->seed,
                                              .node_count = w->n + 1,
                                              .log = config->verbose ? stderr : NULL});

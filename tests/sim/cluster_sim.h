@@ -31,8 +31,9 @@ struct cluster_config {
     uint64_t seed;
     uint32_t work_ms; /* how long the load runs; 0: drawn */
     uint32_t faults;  /* planted bugs: storage/txn/entry/txn_fault.h */
+    uint32_t store_bugs; /* and those of storage/tablet/store.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
-    bool members;     /* nodes join, leave, stay dead and lose their disks */
+    bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };
@@ -41,7 +42,8 @@ struct cluster_result {
     bool failed;
     char what[400];
     uint64_t trace_hash, events, virtual_ms;
-    uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes, rosters;
+    uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes;
+    uint32_t rosters, groups;
 };
 
 void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);

@@ -9,6 +9,7 @@
  *                                  cluster_change.h
  *       --members                  nodes join, leave, stay dead and lose their disks
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
+ *       --store-bug BITS           one of store.h
  *       --verbose                  logs and faults to stderr
  * Ends with "N passed, N failed".
  */
@@ -70,7 +71,8 @@ static void run_seed(struct cluster_config *config, bool twice, struct cluster_r
 static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
-                    "[--members] [--changes KIND,...] [--fault BITS] [--verbose]\n");
+                    "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
+                    "[--verbose]\n");
     return 2;
 }
 
@@ -85,6 +87,7 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->boots += one->boots;
     sum->crashes += one->crashes;
     sum->wipes += one->wipes;
+    sum->groups += one->groups;
     sum->rosters += one->rosters;
     sum->virtual_ms += one->virtual_ms;
 }
@@ -112,6 +115,8 @@ static bool take_value(struct orders *o, const char *name, const char *value)
         o->config.work_ms = (uint32_t)atoi(value);
     else if (!strcmp(name, "--fault"))
         o->config.faults = (uint32_t)strtoul(value, NULL, 0);
+    else if (!strcmp(name, "--store-bug"))
+        o->config.store_bugs = (uint32_t)strtoul(value, NULL, 0);
     else
         return false;
     return true;
@@ -155,7 +160,8 @@ int main(int argc, char **argv)
            sum.committed, sum.refused, sum.unknown, sum.reads, sum.ddl, sum.changes, sum.boots,
            sum.crashes, (double)sum.virtual_ms / 1e3, seconds() - start);
     if (config->members)
-        printf("cluster_sim: %u rosters, %u disks emptied\n", sum.rosters, sum.wipes);
+        printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum.rosters,
+               sum.groups, sum.wipes);
     printf("%llu passed, %llu failed\n", done - bad, bad);
     return bad != 0;
 }

@@ -620,6 +620,11 @@ uint64_t store_max_clock_offset_us(const struct store *store)
 {
     return 250000;
 }
+uint32_t store_data_group_count(const struct store *store)
+{
+    return store_group_count(store) - 1;
+}
+
 uint32_t store_group_count(const struct store *store)
 {
     return SIM_GROUPS;

@@ -6,6 +6,7 @@
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/statement/own_session.h"
 #include "storage/kv_spread.h"
+#include "storage/placement/steward.h"
 #include "storage/tablet/store.h"
 
 enum {
@@ -16,11 +17,13 @@ enum {
 };
 
 /* Alone there is nowhere to spread to; with a node missing, others have more urgent work. */
-static bool is_time(const struct store *store)
+static bool is_time(const struct sql_node *sql)
 {
+    const struct store *store = sql->store;
     node_set counted = store_nodes_counted(store);
     bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_SPREAD &&
-                node_set_count(counted) > 1 && !store_nodes_leaving(store);
+                node_set_count(counted) > 1 && !store_nodes_leaving(store) &&
+                steward_is_at_rest(sql->steward);
     for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
         struct store_report report = store_report_of(store, node);
         calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
@@ -82,7 +85,7 @@ static int grow(struct task *task, struct sql_node *node, const struct catalog *
     uint64_t bytes = weigh_table(node->kv, table->relation);
     struct err failure;
     if (!db || !schema || temp_is_schema_name(schema->name) || !ddl_is_worth_moving(node, bytes) ||
-        !is_time(node->store))
+        !is_time(node))
         return 0;
     if (!check_room(task, node, bytes, &failure) &&
         give_order(task, node, schema->name, table, &failure, err))
@@ -118,7 +121,7 @@ void grow_tables_run(struct task *task, void *arg)
     struct err err;
     for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * 1000000, &err);) {
         bool failed = false;
-        if (is_time(node->store) && look(task, node, &failed, &err))
+        if (is_time(node) && look(task, node, &failed, &err))
             return;
         ms = !failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
     }

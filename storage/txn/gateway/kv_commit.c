@@ -266,7 +266,7 @@ static void list_parts(struct commit *c)
         if ((!part->incarnation && !part->gate) ||
             (!part->rows && !part->gate && (txn->kv->faults & TXN_FAULT_LOCK_ONLY_LEFT_OUT)))
             continue;
-        assert(part->group <= txn->kv->n_data_groups + 1 && c->n < TXN_GROUPS_MAX);
+        assert(part->group <= TXN_GROUP_ID_MAX && c->n < TXN_GROUPS_MAX);
         c->groups[c->n] = part->group;
         c->parts[c->n++] = part;
         if (!c->anchor || part->group == txn->anchor_group)

@@ -13,7 +13,7 @@ enum { SEND_BYTES = 192 * 1024 }; /* applied in one turn: commits of the group w
 
 uint32_t kv_spread_groups(struct kv *kv)
 {
-    return kv->n_data_groups;
+    return store_data_group_count(kv->store);
 }
 
 void kv_spread_lay_out(struct kv *kv, struct kv_schema *schema, uint32_t first, struct arena *arena)

@@ -142,7 +142,7 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
     }
     if (!txn->anchor_group)
         txn->anchor_group = group;
-    assert(group && group <= txn->kv->n_data_groups + 1);
+    assert(group && group <= TXN_GROUP_ID_MAX);
     txn->parts[txn->n_parts] = (struct kv_part){.group = group};
     return &txn->parts[txn->n_parts++];
 }
@@ -282,9 +282,8 @@ static const void *keep_list(struct kv_txn *txn, const void *last, uint32_t n_la
 /* A commit acknowledged before now is at or below the largest clock, if all its groups were opened;
  * or else still without an outcome at a group that was, and then it is named in the answer, or it
  * was resolved there, and then that group's clock is above it. */
-static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint32_t n)
+static void keep_opened(struct kv_txn *txn, const struct opening *openings, uint32_t n, bool all)
 {
-    bool all = n == txn->kv->n_data_groups + 1;
     uint32_t max = 0, n_opened = 0;
     for (uint32_t i = 0; i < n; i++)
         max += (uint32_t)(openings[i].pending.len / 16);
@@ -317,14 +316,26 @@ static void add_group(uint32_t *groups, uint32_t *n, uint32_t group)
     groups[(*n)++] = group;
 }
 
+/* Whatever was committed before the statement looked at its node's lease lies in groups that the
+ * node knows (docs/tablets.md, P3). Its catalog may be newer than that. */
+static uint32_t count_groups(const struct kv_txn *txn, const struct kv_schema *const *schemas,
+                             uint32_t n_schemas)
+{
+    uint32_t n = store_group_count(txn->kv->store);
+    for (uint32_t i = 0; i < n_schemas; i++)
+        for (uint32_t shard = 0; schemas[i]->groups && shard < schemas[i]->n_shards; shard++)
+            n = schemas[i]->groups[shard] > n ? schemas[i]->groups[shard] : n;
+    assert(n <= TXN_GROUP_ID_MAX);
+    return n;
+}
+
 /* What a statement opens: the groups it names; under REPEATABLE READ the transaction opens all. */
 static uint32_t list_groups(const struct kv_txn *txn, bool all,
                             const struct kv_schema *const *schemas, uint32_t n_schemas,
                             uint32_t *groups, uint32_t max)
 {
     uint32_t n = 0;
-    for (uint32_t group = PLACE_SYSTEM_GROUP;
-         all && group < PLACE_DATA_GROUP_FIRST + txn->kv->n_data_groups; group++)
+    for (uint32_t group = PLACE_SYSTEM_GROUP; all && group <= max; group++)
         add_group(groups, &n, group);
     for (uint32_t i = 0; i < n_schemas; i++)
         for (uint32_t shard = 0; shard < schemas[i]->n_shards && n < max; shard++)
@@ -337,7 +348,7 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names,
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
                            struct err *err)
 {
-    uint32_t max = txn->kv->n_data_groups + 1;
+    uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
     bool all = txn->options.isolation != KV_READ_COMMITTED;
     uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
@@ -359,7 +370,7 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names,
         txn->read_ts = ts;
         if (!txn->oldest_ts)
             txn->oldest_ts = ts;
-        keep_opened(txn, openings, n);
+        keep_opened(txn, openings, n, n == max);
     }
     for (uint32_t i = 0; i < n; i++)
         buf_done(&openings[i].pending);
@@ -413,7 +424,7 @@ static void fill_read(struct kv_txn *txn, uint32_t read_seq, struct kv_read *rea
 static void name_storages(struct kv_txn *txn, const struct kv_schema *const *schemas,
                           uint32_t n_schemas, const uint8_t *modes)
 {
-    uint32_t max = txn->kv->n_data_groups + 1;
+    uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
     uint32_t n = list_groups(txn, false, schemas, n_schemas, groups, max);
     buf_reset(&txn->named);

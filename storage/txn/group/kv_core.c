@@ -21,7 +21,7 @@ uint32_t kv_group_of(struct kv *kv, const struct kv_schema *schema, uint32_t sha
     assert(shard < schema->n_shards);
     return schema->groups && schema->groups[shard]
                ? schema->groups[shard]
-               : place_shard(schema->home, shard, kv->n_data_groups);
+               : place_shard(schema->home, shard, store_data_group_count(kv->store));
 }
 
 void txn_background(struct kv *kv, struct core *core, const char *name, task_fn *fn, void *arg)

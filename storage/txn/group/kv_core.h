@@ -37,6 +37,8 @@ enum txn_method {
 };
 
 enum {
+    /* A node that is behind with the roster may hear of a group before it has it. */
+    TXN_GROUP_ID_MAX = 1 + PLACE_DATA_GROUPS_MAX,
     TXN_CORE_SHIFT = 56,      /* of the transaction number */
     TXN_SLOT_CORE_SHIFT = 16, /* of the slot number */
     TXN_NODES_MAX = NODE_SET_MAX,
@@ -68,7 +70,6 @@ struct kv {
     struct hlc *hlc;
     uint32_t self;
     uint32_t boot_epoch;
-    uint32_t n_data_groups;
     uint32_t faults;
     uint64_t lock_bytes_max;
     uint64_t spill_bytes; /* of one transaction in one group: beyond it, txn_spill */

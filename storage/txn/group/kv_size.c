@@ -37,7 +37,7 @@ static void add_size(struct kv_sizes **sizes, struct size size)
 
 static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_sizes)
 {
-    assert(group <= kv->n_data_groups + 1);
+    assert(group <= TXN_GROUP_ID_MAX);
     lock_take(&kv->sizes_lock);
     struct kv_sizes *old = kv->sizes[group];
     kv->sizes[group] = take_sizes;
@@ -115,7 +115,7 @@ static int serve_sizes(struct task *task, void *ctx, const struct rpc_in *in, st
         size.bytes = buf_take_varint(&r);
         add_size(&sizes, size);
     }
-    if (r.bad || group > kv->n_data_groups + 1) {
+    if (r.bad || group > TXN_GROUP_ID_MAX) {
         free(sizes);
         return err_set(err, ERR_PROTOCOL_VIOLATION, "sizes of tablets are malformed");
     }

@@ -61,7 +61,7 @@ static bool is_urgent(uint8_t what)
 
 static void add_item(struct kv_core *core, uint32_t group, struct finish_txn *txn, uint8_t what)
 {
-    assert(group && group <= core->kv->n_data_groups + 1);
+    assert(group && group <= TXN_GROUP_ID_MAX);
     struct finisher *f = need_finisher(core, group);
     struct finish_item *item = mem_zalloc(1, sizeof *item);
     item->txn = txn;

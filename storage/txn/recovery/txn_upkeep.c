@@ -446,7 +446,8 @@ static void run_upkeep(struct task *task, void *arg)
         atomic_store(&core->oldest_read, oldest_of_core(core));
         if (core->index == 0 && turn % 2 == 0)
             report_reads(kv, core->core);
-        for (uint32_t id = 1; id <= kv->n_data_groups + 1 && !atomic_load(&kv->stopping); id++) {
+        uint32_t n_groups = store_group_count(kv->store);
+        for (uint32_t id = 1; id <= n_groups && !atomic_load(&kv->stopping); id++) {
             struct txn_group *g = atomic_load(&kv->groups[id]);
             if (!g || store_group_core(kv->store, id) != core->core)
                 continue;

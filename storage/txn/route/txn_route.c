@@ -170,7 +170,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
     uint64_t until = call->deadline_ns ? call->deadline_ns : TASK_FOREVER;
     uint64_t pause = TXN_MS;
     node_id hint = 0;
-    assert(call->group && call->group <= kv->n_data_groups + 1);
+    assert(call->group && call->group <= TXN_GROUP_ID_MAX);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);
         if (now >= until || now - heard >= TXN_CALL_NS || atomic_load(&kv->stopping))

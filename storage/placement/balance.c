@@ -1,0 +1,291 @@
+#include "storage/placement/balance.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SKEW_MAX 1.1
+enum { GAIN_PER_MEAN = 20 };
+
+struct scales {
+    const struct balance_view *view;
+    struct balance_share of[NODE_SET_MAX + 1];
+};
+
+void balance_count(const struct balance_view *view, struct balance_share *shares)
+{
+    memset(shares, 0, (NODE_SET_MAX + 1) * sizeof *shares);
+    for (const struct balance_group *g = view->groups + 1; g < view->groups + view->n_groups; g++) {
+        shares[g->leader].leads++;
+        for (uint32_t node = 0; (node = node_set_next(g->holders, node));) {
+            shares[node].copies++;
+            shares[node].bytes += g->bytes;
+        }
+    }
+}
+
+static uint32_t find_heaviest(const struct scales *s, uint64_t *mean)
+{
+    uint32_t heaviest = node_set_next(s->view->nodes, 0), n = 0;
+    uint64_t sum = 0;
+    for (uint32_t node = 0; (node = node_set_next(s->view->nodes, node)); n++) {
+        sum += s->of[node].bytes;
+        heaviest = s->of[node].bytes > s->of[heaviest].bytes ? node : heaviest;
+    }
+    *mean = n ? sum / n : 0;
+    return heaviest;
+}
+
+double balance_skew(const struct balance_view *view)
+{
+    struct scales s = {.view = view};
+    uint64_t mean;
+    balance_count(view, s.of);
+    uint32_t heaviest = find_heaviest(&s, &mean);
+    return mean ? (double)s.of[heaviest].bytes / (double)mean : 1;
+}
+
+/* By copies, then by bytes. 0: there is none. */
+static uint32_t find_emptiest(const struct scales *s, node_set among)
+{
+    uint32_t best = node_set_next(among, 0);
+    for (uint32_t node = best; (node = node_set_next(among, node));)
+        if (s->of[node].copies != s->of[best].copies ? s->of[node].copies < s->of[best].copies
+                                                     : s->of[node].bytes < s->of[best].bytes)
+            best = node;
+    return best;
+}
+
+static node_set find_takers(const struct balance_view *view)
+{
+    return view->nodes & ~view->full;
+}
+
+static node_set find_leaders(const struct balance_view *view)
+{
+    return find_takers(view) & ~view->slow;
+}
+
+static bool may_go(const struct balance_group *g, uint32_t from, uint32_t to)
+{
+    return node_set_has(g->holders, from) && !node_set_has(g->holders, to);
+}
+
+/* ---- 1, 2 ---- */
+
+static bool relieve(const struct scales *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    for (uint32_t i = 0; i < v->n_groups; i++) {
+        node_set fit = v->groups[i].holders & find_leaders(v);
+        uint32_t from = v->groups[i].leader, to = node_set_next(fit, 0);
+        if (!to || !node_set_has(v->slow, from))
+            continue;
+        for (uint32_t node = to; (node = node_set_next(fit, node));)
+            to = s->of[node].leads < s->of[to].leads ? node : to;
+        *step = (struct balance_step){BALANCE_RELIEVE, i + 1, from, to};
+        snprintf(step->text, sizeof step->text,
+                 "the lead of group %u from node %u to %u: the disk of node %u is slow", i + 1,
+                 from, to, from);
+        return true;
+    }
+    return false;
+}
+
+static bool add_group(const struct scales *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    node_set holders = 0;
+    if (v->n_groups > node_set_count(v->nodes) || node_set_count(find_takers(v)) < PLACE_REPLICAS)
+        return false;
+    for (uint32_t i = 0; i < PLACE_REPLICAS; i++)
+        holders |= node_set_of(find_emptiest(s, find_takers(v) & ~holders));
+    *step =
+        (struct balance_step){.kind = BALANCE_ADD, .group = v->n_groups + 1, .holders = holders};
+    snprintf(step->text, sizeof step->text, "a new group %u: %u nodes share %u data groups",
+             step->group, node_set_count(v->nodes), v->n_groups - 1);
+    return true;
+}
+
+/* ---- 3, 4 ---- */
+
+/* By how much the heavier of the two gets lighter when `from` gives so many bytes. */
+static int64_t gain_of(const struct scales *s, uint32_t from, uint32_t to, int64_t bytes)
+{
+    int64_t giver = (int64_t)s->of[from].bytes, taker = (int64_t)s->of[to].bytes;
+    return (giver > taker ? giver : taker) -
+           (giver - bytes > taker + bytes ? giver - bytes : taker + bytes);
+}
+
+/* From who has the most. Rather not a copy that leads: its transactions would have to end first. */
+static bool even_copies(const struct scales *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    uint32_t to = find_emptiest(s, find_takers(v)), best_rank = 0;
+    int64_t best_gain = 0;
+    for (uint32_t i = 1; to && i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
+            uint32_t rank = 2 * s->of[from].copies + (g->leader != from);
+            int64_t gain = gain_of(s, from, to, (int64_t)g->bytes);
+            if (!may_go(g, from, to) || s->of[from].copies < s->of[to].copies + 2 ||
+                rank < best_rank || (rank == best_rank && gain <= best_gain))
+                continue;
+            best_rank = rank;
+            best_gain = gain;
+            *step = (struct balance_step){BALANCE_COPY, i + 1, from, to};
+        }
+    }
+    if (best_rank)
+        snprintf(step->text, sizeof step->text,
+                 "a copy of group %u from node %u to %u: they hold %u and %u", step->group,
+                 step->from, to, s->of[step->from].copies, s->of[to].copies);
+    return best_rank != 0;
+}
+
+/* Group i + 1 goes; alone if the numbers of copies stay as even, else for another. */
+static void weigh_exchanges(const struct scales *s, uint32_t i, uint32_t from, uint32_t to,
+                            int64_t *best_gain, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    for (uint32_t k = 0; k < v->n_groups; k++) {
+        const struct balance_group *back = &v->groups[k];
+        if (k ? !may_go(back, to, from) || back->has_moved || node_set_has(v->full, from)
+              : s->of[from].copies <= s->of[to].copies)
+            continue;
+        int64_t gain =
+            gain_of(s, from, to, (int64_t)v->groups[i].bytes - (k ? (int64_t)back->bytes : 0));
+        if (gain <= *best_gain)
+            continue;
+        *best_gain = gain;
+        *step = (struct balance_step){BALANCE_COPY, i + 1, from, to, .back = k ? k + 1 : 0};
+    }
+}
+
+static bool even_bytes(const struct scales *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    uint64_t mean;
+    uint32_t from = find_heaviest(s, &mean);
+    int64_t gain = (int64_t)(mean / GAIN_PER_MEAN);
+    char back[40] = "";
+    if ((double)s->of[from].bytes <= SKEW_MAX * (double)mean)
+        return false;
+    gain = gain > BALANCE_GAIN_BYTES_MIN ? gain : BALANCE_GAIN_BYTES_MIN;
+    for (uint32_t i = 1; i < v->n_groups; i++)
+        for (uint32_t to = 0; (to = node_set_next(find_takers(v), to));)
+            if (may_go(&v->groups[i], from, to) && !v->groups[i].has_moved)
+                weigh_exchanges(s, i, from, to, &gain, step);
+    if (!step->kind)
+        return false;
+    if (step->back)
+        snprintf(back, sizeof back, ", one of group %u back", step->back);
+    snprintf(step->text, sizeof step->text,
+             "a copy of group %u from node %u to %u%s: node %u holds %.2f times the mean of bytes",
+             step->group, from, step->to, back, from, balance_skew(v));
+    return true;
+}
+
+/* ---- 5 ---- */
+
+/* Breadth first from the node along "could hand a lead to", to one that leads two fewer. Returns
+ * the length of the way, and its last hand-over; 0: there is none. */
+static uint32_t find_way(const struct scales *s, const node_set *heirs, uint32_t start,
+                         uint32_t *from, uint32_t *to)
+{
+    node_set seen = node_set_of(start), edge = seen;
+    for (uint32_t length = 1; edge; length++) {
+        node_set next = 0;
+        for (*from = 0; (*from = node_set_next(edge, *from)); next |= heirs[*from])
+            for (*to = 0; (*to = node_set_next(heirs[*from] & ~seen, *to));)
+                if (s->of[*to].leads + 2 <= s->of[start].leads)
+                    return length;
+        edge = next & ~seen;
+        seen |= next;
+    }
+    return 0;
+}
+
+/* The last hand-over of the shortest way: nobody leads more meanwhile than he will in the end. */
+static bool even_leads(const struct scales *s, struct balance_step *step)
+{
+    const struct balance_view *v = s->view;
+    node_set heirs[NODE_SET_MAX + 1] = {0};
+    uint32_t shortest = UINT32_MAX, busiest = 0;
+    for (uint32_t i = 1; i < v->n_groups; i++)
+        heirs[v->groups[i].leader] |= v->groups[i].holders & find_leaders(v);
+    for (uint32_t node = 0; (node = node_set_next(v->nodes, node));) {
+        uint32_t from, to, length = find_way(s, heirs, node, &from, &to);
+        if (!length || length >= shortest)
+            continue;
+        shortest = length;
+        busiest = node;
+        *step = (struct balance_step){.kind = BALANCE_LEAD, .from = from, .to = to};
+    }
+    for (uint32_t i = 1; busiest && i < v->n_groups; i++) {
+        const struct balance_group *g = &v->groups[i];
+        if (g->leader == step->from && node_set_has(g->holders, step->to) &&
+            (!step->group || g->bytes < v->groups[step->group - 1].bytes))
+            step->group = i + 1;
+    }
+    if (busiest)
+        snprintf(step->text, sizeof step->text,
+                 "the lead of group %u from node %u to %u: node %u leads %u data groups, node %u "
+                 "%u",
+                 step->group, step->from, step->to, busiest, s->of[busiest].leads, step->to,
+                 s->of[step->to].leads);
+    return busiest != 0;
+}
+
+/* ---- all ---- */
+
+static void say_why_not(const struct scales *s, struct balance_step *step)
+{
+    double skew = balance_skew(s->view);
+    uint64_t mean;
+    uint32_t heaviest = find_heaviest(s, &mean);
+    if (skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN)
+        snprintf(step->text, sizeof step->text, "copies and leaders are even");
+    else
+        snprintf(step->text, sizeof step->text,
+                 "node %u holds %.2f times the mean of bytes, but no move pays now: groups move "
+                 "as a whole. Give the largest tables more tablets",
+                 heaviest, skew);
+}
+
+void balance_next(const struct balance_view *view, struct balance_step *step)
+{
+    struct scales s = {.view = view};
+    *step = (struct balance_step){0};
+    balance_count(view, s.of);
+    if (relieve(&s, step) || !view->is_calm)
+        return;
+    assert(!s.of[0].leads);
+    if (!add_group(&s, step) && !even_copies(&s, step) && !even_bytes(&s, step) &&
+        !even_leads(&s, step))
+        say_why_not(&s, step);
+}
+
+static void move_copy(struct balance_group *g, uint32_t from, uint32_t to)
+{
+    assert(may_go(g, from, to));
+    g->holders ^= node_set_of(from) | node_set_of(to);
+    if (g->leader == from)
+        g->leader = to;
+}
+
+void balance_apply(struct balance_view *view, const struct balance_step *step)
+{
+    struct balance_group *g = &view->groups[step->group - 1];
+    assert(step->kind && step->group);
+    if (step->kind == BALANCE_ADD) {
+        *g = (struct balance_group){step->holders, node_set_next(step->holders, 0)};
+        view->n_groups++;
+    } else if (step->kind == BALANCE_COPY) {
+        move_copy(g, step->from, step->to);
+        if (step->back)
+            move_copy(&view->groups[step->back - 1], step->to, step->from);
+    } else {
+        g->leader = step->to;
+    }
+}

@@ -1,0 +1,37 @@
+/* survey.h: what the steward asks the nodes about their groups and disks, and his advice to a
+ * leader (STORE_METHOD_SURVEY).
+ *
+ *     question   u8 version = 1 | u32 group, 0: no advice | u32 heir | u16 lull ms | u8 anyway
+ *     answer     u64 syncs of its log | u64 their nanoseconds, both since its start
+ *                for each group that it leads: u32 group | u64 bytes in files
+ *
+ * Advice changes nothing that is stored, and may be lost, late or given twice.
+ *
+ * Fails: PROTOCOL_VIOLATION for anything else.
+ */
+#ifndef CAIRN_STORAGE_PLACEMENT_SURVEY_H
+#define CAIRN_STORAGE_PLACEMENT_SURVEY_H
+
+#include "base/buf.h"
+#include "storage/tablet/store.h"
+
+struct survey_advice {
+    uint32_t group, heir;
+    uint16_t lull_ms; /* new transactions may be kept waiting so long */
+    bool anyway;      /* also if transactions lose their locks */
+};
+
+struct survey_answer {
+    uint64_t syncs, sync_ns;
+    struct buf_reader groups; /* for survey_next_group; borrowed from the message */
+};
+
+void survey_question_put(struct buf *out, const struct survey_advice *advice);
+/* Follows the advice, then answers. Any core. */
+int survey_serve(struct task *task, struct store *store, const void *msg, size_t len,
+                 struct buf *out, struct err *err) MUST_CHECK;
+int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer,
+                       struct err *err) MUST_CHECK;
+bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes);
+
+#endif

@@ -1,0 +1,130 @@
+/* store_groups.c: a store's replicas are opened, when it starts and when the roster has a new group
+ * (docs/tablets.md, P1); and what placement asks of those that lead.
+ */
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "storage/tablet/group_int.h"
+
+struct open_call {
+    struct store_core *sc;
+    struct store_route_entry *route;
+    int rc;
+    struct err *err;
+};
+
+static void open_group(struct task *task, void *arg)
+{
+    struct open_call *call = arg;
+    call->rc = group_open(task, call->sc, call->route, &call->route->group, call->err);
+}
+
+int store_groups_open(struct task *task, struct store *store, uint32_t first, uint32_t end,
+                      struct err *err)
+{
+    for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++)
+        r->core = (uint32_t)(hash_u64(r->config.group_id, 0) % store->runtime->core_count);
+    for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++) {
+        struct open_call call = {.sc = &store->cores[r->core], .route = r, .err = err};
+        core_call(task, call.sc->core, TASK_CONSENSUS, open_group, &call);
+        if (call.rc)
+            return call.rc;
+    }
+    return 0;
+}
+
+static void start_group(struct task *task, void *arg)
+{
+    struct group *group = arg;
+    const struct store_route_entry *route = group->route;
+    group_start(group);
+    /* The first named replica of a new cluster's group leads it, so that leaders begin spread. */
+    if (group->store->first_boot && !route->is_new &&
+        route->config.nodes[0] == group->store->node) {
+        struct raft_event event = {.kind = RAFT_EV_CAMPAIGN};
+        group_step(group, &event);
+    }
+}
+
+void store_groups_start(struct task *task, struct store *store, uint32_t first)
+{
+    for (uint32_t i = first; i < store->n_routes; i++)
+        core_call(task, store->runtime->cores[store->routes[i].core], TASK_CONSENSUS, start_group,
+                  store->routes[i].group);
+}
+
+int store_groups_add(struct task *task, struct store *store, struct err *err)
+{
+    const struct store_identity *id = &store->dir->identity;
+    uint32_t end = 1 + id->n_data_groups;
+    int rc = 0;
+    if (!id->roster.n_added || store->n_routes == end)
+        return 0;
+    struct store_group_config *configs = mem_zalloc(end, sizeof *configs);
+    store_identity_groups(id, configs);
+    for (uint32_t i = store->n_routes; i < end && !rc; i++) {
+        store->routes[i].config = configs[i];
+        store->routes[i].holders = id->roster.holders[i];
+        store->routes[i].is_new = true;
+        rc = store_groups_open(task, store, i, i + 1, err);
+        if (rc)
+            break;
+        store->n_routes = i + 1;
+        store_groups_start(task, store, i);
+    }
+    free(configs);
+    return rc;
+}
+
+/* ---- for placement ---- */
+
+struct lead_call {
+    struct group *group;
+    uint32_t heir, lull_ms;
+    bool anyway, leads;
+    uint64_t bytes;
+};
+
+static void call_leader(struct task *task, struct store *store, uint32_t group_id, task_fn *fn,
+                        struct lead_call *call)
+{
+    const struct store_route_entry *route = store_find(store, group_id);
+    if (!route || !atomic_load(&route->leads) || atomic_load(&store->stopping))
+        return;
+    call->group = route->group;
+    core_call(task, store->runtime->cores[route->core], TASK_TXN, fn, call);
+}
+
+static void weigh(struct task *task, void *arg)
+{
+    struct lead_call *call = arg;
+    call->leads = group_is_leader(call->group);
+    for (size_t i = 0; i < call->group->n_tablets; i++) {
+        struct lsm_stats stats;
+        lsm_stats_get(call->group->tablets[i]->lsm, &stats);
+        call->bytes += stats.file_bytes;
+        task_tick(task, 1 + (uint32_t)stats.files); /* tablets may come and go: it is an estimate */
+    }
+}
+
+bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes)
+{
+    struct lead_call call = {0};
+    call_leader(task, store, group_id, weigh, &call);
+    *bytes = call.bytes;
+    return call.leads;
+}
+
+static void give_lead(struct task *task, void *arg)
+{
+    const struct lead_call *call = arg;
+    group_follow_advice(task, call->group, call->heir, call->lull_ms, call->anyway);
+}
+
+void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,
+                     uint32_t lull_ms, bool anyway)
+{
+    struct lead_call call = {.heir = heir, .lull_ms = lull_ms, .anyway = anyway};
+    call_leader(task, store, group_id, give_lead, &call);
+}
