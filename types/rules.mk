@@ -1,5 +1,6 @@
-# Generated for types/: the by-name orders of functions and operators, the tables of the encodings.
-GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset_tables.h
+# Generated for types/: the by-name orders of functions and operators, the tables of the encodings, stop words.
+GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset_tables.h \
+                 $(B)/gen/types/search/stop_words.h
 
 $(B)/gen/types/func/func_index.h: tools/types_index.c types/func/func.def types/func/oper.def
 	@mkdir -p $(@D)
@@ -9,6 +10,12 @@ $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/ch
 	@mkdir -p $(@D)
 	@$(CC) -std=gnu11 -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c
 	@$(B)/gen/charset_tables > $@.new && mv $@.new $@
+
+# The stemmers are linked in: indexes hold their answers, which an upgrade of the system must not change.
+LIBS_SYS += -l:libstemmer.a -lcrypt -lz
+$(B)/gen/types/search/stop_words.h: tools/stop_words.sh
+	@mkdir -p $(@D)
+	@tools/stop_words.sh > $@.new && mv $@.new $@
 
 # Kernels are loops over vectors: the vectorizer pays.
 $(B)/obj/types/func/kern_%.o: CFLAGS_ALL += -O3

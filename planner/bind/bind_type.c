@@ -27,8 +27,8 @@ static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *
 static int refuse_absent(const char *text, struct err *err)
 {
     static const char *const later[] = {
-        "jsonpath", "xml",  "money", "tsvector", "tsquery", "bit",  "varbit",    "point",
-        "line",     "lseg", "box",   "circle",   "polygon", "path", "regconfig", "regdictionary"};
+        "xml",    "point",
+        "line",     "lseg", "box",   "circle",   "polygon", "path"};
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
         if (strcmp(text, later[i]) == 0)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);

@@ -121,6 +121,8 @@ static bool has_length(uint32_t type)
     case TYPE_TIME:
     case TYPE_TIMETZ:
     case TYPE_INTERVAL:
+    case TYPE_BIT:
+    case TYPE_VARBIT:
         return true;
     default:
         return false;

@@ -166,6 +166,7 @@ AGG_FINAL(arrays)
 AGG_FINAL(json_array)
 AGG_FINAL(json_object)
 AGG_FINAL(ranges)
+AGG_FINAL(money)
 AGG_FINAL(isum_interval)
 AGG_FINAL(iavg_interval)
 

@@ -440,20 +440,3 @@ KERNEL(jsonb_float8)
 {
     return number_rows(call, kernel_numeric_float8, "double precision", err);
 }
-
-/* ---- jsonpath ------------------------------------------------------------------------------ */
-
-static int refuse_path(struct func_call *call, struct err *err)
-{
-    return fail_row(call, 0,
-                    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type jsonpath is not supported"));
-}
-
-KERNEL(jsonb_path_exists_opr)
-{
-    return refuse_path(call, err);
-}
-KERNEL(jsonb_path_match_opr)
-{
-    return refuse_path(call, err);
-}

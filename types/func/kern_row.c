@@ -1,5 +1,6 @@
 #include "types/func/kern_row.h"
 
+#include "base/env.h"
 #include "types/func/kern.h"
 #include "types/type/form.h"
 #include "types/type/numeric.h"
@@ -35,12 +36,13 @@ KERNEL(rows)
     struct arena arena;
     struct buf text = compute_buf();
     arena_init(&arena, call->arena->account);
-    struct kern_row r = {.call = call, .n_args = call->n_args, .arena = &arena, .text = &text};
+    struct kern_row r = {.call = call, .arena = &arena, .text = &text};
     int rc = 0;
     for (uint32_t i = 0; !rc && i < call->n; i++) {
         uint32_t row = call_row(call, i);
         for (uint32_t k = 0; k < call->n_args; k++)
             r.arg[k] = vec_datum(&call->args[k], row);
+        r.n_args = call->n_args;
         r.out = (struct datum){.kind = call->out->kind, .dec_scale = -1};
         rc = call->info->row(&r, err);
         if (!rc)
@@ -56,26 +58,54 @@ KERNEL(rows)
     return rc;
 }
 
+int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, struct datum *out,
+                  struct err *err)
+{
+    const struct func_info *f = func_info(func);
+    struct vec *vecs = arena_array(r->arena, struct vec, f->n_args + 1), *answer = vecs + f->n_args;
+    for (uint32_t k = 0; k < f->n_args; k++)
+        vec_const(&vecs[k], &args[k], 1, r->arena);
+    vec_alloc(answer, (enum phys_kind)type_info(f->result)->phys, 1, r->arena);
+    struct func_state *state = NULL;
+    struct func_call call = {.info = f,
+                             .args = vecs,
+                             .arg_types = f->args,
+                             .n_args = f->n_args,
+                             .result_type = f->result,
+                             .result_typmod = -1,
+                             .n = 1,
+                             .out = answer,
+                             .arena = r->arena,
+                             .keep = r->arena,
+                             .state = &state,
+                             .env = r->call->env,
+                             .host = r->call->host,
+                             .task = r->call->task};
+    int rc = f->kernel(&call, err);
+    if (state && state->done)
+        state->done(state);
+    if (!rc)
+        *out = vec_datum(answer, 0);
+    return rc;
+}
+
+int kern_row_random(struct kern_row *r, void *out, size_t len, struct err *err)
+{
+    if (!r->call->task)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not available here",
+                       r->call->info->name);
+    env_random(r->call->task->env, out, len);
+    return 0;
+}
+
 int kern_row_setting(struct kern_row *r, const char *name, const char **out, struct err *err)
 {
     enum { CURRENT_SETTING_MISSING_OK = 3294 };
-    const struct datum given[] = {datum_bytes(name, (uint32_t)strlen(name)),
+    struct datum value, args[] = {datum_bytes(name, (uint32_t)strlen(name)),
                                   {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = true}};
-    struct vec args[2], answer;
-    vec_const(&args[0], &given[0], 1, r->arena);
-    vec_const(&args[1], &given[1], 1, r->arena);
-    vec_alloc(&answer, PHYS_BYTES, 1, r->arena);
-    struct func_call ask = {.info = func_info(CURRENT_SETTING_MISSING_OK),
-                            .args = args,
-                            .n_args = 2,
-                            .n = 1,
-                            .out = &answer,
-                            .arena = r->arena,
-                            .host = r->call->host};
-    int rc = ask.info->kernel(&ask, err);
+    int rc = kern_row_call(r, CURRENT_SETTING_MISSING_OK, args, &value, err);
     if (rc)
         return rc;
-    struct datum value = vec_datum(&answer, 0);
     const struct bytes_view *v = &value.u.bytes;
     *out = value.null ? NULL : arena_strndup(r->arena, (const char *)view_data(v), v->len);
     return 0;

@@ -17,7 +17,7 @@
 #include "types/func/func.h"
 #include "types/type/array.h"
 
-enum { KERN_ROW_ARGS_MAX = 6 };
+enum { KERN_ROW_ARGS_MAX = 8 };
 
 struct kern_row {
     struct func_call *call;
@@ -32,6 +32,11 @@ struct kern_row {
     int kernel_row_##name(struct kern_row *r, struct err *err);                                    \
     int kernel_row_##name(struct kern_row *r, struct err *err)
 
+/* Another built-in function, of arguments that are not null; the result lies in r->arena. */
+int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, struct datum *out,
+                  struct err *err) MUST_CHECK;
+/* From the system's generator, fit for keys. For FUNC_WAITS functions, which have a task. */
+int kern_row_random(struct kern_row *r, void *out, size_t len, struct err *err) MUST_CHECK;
 /* A setting of the session as SHOW gives it, NULL if there is none. For FUNC_HOST functions. */
 int kern_row_setting(struct kern_row *r, const char *name, const char **out,
                      struct err *err) MUST_CHECK;

@@ -5,6 +5,22 @@
 #include "types/charset/charset.h"
 #include "types/type/text.h"
 
+int form_compare(const struct type_form *form, const struct bytes_view *a,
+                 const struct bytes_view *b)
+{
+    if (form->compare)
+        return form->compare(a, b);
+    struct buf keys = compute_buf();
+    form->key_append(a, &keys);
+    uint32_t a_len = (uint32_t)keys.len;
+    form->key_append(b, &keys);
+    struct bytes_view x = view_of(keys.data, a_len);
+    struct bytes_view y = view_of(keys.data + a_len, (uint32_t)keys.len - a_len);
+    int cmp = view_compare(&x, &y);
+    buf_done(&keys);
+    return cmp;
+}
+
 struct datum form_bytes(const void *data, size_t len, struct arena *arena)
 {
     struct datum d = datum_bytes(data, (uint32_t)len);
@@ -34,6 +50,13 @@ int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datu
         *out = form_bytes(take_bytes->data, take_bytes->len, arena);
     buf_done(take_bytes);
     return rc;
+}
+
+int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
+                  struct buf *out, struct err *err)
+{
+    buf_put(out, view_data(&value->u.bytes), value->u.bytes.len);
+    return 0;
 }
 
 int form_bad_syntax(const struct form_input *in, const char *name, struct err *err)

@@ -3,8 +3,9 @@
  * Numbers, strings and times are cases of type_in, type_out and their kin. Every other type gives
  * one `struct type_form` here, and with it has text and binary forms, arrays, order and key bytes.
  *
- * A type with TYPE_PHYS_ORDER needs no `compare` and no `key_append`. One without `recv` and `send`
- * travels as its text, behind the byte `wire_version` if that is not 0.
+ * A type with TYPE_PHYS_ORDER needs no `compare` and no `key_append`; without `compare` keys are
+ * compared. One without `recv` and `send` travels as its text, behind the byte `wire_version`
+ * if that is not 0.
  */
 #ifndef CAIRN_TYPES_TYPE_FORM_H
 #define CAIRN_TYPES_TYPE_FORM_H
@@ -40,6 +41,10 @@ const struct type_form *type_form(uint32_t type);
 /* Is it, or an array of it, unknown to nodes below KV_LEVEL_OBJECTS? */
 bool type_is_recent(uint32_t type);
 
+/* Of a type that has `key_append`. */
+int form_compare(const struct type_form *form, const struct bytes_view *a,
+                 const struct bytes_view *b);
+
 /* ---- for the modules ------------------------------------------------------------------------- */
 
 /* A value with a copy of these bytes. */
@@ -50,6 +55,9 @@ int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datu
 /* Whether `bytes` more may be held beside the arena: gives way; 54000, 53200, or the statement's
  * end. For each step of a loop whose result can be much larger than what it reads. */
 int form_room(const struct arena *arena, size_t bytes, struct err *err) MUST_CHECK;
+/* `out` of a type whose values are their text. */
+int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
+                  struct buf *out, struct err *err) MUST_CHECK;
 /* 22P02: invalid input syntax for type `name`. */
 int form_bad_syntax(const struct form_input *in, const char *name, struct err *err);
 /* Text within a binary form, from and to the client's encoding. What is read is valid UTF-8. */

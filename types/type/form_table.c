@@ -1,9 +1,14 @@
 /* form_table.c: which module serves which type. */
 #include "types/type/array.h"
+#include "types/type/bit.h"
 #include "types/type/form.h"
 #include "types/type/inet.h"
+#include "types/type/jsonpath.h"
+#include "types/type/language.h"
 #include "types/type/macaddr.h"
+#include "types/type/money.h"
 #include "types/type/range.h"
+#include "types/type/tsquery.h"
 
 const struct type_form *type_form(uint32_t type)
 {
@@ -14,6 +19,20 @@ const struct type_form *type_form(uint32_t type)
     case TYPE_MACADDR:
     case TYPE_MACADDR8:
         return &macaddr_form;
+    case TYPE_TSVECTOR:
+        return &tsvector_form;
+    case TYPE_TSQUERY:
+        return &tsquery_form;
+    case TYPE_REGCONFIG:
+    case TYPE_REGDICTIONARY:
+        return &language_form;
+    case TYPE_JSONPATH:
+        return &jsonpath_form;
+    case TYPE_BIT:
+    case TYPE_VARBIT:
+        return &bit_form;
+    case TYPE_MONEY:
+        return &money_form;
 #define RANGE(range, multirange, subtype)                                                          \
     case range:                                                                                    \
         return &range_form;                                                                        \
@@ -28,6 +47,5 @@ const struct type_form *type_form(uint32_t type)
 
 bool type_is_recent(uint32_t type)
 {
-    uint32_t base = array_element_type(type) ? array_element_type(type) : type;
-    return type_form(base) || base == TYPE_REGCONFIG || base == TYPE_REGDICTIONARY;
+    return type_form(array_element_type(type) ? array_element_type(type) : type) != NULL;
 }

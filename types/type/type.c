@@ -127,6 +127,14 @@ static void format_numeric(int32_t typmod, struct buf *out)
         buf_printf(out, "(%d,%d)", numeric_typmod_precision(typmod), numeric_typmod_scale(typmod));
 }
 
+/* Without a length, bit would be read as bit(1). */
+static void format_bits(uint32_t oid, int32_t typmod, struct buf *out)
+{
+    buf_put_text(out, oid == TYPE_VARBIT ? "bit varying" : typmod == -1 ? "\"bit\"" : "bit");
+    if (typmod >= 0)
+        buf_printf(out, "(%d)", typmod);
+}
+
 /* False: the type has no spelling of its own. */
 static bool format_scalar(uint32_t oid, int32_t typmod, struct buf *out)
 {
@@ -154,6 +162,10 @@ static bool format_scalar(uint32_t oid, int32_t typmod, struct buf *out)
         return true;
     case TYPE_ANY:
         buf_put_text(out, "\"any\"");
+        return true;
+    case TYPE_BIT:
+    case TYPE_VARBIT:
+        format_bits(oid, typmod, out);
         return true;
     case TYPE_NUMERIC:
         format_numeric(typmod, out);
@@ -594,5 +606,7 @@ int type_compare(uint32_t oid, const struct datum *a, const struct datum *b)
     if (t && (t->category == 'A' || oid == TYPE_RECORD_ARRAY))
         return array_compare(&a->u.bytes, &b->u.bytes);
     const struct type_form *form = t && !(t->flags & TYPE_PHYS_ORDER) ? type_form(oid) : NULL;
-    return form && form->compare ? form->compare(&a->u.bytes, &b->u.bytes) : datum_compare(a, b);
+    if (form && form->key_append)
+        return form_compare(form, &a->u.bytes, &b->u.bytes);
+    return datum_compare(a, b);
 }

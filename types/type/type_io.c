@@ -2,6 +2,7 @@
 
 #include "base/compute.h"
 #include "types/type/array.h"
+#include "types/type/bit.h"
 #include "types/type/datetime.h"
 #include "types/type/form.h"
 #include "types/type/jsonb.h"
@@ -144,6 +145,9 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
         return fit_varchar(view_data(v), v->len, typmod, explicit_cast, arena, out, err);
     case TYPE_BPCHAR:
         return fit_bpchar(view_data(v), v->len, typmod, explicit_cast, arena, out, err);
+    case TYPE_BIT:
+    case TYPE_VARBIT:
+        return bits_fit(oid, typmod, explicit_cast, value, arena, out, err);
     case TYPE_NUMERIC: {
         struct numeric n;
         numeric_open(value, arena, &n);
@@ -179,18 +183,19 @@ int type_coerce_length(uint32_t oid, int32_t typmod, bool explicit_cast, const s
     }
 }
 
-static int char_mod(const char *name, const int32_t *mods, uint32_t n, int32_t *typmod,
-                    struct err *err)
+/* added: what the typmod is more than the length. */
+static int length_mod(const char *name, int32_t most, int32_t added, const int32_t *mods,
+                      uint32_t n, int32_t *typmod, struct err *err)
 {
     if (n != 1)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid type modifier");
     if (mods[0] < 1)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "length for type %s must be at least 1",
                        name);
-    if (mods[0] > CHAR_LENGTH_MAX)
+    if (mods[0] > most)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "length for type %s cannot exceed %d",
-                       name, CHAR_LENGTH_MAX);
-    *typmod = mods[0] + 4;
+                       name, most);
+    *typmod = mods[0] + added;
     return 0;
 }
 
@@ -244,9 +249,13 @@ int type_mod_in(uint32_t oid, const int32_t *mods, uint32_t n_mods, int32_t *typ
     uint32_t elem = array_element_type(oid);
     switch (elem ? elem : oid) {
     case TYPE_VARCHAR:
-        return char_mod("varchar", mods, n_mods, typmod, err);
+        return length_mod("varchar", CHAR_LENGTH_MAX, 4, mods, n_mods, typmod, err);
     case TYPE_BPCHAR:
-        return char_mod("char", mods, n_mods, typmod, err);
+        return length_mod("char", CHAR_LENGTH_MAX, 4, mods, n_mods, typmod, err);
+    case TYPE_BIT:
+        return length_mod("bit", BITS_TYPMOD_MAX, 0, mods, n_mods, typmod, err);
+    case TYPE_VARBIT:
+        return length_mod("varbit", BITS_TYPMOD_MAX, 0, mods, n_mods, typmod, err);
     case TYPE_NUMERIC:
         return numeric_mod_in(mods, n_mods, typmod, err);
     case TYPE_TIME:
@@ -334,8 +343,6 @@ static int no_input(uint32_t oid, struct err *err)
     if (oid == TYPE_RECORD)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "input of anonymous composite types is not implemented");
-    if (oid == TYPE_JSONPATH)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type jsonpath is not supported");
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot accept a value of type %s",
                    t ? t->name : "???");
 }

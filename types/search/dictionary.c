@@ -1,0 +1,147 @@
+#include "types/search/dictionary.h"
+
+#include <libstemmer.h>
+
+#include "types/search/stop_words.h" /* generated */
+#include "types/type/text.h"
+
+enum { STEMMED_BYTES_MAX = 1000 }; /* what is longer is no word of any language */
+
+#define STOP_WORDS(name)                                                                           \
+    [LANGUAGE_##name] = {stop_words_##name, sizeof stop_words_##name / sizeof(char *)}
+static const struct {
+    const char *const *words; /* in the order of their bytes */
+    size_t n;
+} stop_words[LANGUAGE_COUNT] = {STOP_WORDS(danish),     STOP_WORDS(dutch),   STOP_WORDS(english),
+                                STOP_WORDS(finnish),    STOP_WORDS(french),  STOP_WORDS(german),
+                                STOP_WORDS(hungarian),  STOP_WORDS(italian), STOP_WORDS(norwegian),
+                                STOP_WORDS(portuguese), STOP_WORDS(russian), STOP_WORDS(spanish),
+                                STOP_WORDS(swedish)};
+
+struct dictionary {
+    struct func_state state;
+    const struct language *language;
+    struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* made when first needed */
+    struct buf word;
+};
+
+static void close_dictionary(struct func_state *state)
+{
+    struct dictionary *d = (struct dictionary *)state;
+    for (size_t i = 0; i < LANGUAGE_COUNT; i++)
+        sb_stemmer_delete(d->stemmers[i]);
+    buf_done(&d->word);
+}
+
+static int take_language(struct kern_row *r, struct datum *oid, struct err *err)
+{
+    const struct func_info *f = r->call->info;
+    const char *name = NULL;
+    if (f->n_args && (f->args[0] == TYPE_REGCONFIG || f->args[0] == TYPE_REGDICTIONARY)) {
+        *oid = r->arg[0];
+        memmove(r->arg, r->arg + 1, --r->n_args * sizeof *r->arg);
+        return 0;
+    }
+    int rc = kern_row_setting(r, "default_text_search_config", &name, err);
+    if (rc || bug_if(!name, err))
+        return err->code;
+    return type_in(r->call->env, TYPE_REGCONFIG, -1, name, strlen(name), r->arena, oid, err);
+}
+
+int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *err)
+{
+    struct datum oid = {0};
+    int rc = take_language(r, &oid, err);
+    if (rc)
+        return rc;
+    if (!*r->call->state) {
+        *r->call->state = &arena_new(r->call->keep, struct dictionary)->state;
+        (*r->call->state)->done = close_dictionary;
+    }
+    *out = (struct dictionary *)*r->call->state;
+    (*out)->language = language_of((uint32_t)oid.u.i64);
+    if (!(*out)->language)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "text search configuration %u does not exist",
+                       (uint32_t)oid.u.i64);
+    return 0;
+}
+
+const struct language *dictionary_language(const struct dictionary *d)
+{
+    return d->language;
+}
+
+const struct language *dictionary_for(const struct language *language, enum token_kind kind)
+{
+    switch (token_infos[kind].fate) {
+    case FATE_DROPPED:
+        return NULL;
+    case FATE_KEPT:
+        return &languages[LANGUAGE_simple];
+    case FATE_STEMMED_ASCII:
+        return language->ascii_is_english ? &languages[LANGUAGE_english] : language;
+    default:
+        return language;
+    }
+}
+
+static bool is_stop_word(enum language_id id, const char *word)
+{
+    for (size_t lo = 0, hi = stop_words[id].n; lo < hi;) {
+        size_t mid = (lo + hi) / 2;
+        int cmp = strcmp(stop_words[id].words[mid], word);
+        if (cmp == 0)
+            return true;
+        if (cmp < 0)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return false;
+}
+
+int dictionary_lexize(struct dictionary *d, const struct language *language, const uint8_t *word,
+                      size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
+{
+    buf_reset(&d->word);
+    text_lower(word, len, &d->word);
+    bool is_stop = is_stop_word(language->id, buf_text(&d->word));
+    *out = (struct ts_lexeme){d->word.data, is_stop ? 0 : (uint32_t)d->word.len};
+    if (out->len && language->id != LANGUAGE_simple && len <= STEMMED_BYTES_MAX) {
+        struct sb_stemmer **stemmer = &d->stemmers[language->id];
+        if (!*stemmer)
+            *stemmer = sb_stemmer_new(language->name, "UTF_8");
+        const uint8_t *stem = *stemmer ? sb_stemmer_stem(*stemmer, out->text, (int)out->len) : NULL;
+        if (!stem)
+            return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+        if (sb_stemmer_length(*stemmer))
+            *out = (struct ts_lexeme){stem, (uint32_t)sb_stemmer_length(*stemmer)};
+    }
+    out->text = out->len ? arena_memdup(arena, out->text, out->len) : NULL;
+    return compute_check(3, err);
+}
+
+struct lexeme_reader lexeme_reader_open(struct dictionary *d, const uint8_t *text, size_t len,
+                                        struct arena *arena)
+{
+    return (struct lexeme_reader){
+        .dictionary = d, .arena = arena, .tokens = tokenizer_open(text, len)};
+}
+
+int lexeme_reader_next(struct lexeme_reader *r, struct err *err)
+{
+    r->lexeme.len = 0;
+    if (!tokenizer_next(&r->tokens, &r->token)) {
+        r->token.kind = TOKEN_NONE;
+        return compute_check(1, err);
+    }
+    const struct language *language = dictionary_for(r->dictionary->language, r->token.kind);
+    if (!language || r->token.len > TS_LEXEME_BYTES_MAX)
+        return 0;
+    r->position += r->position < TS_POSITION_MAX;
+    int rc = dictionary_lexize(r->dictionary, language, r->token.text, r->token.len, r->arena,
+                               &r->lexeme, err);
+    if (r->lexeme.len > TS_LEXEME_BYTES_MAX) /* some letters take more bytes in lower case */
+        r->lexeme.len = 0;
+    return rc;
+}

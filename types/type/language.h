@@ -1,0 +1,32 @@
+/* language.h: the configurations and dictionaries of text search: regconfig and regdictionary.
+ *
+ * All are compiled in (language.def), so their names are read and printed without a catalog, on
+ * whichever node a part of a plan runs.
+ */
+#ifndef CAIRN_TYPES_TYPE_LANGUAGE_H
+#define CAIRN_TYPES_TYPE_LANGUAGE_H
+
+#include "types/type/form.h"
+
+enum language_id {
+#define LANGUAGE(name, ...) LANGUAGE_##name,
+#include "types/type/language.def"
+#undef LANGUAGE
+    LANGUAGE_COUNT
+};
+
+struct language {
+    enum language_id id;
+    const char *name; /* of its configuration, and of its stemmer */
+    uint32_t config, dictionary;
+    const char *dictionary_name;
+    bool ascii_is_english;
+};
+
+extern const struct language languages[LANGUAGE_COUNT];
+/* By the OID of its configuration or of its dictionary; NULL = none. */
+const struct language *language_of(uint32_t oid);
+
+extern const struct type_form language_form;
+
+#endif
