@@ -103,6 +103,13 @@ static int read_changes(const struct rpc_in *in, hlc_time version, struct catalo
     return 0;
 }
 
+/* It reads the catalog only once it serves, which may be hours of copying away. */
+static bool is_joining(const struct sql_node *node)
+{
+    return node->store &&
+           !node_set_has(store_nodes_serving(node->store), store_node_id(node->store));
+}
+
 static int handle_publish(struct task *task, struct ddl_node *dn, const struct rpc_in *in,
                           struct err *err)
 {
@@ -115,6 +122,10 @@ static int handle_publish(struct task *task, struct ddl_node *dn, const struct r
         return err->code;
     /* A node that is starting reads the catalog first: what it reads may lack this change. */
     while (node_catalog_number(dn->node->catalog) == 0) {
+        if (is_joining(dn->node)) {
+            object_locks_forget(dn->node, &owner);
+            return 0;
+        }
         int rc = task_sleep(task, POLL_NS, err);
         if (rc)
             return rc;
