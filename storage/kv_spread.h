@@ -7,8 +7,7 @@
  * gate and makes one more round.
  *
  * Invariants
- * 1. After a round at ts, `to` has exactly the rows that `from` had at ts. Rows that the copying
- *    transaction has written to `from` are not among them.
+ * 1. After a round at ts, `to` has exactly the rows that `from` had at ts.
  * 2. A rollback to a savepoint before a round goes back before the storage was created.
  */
 #ifndef CAIRN_STORAGE_KV_SPREAD_H
@@ -34,6 +33,8 @@ struct kv_copy {
     hlc_time known; /* of the last round; 0 before the first */
 };
 
+/* False: txn may have written to the storage's table, and a copy would lack that. */
+bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from);
 /* ts: of a reading of txn that opened `from`. 72000: the versions since the last round are gone;
  * 55000: `from` has no tablets; 40001: a leader changed. */
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,

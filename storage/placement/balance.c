@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define SKEW_MAX 1.1
-enum { GAIN_PER_MEAN = 20 };
+enum { GAIN_PER_MEAN = 20, ROOM_PER_BYTE = 2 };
 
 struct scales {
     const struct balance_view *view;
@@ -71,6 +71,11 @@ static bool may_go(const struct balance_group *g, uint32_t from, uint32_t to)
     return node_set_has(g->holders, from) && !node_set_has(g->holders, to);
 }
 
+static bool has_room(const struct balance_view *view, const struct balance_group *g, uint32_t to)
+{
+    return !node_set_has(view->full, to) && view->free_bytes[to] / ROOM_PER_BYTE >= g->bytes;
+}
+
 /* ---- 1, 2 ---- */
 
 static bool relieve(const struct scales *s, struct balance_step *step)
@@ -118,18 +123,19 @@ static int64_t gain_of(const struct scales *s, uint32_t from, uint32_t to, int64
 }
 
 /* From who has the most. Rather not a copy that leads: its transactions would have to end first. */
-static bool even_copies(const struct scales *s, struct balance_step *step)
+static bool find_copy(const struct scales *s, uint32_t to, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
-    uint32_t to = find_emptiest(s, find_takers(v)), best_rank = 0;
+    uint32_t best_rank = 0;
     int64_t best_gain = 0;
-    for (uint32_t i = 1; to && i < v->n_groups; i++) {
+    for (uint32_t i = 1; i < v->n_groups; i++) {
         const struct balance_group *g = &v->groups[i];
         for (uint32_t from = 0; (from = node_set_next(g->holders, from));) {
             uint32_t rank = 2 * s->of[from].copies + (g->leader != from);
             int64_t gain = gain_of(s, from, to, (int64_t)g->bytes);
-            if (!may_go(g, from, to) || s->of[from].copies < s->of[to].copies + 2 ||
-                rank < best_rank || (rank == best_rank && gain <= best_gain))
+            if (!may_go(g, from, to) || !has_room(v, g, to) ||
+                s->of[from].copies < s->of[to].copies + 2 || rank < best_rank ||
+                (rank == best_rank && gain <= best_gain))
                 continue;
             best_rank = rank;
             best_gain = gain;
@@ -143,6 +149,15 @@ static bool even_copies(const struct scales *s, struct balance_step *step)
     return best_rank != 0;
 }
 
+static bool even_copies(const struct scales *s, struct balance_step *step)
+{
+    node_set takers = find_takers(s->view);
+    for (uint32_t to; (to = find_emptiest(s, takers)); takers &= ~node_set_of(to))
+        if (find_copy(s, to, step))
+            return true;
+    return false;
+}
+
 /* Group i + 1 goes; alone if the numbers of copies stay as even, else for another. */
 static void weigh_exchanges(const struct scales *s, uint32_t i, uint32_t from, uint32_t to,
                             int64_t *best_gain, struct balance_step *step)
@@ -150,7 +165,7 @@ static void weigh_exchanges(const struct scales *s, uint32_t i, uint32_t from, u
     const struct balance_view *v = s->view;
     for (uint32_t k = 0; k < v->n_groups; k++) {
         const struct balance_group *back = &v->groups[k];
-        if (k ? !may_go(back, to, from) || back->has_moved || node_set_has(v->full, from)
+        if (k ? !may_go(back, to, from) || back->has_moved || !has_room(v, back, from)
               : s->of[from].copies <= s->of[to].copies)
             continue;
         int64_t gain =
@@ -174,7 +189,8 @@ static bool even_bytes(const struct scales *s, struct balance_step *step)
     gain = gain > BALANCE_GAIN_BYTES_MIN ? gain : BALANCE_GAIN_BYTES_MIN;
     for (uint32_t i = 1; i < v->n_groups; i++)
         for (uint32_t to = 0; (to = node_set_next(find_takers(v), to));)
-            if (may_go(&v->groups[i], from, to) && !v->groups[i].has_moved)
+            if (may_go(&v->groups[i], from, to) && !v->groups[i].has_moved &&
+                has_room(v, &v->groups[i], to))
                 weigh_exchanges(s, i, from, to, &gain, step);
     if (!step->kind)
         return false;
@@ -244,7 +260,12 @@ static void say_why_not(const struct scales *s, struct balance_step *step)
     double skew = balance_skew(s->view);
     uint64_t mean;
     uint32_t heaviest = find_heaviest(s, &mean);
-    if (skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN)
+    uint32_t emptiest = find_emptiest(s, s->view->nodes), most = 0;
+    for (uint32_t node = 0; (node = node_set_next(s->view->nodes, node));)
+        most = s->of[node].copies > most ? s->of[node].copies : most;
+    if (most >= s->of[emptiest].copies + 2)
+        snprintf(step->text, sizeof step->text, "node %u has no room for its share", emptiest);
+    else if (skew <= SKEW_MAX || s->of[heaviest].bytes - mean < BALANCE_GAIN_BYTES_MIN)
         snprintf(step->text, sizeof step->text, "copies and leaders are even");
     else
         snprintf(step->text, sizeof step->text,
@@ -266,9 +287,12 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
         say_why_not(&s, step);
 }
 
-static void move_copy(struct balance_group *g, uint32_t from, uint32_t to)
+static void move_copy(struct balance_view *view, struct balance_group *g, uint32_t from,
+                      uint32_t to)
 {
-    assert(may_go(g, from, to));
+    assert(may_go(g, from, to) && has_room(view, g, to));
+    view->free_bytes[from] += g->bytes;
+    view->free_bytes[to] -= g->bytes;
     g->holders ^= node_set_of(from) | node_set_of(to);
     if (g->leader == from)
         g->leader = to;
@@ -282,9 +306,9 @@ void balance_apply(struct balance_view *view, const struct balance_step *step)
         *g = (struct balance_group){step->holders, node_set_next(step->holders, 0)};
         view->n_groups++;
     } else if (step->kind == BALANCE_COPY) {
-        move_copy(g, step->from, step->to);
+        move_copy(view, g, step->from, step->to);
         if (step->back)
-            move_copy(&view->groups[step->back - 1], step->to, step->from);
+            move_copy(view, &view->groups[step->back - 1], step->to, step->from);
     } else {
         g->leader = step->to;
     }

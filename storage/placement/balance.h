@@ -18,7 +18,8 @@
  *    and none before: leads on slow nodes, groups missing, the sums of squares of copies, of bytes,
  *    of leads, the length of the shortest way that lowers the last.
  * 2. Bytes move only for a twentieth of the mean and BALANCE_GAIN_BYTES_MIN, which noise is not.
- * 3. Every group keeps three copies, on nodes that share; none goes to a full disk.
+ * 3. Every group keeps three copies, on nodes that share; none goes to a disk that has not twice
+ *    its bytes free.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCE_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCE_H
@@ -38,6 +39,7 @@ struct balance_view {
     node_set nodes;      /* that share: up, and not going */
     node_set slow, full; /* their disks */
     bool is_calm;        /* all holders are among the nodes, and all is in place; else only 1 */
+    uint64_t free_bytes[NODE_SET_MAX + 1]; /* by node */
     uint32_t n_groups;
     struct balance_group groups[1 + PLACE_DATA_GROUPS_MAX]; /* of group i + 1 */
 };

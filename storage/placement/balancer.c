@@ -12,7 +12,7 @@
 enum {
     SURVEY_MS = 500,  /* for an answer */
     ADVICE_MS = 2000, /* for one that comes after a lull and a transfer */
-    SLOW_SYNC_MS = 50,
+    SLOW_SYNC_MS = 20,
     SLOW_PER_MEDIAN = 8,
     SLOW_SURVEYS = 3,
     SLOW_DELAYS = 10,
@@ -30,7 +30,8 @@ enum {
 struct node_watch {
     uint64_t syncs, sync_ns; /* as told last */
     uint64_t mean_sync_ns;   /* between the last two surveys with any; 0: not known */
-    bool has_synced;         /* since the survey before */
+    uint64_t free_bytes;
+    bool has_synced; /* since the survey before */
     uint32_t slow_surveys;
     mono_ns slow_until;
 };
@@ -91,11 +92,12 @@ static uint64_t delay_ns(const struct balancer *b)
 
 /* ---- surveys ---- */
 
-static void note_syncs(struct node_watch *w, const struct survey_answer *answer)
+static void note_disk(struct node_watch *w, const struct survey_answer *answer)
 {
     w->has_synced = answer->syncs > w->syncs && answer->sync_ns >= w->sync_ns;
     if (w->has_synced)
         w->mean_sync_ns = 1 + (answer->sync_ns - w->sync_ns) / (answer->syncs - w->syncs);
+    w->free_bytes = answer->free_bytes;
     w->syncs = answer->syncs;
     w->sync_ns = answer->sync_ns;
 }
@@ -122,7 +124,7 @@ static void ask(struct task *task, struct balancer *b, uint32_t node,
     if (rc)
         return;
     if (leaders && !survey_answer_take(reply.msg, reply.msg_len, &answer, &ignored)) {
-        note_syncs(&b->seen.of_node[node], &answer);
+        note_disk(&b->seen.of_node[node], &answer);
         while (survey_next_group(&answer, &group, &bytes) && group <= 1 + PLACE_DATA_GROUPS_MAX) {
             struct group_watch *w = &b->seen.of_group[group];
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + bytes / SMOOTHING : bytes;
@@ -200,6 +202,8 @@ static void fill_view(struct balancer *b, struct store *store, const struct rost
         v->nodes &= store_node_drains(store, node) ? ~node_set_of(node) : UINT64_MAX;
     v->slow = find_slow(&b->seen, v->nodes, now);
     v->full = sight->full;
+    for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
+        v->free_bytes[node] = b->seen.of_node[node].free_bytes;
     v->n_groups = store_group_count(store);
     for (uint32_t i = 0; i < v->n_groups; i++) {
         const struct group_watch *w = &b->seen.of_group[i + 1];
@@ -319,6 +323,15 @@ void balancer_advise(struct task *task, struct balancer *b, const struct balance
 bool balancer_is_at_rest(const struct balancer *b)
 {
     return b->seen.is_at_rest;
+}
+
+uint64_t balancer_room(const struct balancer *b)
+{
+    uint64_t least = UINT64_MAX;
+    uint32_t n = 0;
+    for (uint32_t node = 0; (node = node_set_next(b->seen.nodes, node)); n++)
+        least = b->seen.of_node[node].free_bytes < least ? b->seen.of_node[node].free_bytes : least;
+    return n < PLACE_REPLICAS ? 0 : least / PLACE_REPLICAS * n;
 }
 
 /* ---- explaining; texts are of fixed words and numbers ---- */

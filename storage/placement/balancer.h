@@ -4,7 +4,7 @@
  * Time is counted in `rebalance_delay`, d. Nothing but relief for a slow disk begins before the
  * same nodes have been up for d. A group whose copy has moved stays for 20 d, as far as bytes go.
  * One that is advised again and again waits twice as long each time. A disk is slow when its syncs
- * take over 50 ms and 8 times the median of the others', three surveys in a row, and stays so for
+ * take over 20 ms and 8 times the median of the others', three surveys in a row, and stays so for
  * 10 d; only a minority of the nodes can be.
  *
  * It keeps nothing beyond a leadership. On core 0, but for balancer_set_delay.
@@ -39,5 +39,7 @@ void balancer_explain(struct balancer *b, struct store *store, const struct rost
                       bool plans, struct roster_outcome *out, struct buf *members);
 /* No groups or copies are about to come or move. */
 bool balancer_is_at_rest(const struct balancer *b);
+/* How many bytes of rows, spread evenly, would fill the first disk. */
+uint64_t balancer_room(const struct balancer *b);
 
 #endif

@@ -190,7 +190,7 @@ static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, stru
     struct store *store = atomic_load(&s->store);
     if (!store || !in->from)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    return survey_serve(task, store, in->msg, in->msg_len, &out->msg, err);
+    return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, &out->msg, err);
 }
 
 /* ---- orders ---- */
@@ -351,6 +351,11 @@ void steward_set_delay(struct steward *steward, int64_t delay_ms)
 bool steward_is_at_rest(const struct steward *steward)
 {
     return balancer_is_at_rest(steward->balancer);
+}
+
+uint64_t steward_room(const struct steward *steward)
+{
+    return balancer_room(steward->balancer);
 }
 
 void steward_stop(struct task *task, struct steward *steward)

@@ -32,6 +32,8 @@ void steward_set_patience(struct steward *steward, uint64_t patience_ms);
 void steward_set_delay(struct steward *steward, int64_t delay_ms);
 /* It acts, and no groups or copies are about to come or move. */
 bool steward_is_at_rest(const struct steward *steward);
+/* Then: balancer_room. */
+uint64_t steward_room(const struct steward *steward);
 /* Finds the one that acts. Fails as roster_obey does, with 55000 while a node runs an older
  * version, and with 57P03 when none was found for seconds: the order may count all the same. */
 int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,

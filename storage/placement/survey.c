@@ -1,5 +1,6 @@
 #include "storage/placement/survey.h"
 
+#include "base/env.h"
 #include "storage/lsm/lsm.h"
 #include "storage/wal/wal.h"
 
@@ -14,8 +15,8 @@ void survey_question_put(struct buf *out, const struct survey_advice *advice)
     buf_put_u8(out, advice->anyway);
 }
 
-int survey_serve(struct task *task, struct store *store, const void *msg, size_t len,
-                 struct buf *out, struct err *err)
+int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
+                 size_t len, struct buf *out, struct err *err)
 {
     struct buf_reader in = buf_reader_of(msg, len);
     uint8_t version = buf_take_u8(&in);
@@ -28,9 +29,14 @@ int survey_serve(struct task *task, struct store *store, const void *msg, size_t
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
     if (advised)
         store_give_lead(task, store, advised, heir, lull_ms, anyway);
+    uint64_t free_bytes, total_bytes;
+    struct err ignored;
+    if (fs_free_space(task, path, &free_bytes, &total_bytes, &ignored))
+        free_bytes = 0;
     store_stats_get(store, &log, &tablets);
     buf_put_le64(out, log.syncs);
     buf_put_le64(out, log.sync_ns_sum);
+    buf_put_le64(out, free_bytes);
     for (uint32_t group = 1; group <= store_group_count(store); group++) {
         uint64_t bytes;
         if (!store_weigh_led(task, store, group, &bytes))
@@ -46,6 +52,7 @@ int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer
     answer->groups = buf_reader_of(msg, len);
     answer->syncs = buf_take_le64(&answer->groups);
     answer->sync_ns = buf_take_le64(&answer->groups);
+    answer->free_bytes = buf_take_le64(&answer->groups);
     if (answer->groups.bad || buf_reader_left(&answer->groups) % GROUP_BYTES)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed answer to a survey");
     return 0;

@@ -2,7 +2,7 @@
  * leader (STORE_METHOD_SURVEY).
  *
  *     question   u8 version = 1 | u32 group, 0: no advice | u32 heir | u16 lull ms | u8 anyway
- *     answer     u64 syncs of its log | u64 their nanoseconds, both since its start
+ *     answer     u64 syncs of its log | u64 their nanoseconds, both since its start | u64 free
  *                for each group that it leads: u32 group | u64 bytes in files
  *
  * Advice changes nothing that is stored, and may be lost, late or given twice.
@@ -23,13 +23,14 @@ struct survey_advice {
 
 struct survey_answer {
     uint64_t syncs, sync_ns;
+    uint64_t free_bytes;      /* of its disk; 0 where that is not known */
     struct buf_reader groups; /* for survey_next_group; borrowed from the message */
 };
 
 void survey_question_put(struct buf *out, const struct survey_advice *advice);
-/* Follows the advice, then answers. Any core. */
-int survey_serve(struct task *task, struct store *store, const void *msg, size_t len,
-                 struct buf *out, struct err *err) MUST_CHECK;
+/* Follows the advice, then answers. path: the store's. Any core. */
+int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
+                 size_t len, struct buf *out, struct err *err) MUST_CHECK;
 int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer,
                        struct err *err) MUST_CHECK;
 bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes);

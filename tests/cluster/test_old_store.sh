@@ -34,6 +34,12 @@ cmp "$DIR/before" "$DIR/after"
 round_is "the same after a restart" $?
 [ "$mended" -gt 0 ] && [ "$(grep -c table_mended "$(node_store 1).log")" -eq "$mended" ] && ! grep table_unfit "$(node_store 1).log"
 round_is "$mended tables mended, once" $?
+for t in $tables; do
+    sql "$URLS" -c "ALTER TABLE $t SET (tablets = 17)" || failed=$((failed + 1))
+done
+read_all >"$DIR/after"
+cmp "$DIR/before" "$DIR/after"
+round_is "the same in other tablets" $?
 stop_cluster
 
 # Another of its: views whose tables change now.

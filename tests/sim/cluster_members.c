@@ -70,6 +70,9 @@ bool members_have_share(const struct store *store)
 {
     uint32_t n_nodes = node_set_count(store_nodes(store)), n_groups = store_group_count(store) - 1;
     uint32_t copies = 0;
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (store_node_drains(store, node))
+            return true; /* nothing is evened out meanwhile */
     for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + n_groups; group++) {
         if (node_set_has(store_group_holders(store, group), store_node_id(store)))
             copies++;

@@ -15,6 +15,8 @@
 #include "tests/sim/cluster_work.h"
 #include "tests/sim/env_sim.h"
 
+enum { SLOW_DISK_FACTOR = 200 };
+
 struct world;
 
 /* One machine that serves; `node` is made anew at every start. */
@@ -37,6 +39,7 @@ struct world {
     char founders[80], everybody[80]; /* lists to join */
     uint32_t lost;                    /* the node whose disk was emptied last */
     struct sim_disk_faults disk;
+    struct machine *slow; /* its disk, as long as the load lasts */
     uint64_t memtable_bytes, segment_bytes;
     bool calm, evens_out;
 };
@@ -75,6 +78,8 @@ static void note_ready(void *arg)
         steward_set_patience(m->node->sql.steward, 1500);
         steward_set_delay(m->node->sql.steward, m->w->evens_out ? 300 : -1);
     }
+    if (m->w->config->slow_disk)
+        steward_set_delay(m->node->sql.steward, 300);
     m->node->store->config.bugs = m->w->config->store_bugs;
     if (m->w->config->changes & 1u << CHANGE_TABLETS)
         m->node->sql.defaults->s.tablet_size_max = 4;
@@ -199,7 +204,10 @@ static void resume_event(struct sim *sim, void *arg)
 static void calm_disk_event(struct sim *sim, void *arg)
 {
     struct machine *m = arg;
-    sim_disk_set(sim, m->i, &m->w->disk);
+    struct sim_disk_faults faults = m->w->disk;
+    if (m == m->w->slow)
+        faults.latency_factor = SLOW_DISK_FACTOR;
+    sim_disk_set(sim, m->i, &faults);
 }
 
 /* Servers on one side, servers on the other; clients reach both, or one side only. */
@@ -312,6 +320,7 @@ static void injure(struct world *w)
 static void heal(struct world *w)
 {
     say(w, "everything heals");
+    w->slow = NULL;
     heal_event(w->sim, w);
     for (uint32_t i = 0; i < w->n; i++) {
         resume_event(w->sim, &w->machines[i]);
@@ -367,10 +376,39 @@ static bool is_down(struct sim *sim, void *arg)
     return true;
 }
 
+static bool is_relieved(struct sim *sim, void *arg)
+{
+    const struct store *store = ((struct machine *)arg)->node->store;
+    return !store_report_of(store, store_node_id(store)).leads;
+}
+
+static bool leads_again(struct sim *sim, void *arg)
+{
+    return !is_relieved(sim, arg);
+}
+
+/* Where nothing else breaks, it must lose what it leads, and get its share back. */
+static void slow_down(struct world *w)
+{
+    struct machine *m = w->slow = &w->machines[prng_below(sim_prng(w->sim), w->work->n_founders)];
+    say(w, "the disk of node %u is slow from now on", m->i + 1);
+    calm_disk_event(w->sim, m);
+    if (!w->config->calm || w->config->members)
+        return;
+    if (!sim_run_until(w->sim, is_relieved, m, 20 * SIM_SECOND))
+        cluster_work_fail(w->work, "node %u goes on leading with a slow disk", m->i + 1);
+    w->slow = NULL;
+    calm_disk_event(w->sim, m);
+    if (!sim_run_until(w->sim, leads_again, m, 60 * SIM_SECOND))
+        cluster_work_fail(w->work, "node %u leads nothing though its disk is well", m->i + 1);
+}
+
 static void run_load(struct world *w, uint32_t ms)
 {
     struct prng *prng = sim_prng(w->sim);
     double rate = (0.1 + 0.3 * prng_double(prng)) / (w->config->members ? 2 : 1);
+    if (w->config->slow_disk)
+        slow_down(w);
     for (uint32_t at = 0; at < ms && !w->result->failed; at += 200) {
         sim_run_for(w->sim, 200 * SIM_MS);
         if (!w->config->calm && prng_chance(prng, rate))

@@ -34,6 +34,7 @@ struct cluster_config {
     uint32_t store_bugs; /* and those of storage/tablet/store.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
     bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
+    bool slow_disk;   /* one node has, beside the rest */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };

@@ -8,6 +8,7 @@
  *       --changes KIND,...         tables are changed beside the rest: all, none, or kinds of
  *                                  cluster_change.h
  *       --members                  nodes join, leave, stay dead and lose their disks
+ *       --slow-disk                one node has a disk 200 times as slow
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
  *       --verbose                  logs and faults to stderr
@@ -72,7 +73,7 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
-                    "[--verbose]\n");
+                    "[--slow-disk] [--verbose]\n");
     return 2;
 }
 
@@ -135,6 +136,8 @@ int main(int argc, char **argv)
             config->calm = true;
         else if (!strcmp(argv[i], "--members"))
             config->members = true;
+        else if (!strcmp(argv[i], "--slow-disk"))
+            config->slow_disk = true;
         else if (!strcmp(argv[i], "--verbose"))
             config->verbose = true;
         else if (i + 1 == argc || !take_value(&o, argv[i], argv[i + 1]))

@@ -139,6 +139,7 @@ static bool may_copy(struct ddl *d, const struct cat_object *table)
     const struct cat_relation *r = table->relation;
     bool may = catalog_find(d->view->catalog, table->oid) == table &&
                !(object_modes_held(d->s->txn.locks, table->oid) & ~harmless) &&
+               kv_copy_is_possible(d->txn, r->schema) &&
                is_same_form(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, 1, d->arena));
     for (uint32_t i = 0; may && i < r->n_indexes; i++)
         may = r->indexes[i].schema &&

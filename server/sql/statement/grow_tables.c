@@ -22,7 +22,7 @@ static bool is_time(const struct sql_node *sql)
     const struct store *store = sql->store;
     node_set counted = store_nodes_counted(store);
     bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_SPREAD &&
-                node_set_count(counted) > 1 && !store_nodes_leaving(store) &&
+                node_set_count(counted) >= PLACE_REPLICAS && !store_nodes_leaving(store) &&
                 steward_is_at_rest(sql->steward);
     for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
         struct store_report report = store_report_of(store, node);
@@ -44,15 +44,11 @@ static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
     return sum;
 }
 
-static int check_room(struct task *task, const struct sql_node *node, uint64_t bytes,
-                      struct err *err)
+static int check_room(const struct sql_node *node, uint64_t bytes, struct err *err)
 {
-    uint64_t free_bytes, total_bytes;
-    if (fs_free_space(task, node->store_path, &free_bytes, &total_bytes, err))
-        return err->code;
-    if (free_bytes / ROOM_PER_BYTE >= bytes)
+    if (steward_room(node->steward) / ROOM_PER_BYTE >= bytes)
         return 0;
-    return err_set(err, ERR_DISK_FULL, "there is no room for a second copy of the table");
+    return err_set(err, ERR_DISK_FULL, "a node has no room for a second copy of the table");
 }
 
 /* *failure: of the statement. */
@@ -87,7 +83,7 @@ static int grow(struct task *task, struct sql_node *node, const struct catalog *
     if (!db || !schema || temp_is_schema_name(schema->name) || !ddl_is_worth_moving(node, bytes) ||
         !is_time(node))
         return 0;
-    if (!check_room(task, node, bytes, &failure) &&
+    if (!check_room(node, bytes, &failure) &&
         give_order(task, node, schema->name, table, &failure, err))
         return err->code;
     *failed |= failure.code != 0;

@@ -115,6 +115,11 @@ static int copy_shard(struct round *r, uint16_t shard, hlc_time ts, struct err *
     return code;
 }
 
+bool kv_copy_is_possible(const struct kv_txn *txn, const struct kv_schema *from)
+{
+    return !(txn->written & kv_txn_table_bit(from)) && !kv_txn_private(txn, from->id);
+}
+
 int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, hlc_time ts,
                   struct err *err)
 {
@@ -125,6 +130,7 @@ int kv_copy_round(struct task *task, struct kv_txn *txn, struct kv_copy *copy, h
                       .n_bulks = kv_spread_groups(txn->kv)};
     int code = 0;
     assert(r.target && !r.target->filling == !copy->known);
+    assert(kv_copy_is_possible(txn, copy->from));
     txn->retry = KV_RETRY_NONE;
     ts = ts > copy->known ? ts : copy->known;
     r.bulks = mem_zalloc(r.n_bulks, sizeof *r.bulks);

@@ -223,6 +223,7 @@ int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write
     struct kv_private *p = kv_txn_private(txn, write->schema->id);
     if (p)
         p->plain_rows = true;
+    txn->written |= kv_txn_table_bit(write->schema);
     arena_init(&arena, NULL);
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
     struct share_work work = {.txn = txn, .write = write, .results = results};

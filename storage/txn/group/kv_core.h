@@ -183,6 +183,7 @@ struct kv_txn {
     uint16_t n_holds; /* of the last reading */
     const struct kv_hold *holds;
     struct kv_private *privates;
+    uint64_t written; /* kv_txn_table_bit of each table that it has written rows to */
     struct kv_gate *gates;
     struct buf named;        /* by the last kv_stmt_begin: as the body of TXN_OP_OPEN */
     struct buf named_groups; /* u32 each */
@@ -204,6 +205,11 @@ struct kv_core {
     uint64_t id_next, id_end;
     _Atomic uint64_t oldest_read; /* of the core's transactions; UINT64_MAX = none */
 };
+
+static inline uint64_t kv_txn_table_bit(const struct kv_schema *schema)
+{
+    return schema->home < PLACE_SYSTEM_STORAGES ? 0 : UINT64_C(1) << schema->home % 64;
+}
 
 struct kv_core *kv_core_of(struct kv *kv, struct task *task);
 /* NULL: this node has no replica of it, or is not ready. */

@@ -31,6 +31,8 @@ static uint32_t draw_node(struct prng *prng, node_set among)
 static void draw_groups(struct prng *prng, node_set among, uint32_t n_data_groups, uint64_t bytes)
 {
     view = (struct balance_view){.nodes = among, .is_calm = true, .n_groups = 1 + n_data_groups};
+    for (uint32_t node = 1; node <= NODE_SET_MAX; node++)
+        view.free_bytes[node] = GIB << 20;
     for (struct balance_group *g = view.groups; g < view.groups + view.n_groups; g++) {
         while (node_set_count(g->holders) < PLACE_REPLICAS)
             g->holders |= node_set_of(draw_node(prng, among));
@@ -161,6 +163,12 @@ static void test_says_why_not(void **state)
     view.groups[1].bytes = 10 * GIB;
     assert_int_equal(settle(), 0);
     assert_non_null(strstr(step.text, "1.67 times the mean of bytes, but no move pays"));
+    draw_groups(&prng, node_set_upto(3), 5, GIB);
+    view.nodes = node_set_upto(5);
+    view.free_bytes[4] = 3 * GIB;
+    settle();
+    assert_true(shares[4].copies == 2 && shares[5].copies == 3);
+    assert_string_equal(step.text, "node 4 has no room for its share");
 }
 
 static void test_only_relief_while_not_calm(void **state)
