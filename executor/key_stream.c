@@ -37,10 +37,11 @@ struct key_stream {
     uint32_t n_parts;
 };
 
-void key_streams_init(struct key_streams *all, struct op *op)
+void key_streams_init(struct key_streams *all, struct exec *x, const struct kv_read *read,
+                      struct plan_actual *actual)
 {
-    *all = (struct key_streams){.op = op};
-    arena_init(&all->arena, op->x->env.account);
+    *all = (struct key_streams){.x = x, .read = read, .actual = actual};
+    arena_init(&all->arena, x->env.account);
 }
 
 void key_streams_done(struct key_streams *all)
@@ -50,7 +51,7 @@ void key_streams_done(struct key_streams *all)
         buf_done(&s->item);
     }
     arena_done(&all->arena);
-    key_streams_init(all, all->op);
+    key_streams_init(all, all->x, all->read, all->actual);
 }
 
 static struct key_stream *make_stream(struct key_streams *all, enum stream_kind kind)
@@ -63,19 +64,19 @@ static struct key_stream *make_stream(struct key_streams *all, enum stream_kind 
 static int open_entries(struct key_streams *all, const struct kv_scan_spec *spec,
                         struct kv_scan **out, struct err *err)
 {
-    struct exec *x = all->op->x;
-    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, out, err);
+    struct exec *x = all->x;
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, all->read, spec, out, err);
 }
 
 static void close_entries(struct key_streams *all, struct kv_scan *scan)
 {
     struct kv_scan_stats stats;
     kv_scan_stats_get(scan, &stats);
-    all->op->actual.scanned += stats.rows_out;
-    all->op->actual.blocks_read += stats.blocks_read;
-    all->op->actual.remote_requests += stats.remote_requests;
-    all->op->actual.network_bytes += stats.remote_bytes;
-    kv_scan_close(all->op->x->env.task, scan);
+    all->actual->scanned += stats.rows_out;
+    all->actual->blocks_read += stats.blocks_read;
+    all->actual->remote_requests += stats.remote_requests;
+    all->actual->network_bytes += stats.remote_bytes;
+    kv_scan_close(all->x->env.task, scan);
 }
 
 static struct bytes_view row_key_at(const struct batch *entries, uint32_t i)
@@ -112,7 +113,7 @@ static uint32_t size_page(const struct key_stream *s)
 static int read_page(struct key_stream *s, const struct bytes_view *from, bool behind,
                      struct err *err)
 {
-    struct task *task = s->all->op->x->env.task;
+    struct task *task = s->all->x->env.task;
     struct buf start = {0}, end = {0};
     struct batch *page = NULL, *more = NULL;
     struct kv_scan *scan;
@@ -417,8 +418,8 @@ static int collect_spans(struct collector *c, const struct item_source *from, st
     int rc = spec.n_spans ? open_entries(c->all, &spec, &scan, err) : 0;
     if (rc || !spec.n_spans)
         return rc;
-    while (!c->overflows &&
-           !(rc = kv_scan_next(c->all->op->x->env.task, scan, BATCH_ROWS, &b, err)) && b) {
+    while (!c->overflows && !(rc = kv_scan_next(c->all->x->env.task, scan, BATCH_ROWS, &b, err)) &&
+           b) {
         vec_flatten(&b->cols[0], b->sel, b->n_sel, b->arena);
         for (uint32_t i = 0; i < batch_count(b); i++) {
             struct bytes_view key = row_key_at(b, i);

@@ -16,13 +16,16 @@ struct key_stream;
 
 /* The streams of one search. */
 struct key_streams {
-    struct op *op; /* reads at its execution's reading, and is told what was read */
+    struct exec *x;
+    const struct kv_read *read;
+    struct plan_actual *actual; /* is told what was read */
     struct arena arena;
     struct key_stream *made;
     bool loose; /* some stream has more keys than its parts say */
 };
 
-void key_streams_init(struct key_streams *all, struct op *op);
+void key_streams_init(struct key_streams *all, struct exec *x, const struct kv_read *read,
+                      struct plan_actual *actual);
 void key_streams_done(struct key_streams *all); /* it may be used again */
 
 int key_stream_of_items(struct key_streams *all, const struct kv_schema *index, uint8_t key_number,

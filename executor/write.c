@@ -22,6 +22,19 @@ static int program_open_fixed(struct exec *x, plan_off at, struct program *out, 
     return 0;
 }
 
+static int open_exclusion(struct exec *x, plan_off at, struct exclusion **out, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    struct exclusion *e = *out = op_alloc(x, sizeof *e);
+    e->plan = plan_at(bytes, at, struct plan_exclusion);
+    e->written.arena = &x->arena;
+    e->keys = op_alloc(x, sizeof *e->keys * e->plan->keys.n);
+    for (uint32_t k = 0; k < e->plan->keys.n; k++)
+        e->keys[k] =
+            plan_at(bytes, plan_list_get(bytes, e->plan->keys, k), struct plan_exclusion_key);
+    return program_open(x, e->plan->conflict, &e->conflict, err);
+}
+
 static int open_index(struct target *t, const struct plan_target_index *plan,
                       struct target_index *out, struct err *err)
 {
@@ -38,6 +51,8 @@ static int open_index(struct target *t, const struct plan_target_index *plan,
     int rc = 0;
     for (uint32_t k = 0; rc == 0 && k < plan->exprs.n; k++)
         rc = program_open_fixed(x, plan_list_get(bytes, plan->exprs, k), &out->exprs[k], err);
+    if (rc == 0 && plan->exclusion)
+        rc = open_exclusion(x, plan->exclusion, &out->exclusion, err);
     return rc ? rc : program_open_fixed(x, plan->predicate, &out->predicate, err);
 }
 
@@ -168,6 +183,21 @@ int target_duplicate(struct target *t, uint32_t index, struct batch *rows, uint3
     snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
     return err->code;
 }
+
+int target_duplicated(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
+                      struct err *err)
+{
+    const char *name = plan_str(&t->x->plan->plan, t->indexes[index].plan->name);
+    struct buf text = {0};
+    target_key_text(t, index, rows, row, &text);
+    err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index \"%s\"", name);
+    err_detail(err, "Key %s is duplicated.", buf_text(&text));
+    buf_done(&text);
+    target_name(t, err);
+    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
+    return err->code;
+}
+
 
 /* ---- checks ---- */
 

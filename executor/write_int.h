@@ -11,12 +11,21 @@
 #include "executor/exec_int.h"
 #include "types/index/item.h"
 
+/* exclusion.h */
+struct exclusion {
+    const struct plan_exclusion *plan;
+    const struct plan_exclusion_key **keys;
+    struct program conflict;
+    struct item_list written; /* table keys of the rows to look at */
+};
+
 struct target_index {
     const struct plan_target_index *plan;
     const struct kv_schema *schema;
     const struct plan_key_part **parts;
     struct program *exprs; /* by key position; absent where a column */
     struct program predicate;
+    struct exclusion *exclusion; /* NULL = none */
 };
 
 struct target {
@@ -28,6 +37,8 @@ struct target {
     struct target_index *indexes;
     struct program *checks, *generated;
     uint32_t failed_row; /* the one an error tells about */
+    /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
+    int (*check_rows)(struct target *t, struct err *err);
     struct triggers *triggers; /* trigger.h */
     /* What they do at the end of the statement; NULL: there are none. */
     int (*at_end)(struct target *t, struct err *err);
@@ -59,6 +70,11 @@ int target_keys(struct target *t, uint32_t index, struct batch *rows, const bool
 /* "(a, lower(b))=(1, x)" of its own key parts. */
 void target_key_text(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
                      struct buf *out);
+/* The rows have new entries in an index with an exclusion. */
+int target_note_rows(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                   struct err *err) MUST_CHECK;
+void target_note_keys(struct target *t, uint32_t index, const struct bytes_view *keys,
+                         uint32_t n);
 
 /* write_item.c: inverted indexes. Lists hold the keys of entries. */
 int target_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
@@ -81,6 +97,9 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
                  struct arena *arena, struct err *err);
 int target_duplicate(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
                      struct err *err);
+/* The same of rows that were there before the index. */
+int target_duplicated(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
+                      struct err *err);
 void target_row_text(struct target *t, struct batch *rows, uint32_t row, struct buf *out);
 
 /* For errors' texts: a value; a column's name by its full-row position; the table, into err. */

@@ -85,17 +85,36 @@ void target_key_text(struct target *t, uint32_t index, struct batch *rows, uint3
     bool known = target_compute(t, index, rows, pick, &in, rows->arena, &ignored) == 0 && in.n;
     buf_put_text(out, "(");
     for (uint32_t k = 0; k < x->plan->n_unique; k++) {
-        uint32_t column = x->parts[k]->column;
         buf_put_text(out, k ? ", " : "");
-        buf_put_text(out, column < PLAN_EXPR_PART
-                              ? target_column(t, column)
-                              : plan_str(bytes, plan_list_get(bytes, x->plan->expr_texts, k)));
+        buf_put_text(out, x->plan->expr_texts.n
+                              ? plan_str(bytes, plan_list_get(bytes, x->plan->expr_texts, k))
+                              : target_column(t, x->parts[k]->column));
     }
     buf_put_text(out, ")=(");
     for (uint32_t k = 0; known && k < x->plan->n_unique; k++) {
-        struct datum d = target_key_value(x->parts[k], rows, &in, row);
+        struct datum d = x->exclusion ? vec_datum(&in.exprs[k], row)
+                                      : target_key_value(x->parts[k], rows, &in, row);
         buf_put_text(out, k ? ", " : "");
-        target_put_value(t, x->parts[k]->type_oid, &d, out);
+        target_put_value(t, x->exclusion ? x->exclusion->keys[k]->type_oid : x->parts[k]->type_oid,
+                         &d, out);
     }
     buf_put_text(out, ")");
+}
+
+void target_note_keys(struct target *t, uint32_t index, const struct bytes_view *keys, uint32_t n)
+{
+    struct item_list *written = &t->indexes[index].exclusion->written;
+    for (uint32_t i = 0; i < n; i++)
+        if (keys[i].len)
+            item_list_push(written, view_copy(written->arena, view_data(&keys[i]), keys[i].len));
+}
+
+int target_note_rows(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                     struct err *err)
+{
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
+    int rc = target_keys(t, 0, rows, pick, keys, rows->arena, err);
+    if (!rc)
+        target_note_keys(t, index, keys, rows->n_rows);
+    return rc;
 }

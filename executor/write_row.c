@@ -139,6 +139,8 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
     const bool *pick = pick_changed(t, x, old, new_rows, arena);
     const struct plan_target_index *ix = t->indexes[x].plan;
     c->gone.arena = c->added.arena = arena;
+    if (t->indexes[x].exclusion && target_note_rows(t, x, new_rows, pick, err))
+        return err->code;
     if (ix->items.n)
         return target_compare_items(t, x, old, new_rows, pick, &c->gone, &c->added, err);
     int rc = target_keys(t, x, old, pick, old_keys, arena, err);

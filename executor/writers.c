@@ -59,7 +59,9 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
 static int check_keys(struct foreign_keys *f, struct err *err)
 {
     const struct trigger_host *host = f->t->x->env.triggers;
-    int rc = host && host->is_replica ? 0 : foreign_check(f, err);
+    int rc = f->t->check_rows(f->t, err);
+    if (!rc && !(host && host->is_replica))
+        rc = foreign_check(f, err);
     batch_list_clear(&f->added);
     batch_list_clear(&f->removed);
     return rc || !f->t->at_end ? rc : f->t->at_end(f->t, err);

@@ -32,8 +32,14 @@ int plan_fill(const struct fill_wish *wish, const struct planner_options *option
     for (uint32_t i = 0; i < source->n_outs; i++)
         source->outs[i] =
             expr_column(arena, rel->number, i, rel->columns[i].type, rel->columns[i].typmod);
+    if (wish->only_checks) {
+        source->n_outs = 1;
+        source->outs[0] = expr_const_null(arena, TYPE_BYTEA, -1);
+    }
     fill->rel = rel;
-    fill->bulk = !wish->shared;
-    fill->with_table = !wish->index;
+    fill->fill = wish->only_checks ? PLAN_FILL_NOTHING
+                 : wish->shared    ? PLAN_FILL_SHARED
+                 : wish->index     ? PLAN_FILL_INDEX
+                                   : PLAN_FILL_ALL;
     return emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);
 }

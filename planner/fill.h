@@ -9,6 +9,7 @@ struct fill_wish {
     const struct cat_index *index;  /* NULL: the table and all its indexes */
     bool has_row_ids;               /* the rows that come */
     bool shared;
+    bool only_checks; /* the index's constraint; not rows come, but their keys */
 };
 
 /* The root's child is PLAN_OP_SOURCE, with the columns of the full row. */

@@ -4,11 +4,10 @@
  * until they fill a share of the statement's memory, and each such run is written sorted.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/compute.h"
 #include "base/sort.h"
-#include "executor/write_int.h"
+#include "executor/exclusion.h"
 
 enum { RUN_BYTES_MAX = 128 << 20 };
 
@@ -24,20 +23,6 @@ struct entry {
     struct bytes_view key;
     uint32_t batch, row;
 };
-
-static int report_duplicate(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
-                            struct err *err)
-{
-    const char *name = plan_str(&t->x->plan->plan, t->indexes[index].plan->name);
-    struct buf text = {0};
-    target_key_text(t, index, rows, row, &text);
-    err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index \"%s\"", name);
-    err_detail(err, "Key %s is duplicated.", buf_text(&text));
-    buf_done(&text);
-    target_name(t, err);
-    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
-    return err->code;
-}
 
 static int check_key_nulls(struct target *t, const struct batch *rows, struct err *err)
 {
@@ -71,7 +56,7 @@ static int add_entries(struct target *t, uint32_t index, struct batch *rows, str
         rc = target_own_entries(t, index, rows, exists, &own, rows->arena, err);
     for (uint32_t i = 0; !rc && any && i < rows->n_rows; i++)
         if (exists[i] && !(own && own[i]))
-            rc = report_duplicate(t, index, rows, i, err);
+            rc = target_duplicated(t, index, rows, i, err);
     return rc;
 }
 
@@ -118,8 +103,8 @@ static int write_sorted(struct fill_op *f, uint32_t index, const struct entry *e
     int rc = kv_bulk_write(x->env.task, x->env.txn, &write, results, err);
     for (uint32_t i = 0; !rc && i < n; i++)
         if (results[i] == KV_ROW_EXISTS)
-            rc = report_duplicate(&f->target, index, f->run.batches[entries[i].batch],
-                                  entries[i].row, err);
+            rc = target_duplicated(&f->target, index, f->run.batches[entries[i].batch],
+                                   entries[i].row, err);
     return rc;
 }
 
@@ -161,7 +146,8 @@ static int write_run(struct fill_op *f, struct err *err)
 {
     struct target *t = &f->target;
     int rc = 0;
-    for (uint32_t i = f->plan->with_table ? 0 : 1; !rc && f->run.n && i < t->n_indexes; i++) {
+    for (uint32_t i = f->plan->mode == PLAN_FILL_ALL ? 0 : 1; !rc && f->run.n && i < t->n_indexes;
+         i++) {
         struct arena arena;
         arena_init(&arena, t->x->env.account);
         rc = t->indexes[i].plan->items.n ? write_items(f, i, &arena, err)
@@ -176,10 +162,14 @@ static int take_rows(struct fill_op *f, struct batch *rows, struct err *err)
 {
     enum { ENTRY_BYTES = 3 * sizeof(struct entry) }; /* sorted, and with a key beside it */
     struct target *t = &f->target;
-    int rc = f->plan->with_table ? check_key_nulls(t, rows, err) : 0;
-    if (rc || f->plan->shared)
-        return rc ? rc : add_entries(t, 1, rows, err);
-    rc = batch_list_add(t->x, &f->run, rows, "an index's entries", err);
+    int rc = f->plan->mode == PLAN_FILL_ALL ? check_key_nulls(t, rows, err) : 0;
+    if (f->plan->mode == PLAN_FILL_SHARED)
+        return add_entries(t, 1, rows, err);
+    for (uint32_t i = 1; i < t->n_indexes && !rc; i++)
+        if (t->indexes[i].exclusion)
+            rc = target_note_rows(t, i, rows, NULL, err);
+    if (!rc)
+        rc = batch_list_add(t->x, &f->run, rows, "an index's entries", err);
     return rc || f->run.bytes + f->run.rows * ENTRY_BYTES < f->run_bytes_max ? rc
                                                                              : write_run(f, err);
 }
@@ -188,14 +178,22 @@ static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struc
 {
     struct fill_op *f = (struct fill_op *)op;
     struct batch *in = NULL;
+    bool only_checks = f->plan->mode == PLAN_FILL_NOTHING;
     int rc = 0;
     while (!rc && !(rc = op_next(op->child[0], BATCH_ROWS, &in, err)) && in) {
-        struct batch *rows = target_full_rows(&f->target, in);
+        struct batch *rows = only_checks ? NULL : target_full_rows(&f->target, in);
+        if (only_checks)
+            target_note_keys(&f->target, 1, in->cols[0].data, in->n_rows);
+        else
+            rc = take_rows(f, rows, err);
         batch_destroy(in);
-        rc = take_rows(f, rows, err);
         batch_destroy(rows);
     }
-    return rc ? rc : write_run(f, err);
+    if (!rc)
+        rc = write_run(f, err);
+    return rc ? rc
+              : exclusion_settle(&f->target, only_checks ? EXCLUSION_DEFERRED : EXCLUSION_BUILD,
+                                 err);
 }
 
 static void close_fill(struct op *op)

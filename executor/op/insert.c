@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/exclusion.h"
 #include "executor/trigger.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
@@ -48,6 +49,29 @@ static void order_indexes(struct insert_op *ins)
                 ins->order[n++] = i;
 }
 
+/* As an arbiter it is asked first, and rows come one by one; else when the statement ends. */
+static int write_excluding(struct insert_op *ins, uint32_t index, struct batch *rows,
+                           const bool *live, uint8_t *results, struct err *err)
+{
+    struct target *t = &ins->target;
+    bool conflicts = false;
+    int rc = !is_arbiter(ins, index) ? target_note_rows(t, index, rows, live, err)
+             : live[0]               ? exclusion_probe(t, index, rows, &conflicts, err)
+                                     : 0;
+    results[0] = KV_ROW_EXISTS;
+    if (rc || conflicts)
+        return rc;
+    return target_write(t, index, KV_PUT, rows, live, results, ins->bulk, NULL, rows->arena, err);
+}
+
+static bool has_excluding_arbiter(const struct insert_op *ins)
+{
+    for (uint32_t i = 0; i < ins->target.n_indexes; i++)
+        if (ins->target.indexes[i].exclusion && is_arbiter(ins, i))
+            return true;
+    return false;
+}
+
 /* Writes rows one index after another; on a conflict in an arbiter the row is taken out again, and
  * conflict_at says where in ins->order that was. */
 static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uint32_t *conflict_at,
@@ -59,8 +83,10 @@ static int write_rows(struct insert_op *ins, struct batch *rows, bool *live, uin
     for (uint32_t at = 0; at < t->n_indexes; at++) {
         uint32_t x = ins->order[at];
         bool unique = t->indexes[x].plan->unique;
-        int rc = target_write(t, x, unique ? KV_INSERT : KV_PUT, rows, live, results, ins->bulk,
-                              NULL, rows->arena, err);
+        int rc = t->indexes[x].exclusion
+                     ? write_excluding(ins, x, rows, live, results, err)
+                     : target_write(t, x, unique ? KV_INSERT : KV_PUT, rows, live, results,
+                                    ins->bulk, NULL, rows->arena, err);
         if (rc)
             return rc;
         bool *undo = arena_array(rows->arena, bool, n + 1), any = false;
@@ -314,7 +340,7 @@ static int check_seen(struct insert_op *ins, struct batch *rows, const bool *liv
     for (uint32_t i = 0; i < rows->n_rows && !rc; i++) {
         struct batch *old = NULL;
         struct bytes_view key;
-        if (live[i])
+        if (live[i] || ins->target.indexes[ins->order[conflict[i]]].exclusion)
             continue;
         uint32_t since = kv_savepoint(x->env.txn);
         rc = fetch_existing(ins, rows, i, conflict[i], &old, &key, err);
@@ -399,6 +425,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
     if (ins->target.triggers && triggers_begin(&ins->target, &looks, err))
         return err->code;
     ins->bulk &= !ins->target.triggers;
+    looks |= has_excluding_arbiter(ins);
     while (!ins->op.by_row || ins->at == ins->out.n) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows: they are taken one by one. */
@@ -486,6 +513,7 @@ static int take_over(struct insert_op *ins, struct exec *before, struct err *err
         return err->code;
     struct insert_op *old = (struct insert_op *)before->root;
     ins->op.x->affected = before->affected;
+    exclusion_take_over(&ins->target, &old->target);
     triggers_take_over(&ins->target, &old->target);
     ins->foreign.added = old->foreign.added;
     old->foreign.added = (struct batch_list){0};
@@ -508,6 +536,7 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     rc = target_open(x, plan->target, &ins->target, err);
     if (rc == 0)
         rc = triggers_open(&ins->target, err);
+    ins->target.check_rows = exclusion_end_statement;
     if (rc == 0)
         order_indexes(ins);
     ins->set = op_alloc(x, sizeof *ins->set * (plan->set.n + 1));

@@ -212,7 +212,7 @@ int op_plan_key_scan(struct exec *x, const struct plan_key_scan *plan, struct op
         return rc;
     struct key_scan_op *k = (struct key_scan_op *)*out;
     k->plan = plan;
-    key_streams_init(&k->streams, &k->op);
+    key_streams_init(&k->streams, x, &x->read, &k->op.actual);
     arena_init(&k->arena, x->env.account);
     k->key = op_alloc(x, sizeof *k->key * (plan->key.n + 1));
     for (uint32_t i = 0; i < plan->key.n; i++)

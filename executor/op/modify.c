@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/exclusion.h"
 #include "executor/relock.h"
 #include "executor/trigger.h"
 #include "executor/write_int.h"
@@ -353,6 +354,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     arena_init(&m->arena, x->env.account);
     row_table_init(&m->touched, 1, &m->arena);
     rc = target_open(x, plan->target, &m->target, err);
+    m->target.check_rows = exclusion_end_statement;
     if (rc == 0)
         rc = triggers_open(&m->target, err);
     if (rc)

@@ -39,6 +39,23 @@ int bind_index(struct binder *b, const struct rel *rel, const struct cat_index *
     return rc;
 }
 
+int bind_key_operator(const struct planner_options *options, const struct ast_list *name,
+                      uint32_t type, struct arena *arena, const struct oper_info **out,
+                      struct err *err)
+{
+    struct binder b;
+    struct expr *call, *value = expr_column(arena, 0, 0, type, -1);
+    bind_init(&b, options, arena);
+    int rc = resolve_oper(&b, name, value, value, NULL, &call, err);
+    if (rc)
+        return rc;
+    *out = oper_info(call->oper);
+    if (*out && expr_bare(call->args[0]) == value && expr_bare(call->args[1]) == value)
+        return 0;
+    return err_set(err, ERR_UNDEFINED_FUNCTION, "operator requires run-time type coercion: %s",
+                   ast_string_at(name, ast_count(name) - 1));
+}
+
 /* ---- ON CONFLICT ---- */
 
 /* What the clause says of the index. */
@@ -161,11 +178,33 @@ static int find_named(struct binder *b, const struct rel *target,
     return bind_error(b, &clause->node, err);
 }
 
+static int check_arbiter(const struct cat_relation *r, const struct cat_index *x,
+                         const struct ast_on_conflict *clause, struct err *err)
+{
+    const struct cat_constraint *c = x->keys->oper ? index_constraint(r, x) : NULL;
+    if (c && c->kind == 'x' && clause->action != AST_CONFLICT_NOTHING)
+        return err_set(err, ERR_WRONG_OBJECT_TYPE,
+                       "ON CONFLICT DO UPDATE not supported with exclusion constraints");
+    if (c && c->deferrable)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "ON CONFLICT does not support deferrable unique constraints/exclusion "
+                       "constraints as arbiters");
+    return 0;
+}
+
 int bind_arbiters(struct binder *b, const struct scope *s, struct rel *target,
                   const struct ast_on_conflict *clause, struct on_conflict *out, struct err *err)
 {
-    out->arbiters = arena_array(b->arena, uint32_t, target->object->relation->n_indexes + 1);
+    const struct cat_relation *r = target->object->relation;
+    int rc = 0;
+    out->arbiters = arena_array(b->arena, uint32_t, r->n_indexes + 1);
     if (clause->constraint)
-        return find_named(b, target, clause, out, err);
-    return ast_count(clause->index_elems) ? infer_arbiters(b, s, target, clause, out, err) : 0;
+        rc = find_named(b, target, clause, out, err);
+    else if (ast_count(clause->index_elems))
+        rc = infer_arbiters(b, s, target, clause, out, err);
+    uint32_t n =
+        out->n_arbiters || clause->action != AST_CONFLICT_NOTHING ? out->n_arbiters : r->n_indexes;
+    for (uint32_t i = 0; i < n && !rc; i++)
+        rc = check_arbiter(r, &r->indexes[out->n_arbiters ? out->arbiters[i] : i], clause, err);
+    return rc;
 }

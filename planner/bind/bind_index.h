@@ -12,6 +12,10 @@ struct bound_index {
 /* The trees are folded, as a query's are when they are compared with them. */
 int bind_index(struct binder *b, const struct rel *rel, const struct cat_index *index,
                struct bound_index *out, struct err *err) MUST_CHECK;
+/* The operator of this name between two values of a type, which it takes as they are. */
+int bind_key_operator(const struct planner_options *options, const struct ast_list *name,
+                      uint32_t type, struct arena *arena, const struct oper_info **out,
+                      struct err *err) MUST_CHECK;
 /* The indexes that ON CONFLICT means; s has the target's names. */
 int bind_arbiters(struct binder *b, const struct scope *s, struct rel *target,
                   const struct ast_on_conflict *clause, struct on_conflict *out,

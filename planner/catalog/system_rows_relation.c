@@ -323,6 +323,16 @@ static void add_equality_operators(struct system_rows *rows, const struct cat_ob
     system_row_ints(rows, "conffeqop", TYPE_OID_ARRAY, pf, c->n_columns);
 }
 
+static void add_exclusion_operators(struct system_rows *rows, const struct cat_relation *r,
+                                    const struct cat_constraint *c)
+{
+    int64_t *opers = arena_array(rows->arena, int64_t, c->n_columns + 1);
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        for (uint32_t k = 0; r->indexes[i].oid == c->index_oid && k < c->n_columns; k++)
+            opers[k] = r->indexes[i].keys[k].oper;
+    system_row_ints(rows, "conexclop", TYPE_OID_ARRAY, opers, c->n_columns);
+}
+
 static void add_constraint(struct system_rows *rows, const struct cat_object *obj,
                            const struct cat_constraint *c)
 {
@@ -345,6 +355,9 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_bool(rows, "connoinherit", c->kind != 'c');
     add_attnums(rows, "conkey", c->columns, c->n_columns);
     add_attnums(rows, "confkey", c->ref_columns, c->n_ref_columns);
+    add_attnums(rows, "confdelsetcols", c->set_columns, c->n_set_columns);
+    if (c->kind == 'x')
+        add_exclusion_operators(rows, obj->relation, c);
     if (foreign)
         add_equality_operators(rows, obj, c);
     system_row_text(rows, "conbin", c->check_expr);

@@ -128,6 +128,24 @@ static void print_case(struct planner *p, const struct expr *e, struct buf *out)
     buf_put_text(out, " END");
 }
 
+static void print_test(struct planner *p, const struct expr *e, struct buf *out)
+{
+    static const char *const comparisons[] = {"", "<", "<=", "=", ">=", ">"};
+    static const char *const truths[] = {"TRUE", "FALSE", "UNKNOWN"};
+    uint32_t half = e->n_args / 2;
+    if (e->op == EXPR_BOOL_TEST) {
+        buf_put_text(out, "(");
+        expr_print(p, e->args[0], out);
+        buf_printf(out, " IS %s%s)", e->sub % 2 ? "NOT " : "", truths[e->sub / 2]);
+        return;
+    }
+    buf_put_text(out, "(ROW(");
+    print_list(p, e->args, half, ", ", out);
+    buf_printf(out, ") %s ROW(", comparisons[e->sub]);
+    print_list(p, e->args + half, half, ", ", out);
+    buf_put_text(out, "))");
+}
+
 /* Forms that are their arguments between words; [1]: the negated form (expr.sub). */
 struct wrapped {
     uint8_t op;
@@ -196,6 +214,10 @@ static int print_here(void *arg)
         buf_put_text(out, e->sub ? " <> ALL (" : " = ANY (");
         print_list(p, e->args + 1, e->n_args - 1, ", ", out);
         buf_put_text(out, "))");
+        break;
+    case EXPR_ROW_COMPARE:
+    case EXPR_BOOL_TEST:
+        print_test(p, e, out);
         break;
     case EXPR_SUBQUERY:
     case EXPR_SUBPLAN:

@@ -449,7 +449,7 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
 static int emit_fill(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                      struct err *err)
 {
-    struct plan_fill f = {.with_table = n->with_table, .shared = !n->bulk};
+    struct plan_fill f = {.mode = n->fill};
     struct plan_target t;
     emit_base(p, n, kids, &f.op);
     int rc = emit_storages(p, n->rel, row_input(p, n->rel), &t, err);

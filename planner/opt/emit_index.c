@@ -1,5 +1,7 @@
 #include "planner/opt/emit_index.h"
 
+#include <string.h>
+
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_def.h"
 #include "planner/opt/access_int.h"
@@ -51,8 +53,6 @@ static int emit_expr_texts(struct planner *p, const struct cat_object *table,
     int rc = 0;
     for (uint32_t k = 0; k < x->n_keys && !rc; k++) {
         struct buf text = {0};
-        if (x->keys[k].attnum)
-            continue;
         rc = system_def_key(p->opt->view, table, &x->keys[k], &text, err);
         items[k] = plan_put_str(&p->pb, buf_text(&text));
         buf_done(&text);
@@ -72,6 +72,45 @@ static struct plan_list emit_item_sources(struct planner *p, const struct cat_in
     return plan_put_list(&p->pb, items, x->n_keys);
 }
 
+static uint8_t exclusion_kind(const struct oper_info *oper, uint32_t class_oid)
+{
+    if (strcmp(oper->name, "=") == 0)
+        return PLAN_EXCLUDE_EQUAL;
+    return strcmp(oper->name, "&&") == 0 && item_way_of(class_oid) == &item_way_range
+               ? PLAN_EXCLUDE_OVERLAP
+               : PLAN_EXCLUDE_OTHER;
+}
+
+static int emit_exclusion(struct planner *p, const struct cat_relation *r,
+                          const struct cat_index *x, plan_off *out, struct err *err)
+{
+    const struct cat_constraint *c = index_constraint(r, x);
+    uint32_t n = x->n_keys, *keys = arena_array(p->arena, uint32_t, n);
+    struct expr **terms = arena_array(p->arena, struct expr *, n);
+    struct pnode pair = {.n_outs = 2 * n, .outs = arena_array(p->arena, struct expr *, 2 * n)};
+    struct plan_exclusion e = {.deferrable = c && c->deferrable ? c->oid : 0,
+                               .is_key = index_is_unique(r, x)};
+    for (uint32_t k = 0; k < n; k++) {
+        const struct oper_info *oper = oper_info(x->keys[k].oper);
+        uint32_t type = x->keys[k].type_oid, class_oid = index_item_class(x, k);
+        struct plan_exclusion_key key = {exclusion_kind(oper, class_oid), type, class_oid,
+                                         plan_put_str(&p->pb, oper->name)};
+        keys[k] = plan_put(&p->pb, &key, sizeof key);
+        pair.outs[k] = expr_column(p->arena, 0, k, type, -1);
+        pair.outs[n + k] = expr_column(p->arena, 0, n + k, type, -1);
+        terms[k] = expr_oper(p->arena, oper, pair.outs[k], pair.outs[n + k]);
+        if (x->nulls_not_distinct) {
+            terms[k]->op = EXPR_DISTINCT;
+            terms[k]->sub = 1;
+        }
+    }
+    e.keys = plan_put_list(&p->pb, keys, n);
+    int rc = emit_program(p, &pair, NULL, terms, n, true, &e.conflict, err);
+    if (!rc)
+        *out = plan_put(&p->pb, &e, sizeof e);
+    return rc;
+}
+
 static int emit_computed(struct planner *p, const struct rel *rel, const struct pnode *row,
                          const struct cat_index *x, struct plan_target_index *t, struct err *err)
 {
@@ -83,7 +122,7 @@ static int emit_computed(struct planner *p, const struct rel *rel, const struct 
     if (x->form == INDEX_EMPTY)
         trees.predicate = expr_const_bool(p->arena, false);
     for (uint32_t k = 0; !rc && k < x->n_keys; k++)
-        if (!x->keys[k].attnum || x->form == INDEX_INVERTED)
+        if (!x->keys[k].attnum || x->form == INDEX_INVERTED || x->keys->oper)
             rc = emit_program(p, row, NULL, &trees.keys[k], 1, false, &exprs[k], err);
     t->exprs = plan_put_list(&p->pb, exprs, x->n_keys);
     t->inputs = emit_inputs(p, rel->object->relation, x);
@@ -91,7 +130,11 @@ static int emit_computed(struct planner *p, const struct rel *rel, const struct 
         t->items = emit_item_sources(p, x, &trees);
     if (!rc && trees.predicate)
         rc = emit_program(p, row, NULL, &trees.predicate, 1, true, &t->predicate, err);
-    return rc || !x->unique ? rc : emit_expr_texts(p, rel->object, x, &t->expr_texts, err);
+    if (!rc && x->keys->oper)
+        rc = emit_exclusion(p, rel->object->relation, x, &t->exclusion, err);
+    return rc || !(x->unique || x->keys->oper)
+               ? rc
+               : emit_expr_texts(p, rel->object, x, &t->expr_texts, err);
 }
 
 static int emit_index(struct planner *p, const struct rel *rel, const struct pnode *row,
@@ -109,8 +152,8 @@ static int emit_index(struct planner *p, const struct rel *rel, const struct pno
     t.key = emit_key_parts(p, r, table ? NULL : x);
     t.n_unique = (uint16_t)(x ? x->n_keys : 1);
     t.values = emit_values_of(p, r, schema);
-    bool computed =
-        !table && (x->form != INDEX_ORDERED || x->predicate || index_has_expressions(x));
+    bool computed = !table && (x->form != INDEX_ORDERED || x->predicate || x->keys->oper ||
+                               index_has_expressions(x));
     int rc = computed ? emit_computed(p, rel, row, x, &t, err) : 0;
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);

@@ -104,7 +104,7 @@ struct pnode {
     struct query *query;
     uint32_t n_carried;
     bool bulk;
-    bool with_table;     /* FILL */
+    uint8_t fill;        /* enum plan_fill_mode */
     struct query *locks; /* LOCK_ROWS */
 };
 

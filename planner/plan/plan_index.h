@@ -34,13 +34,36 @@ struct plan_key_scan {
     plan_off recheck;         /* filter for the rows, unless the search was exact */
 };
 
+/* What conflicts under an exclusion constraint or a deferrable key (executor/exclusion.h). The
+ * index's exprs and expr_texts have every key. */
+struct plan_exclusion {
+    uint32_t deferrable;   /* the constraint's OID if it is; else 0 */
+    bool is_key;           /* UNIQUE or PRIMARY KEY, in errors */
+    struct plan_list keys; /* offsets of struct plan_exclusion_key */
+    plan_off conflict;     /* filter over the keys of one row ++ those of another */
+};
+
+enum plan_exclusion_kind { PLAN_EXCLUDE_OTHER, PLAN_EXCLUDE_EQUAL, PLAN_EXCLUDE_OVERLAP };
+
+struct plan_exclusion_key {
+    uint8_t kind; /* enum plan_exclusion_kind; OVERLAP: of ranges */
+    uint32_t type_oid, class_oid;
+    plan_off oper; /* its name */
+};
+
+enum plan_fill_mode {
+    PLAN_FILL_ALL,     /* the table and its indexes, which are the transaction's own */
+    PLAN_FILL_INDEX,   /* the table has the rows */
+    PLAN_FILL_SHARED,  /* others write to the index too: ordinary writes, some entries are there */
+    PLAN_FILL_NOTHING, /* the child gives keys of rows whose constraint's check was deferred */
+};
+
 /* Writes the child's rows, full rows, into storages that lack them. Row ids that the child does not
  * have are drawn. No output. */
 struct plan_fill {
     struct plan_op op;
     plan_off target; /* struct plan_target, of which only rows and indexes are there */
-    bool with_table; /* else the table has them, and only its indexes get them */
-    bool shared;     /* others write there too: ordinary writes, and some entries are there */
+    uint8_t mode;    /* enum plan_fill_mode */
 };
 
 #endif

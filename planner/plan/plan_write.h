@@ -31,6 +31,7 @@ struct plan_target_index {
     struct plan_list inputs;
     struct plan_list expr_texts; /* of a unique one, beside exprs: for errors */
     struct plan_list items; /* inverted: offsets of struct plan_item_source; exprs has every key */
+    plan_off exclusion; /* struct plan_exclusion; 0 = none */
 };
 
 struct plan_item_source {

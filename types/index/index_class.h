@@ -44,4 +44,9 @@ const struct item_way *item_way_of(uint32_t class_oid);
 extern const struct item_way item_way_scalar, item_way_array, item_way_jsonb, item_way_jsonb_path;
 extern const struct item_way item_way_range;
 
+/* Numbers for the first and the last value of a range: ranges that overlap have one between them in
+ * common, and those that only touch seldom. False: it is empty. */
+bool item_range_places(uint32_t type, const struct datum *value, struct arena *arena, uint64_t *low,
+                       uint64_t *high);
+
 #endif

@@ -83,3 +83,34 @@ static int search_range(const struct item_condition *c, struct item_search **out
 }
 
 const struct item_way item_way_range = {" && @> <@ -|- = ", add_cell, search_range};
+
+/* Times count by the second, which keeps the trees over them small. */
+static uint64_t number_bound(uint32_t type, const struct range_bound *b, struct arena *arena)
+{
+    enum { SECOND_US = 1000000 };
+    uint8_t digits[DIGITS];
+    uint64_t place = 0;
+    if (b->value.null || type == TYPE_NUMERIC) {
+        put_place(type, &b->value, b->is_lower ? 0 : 0xf, digits, arena);
+        for (uint32_t i = 0; i < DIGITS; i++)
+            place = place << 4 | digits[i];
+        return place;
+    }
+    int64_t number = b->value.kind == PHYS_INT32 ? b->value.u.i32 : b->value.u.i64;
+    if (!b->is_lower && !b->inclusive && number > INT64_MIN)
+        number--;
+    if (type == TYPE_TIMESTAMP || type == TYPE_TIMESTAMPTZ)
+        number = number / SECOND_US - (number % SECOND_US < 0);
+    return (uint64_t)number ^ UINT64_C(1) << 63;
+}
+
+bool item_range_places(uint32_t type, const struct datum *value, struct arena *arena, uint64_t *low,
+                       uint64_t *high)
+{
+    struct range range;
+    if (!range_extent(&value->u.bytes, &range))
+        return false;
+    *low = number_bound(range_type_of(type)->subtype, &range.lower, arena);
+    *high = number_bound(range_type_of(type)->subtype, &range.upper, arena);
+    return true;
+}

@@ -225,6 +225,15 @@ static bool constraint_uses(const struct cat_constraint *c, int32_t attnum)
     return bound_uses(c->check_expr, attnum);
 }
 
+static void remove_constraint(struct cat_relation *r, uint32_t oid)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        if (r->constraints[i].oid != oid)
+            r->constraints[n++] = r->constraints[i];
+    r->n_constraints = n;
+}
+
 /* Takes out the indexes and constraints of a column (attnum) or of a constraint. */
 static int remove_parts(struct ddl *d, struct cat_object *table, int32_t attnum,
                         uint32_t constraint_oid, struct err *err)
@@ -239,6 +248,8 @@ static int remove_parts(struct ddl *d, struct cat_object *table, int32_t attnum,
             if (rc)
                 return rc;
         }
+        if (gone && attnum && r->indexes[i].constraint_oid)
+            remove_constraint(r, r->indexes[i].constraint_oid);
         if (!gone)
             r->indexes[n++] = r->indexes[i];
     }
@@ -362,8 +373,8 @@ static int set_not_null(struct ddl *d, const struct cat_object *old,
     int rc = ddl_find_column(d, old, cmd->name, &c, err);
     if (rc || c->not_null == on)
         return rc;
-    const struct cat_index *pk = phys_primary(old->relation);
-    if (!on && pk && index_uses(pk, c->attnum))
+    const struct cat_constraint *pk = ddl_primary_key(old->relation);
+    if (!on && pk && constraint_uses(pk, c->attnum))
         return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" is in a primary key",
                        c->name);
     if (!on && c->identity)
@@ -427,7 +438,9 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
     int rc = ddl_add_constraint(d, copy, c, err);
     const struct cat_constraint *con =
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
-    if (!rc && (con->kind == 'p' || (con->kind == 'u' && !c->index_name)))
+    for (uint32_t i = 0; !rc && con->kind == 'p' && con->deferrable && i < con->n_columns; i++)
+        rc = ddl_validate_not_null(d, old, cat_column_at(old->relation, con->columns[i]), err);
+    if (!rc && (con->kind == 'p' || con->kind == 'x' || (con->kind == 'u' && !c->index_name)))
         rc = build_key(d, old, copy, err);
     else if (!rc && con->kind == 'c' && con->validated)
         rc = ddl_validate_check(d, old, con, err);
@@ -535,7 +548,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     uint32_t oid = old->oid;
     const char *what = arena_printf(d->arena, "constraint %s on table %s", c->name, old->name);
     bool cascade = cmd->behavior == AST_DROP_CASCADE;
-    int rc = c->kind == 'p' ? ddl_drop_views(d, old, 0, what, cascade, err) : 0;
+    int rc = c->kind == 'p' && !c->deferrable ? ddl_drop_views(d, old, 0, what, cascade, err) : 0;
     if (!rc && c->kind != 'f')
         rc = ddl_cut_pointing(d, oid, c->index_oid, what,
                               arena_printf(d->arena, "index %s", c->name), cascade, err);
@@ -552,7 +565,7 @@ static int drop_constraint(struct ddl *d, const struct cat_object *old,
     if (rc || bug_if(!c, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
-    bool primary = c->kind == 'p';
+    bool primary = c->kind == 'p' && !c->deferrable;
     rc = remove_parts(d, copy, 0, c->oid, err);
     if (!rc && primary) {
         copy->relation->hidden_rowid = true;
@@ -775,6 +788,8 @@ static int run_command(struct ddl *d, const struct cat_object *old,
         return add_constraint_now(d, old->oid, ast_to(constraint, cmd->def), err);
     case AST_AT_DROP_CONSTRAINT:
         return drop_constraint(d, old, cmd, err);
+    case AST_AT_ALTER_CONSTRAINT:
+        return ddl_alter_constraint(d, old, cmd, err);
     case AST_AT_VALIDATE_CONSTRAINT:
         return validate_constraint(d, old, cmd, err);
     default:

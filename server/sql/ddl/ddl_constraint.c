@@ -4,26 +4,15 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/run/run.h"
+#include "storage/kv_level.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
 
 enum { KEY_COLUMNS_MAX = 32, AM_BTREE = 403 };
-
-struct cat_index *ddl_append_index(struct cat_object *table, bool first)
-{
-    struct cat_relation *r = table->relation;
-    struct cat_index *grown = arena_array(table->arena, struct cat_index, r->n_indexes + 1);
-    if (r->n_indexes)
-        memcpy(grown + (first ? 1 : 0), r->indexes, r->n_indexes * sizeof *grown);
-    r->indexes = grown;
-    r->n_indexes++;
-    struct cat_index *x = &grown[first ? 0 : r->n_indexes - 1];
-    *x = (struct cat_index){.valid = true};
-    return x;
-}
 
 struct cat_constraint *ddl_append_constraint(struct cat_object *table)
 {
@@ -105,14 +94,17 @@ static int fill_keys(struct ddl *d, struct cat_object *table, struct cat_index *
     return 0;
 }
 
-static bool has_primary(const struct cat_relation *r)
+const struct cat_constraint *ddl_primary_key(const struct cat_relation *r)
 {
-    return r->n_indexes && r->indexes[0].primary;
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        if (r->constraints[i].kind == 'p')
+            return &r->constraints[i];
+    return NULL;
 }
 
 /* The constraint that an index, with its name and keys, stands for. */
 static int add_key_constraint(struct ddl *d, struct cat_object *table, struct cat_index *x,
-                              struct err *err)
+                              const struct ast_constraint *c, struct err *err)
 {
     int rc = take_constraint_name(d, table, x->name, err);
     if (!rc)
@@ -122,13 +114,15 @@ static int add_key_constraint(struct ddl *d, struct cat_object *table, struct ca
     struct cat_constraint *con = ddl_append_constraint(table);
     con->oid = x->constraint_oid;
     con->name = x->name;
-    con->kind = x->primary ? 'p' : 'u';
+    con->kind = c->kind == AST_CONSTR_PRIMARY ? 'p' : c->kind == AST_CONSTR_UNIQUE ? 'u' : 'x';
+    con->deferrable = c->deferrable;
+    con->initially_deferred = c->initially_deferred;
     con->index_oid = x->oid;
     con->n_columns = x->n_keys;
     con->columns = arena_array(table->arena, int32_t, x->n_keys);
     for (uint32_t i = 0; i < x->n_keys; i++) {
         con->columns[i] = x->keys[i].attnum;
-        if (x->primary)
+        if (con->kind == 'p')
             ((struct cat_column *)cat_column_at(table->relation, con->columns[i]))->not_null = true;
     }
     return 0;
@@ -197,7 +191,7 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
         at = 0;
     }
     r->indexes[at] = x;
-    return add_key_constraint(d, table, &r->indexes[at], err);
+    return add_key_constraint(d, table, &r->indexes[at], c, err);
 }
 
 static int add_key(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
@@ -206,9 +200,9 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
     bool primary = c->kind == AST_CONSTR_PRIMARY;
     int32_t *columns, *include;
     uint32_t n = ast_count(c->keys);
-    if (c->deferrable)
-        return session_unsupported(err, "a deferrable constraint");
-    if (primary && has_primary(table->relation)) {
+    if (c->deferrable && c->index_name)
+        return session_unsupported(err, "a deferrable constraint USING INDEX");
+    if (primary && ddl_primary_key(table->relation)) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION,
                 "multiple primary keys for table \"%s\" are not allowed", table->name);
         return ddl_position(d, &c->node, err);
@@ -232,9 +226,9 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
                                     ddl_join_names(d, table, all, n_all), "key", table);
     if (c->name && ddl_name_taken(d, table->namespace_oid, name))
         return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", name);
-    struct cat_index *x = ddl_append_index(table, primary);
+    struct cat_index *x = ddl_append_index(table, primary && !c->deferrable);
     x->name = arena_strdup(table->arena, name);
-    x->primary = primary;
+    x->primary = primary && !c->deferrable;
     x->unique = true;
     x->nulls_not_distinct = c->nulls_not_distinct;
     x->n_include = ast_count(c->including);
@@ -242,7 +236,19 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
     rc = ddl_oid(d, &x->oid, err);
     if (!rc)
         rc = fill_keys(d, table, x, columns, n, err);
-    return rc ? rc : add_key_constraint(d, table, x, err);
+    if (!rc)
+        rc = ddl_index_set_options(d, table, x, c->options, false, err);
+    if (!rc && c->deferrable)
+        rc = ddl_defer_key(d, x, err);
+    return rc ? rc : add_key_constraint(d, table, x, c, err);
+}
+
+static int add_exclusion(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
+                         struct err *err)
+{
+    struct cat_index *x = NULL;
+    int rc = ddl_shape_exclusion(d, table, c, &x, err);
+    return rc ? rc : add_key_constraint(d, table, x, c, err);
 }
 
 /* ---- CHECK, GENERATED ---- */
@@ -387,7 +393,7 @@ static int parent_columns(struct ddl *d, struct cat_object *table, const struct 
                 parent->name);
         return 0;
     }
-    if (!has_primary(r))
+    if (!phys_primary(r))
         return err_set(err, ERR_UNDEFINED_OBJECT,
                        "there is no primary key for referenced table \"%s\"", parent->name);
     *index = &r->indexes[0];
@@ -448,6 +454,28 @@ static bool is_named(const struct ddl *d, const struct cat_object *table,
     return false;
 }
 
+/* ON DELETE SET NULL (names) */
+static int take_set_columns(struct ddl *d, struct cat_object *table, struct cat_constraint *con,
+                            const struct ast_list *names, struct err *err)
+{
+    con->n_set_columns = ast_count(names);
+    if (!con->n_set_columns)
+        return 0;
+    int rc = key_columns(d, table, names, table->arena, true, &con->set_columns, err);
+    for (uint32_t i = 0; i < con->n_set_columns && !rc; i++) {
+        uint32_t k = 0;
+        while (k < con->n_columns && con->columns[k] != con->set_columns[i])
+            k++;
+        if (k == con->n_columns)
+            rc = err_set(err, ERR_INVALID_COLUMN_REFERENCE,
+                         "column \"%s\" referenced in ON DELETE SET action must be part of foreign "
+                         "key",
+                         ast_string_at(names, i));
+    }
+    return rc ? rc
+              : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add such a key", err);
+}
+
 static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                        struct err *err)
 {
@@ -455,11 +483,9 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     int32_t *columns, *ref;
     uint32_t n = ast_count(c->keys), n_ref = 0, oid;
     const struct cat_index *index;
-    int rc = ast_count(c->on_delete_columns)
-                 ? session_unsupported(err, "ON DELETE SET with a list of columns")
-                 : 0;
+    int rc = 0;
     bool own = is_named(d, table, c->pk_table);
-    if (!rc && !own)
+    if (!own)
         rc = ddl_find(d, c->pk_table, "r", KV_SHARE_ROW_EXCLUSIVE, false, &parent, err);
     if (!rc)
         rc = key_columns(d, table, c->keys, table->arena, true, &columns, err);
@@ -505,7 +531,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
         grown[r->n_referenced_by++] = table->oid;
         r->referenced_by = grown;
     }
-    return 0;
+    return take_set_columns(d, table, con, c->on_delete_columns, err);
 }
 
 int ddl_reference(struct ddl *d, uint32_t parent_oid, uint32_t child_oid, bool add, struct err *err)
@@ -545,7 +571,7 @@ int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast
     case AST_CONSTR_FOREIGN:
         return add_foreign(d, table, c, err);
     case AST_CONSTR_EXCLUSION:
-        return session_unsupported(err, "an exclusion constraint");
+        return add_exclusion(d, table, c, err);
     default:
         return session_unsupported(err, "this constraint");
     }

@@ -4,7 +4,7 @@
  * for an INSERT. A storage that is this transaction's alone is written in bulk, and no row is
  * locked.
  */
-#include "executor/exec.h"
+#include "executor/exec_run.h"
 #include "planner/catalog/physical.h"
 #include "planner/fill.h"
 #include "server/sql/ddl/ddl_index.h"
@@ -54,9 +54,6 @@ static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv
 {
     struct session *s = d->s;
     struct plan plan;
-    struct exec_plan *loaded;
-    struct exec *x;
-    struct batch *none;
     struct exec_env env = {.task = d->task,
                            .kv = s->node->kv,
                            .txn = d->txn,
@@ -69,19 +66,11 @@ static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv
                            .row_id = session_row_id,
                            .row_id_ctx = s->node};
     int rc = plan_fill(wish, &d->po, d->arena, &plan, err);
-    if (!rc)
-        rc = exec_plan_load(&plan, &loaded, err);
-    if (rc)
-        return rc;
     const struct kv_read *read_before = d->host.read;
     d->host.read = read;
-    rc = exec_open(loaded, &env, &x, err);
-    if (!rc) {
-        rc = exec_next(x, BATCH_ROWS, &none, err);
-        exec_close(x);
-    }
+    if (!rc)
+        rc = exec_run(&plan, &env, err);
     d->host.read = read_before;
-    exec_plan_unref(loaded);
     return rc;
 }
 

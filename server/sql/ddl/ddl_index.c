@@ -10,6 +10,20 @@
 
 enum { INDEX_COLUMNS_MAX = 32 };
 
+struct cat_index *ddl_append_index(struct cat_object *table, bool first)
+{
+    struct cat_relation *r = table->relation;
+    struct cat_index *grown = arena_array(table->arena, struct cat_index, r->n_indexes + 1);
+    if (r->n_indexes)
+        memcpy(grown + (first ? 1 : 0), r->indexes, r->n_indexes * sizeof *grown);
+    r->indexes = grown;
+    r->n_indexes++;
+    struct cat_index *x = &grown[first ? 0 : r->n_indexes - 1];
+    *x = (struct cat_index){.valid = true};
+    return x;
+}
+
+
 static int take_method(struct cat_index *x, const struct ast_index_stmt *stmt, struct err *err)
 {
     const char *name = stmt->access_method ? stmt->access_method : "btree";

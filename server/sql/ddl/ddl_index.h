@@ -33,6 +33,21 @@ void ddl_index_set_form(struct cat_index *x);
 int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum,
                      struct err *err) MUST_CHECK;
 
+/* ---- ddl_constraint.c ---- */
+
+/* NULL = none. A deferrable one is not what the table is stored by. */
+const struct cat_constraint *ddl_primary_key(const struct cat_relation *r);
+
+/* ---- ddl_exclusion.c ---- */
+
+/* Appends the index of an EXCLUDE constraint. */
+int ddl_shape_exclusion(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
+                        struct cat_index **out, struct err *err) MUST_CHECK;
+/* Makes the index of a key that of a deferrable one. */
+int ddl_defer_key(struct ddl *d, struct cat_index *x, struct err *err) MUST_CHECK;
+/* Its keys have other types now. */
+int ddl_retype_operators(struct ddl *d, struct cat_index *x, struct err *err) MUST_CHECK;
+
 /* ---- ddl_index_option.c ---- */
 
 /* WITH (...), SET (...) and RESET (...). */
@@ -41,6 +56,11 @@ int ddl_index_set_options(struct ddl *d, struct cat_object *table, struct cat_in
 /* Those in brackets behind an operator class. */
 int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct cat_index *x,
                                 const struct ast_list *options, struct err *err) MUST_CHECK;
+
+/* ---- ddl_index_alter.c ---- */
+
+int ddl_alter_constraint(struct ddl *d, const struct cat_object *old,
+                         const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
 int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                     struct err *err) MUST_CHECK;
 

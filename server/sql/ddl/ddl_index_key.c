@@ -228,7 +228,7 @@ static int retype_index(struct ddl *d, struct cat_object *table, struct cat_inde
         !(rc = read_again(d, table, x->predicate, &node, err)))
         rc = ddl_index_set_predicate(d, table, x, node, err);
     ddl_index_set_form(x);
-    return rc;
+    return rc ? rc : ddl_retype_operators(d, x, err);
 }
 
 int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum, struct err *err)

@@ -112,28 +112,3 @@ int ddl_index_set_class_options(struct ddl *d, struct cat_object *table, struct 
     }
     return 0;
 }
-
-int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
-{
-    const struct cat_object *table;
-    uint32_t at;
-    int rc = ddl_find_index(d, stmt->relation, KV_SHARE_UPDATE_EXCLUSIVE, &table, &at, err);
-    if (!rc && !table && stmt->missing_ok)
-        session_notice(d->s, "NOTICE", ERR_OK, "relation \"%s\" does not exist, skipping",
-                       stmt->relation->name);
-    if (rc || !table)
-        return rc || stmt->missing_ok ? rc : ddl_refuse_index(d, stmt->relation, err);
-    struct cat_object *copy = cat_object_copy(table);
-    for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
-        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
-            rc = session_unsupported(err, "this form of ALTER INDEX");
-        else
-            rc = ddl_index_set_options(d, copy, &copy->relation->indexes[at], cmd->options,
-                                       cmd->kind == AST_AT_RESET_OPTIONS, err);
-    }
-    if (!rc)
-        return ddl_put(d, table, copy, err);
-    cat_object_unref(copy);
-    return rc;
-}

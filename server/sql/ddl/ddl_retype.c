@@ -119,12 +119,16 @@ static int explain_failure(struct ddl *d, const struct cat_object *table,
         memcpy(err->column_name, column, sizeof column);
         snprintf(err->table_name, sizeof err->table_name, "%s", table->name);
     }
-    if (err->code == ERR_UNIQUE_VIOLATION) {
+    if (err->code == ERR_UNIQUE_VIOLATION || err->code == ERR_EXCLUSION_VIOLATION) {
         uint32_t at = 0;
         const char *number = strrchr(err->constraint_name, '_');
-        if (number && sscanf(number + 1, "%u", &at) == 1 && at < table->relation->n_indexes)
-            return err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index \"%s\"",
-                           table->relation->indexes[at].name);
+        if (number && sscanf(number + 1, "%u", &at) == 1 && at < table->relation->n_indexes) {
+            const struct cat_index *x = &table->relation->indexes[at];
+            bool unique = index_is_unique(table->relation, x);
+            return err_set(err, unique ? ERR_UNIQUE_VIOLATION : ERR_EXCLUSION_VIOLATION,
+                           "could not create %s \"%s\"",
+                           unique ? "unique index" : "exclusion constraint", x->name);
+        }
     }
     return err->code;
 }

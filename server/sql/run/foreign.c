@@ -4,13 +4,15 @@
  * The executor finds both and tells them here (exec_foreign). An action is a statement of its own
  * on the referencing table, whose own keys act in turn. A violation that waits is remembered by its
  * key only: at the end it is one if a row points at the key and no row has it, however things came
- * about, so nothing need be undone when a savepoint is rolled back.
+ * about, so nothing need be undone when a savepoint is rolled back. Rows under a deferred unique
+ * key or exclusion constraint wait in the same list, by their storage and their key in it.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/stack.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/run.h"
 #include "types/type/type.h"
 
@@ -47,7 +49,9 @@ static bool find_key(struct session *s, uint32_t child_oid, uint32_t constraint_
         k->constraint = &k->child->relation->constraints[i];
         if (k->constraint->oid != constraint_oid)
             continue;
-        k->parent = catalog_view_object(&s->view, k->constraint->ref_table);
+        k->parent = k->constraint->kind == 'f'
+                        ? catalog_view_object(&s->view, k->constraint->ref_table)
+                        : k->child;
         return k->parent != NULL;
     }
     return false;
@@ -99,9 +103,11 @@ static void put_action(struct session *s, const struct key *k, const struct exec
     bool removes = e->action == 'c' && !e->new_key;
     buf_put_text(sql, removes ? "DELETE FROM ONLY " : "UPDATE ONLY ");
     put_table(s, k->child, sql);
-    for (uint32_t i = 0; !removes && i < c->n_columns; i++) {
+    bool some = c->n_set_columns && !e->new_key;
+    for (uint32_t i = 0; !removes && i < (some ? c->n_set_columns : c->n_columns); i++) {
+        int32_t attnum = some ? c->set_columns[i] : c->columns[i];
         buf_put_text(sql, i ? ", " : " SET ");
-        system_def_name(sql, cat_column_at(k->child->relation, c->columns[i])->name);
+        system_def_name(sql, cat_column_at(k->child->relation, attnum)->name);
         if (e->action == 'c')
             buf_printf(sql, " = $%u", c->n_columns + i + 1);
         else
@@ -287,6 +293,24 @@ static int settle_held(struct task *task, struct session *s, const struct foreig
     return rc;
 }
 
+/* *w becomes the last of the run of the constraint's rows that it begins. Those of a storage that
+ * the table has left were looked at when they were copied. */
+static int settle_rows(struct task *task, struct session *s, const struct foreign_wait **w,
+                       const struct key *k, struct err *err)
+{
+    enum { ROWS_AT_ONCE = 512 };
+    struct bytes_view keys[ROWS_AT_ONCE];
+    uint32_t n = 0;
+    for (const struct foreign_wait *next = *w;
+         next && next->constraint_oid == k->constraint->oid && n < ROWS_AT_ONCE;
+         next = next->next) {
+        *w = next;
+        if ((storage_id)next->key[0].u.i64 == k->child->relation->storage)
+            keys[n++] = next->key[1].u.bytes;
+    }
+    return n ? deferred_rows_check(task, s, k->child, k->constraint, keys, n, err) : 0;
+}
+
 static int settle(struct task *task, struct session *s, bool at_commit, struct err *err)
 {
     if (!s->txn.foreign_first)
@@ -299,7 +323,8 @@ static int settle(struct task *task, struct session *s, bool at_commit, struct e
         if (!find_key(s, w->child_oid, w->constraint_oid, &k) ||
             (!at_commit && waits(s, k.constraint)))
             continue;
-        rc = settle_held(task, s, w, &k, err);
+        rc = k.constraint->kind == 'f' ? settle_held(task, s, w, &k, err)
+                                       : settle_rows(task, s, &w, &k, err);
     }
     s->txn.reads_latest = false;
     return rc;
