@@ -5,6 +5,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
 static const char *clause_name(enum clause c)
@@ -803,6 +804,8 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
         return bind_aggregate(b, s, &found, params, out, err);
     }
     rc = bind_plain(b, s, &found, out, err);
+    if (rc == 0)
+        *out = bind_domain_typeof(b, *out);
     if (rc == 0 && call->variadic && func->variadic == TYPE_ANY)
         rc = mark_spread(b, call, *out, err);
     return rc;

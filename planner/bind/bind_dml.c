@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_assign.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
@@ -119,6 +120,22 @@ static int bind_returning(struct binder *b, struct scope *s, struct query *q,
 
 /* ---- INSERT ---- */
 
+/* What follows the name of a column in INSERT's list; NULL: nothing. */
+static const struct ast_list *steps_of(const struct ast_list *columns, uint32_t i)
+{
+    return columns ? ast_to(res_target, columns->items[i])->indirection : NULL;
+}
+
+static int refuse_part_default(struct binder *b, const struct ast_list *steps,
+                               const struct ast_node *value, struct err *err)
+{
+    if (!steps || !ast_is(set_to_default, value))
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot set %s to DEFAULT",
+            ast_is(string, steps->items[0]) ? "a subfield" : "an array element");
+    return bind_error(b, value, err);
+}
+
 static int bind_insert_columns(struct binder *b, const struct rel *rel,
                                const struct ast_list *columns, const struct cat_column ***out,
                                uint32_t *n, struct err *err)
@@ -133,20 +150,22 @@ static int bind_insert_columns(struct binder *b, const struct rel *rel,
             continue;
         }
         const struct ast_res_target *t = ast_to(res_target, columns->items[i]);
-        if (ast_count(t->indirection)) {
-            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                    "assigning to part of column \"%s\" is not supported", t->name);
-            return bind_error(b, &t->node, err);
-        }
         (*out)[i] = find_target_column(b, rel, t->name, &t->node, err);
         if (!(*out)[i])
             return err->code;
         for (uint32_t k = 0; k < i; k++) {
-            if ((*out)[k] == (*out)[i]) {
+            if ((*out)[k]->attnum == (*out)[i]->attnum &&
+                !(steps_of(columns, k) && t->indirection)) {
                 err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
                         t->name);
                 return bind_error(b, &t->node, err);
             }
+        }
+        if (t->indirection) { /* the source is to give values of the part's type */
+            struct cat_column *part = arena_new(b->arena, struct cat_column);
+            if (bind_part_type(b, (*out)[i], t->indirection, part, err))
+                return err->code;
+            (*out)[i] = part;
         }
     }
     return 0;
@@ -216,6 +235,8 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
             const struct cat_column *col = columns[c];
             struct expr *e;
             int rc = check_assignable(b, col, row->items[c], stmt->overriding, true, err);
+            if (rc == 0)
+                rc = refuse_part_default(b, steps_of(stmt->columns, c), row->items[c], err);
             if (rc == 0 && (ast_is(set_to_default, row->items[c]) ||
                             (col->identity && stmt->overriding == AST_OVERRIDING_USER)))
                 rc = bind_default_of(b, target->object, col, &e, err);
@@ -268,6 +289,23 @@ static int bind_insert_query(struct binder *b, struct scope *s, const struct ast
     return 0;
 }
 
+/* A value goes into the row, or into a part of one of its columns. */
+static int place_value(struct binder *b, const struct cat_relation *r, const struct cat_column *c,
+                       const struct ast_list *steps, struct expr *value, struct expr **row,
+                       struct err *err)
+{
+    struct expr **at = &row[row_position(r, c->attnum)];
+    struct query none = {0};
+    if (!steps) {
+        *at = value;
+        return 0;
+    }
+    c = cat_column_at(r, c->attnum);
+    return bind_assign_part(b, &(struct scope){.query = &none, .clause = CLAUSE_VALUES}, c, steps,
+                            *at ? *at : expr_const_null(b->arena, c->type_oid, c->typmod), value,
+                            at, err);
+}
+
 /* The full row: source columns coerced, defaults elsewhere. One row's VALUES are computed among the
  * defaults, in the order of the columns: currval() sees what the row's own default drew. */
 static int make_insert_row(struct binder *b, struct query *q, struct rel *target,
@@ -281,7 +319,8 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
     for (uint32_t i = 0; source && i < source->n_columns; i++) {
         const struct cat_column *c = columns[i];
         if (single) {
-            row[row_position(r, c->attnum)] = source->rows[i];
+            if (place_value(b, r, c, steps_of(stmt->columns, i), source->rows[i], row, err))
+                return err->code;
             continue;
         }
         if (source->kind == REL_SUBQUERY && c->identity && stmt->overriding == AST_OVERRIDING_USER)
@@ -304,17 +343,16 @@ static int make_insert_row(struct binder *b, struct query *q, struct rel *target
             e = expr_column(b->arena, source->number, i, (*at)->type, (*at)->typmod);
         }
         int rc = coerce_column(b, e, c, &e, err);
-        if (rc)
-            return rc;
-        row[row_position(r, c->attnum)] = e;
+        if (rc || place_value(b, r, c, steps_of(stmt->columns, i), e, row, err))
+            return err->code;
     }
     for (uint32_t i = 0; i < width; i++) {
         const struct cat_column *c = column_at_position(r, i);
-        if (!row[i]) {
-            int rc = bind_default_of(b, target->object, c, &row[i], err);
-            if (rc)
-                return rc;
-        }
+        int rc = !row[i]         ? bind_default_of(b, target->object, c, &row[i], err)
+                 : c->domain_oid ? coerce_column(b, row[i], c, &row[i], err)
+                                 : 0;
+        if (rc)
+            return rc;
     }
     q->n_targets = width;
     q->targets = arena_array(b->arena, struct target, width + 1);
@@ -409,46 +447,60 @@ static int bind_insert(struct binder *b, struct scope *parent, const struct ast_
 
 /* ---- UPDATE, DELETE ---- */
 
-/* Where in the row a value goes, and of which column. */
-static int find_place(struct binder *b, const struct ast_res_target *t, const struct rel *target,
-                      struct expr *const *row, const struct cat_column **column, int32_t *place,
-                      struct err *err)
+/* What a SET list has made of the row so far. */
+struct set_row {
+    struct rel *target;
+    struct expr **values; /* NULL: as it was */
+    bool *in_parts;       /* not yet converted to the column's domain */
+};
+
+static int find_set_column(struct binder *b, const struct ast_res_target *t,
+                           const struct set_row *row, const struct ast_node *value,
+                           const struct cat_column **column, struct err *err)
 {
-    const struct cat_column *c = *column = find_target_column(b, target, t->name, &t->node, err);
+    const struct cat_column *c = find_target_column(b, row->target, t->name, &t->node, err);
+    *column = c;
     if (!c)
         return err->code;
-    if (ast_count(t->indirection)) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "assigning to part of column \"%s\" is not supported", t->name);
-        return bind_error(b, &t->node, err);
-    }
-    *place = row_position(target->object->relation, c->attnum);
-    if (!row[*place])
-        return 0;
+    int32_t at = row_position(row->target->object->relation, c->attnum);
+    if (!row->values[at] || (row->in_parts[at] && t->indirection))
+        return check_assignable(b, c, value, AST_OVERRIDING_NONE, false, err);
     err_set(err, ERR_SYNTAX_ERROR, "multiple assignments to same column \"%s\"", t->name);
     return bind_error(b, &t->node, err);
 }
 
-static int set_one(struct binder *b, struct scope *s, const struct ast_res_target *t,
-                   const struct ast_node *value, struct rel *target, struct expr **row,
-                   struct err *err)
+static int set_value(struct binder *b, struct scope *s, const struct ast_res_target *t,
+                     const struct cat_column *c, struct expr *value, struct set_row *row,
+                     struct err *err)
 {
+    uint32_t at = (uint32_t)row_position(row->target->object->relation, c->attnum);
+    if (!t->indirection)
+        return coerce_column(b, value, c, &row->values[at], err);
+    struct expr *old = row->values[at] ? row->values[at] : rel_column_expr(b, row->target, at);
+    row->in_parts[at] = true;
+    return bind_assign_part(b, s, c, t->indirection, old, value, &row->values[at], err);
+}
+
+static int set_one(struct binder *b, struct scope *s, const struct ast_res_target *t,
+                   const struct ast_node *value, struct set_row *row, struct err *err)
+{
+    const struct cat_object *table = row->target->object;
     const struct cat_column *c;
-    int32_t at;
-    int rc = find_place(b, t, target, row, &c, &at, err);
-    if (rc == 0)
-        rc = check_assignable(b, c, value, AST_OVERRIDING_NONE, false, err);
-    if (rc)
-        return rc;
-    if (ast_is(set_to_default, value))
-        return c->generated_expr ? 0 : bind_default_of(b, target->object, c, &row[at], err);
+    struct expr *e;
+    int rc = find_set_column(b, t, row, value, &c, err);
+    if (rc || refuse_part_default(b, t->indirection, value, err))
+        return err->code;
+    if (ast_is(set_to_default, value)) {
+        struct expr **at = &row->values[row_position(table->relation, c->attnum)];
+        return c->generated_expr ? 0 : bind_default_of(b, table, c, at, err);
+    }
     s->clause = CLAUSE_SET;
-    rc = bind_expr(b, s, value, &row[at], err);
-    return rc ? rc : coerce_column(b, row[at], c, &row[at], err);
+    rc = bind_expr(b, s, value, &e, err);
+    return rc ? rc : set_value(b, s, t, c, e, row, err);
 }
 
 static int set_from_query(struct binder *b, struct scope *s, const struct ast_multi_assign *m,
-                          struct rel *target, struct expr **row, struct err *err)
+                          struct set_row *row, struct err *err)
 {
     struct expr **values;
     uint32_t n;
@@ -460,22 +512,20 @@ static int set_from_query(struct binder *b, struct scope *s, const struct ast_mu
     }
     for (uint32_t k = 0; rc == 0 && k < n; k++) {
         const struct cat_column *c;
-        int32_t at;
-        rc = find_place(b, ast_to(res_target, m->targets->items[k]), target, row, &c, &at, err);
+        const struct ast_res_target *t = ast_to(res_target, m->targets->items[k]);
+        rc = find_set_column(b, t, row, m->source, &c, err);
         if (rc == 0)
-            rc = check_assignable(b, c, m->source, AST_OVERRIDING_NONE, false, err);
-        if (rc == 0)
-            rc = coerce_column(b, values[k], c, &row[at], err);
+            rc = set_value(b, s, t, c, values[k], row, err);
     }
     return rc;
 }
 
 /* (a, b) = (SELECT ...) or ROW(...) */
 static int set_several(struct binder *b, struct scope *s, const struct ast_multi_assign *m,
-                       struct rel *target, struct expr **row, struct err *err)
+                       struct set_row *row, struct err *err)
 {
     if (ast_is(sub_link, m->source) && ast_to(sub_link, m->source)->kind == AST_SUB_EXPR)
-        return set_from_query(b, s, m, target, row, err);
+        return set_from_query(b, s, m, row, err);
     if (!ast_is(row_expr, m->source)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() "
@@ -489,8 +539,7 @@ static int set_several(struct binder *b, struct scope *s, const struct ast_multi
     }
     int rc = 0;
     for (uint32_t k = 0; rc == 0 && k < ast_count(values); k++)
-        rc = set_one(b, s, ast_to(res_target, m->targets->items[k]), values->items[k], target, row,
-                     err);
+        rc = set_one(b, s, ast_to(res_target, m->targets->items[k]), values->items[k], row, err);
     return rc;
 }
 
@@ -498,19 +547,23 @@ int bind_set_list(struct binder *b, struct scope *s, const struct ast_list *list
                   struct rel *target, struct expr ***out, struct err *err)
 {
     uint32_t width = row_width(target->object->relation);
-    struct expr **row = *out = arena_array(b->arena, struct expr *, width + 1);
-    for (uint32_t i = 0; i < ast_count(list); i++) {
-        int rc = 0;
+    struct set_row row = {.target = target,
+                          .values = *out = arena_array(b->arena, struct expr *, width + 1),
+                          .in_parts = arena_array(b->arena, bool, width + 1)};
+    int rc = 0;
+    for (uint32_t i = 0; i < ast_count(list) && !rc; i++) {
         if (ast_is(res_target, list->items[i])) {
             const struct ast_res_target *t = ast_to(res_target, list->items[i]);
-            rc = set_one(b, s, t, t->val, target, row, err);
+            rc = set_one(b, s, t, t->val, &row, err);
         } else {
-            rc = set_several(b, s, ast_to(multi_assign, list->items[i]), target, row, err);
+            rc = set_several(b, s, ast_to(multi_assign, list->items[i]), &row, err);
         }
-        if (rc)
-            return rc;
     }
-    return 0;
+    for (uint32_t i = 0; i < width && !rc; i++)
+        if (row.in_parts[i])
+            rc = coerce_column(b, row.values[i], column_at_position(target->object->relation, i),
+                               &row.values[i], err);
+    return rc;
 }
 
 static int join_sources(struct binder *b, struct scope *s, struct query *q, struct rel *target,

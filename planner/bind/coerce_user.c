@@ -40,6 +40,14 @@ uint32_t bind_domain_of(const struct binder *b, const struct expr *e)
     return e && e->op == EXPR_RELABEL ? e->index : 0;
 }
 
+struct expr *bind_domain_typeof(struct binder *b, struct expr *call)
+{
+    enum { FUNC_PG_TYPEOF = 1619 };
+    bool asks = call->op == EXPR_FUNC && call->func == FUNC_PG_TYPEOF;
+    struct datum domain = datum_i64(asks ? bind_domain_of(b, call->args[0]) : 0);
+    return domain.u.i64 ? expr_const(b->arena, TYPE_REGTYPE, -1, &domain) : call;
+}
+
 /* ---- domains ---- */
 
 int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coercion context,

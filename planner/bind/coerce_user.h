@@ -15,6 +15,8 @@ int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coer
                   struct expr **out, struct err *err) MUST_CHECK;
 /* The domain, or array of one, that a value is known to be of; 0 = none. */
 uint32_t bind_domain_of(const struct binder *b, const struct expr *e);
+/* A call as it is, or what pg_typeof has to say of such a value. */
+struct expr *bind_domain_typeof(struct binder *b, struct expr *call);
 /* The same value, known to be so. */
 struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared);
 /* *e, of the base type, becomes what also tests the constraints. */
