@@ -1,11 +1,11 @@
-/* bind_json.c: JSON objects as rows: json_to_record, json_populate_record, their kin for sets and
- * for jsonb. Each becomes a query that takes the columns out of the object, or out of each in an
- * array. */
+/* bind_json.c: JSON objects as rows: json_to_record, json_populate_recordset and their kin. Each
+ * becomes a query that takes the columns out of the object, or out of each in an array. */
 #include <string.h>
 
 #include "planner/bind/binder.h"
 #include "types/type/array.h"
 #include "types/type/text.h"
+#include "types/type/user_type.h"
 
 struct member {
     const char *name;
@@ -19,12 +19,13 @@ struct json_record {
     struct ast_node *arg;
     struct member *members;
     uint32_t n;
+    uint32_t row_type; /* in place of members: that of a set's rows */
 };
 
 /* A text as its type reads it: what is too long is refused there, where a cast would cut it. */
 static void put_value(const char *text, uint32_t type, int32_t typmod, struct buf *sql)
 {
-    const char *name = type_info(type)->name;
+    const char *name = type == TYPE_VARCHAR ? "varchar" : "bpchar";
     if (typmod >= 0 && (type == TYPE_VARCHAR || type == TYPE_BPCHAR))
         buf_printf(sql, "pg_catalog.%s((%s)::pg_catalog.%s, %d, false)", name, text, name, typmod);
     else
@@ -60,10 +61,16 @@ static void put_member(struct binder *b, const struct member *m, const char *obj
     const char *key = buf_text(&name);
     const char *value = arena_printf(b->arena, "(%s -> %s)", object, key),
                *text = arena_printf(b->arena, "%s ->> %s", object, key);
-    if (array_element_type(m->type)) {
+    if (type_info(m->type) && array_element_type(m->type)) {
         buf_printf(sql, "CASE WHEN pg_catalog.%s_typeof(%s) = 'array' THEN ", prefix, value);
         put_array(prefix, value, m->type, m->typmod, sql);
         buf_put_text(sql, " ELSE ");
+        put_value(text, m->type, m->typmod, sql);
+        buf_put_text(sql, " END");
+    } else if (type_is_named_row(m->type)) {
+        buf_printf(sql, "CASE WHEN pg_catalog.%s_typeof(%s) = 'object' THEN ", prefix, value);
+        buf_printf(sql, "pg_catalog.%s_populate_record(NULL::%s, %s) ELSE ", prefix,
+                   type_name(m->type, b->arena), value);
         put_value(text, m->type, m->typmod, sql);
         buf_put_text(sql, " END");
     } else if (m->type == TYPE_JSON || m->type == TYPE_JSONB) {
@@ -86,36 +93,24 @@ static int take_definitions(struct binder *b, const struct ast_list *defs, struc
         const struct ast_column_def *c = ast_to(column_def, defs->items[r->n]);
         struct member *m = &r->members[r->n];
         m->name = c->name;
-        int rc = bind_type_name(b->opt, c->type, b->arena, &m->type, &m->typmod, err);
+        int rc = bind_declared_type(b->opt, c->type, b->arena, &m->type, &m->typmod, err);
         if (rc)
             return rc;
     }
     return 0;
 }
 
-/* null::some_table */
-static const struct cat_object *find_row_type(const struct binder *b, const struct ast_node *base)
+/* null::some_table; 0: it is something else. */
+static uint32_t find_row_type(const struct binder *b, const struct ast_node *base)
 {
+    uint32_t type;
+    int32_t typmod;
+    struct err none;
     if (!ast_is(type_cast, base) || !ast_is(a_const, ast_to(type_cast, base)->arg) ||
-        ast_to(a_const, ast_to(type_cast, base)->arg)->kind != AST_CONST_NULL)
-        return NULL;
-    const struct ast_list *name = ast_to(type_cast, base)->type->names;
-    uint32_t n = ast_count(name);
-    const struct cat_object *obj = catalog_view_relation(
-        b->view, n > 1 ? ast_string_at(name, n - 2) : NULL, ast_string_at(name, n - 1));
-    return obj && obj->relation->kind != 'S' ? obj : NULL;
-}
-
-static void take_table(struct binder *b, const struct cat_object *table, struct json_record *r)
-{
-    const struct cat_relation *rel = table->relation;
-    bind_depend(b, table->oid);
-    r->members = arena_array(b->arena, struct member, rel->n_columns + 1);
-    for (uint32_t i = 0; i < rel->n_columns; i++) {
-        const struct cat_column *c = &rel->columns[i];
-        if (!c->dropped)
-            r->members[r->n++] = (struct member){c->name, c->type_oid, c->typmod};
-    }
+        ast_to(a_const, ast_to(type_cast, base)->arg)->kind != AST_CONST_NULL ||
+        bind_type_name(b->opt, ast_to(type_cast, base)->type, b->arena, &type, &typmod, &none))
+        return 0;
+    return type_is_named_row(type) ? type : 0;
 }
 
 /* Which of the functions it is, if one: *out has no members else. */
@@ -146,10 +141,8 @@ static int read_call(struct binder *b, const struct ast_range_function *f, struc
         out->arg = call->args->items[known[i].populate];
         if (ast_count(f->column_defs))
             return take_definitions(b, f->column_defs, out, err);
-        const struct cat_object *table =
-            known[i].populate ? find_row_type(b, call->args->items[0]) : NULL;
-        if (table)
-            take_table(b, table, out);
+        if (known[i].populate && known[i].set)
+            out->row_type = find_row_type(b, call->args->items[0]);
     }
     return 0;
 }
@@ -159,9 +152,16 @@ int json_record_query(struct binder *b, const struct ast_range_function *f, stru
 {
     struct json_record r = {0};
     int rc = read_call(b, f, &r, err);
-    if (rc || !r.n)
+    if (rc || (!r.n && !r.row_type))
         return rc;
     *arg = r.arg;
+    if (r.row_type) {
+        buf_printf(sql,
+                   "SELECT p.* FROM pg_catalog.%s_array_elements($1) AS o, "
+                   "pg_catalog.%s_populate_record(NULL::%s, o) AS p",
+                   r.prefix, r.prefix, type_name(r.row_type, b->arena));
+        return 0;
+    }
     /* Each column asks for the object: what must be computed is a row of its own, taken once. */
     bool once = !r.set && !ast_is(column_ref, r.arg);
     const char *object = r.set || once ? "o" : arena_printf(b->arena, "($1)::%s", r.prefix);

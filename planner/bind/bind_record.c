@@ -98,7 +98,24 @@ static const char *field_name(struct binder *b, const struct expr *row, uint32_t
     return arena_strndup(b->arena, (const char *)view_data(&name.u.bytes), name.u.bytes.len);
 }
 
-uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fields)
+/* What a query below computes for a column that holds records; NULL: several things may. */
+static struct expr *find_origin(const struct binder *b, const struct expr *e)
+{
+    struct expr *origin = NULL;
+    while (e->op == EXPR_COLUMN) {
+        const struct rel *rel = bind_rel(b, e->rel);
+        const struct query *q = !rel                        ? NULL
+                                : rel->kind == REL_SUBQUERY ? rel->query
+                                : rel->kind == REL_CTE      ? rel->cte->query
+                                                            : NULL;
+        if (!q || e->index >= q->n_targets || q->targets[e->index].expr == e)
+            return NULL;
+        e = origin = q->targets[e->index].expr;
+    }
+    return origin;
+}
+
+static uint32_t find_own_fields(struct binder *b, struct expr *e, struct target **fields)
 {
     const struct expr *row = find_row(e);
     const struct func_out *outs;
@@ -125,6 +142,20 @@ uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fi
     return n;
 }
 
+uint32_t bind_record_fields(struct binder *b, struct expr *e, struct target **fields)
+{
+    struct expr *origin = e->type == TYPE_RECORD ? find_origin(b, e) : NULL;
+    uint32_t n = find_own_fields(b, origin ? origin : e, fields);
+    for (uint32_t i = 0; origin && i < n; i++) {
+        const struct expr *like = (*fields)[i].expr;
+        struct expr *field = expr_new(b->arena, EXPR_FIELD, like->type, like->typmod, 1);
+        field->args[0] = e;
+        field->index = i;
+        (*fields)[i].expr = field;
+    }
+    return n;
+}
+
 const char *bind_field_name(const struct binder *b, const struct target *field)
 {
     const struct rel *rel =
@@ -146,7 +177,10 @@ int bind_record_field(struct binder *b, struct expr *e, const char *name, const 
             return 0;
         }
     }
-    if (n || type_is_named_row(e->type))
+    if (n && e->type == TYPE_RECORD)
+        err_set(err, ERR_UNDEFINED_COLUMN, "could not identify column \"%s\" in record data type",
+                name);
+    else if (type_is_named_row(e->type))
         err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" not found in data type %s", name,
                 type_name(e->type, b->arena));
     else if (e->type == TYPE_RECORD)
