@@ -1,4 +1,4 @@
-/* record_in.c: rows of a named type from their text and binary forms (user_type.h). */
+/* record_in.c: the text and binary forms of rows of a named type (user_type.h). */
 #include <string.h>
 
 #include "base/compute.h"
@@ -181,4 +181,31 @@ int record_recv(const struct type_env *env, uint32_t type, const uint8_t *data, 
     if (!rc && buf_reader_left(&in))
         rc = err_set(err, ERR_INVALID_BINARY_REPRESENTATION, "incorrect binary data format");
     return end_row(&r, rc, arena, out, err);
+}
+
+int record_send_named(const struct type_env *env, uint32_t type, const struct bytes_view *row,
+                      struct buf *out, struct err *err)
+{
+    enum { FIELD_HEAD = 8, ARRAY_ITEM_TYPE_AT = 8 };
+    const struct user_type_names *names;
+    struct user_field *fields;
+    struct arena arena;
+    size_t at = out->len + sizeof(uint32_t);
+    int rc = user_type_names(env, &names, err);
+    if (rc || (rc = record_send(env, row, out, err)))
+        return rc;
+    arena_init(&arena, NULL);
+    uint32_t n = names->fields_of(env->names_ctx, type, &arena, &fields);
+    for (uint32_t i = 0; i < n && at < out->len; i++) {
+        uint8_t *field = out->data + at;
+        uint32_t domain = load_be32(field) == fields[i].type ? fields[i].domain : 0;
+        uint32_t len = load_be32(field + sizeof domain);
+        if (domain)
+            store_be32(field, domain);
+        if ((domain & USER_TYPE_ARRAY) && len != UINT32_MAX)
+            store_be32(field + FIELD_HEAD + ARRAY_ITEM_TYPE_AT, user_type_object(domain));
+        at += FIELD_HEAD + (len == UINT32_MAX ? 0 : len);
+    }
+    arena_done(&arena);
+    return 0;
 }

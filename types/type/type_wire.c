@@ -282,6 +282,29 @@ static int send_form(const struct type_env *env, uint32_t oid, const struct datu
     return rc;
 }
 
+/* What is no case of type_send. */
+static int send_other(const struct type_env *env, uint32_t oid, const struct datum *value,
+                      struct buf *out, struct err *err)
+{
+    const struct bytes_view *v = &value->u.bytes;
+    if (type_is_enum(oid))
+        return send_label(env, oid, value->u.i64, out, err);
+    if (type_form(oid))
+        return send_form(env, oid, value, out, err);
+    const struct type_info *t = type_info(oid);
+    if (t && t->phys == PHYS_INT64) {
+        buf_put_be32(out, (uint32_t)value->u.i64);
+        return 0;
+    }
+    if (array_element_type(oid))
+        return array_send(env, v, out, err);
+    if (type_is_named_row(oid))
+        return record_send_named(env, oid, v, out, err);
+    if (oid == TYPE_RECORD)
+        return record_send(env, v, out, err);
+    return send_bytes(env, oid, v, out, err);
+}
+
 int type_send(const struct type_env *env, uint32_t oid, const struct datum *value, struct buf *out,
               struct err *err)
 {
@@ -341,18 +364,5 @@ int type_send(const struct type_env *env, uint32_t oid, const struct datum *valu
     default:
         break;
     }
-    if (type_is_enum(oid))
-        return send_label(env, oid, value->u.i64, out, err);
-    if (type_form(oid))
-        return send_form(env, oid, value, out, err);
-    const struct type_info *t = type_info(oid);
-    if (t && t->phys == PHYS_INT64) {
-        buf_put_be32(out, (uint32_t)value->u.i64);
-        return 0;
-    }
-    if (array_element_type(oid))
-        return array_send(env, v, out, err);
-    if (type_is_record(oid))
-        return record_send(env, v, out, err);
-    return send_bytes(env, oid, v, out, err);
+    return send_other(env, oid, value, out, err);
 }

@@ -118,5 +118,8 @@ int record_in(const struct type_env *env, uint32_t type, const char *text, size_
               struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
 int record_recv(const struct type_env *env, uint32_t type, const uint8_t *data, size_t len,
                 struct arena *arena, struct datum *out, struct err *err) MUST_CHECK;
+/* record_send, with the types of the fields as they are declared: drivers compare them. */
+int record_send_named(const struct type_env *env, uint32_t type, const struct bytes_view *row,
+                      struct buf *out, struct err *err) MUST_CHECK;
 
 #endif
