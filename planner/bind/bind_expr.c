@@ -136,7 +136,10 @@ static int bind_const(struct binder *b, const struct ast_a_const *c, struct expr
             (*out)->extra = (void *)c; /* for coerce.c, which finds what type it is of */
         return 0;
     case AST_CONST_BIT:
-        return refuse(b, "type bit", &c->node, err);
+        if (type_in(b->opt->env, TYPE_BIT, -1, c->text, strlen(c->text), b->arena, &v, err))
+            return bind_error(b, &c->node, err);
+        *out = expr_const(b->arena, TYPE_BIT, -1, &v);
+        return 0;
     }
     return refuse(b, "this constant", &c->node, err);
 }
@@ -319,7 +322,7 @@ static int bind_op_array(struct binder *b, struct scope *s, const struct ast_a_e
     if (rc)
         return rc;
     if (array->type == TYPE_UNKNOWN) {
-        uint32_t elem = left->type == TYPE_UNKNOWN ? TYPE_TEXT : left->type;
+        uint32_t elem = resolve_right_type(b, e->name, left->type);
         rc = coerce_to(b, array, array_type_of(elem) ? array_type_of(elem) : TYPE_TEXT_ARRAY, -1,
                        COERCE_IMPLICIT, &array, err);
         if (rc)

@@ -232,6 +232,8 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
                  struct expr *right, const struct ast_node *at, struct expr **out, struct err *err);
 int resolve_oper_name(struct binder *b, const char *name, struct expr *left, struct expr *right,
                       const struct ast_node *at, struct expr **out, struct err *err);
+/* What a literal is read as that stands right of the operator. */
+uint32_t resolve_right_type(struct binder *b, const struct ast_list *name, uint32_t left);
 /* resolve_func.c */
 struct call_args {
     struct expr **items;

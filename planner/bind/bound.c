@@ -14,6 +14,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/bound_sql.h"
+#include "types/type/extension.h"
 
 /* ---- constants that name a relation ---- */
 
@@ -45,7 +46,7 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
     struct ast_type_name item = {.names = name->names};
     struct err none;
     if (!bind_declared_type(a->opt, &item, a->arena, &type, &typmod, &none) &&
-        type >= USER_TYPE_FIRST)
+        (type >= USER_TYPE_FIRST || extension_has(type)))
         name->names = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", type));
 }
 

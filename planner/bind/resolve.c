@@ -227,14 +227,14 @@ static const struct oper_info *choose_oper(struct binder *b, const char *name, u
 {
     *ambiguous = false;
     const struct oper_info *exact = exact_oper(name, left, right);
-    if (exact)
+    if (exact && catalog_builtin_schema(b->view, exact->oid))
         return exact;
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
     uint32_t first, count = oper_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < count && choice->n < CANDIDATES_MAX; i++) {
         const struct oper_info *o = oper_by_name(first + i);
-        if ((o->left == 0) != (left == 0))
+        if ((o->left == 0) != (left == 0) || !catalog_builtin_schema(b->view, o->oid))
             continue;
         uint32_t *types = arena_array(b->arena, uint32_t, 2);
         types[0] = left ? o->left : o->right;
@@ -324,6 +324,7 @@ int resolve_oper_name(struct binder *b, const char *name, struct expr *left, str
         choose_oper(b, name, left ? left->type : 0, right->type, &ambiguous);
     if (!o)
         return report_no_oper(b, name, left, right, ambiguous, at, err);
+    bind_use_extension(b, o->oid);
     struct expr *given[2] = {left, right};
     const uint32_t declared[2] = {o->left, o->right};
     for (int i = left ? 0 : 1; i < 2; i++) {
@@ -349,15 +350,34 @@ int resolve_oper_name(struct binder *b, const char *name, struct expr *left, str
     return 0;
 }
 
+static bool has_operator(struct binder *b, const char *schema, const char *name)
+{
+    uint32_t first, count = oper_find(name, strlen(name), &first);
+    for (uint32_t i = 0; i < count; i++)
+        if (catalog_builtin_is_in(b->view, oper_by_name(first + i)->oid, schema))
+            return true;
+    return false;
+}
+
 int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
                  struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
 {
-    if (ast_count(name) > 1 && strcmp(ast_string_at(name, 0), "pg_catalog") != 0) {
+    if (ast_count(name) > 1 && !has_operator(b, ast_string_at(name, 0), last_name(name))) {
         err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s.%s",
                 ast_string_at(name, 0), last_name(name));
         return bind_error(b, at, err);
     }
     return resolve_oper_name(b, last_name(name), left, right, at, out, err);
+}
+
+uint32_t resolve_right_type(struct binder *b, const struct ast_list *name, uint32_t left)
+{
+    bool ambiguous;
+    if (left == TYPE_UNKNOWN)
+        return TYPE_TEXT;
+    const struct oper_info *o = choose_oper(b, last_name(name), left, TYPE_UNKNOWN, &ambiguous);
+    bool is_other = o && o->right != o->left && !(type_info(o->right)->flags & TYPE_PSEUDO);
+    return is_other ? o->right : left;
 }
 
 int resolve_equal(struct binder *b, uint32_t type, uint32_t *func, uint32_t *oper,

@@ -230,11 +230,12 @@ static int arrange(struct binder *b, const struct candidate *c, struct call_args
 }
 
 /* A type's name used as a function, text(x) or int4(x), is a cast where that needs no function. */
-static bool is_cast_call(const char *name, const struct call_args *call, uint32_t *type)
+static bool is_cast_call(struct binder *b, const char *name, const struct call_args *call,
+                         uint32_t *type)
 {
     const struct type_info *t =
         call->n == 1 && !call->names && !call->variadic ? type_by_name(name, strlen(name)) : NULL;
-    if (!t || (t->flags & TYPE_PSEUDO))
+    if (!t || (t->flags & TYPE_PSEUDO) || !catalog_builtin_is_in(b->view, t->oid, NULL))
         return false;
     *type = t->oid;
     uint32_t from = call->items[0]->type;
@@ -267,6 +268,30 @@ static int check_names(struct binder *b, const struct call_args *call, const str
     return 0;
 }
 
+/* Returns how many of that name there are. */
+static uint32_t add_built_in(struct binder *b, struct choice *choice, const char *name,
+                             const char *schema, const struct call_args *call)
+{
+    uint32_t first, found = 0;
+    for (uint32_t i = 0, n = func_find(name, strlen(name), &first); i < n; i++) {
+        const struct func_info *f = func_by_name(first + i);
+        if (!catalog_builtin_is_in(b->view, f->oid, schema))
+            continue;
+        add_func(b, choice, f, call);
+        found++;
+    }
+    return found;
+}
+
+/* What is stored names it by its OID, and so finds it whatever the search path is. */
+static void use_extension(struct binder *b, const struct func_info *f, const struct ast_node *at)
+{
+    bind_use_extension(b, f->oid);
+    if (bind_stores(b) && at && ast_is(func_call, at))
+        ast_to(func_call, (struct ast_node *)at)->name =
+            ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", f->oid), f->name);
+}
+
 /* One of the candidates, or a cast (chosen->func NULL and *result set). */
 static int choose(struct binder *b, const char *text, const char *schema, const char *full,
                   const struct call_args *call, const struct ast_node *at, struct candidate *chosen,
@@ -278,9 +303,7 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
     struct choice choice_here, *choice = &choice_here;
     choice->n = 0;
     bool foreign = schema && strcmp(schema, "pg_catalog") != 0;
-    uint32_t first, count = foreign ? 0 : func_find(text, strlen(text), &first);
-    for (uint32_t i = 0; i < count; i++)
-        add_func(b, choice, func_by_name(first + i), call);
+    uint32_t count = add_built_in(b, choice, text, schema, call);
     for (const struct stored_func *f = bind_find_routines(b, schema, text); f; f = f->next, count++)
         add_func(b, choice, &f->info, call);
     *chosen = (struct candidate){0};
@@ -293,7 +316,7 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
         else if (!c->expanded && bind_stored_func(c->func)) /* f(a) and f(a, b DEFAULT ...) */
             return report_no_func(b, full, call, 2, at, err);
     }
-    if (chosen->func || (!foreign && is_cast_call(text, call, result)))
+    if (chosen->func || (!foreign && is_cast_call(b, text, call, result)))
         return 0;
     resolve_select(choice, types, call->n);
     if (choice->n > 1) { /* one without variadic expansion or defaults wins over one with */
@@ -335,6 +358,8 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     *func = rc ? NULL : chosen.func;
     if (rc || !*func)
         return rc;
+    if (!bind_stored_func(*func) && extension_has((*func)->oid))
+        use_extension(b, *func, at);
     rc = check_element_known(&chosen, call, err);
     if (rc == 0)
         rc = coerce_args(b, &chosen, call, err);

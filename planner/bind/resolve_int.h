@@ -4,6 +4,7 @@
 #define CAIRN_PLANNER_BIND_RESOLVE_INT_H
 
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_extension.h"
 
 enum { ARGS_MAX = 100, CANDIDATES_MAX = 256 };
 
@@ -24,6 +25,13 @@ struct choice {
 
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
 void resolve_select(struct choice *choice, const uint32_t *types, uint32_t n);
+/* The plan is void when the extension goes that this OID is of, if it is of one. */
+static inline void bind_use_extension(struct binder *b, uint32_t oid)
+{
+    const struct cat_object *extension = catalog_extension(b->view, oid);
+    if (extension)
+        bind_use(b, extension->oid, 0);
+}
 /* Is it anyelement or one of its kin? */
 bool resolve_is_exact_family(uint32_t declared);
 /* What anyelement and its kin stand for, given the actual types. */

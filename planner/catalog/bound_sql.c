@@ -5,6 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/view_names.h"
@@ -243,6 +244,9 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
     uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
     const struct cat_object *obj = catalog_type_object(a->view, type);
     char array[64];
+    if (extension_has(type))
+        name->names = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, type),
+                                    type_info(type)->name);
     if (obj)
         name->names = ast_name_list(a->arena,
                                     catalog_type_is_visible(a->view, type)
@@ -280,8 +284,11 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 {
     const char *mark = ast_string_at(call->name, 0);
-    const struct cat_object *obj =
-        mark[0] == 1 ? catalog_view_object(a->view, (uint32_t)strtoul(mark + 1, NULL, 10)) : NULL;
+    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
+    if (extension_has(oid))
+        call->name = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, oid),
+                                   ast_string_at(call->name, ast_count(call->name) - 1));
     if (obj && obj->function)
         call->name = ast_name_list(a->arena,
                                    routine_is_visible(a->view, obj)

@@ -8,6 +8,7 @@
 #include "base/hashmap.h"
 #include "base/utf8.h"
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_extension.h"
 #include "types/type/array.h"
 
 uint32_t cat_object_type(const struct cat_object *obj)
@@ -49,8 +50,11 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
     uint32_t type = 0;
     if (name[0] == 1) {
         type = (uint32_t)strtoul(name + 1, NULL, 10);
-        return catalog_type_object(v, type) ? type : 0;
+        return catalog_type_object(v, type) || (extension_has(type) && type_info(type)) ? type : 0;
     }
+    const struct type_info *t = type_by_name(name, strlen(name));
+    if (t && extension_has(t->oid) && catalog_builtin_is_in(v, t->oid, schema))
+        return t->oid;
     if (schema) {
         uint32_t oid = catalog_view_namespace(v, schema);
         return oid ? find_in(v, oid, name) : 0;
@@ -84,18 +88,21 @@ bool catalog_type_format(const struct catalog_view *v, uint32_t type, int32_t ty
                          struct buf *out)
 {
     const struct cat_object *obj = catalog_type_object(v, type);
-    if (!obj) {
-        bool built_in = type_info(type) && !type_is_user(type);
-        if (built_in)
-            type_format(type, typmod, out);
-        return built_in;
-    }
+    if (!obj && (!type_info(type) || type_is_user(type)))
+        return false;
     struct arena arena;
     arena_init(&arena, NULL);
-    const char *schema = catalog_view_namespace_name(v, obj->namespace_oid);
-    if (schema && !catalog_type_is_visible(v, type))
+    const char *schema = !obj ? catalog_builtin_qualifier(v, type)
+                         : catalog_type_is_visible(v, type)
+                             ? NULL
+                             : catalog_view_namespace_name(v, obj->namespace_oid);
+    if (schema)
         buf_printf(out, "%s.", ast_print_name(&arena, schema));
-    buf_printf(out, "%s%s", ast_print_name(&arena, obj->name), type & USER_TYPE_ARRAY ? "[]" : "");
+    if (obj)
+        buf_printf(out, "%s%s", ast_print_name(&arena, obj->name),
+                   type & USER_TYPE_ARRAY ? "[]" : "");
+    else
+        type_format(type, typmod, out);
     arena_done(&arena);
     return true;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "types/type/extension.h"
 
 struct walk {
     uint32_t self;
@@ -14,7 +15,9 @@ struct walk {
 static void visit_oid(const struct walk *w, enum cat_part part, uint32_t number, uint32_t named)
 {
     struct cat_use use = {part, number, user_type_object(named), named};
-    if (use.oid >= CATALOG_OID_FIRST && use.oid != w->self)
+    if (extension_has(named))
+        use.oid = extension_of(named)->number;
+    if ((use.oid >= CATALOG_OID_FIRST || extension_has(named)) && use.oid != w->self)
         w->visit(w->ctx, &use);
 }
 
@@ -112,7 +115,7 @@ uint32_t cat_uses_list(const struct cat_object *obj, struct arena *arena, struct
 
 void cat_uses_add(struct cat_object *obj, uint32_t oid)
 {
-    if (oid < CATALOG_OID_FIRST)
+    if (oid < CATALOG_OID_FIRST && !extension_has(oid))
         return;
     for (uint32_t i = 0; i < obj->n_uses; i++)
         if (obj->uses[i] == oid)

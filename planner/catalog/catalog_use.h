@@ -21,7 +21,7 @@ enum cat_part { CAT_WHOLE, CAT_COLUMN, CAT_DEFAULT, CAT_CONSTRAINT, CAT_INDEX };
 struct cat_use {
     enum cat_part part;
     uint32_t number; /* attnum of a column or default; OID of a constraint or index */
-    uint32_t oid;    /* of the object used */
+    uint32_t oid;    /* of the object used; of an extension its number (catalog_extension.h) */
     uint32_t named;  /* as it was named: the same, or its row type, or an array type */
 };
 

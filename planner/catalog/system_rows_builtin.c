@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/agg.h"
@@ -18,10 +19,12 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     int64_t *args = arena_array(rows->arena, int64_t, f->n_args + 1);
     for (uint32_t k = 0; k < f->n_args; k++)
         args[k] = f->args[k];
+    if (!catalog_builtin_schema(rows->view, f->oid))
+        return;
     system_row_begin(rows);
     system_row_int(rows, "oid", f->oid);
     system_row_text(rows, "proname", f->name);
-    system_row_int(rows, "pronamespace", OID_PG_CATALOG);
+    system_row_int(rows, "pronamespace", catalog_builtin_schema(rows->view, f->oid));
     system_row_int(rows, "proowner", OID_ROLE_CAIRN);
     system_row_int(rows, "prolang", LANGUAGE_INTERNAL);
     system_row_float(rows, "procost", f->cost);
@@ -55,10 +58,12 @@ void make_pg_operator(struct system_rows *rows)
     uint32_t n;
     const struct oper_info *o = oper_table(&n);
     for (uint32_t i = 0; i < n; i++, o++) {
+        if (!catalog_builtin_schema(rows->view, o->oid))
+            continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", o->oid);
         system_row_text(rows, "oprname", o->name);
-        system_row_int(rows, "oprnamespace", OID_PG_CATALOG);
+        system_row_int(rows, "oprnamespace", catalog_builtin_schema(rows->view, o->oid));
         system_row_int(rows, "oprowner", OID_ROLE_CAIRN);
         system_row_char(rows, "oprkind", o->left ? 'b' : 'l');
         system_row_bool(rows, "oprcanmerge", o->can_merge);
@@ -79,6 +84,8 @@ void make_pg_cast(struct system_rows *rows)
     uint32_t n;
     const struct cast_info *c = cast_table(&n);
     for (uint32_t i = 0; i < n; i++, c++) {
+        if (!catalog_builtin_schema(rows->view, c->oid))
+            continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", c->oid);
         system_row_int(rows, "castsource", c->from);
@@ -104,11 +111,13 @@ void make_pg_range(struct system_rows *rows)
 
 static void add_opclass(struct system_rows *rows, const struct opclass_info *o)
 {
+    if (!catalog_builtin_schema(rows->view, o->oid))
+        return;
     system_row_begin(rows);
     system_row_int(rows, "oid", o->oid);
     system_row_int(rows, "opcmethod", o->method);
     system_row_text(rows, "opcname", o->name);
-    system_row_int(rows, "opcnamespace", OID_PG_CATALOG);
+    system_row_int(rows, "opcnamespace", catalog_builtin_schema(rows->view, o->oid));
     system_row_int(rows, "opcowner", OID_ROLE_CAIRN);
     system_row_int(rows, "opcfamily", o->family);
     system_row_int(rows, "opcintype", o->type);
@@ -157,11 +166,13 @@ static const char *family_name(const struct opclass_info *o)
 
 static void add_family(struct system_rows *rows, const struct opclass_info *o)
 {
+    if (!catalog_builtin_schema(rows->view, o->oid))
+        return;
     system_row_begin(rows);
     system_row_int(rows, "oid", o->family);
     system_row_int(rows, "opfmethod", o->method);
     system_row_text(rows, "opfname", family_name(o));
-    system_row_int(rows, "opfnamespace", OID_PG_CATALOG);
+    system_row_int(rows, "opfnamespace", catalog_builtin_schema(rows->view, o->oid));
     system_row_int(rows, "opfowner", OID_ROLE_CAIRN);
 }
 
@@ -193,6 +204,8 @@ void make_pg_amop(struct system_rows *rows)
         for (uint32_t s = 0; s < 5; s++) {
             if (!opers[s])
                 continue;
+            if (!catalog_builtin_schema(rows->view, o[i].oid))
+                continue;
             system_row_begin(rows);
             system_row_int(rows, "oid", 13600 + number++);
             system_row_int(rows, "amopfamily", o[i].family);
@@ -211,6 +224,8 @@ void make_pg_amproc(struct system_rows *rows)
     uint32_t n;
     const struct opclass_info *o = opclass_table(&n);
     for (uint32_t i = 0; i < n; i++) {
+        if (!catalog_builtin_schema(rows->view, o[i].oid))
+            continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", 15600 + i);
         system_row_int(rows, "amprocfamily", o[i].family);
@@ -233,6 +248,8 @@ void make_pg_aggregate(struct system_rows *rows)
     uint32_t n;
     const struct agg_info *a = agg_table(&n);
     for (uint32_t i = 0; i < n; i++) {
+        if (!catalog_builtin_schema(rows->view, a[i].oid))
+            continue;
         system_row_begin(rows);
         system_row_int(rows, "aggfnoid", a[i].oid);
         system_row_char(rows, "aggkind", 'n');
@@ -305,16 +322,6 @@ void make_pg_language(struct system_rows *rows)
         system_row_bool(rows, "lanispl", languages[i].oid == LANGUAGE_PLPGSQL);
         system_row_bool(rows, "lanpltrusted", languages[i].trusted);
     }
-}
-
-void make_pg_extension(struct system_rows *rows)
-{
-    system_row_begin(rows);
-    system_row_int(rows, "oid", 16);
-    system_row_text(rows, "extname", "plpgsql");
-    system_row_int(rows, "extowner", OID_ROLE_CAIRN);
-    system_row_int(rows, "extnamespace", OID_PG_CATALOG);
-    system_row_text(rows, "extversion", "1.0");
 }
 
 void make_pg_tablespace(struct system_rows *rows)

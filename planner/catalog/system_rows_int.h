@@ -39,13 +39,18 @@ system_rows_maker make_pg_views, make_pg_tables, make_pg_indexes, make_pg_roles,
     make_pg_authid, make_pg_database, make_pg_namespace, make_pg_stat_all_tables,
     make_pg_stat_user_tables, make_pg_stat_sys_tables, make_pg_stat_user_indexes,
     make_pg_stat_all_indexes;
+/* system_rows_extension.c */
+system_rows_maker make_pg_extension, make_pg_available_extensions,
+    make_pg_available_extension_versions, make_pg_ts_config, make_pg_ts_config_map, make_pg_ts_dict,
+    make_pg_ts_parser, make_pg_ts_template;
+void add_extension_members(struct system_rows *rows); /* to pg_depend */
 /* system_rows_type.c */
 void make_pg_type(struct system_rows *rows);
 void make_pg_enum(struct system_rows *rows);
 /* system_rows_builtin.c */
 system_rows_maker make_pg_proc, make_pg_operator, make_pg_cast, make_pg_opclass,
     make_pg_opfamily, make_pg_am, make_pg_amop, make_pg_amproc, make_pg_collation, make_pg_language,
-    make_pg_extension, make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords, make_pg_range;
+    make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords, make_pg_range;
 
 /* An array or vector value: type TYPE_INT2VECTOR, TYPE_OIDVECTOR (lower bound 0) or an array type.
  */

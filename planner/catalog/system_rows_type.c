@@ -1,4 +1,5 @@
 /* system_rows_type.c: pg_type, of what is compiled in and of what is stored, and pg_enum. */
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
@@ -12,7 +13,8 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
     system_row_begin(rows);
     system_row_int(rows, "oid", t->oid);
     system_row_text(rows, "typname", t->name);
-    system_row_int(rows, "typnamespace", obj ? obj->namespace_oid : OID_PG_CATALOG);
+    system_row_int(rows, "typnamespace",
+                   obj ? obj->namespace_oid : catalog_builtin_schema(rows->view, t->oid));
     system_row_int(rows, "typowner", obj ? obj->owner : OID_ROLE_CAIRN);
     system_row_int(rows, "typlen", t->len);
     system_row_bool(rows, "typbyval", t->byval);
@@ -95,7 +97,8 @@ void make_pg_type(struct system_rows *rows)
     uint32_t n;
     const struct type_info *t = type_table(&n);
     for (uint32_t i = 0; i < n; i++)
-        if (!rows->object || rows->object == t[i].oid)
+        if ((!rows->object || rows->object == t[i].oid) &&
+            catalog_builtin_schema(rows->view, t[i].oid))
             add_type(rows, &t[i], NULL);
     for (uint64_t at = 0;
          !rows->object && !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)

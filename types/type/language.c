@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "types/type/extension.h"
 #include "types/type/scalar_io.h"
 
 const struct language languages[LANGUAGE_COUNT] = {
@@ -42,6 +43,10 @@ static int language_in(const struct form_input *in, struct datum *out, struct er
         *out = datum_i64(oid);
         return rc;
     }
+    if (!is_config && spells(dot ? dot + 1 : name, end, "unaccent")) {
+        *out = datum_i64(OID_UNACCENT_DICTIONARY);
+        return 0;
+    }
     for (const struct language *l = languages; l < languages + LANGUAGE_COUNT; l++) {
         if (spells(name, end, is_config ? l->name : l->dictionary_name)) {
             *out = datum_i64(is_config ? l->config : l->dictionary);
@@ -58,6 +63,8 @@ static int language_out(const struct type_env *env, uint32_t type, const struct 
     const struct language *l = language_of((uint32_t)value->u.i64);
     if (l && value->u.i64 == (type == TYPE_REGCONFIG ? l->config : l->dictionary))
         buf_put_text(out, type == TYPE_REGCONFIG ? l->name : l->dictionary_name);
+    else if (type == TYPE_REGDICTIONARY && value->u.i64 == OID_UNACCENT_DICTIONARY)
+        buf_put_text(out, "unaccent");
     else if (value->u.i64)
         scalar_put_int(out, value->u.i64);
     else

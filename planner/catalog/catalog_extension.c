@@ -1,0 +1,53 @@
+#include "planner/catalog/catalog_extension.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid)
+{
+    const struct extension *x = extension_of(oid);
+    if (!x || !v || !v->catalog)
+        return NULL;
+    const struct cat_object *obj = catalog_view_on_path(v, CLASS_EXTENSION, NULL, x->name);
+    for (uint64_t at = 0; !obj || strcmp(obj->name, x->name) != 0;)
+        if (!(obj = catalog_view_next(v, CLASS_EXTENSION, &at)))
+            return NULL;
+    return obj;
+}
+
+uint32_t cat_extension_number(const struct cat_object *obj)
+{
+    const struct extension *x =
+        obj->class_oid == CLASS_EXTENSION ? extension_named(obj->name) : NULL;
+    return x ? x->number : 0;
+}
+
+uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)
+{
+    if (!extension_has(oid))
+        return OID_PG_CATALOG;
+    const struct cat_object *obj = catalog_extension(v, oid);
+    return obj ? obj->namespace_oid : 0;
+}
+
+bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema)
+{
+    if (!extension_has(oid))
+        return !schema || strcmp(schema, "pg_catalog") == 0;
+    if (schema && schema[0] == 1)
+        return strtoul(schema + 1, NULL, 10) == oid;
+    uint32_t own = catalog_builtin_schema(v, oid);
+    if (!own || schema)
+        return own && own == catalog_view_namespace(v, schema);
+    for (uint32_t i = 0; i < v->n_search_path; i++)
+        if (v->search_path[i] == own)
+            return true;
+    return own == OID_PG_CATALOG;
+}
+
+const char *catalog_builtin_qualifier(const struct catalog_view *v, uint32_t oid)
+{
+    return catalog_builtin_is_in(v, oid, NULL)
+               ? NULL
+               : catalog_view_namespace_name(v, catalog_builtin_schema(v, oid));
+}

@@ -1,0 +1,32 @@
+#include "types/type/extension.h"
+
+#include <string.h>
+
+static const struct extension extensions[] = {
+#define EXTENSION(NAME, ...) {__VA_ARGS__},
+#include "types/type/extension.def"
+#undef EXTENSION
+};
+enum { N_EXTENSIONS = sizeof extensions / sizeof *extensions };
+
+const struct extension *extension_table(uint32_t *count)
+{
+    *count = N_EXTENSIONS;
+    return extensions;
+}
+
+const struct extension *extension_of(uint32_t oid)
+{
+    for (uint32_t i = N_EXTENSIONS; extension_has(oid) && i-- > 0;)
+        if (extensions[i].number <= oid)
+            return &extensions[i];
+    return NULL;
+}
+
+const struct extension *extension_named(const char *name)
+{
+    for (uint32_t i = 0; i < N_EXTENSIONS; i++)
+        if (strcmp(extensions[i].name, name) == 0)
+            return &extensions[i];
+    return NULL;
+}
