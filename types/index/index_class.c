@@ -17,7 +17,11 @@ static const struct index_method_info methods[] = {
 
 /* Their OIDs are stored. */
 static const struct item_class classes[] = {
+    {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, NULL, &item_way_inet},
+    {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, NULL, &item_way_inet},
     {10064, 2745, "array_ops", INDEX_GIN, TYPE_ANYARRAY, true, NULL, &item_way_array},
+    {10072, 3655, "tsvector_ops", INDEX_GIST, TYPE_TSVECTOR, true, NULL, &item_way_tsvector},
+    {10073, 3659, "tsvector_ops", INDEX_GIN, TYPE_TSVECTOR, true, NULL, &item_way_tsvector},
     {10078, 3919, "range_ops", INDEX_GIST, TYPE_ANYRANGE, true, NULL, &item_way_range},
     {10079, 3474, "range_ops", INDEX_SPGIST, TYPE_ANYRANGE, true, NULL, &item_way_range},
     {10082, 6158, "multirange_ops", INDEX_GIST, TYPE_ANYMULTIRANGE, true, NULL, &item_way_range},
@@ -75,7 +79,8 @@ bool item_class_accepts(const struct item_class *class, uint32_t type)
     const struct range_type *range = range_type_of(type);
     if (class->type == TYPE_ANYRANGE || class->type == TYPE_ANYMULTIRANGE)
         return range && type == (class->type == TYPE_ANYRANGE ? range->range : range->multirange);
-    return class->type == type || (class->type == TYPE_TEXT && type == TYPE_VARCHAR);
+    return class->type == type || (class->type == TYPE_TEXT && type == TYPE_VARCHAR) ||
+           (class->type == TYPE_INET && type == TYPE_CIDR);
 }
 
 const struct item_class *item_class_default(uint32_t method, uint32_t type)

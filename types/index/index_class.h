@@ -42,7 +42,7 @@ const struct item_class *item_class_default(uint32_t method, uint32_t type); /* 
 const struct item_way *item_way_of(uint32_t class_oid);
 
 extern const struct item_way item_way_scalar, item_way_array, item_way_jsonb, item_way_jsonb_path;
-extern const struct item_way item_way_range;
+extern const struct item_way item_way_range, item_way_inet, item_way_tsvector;
 
 /* Numbers for the first and the last value of a range: ranges that overlap have one between them in
  * common, and those that only touch seldom. False: it is empty. */

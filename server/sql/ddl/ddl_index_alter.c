@@ -3,6 +3,32 @@
 
 #include "server/sql/ddl/ddl_index.h"
 
+/* No statistics are kept of expressions, so the size of their sample is only checked. */
+static int check_statistics(struct ddl *d, const struct cat_object *table,
+                            const struct cat_index *x, const struct ast_alter_table_cmd *cmd,
+                            struct err *err)
+{
+    const char **names = index_column_names(table->relation, x, d->arena);
+    uint32_t at = 0, n = x->n_keys + x->n_include;
+    while (at < n && (cmd->name ? strcmp(names[at], cmd->name) != 0 : at + 1 != cmd->num))
+        at++;
+    if (cmd->value < -1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "statistics target %d is too low",
+                       (int)cmd->value);
+    if (at == n && cmd->name)
+        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
+                       cmd->name, x->name);
+    if (at == n)
+        return err_set(err, ERR_UNDEFINED_COLUMN,
+                       "column number %d of relation \"%s\" does not exist", (int)cmd->num,
+                       x->name);
+    if (at < x->n_keys && !x->keys[at].attnum)
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "cannot alter statistics on %s column \"%s\" of index \"%s\"",
+                   at < x->n_keys ? "non-expression" : "included", names[at], x->name);
+}
+
 int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
 {
     const struct cat_object *table;
@@ -16,7 +42,9 @@ int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     struct cat_object *copy = cat_object_copy(table);
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
+        if (cmd->kind == AST_AT_SET_STATISTICS)
+            rc = check_statistics(d, table, &table->relation->indexes[at], cmd, err);
+        else if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
             rc = session_unsupported(err, "this form of ALTER INDEX");
         else
             rc = ddl_index_set_options(d, copy, &copy->relation->indexes[at], cmd->options,
