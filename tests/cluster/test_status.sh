@@ -6,7 +6,15 @@ DIR=$(mktemp -d)
 own=$DIR/nodes/n1
 mkdir -p "$own"
 freeze() { mountpoint -q "$own" && fsfreeze "$1" "$own"; }
-trap 'status=$?; freeze --unfreeze 2>/dev/null; stop_cluster; umount -l "$own" 2>/dev/null; (exit $status); finish' EXIT
+unmount_and_finish() {
+    ending=$?
+    freeze --unfreeze 2>/dev/null
+    stop_cluster
+    umount -l "$own" 2>/dev/null
+    (exit $ending)
+    finish
+}
+trap unmount_and_finish EXIT
 { truncate -s 2G "$DIR/disk" && mkfs.ext4 -q -m0 "$DIR/disk" && mount -o loop "$DIR/disk" "$own" && rmdir "$own/lost+found"; } 2>/dev/null
 start_cluster "$1"
 

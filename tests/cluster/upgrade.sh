@@ -6,7 +6,7 @@
 . "$(dirname "$0")/common.sh"
 new=$1 old=$2
 start_cluster "$old"
-BUILD=$new
+export BUILD="$new"
 make_tables
 start_load
 

@@ -75,7 +75,8 @@ static struct figures measure(const struct book *book, uint64_t from_us, uint64_
         gap_us = us > gap_us ? us : gap_us;
     }
     f.tps = (double)n * 1e6 / (double)(to_us - from_us + 1);
-    f.p99_ms = (double)latencies[n * 99 / 100] / 1e3;
+    uint64_t p99_us = latencies[n * 99 / 100];
+    f.p99_ms = (double)p99_us / 1e3;
     f.gap_ms = (double)gap_us / 1e3;
     free(ends);
     free(latencies);
