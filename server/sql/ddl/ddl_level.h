@@ -1,0 +1,15 @@
+/* ddl_level.h: what a program of an older level would not understand in a stored text.
+ *
+ * Views, defaults and checks name built-in functions and types. Until an upgrade is finalised a
+ * node may go back, and there a check with a name that it lacks would refuse every row.
+ */
+#ifndef CAIRN_SERVER_SQL_DDL_LEVEL_H
+#define CAIRN_SERVER_SQL_DDL_LEVEL_H
+
+#include "server/sql/ddl/ddl_int.h"
+
+/* Fails as kv_level_known does. Costs nothing once the cluster is finalised. */
+int ddl_level_check_texts(struct ddl *d, const struct cat_relation *relation,
+                          struct err *err) MUST_CHECK;
+
+#endif
