@@ -11,6 +11,7 @@
 
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/relkind.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
 #include "types/charset/charset.h"
@@ -485,9 +486,11 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
     if (!table || !table->relation)
         return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s%s%s\" does not exist",
                        rv->schema ? rv->schema : "", rv->schema ? "." : "", rv->name);
-    if (table->relation->kind != 'r' || table->relation->system)
+    char kind = cat_relkind(table->relation);
+    if (kind != 'r' || table->relation->system)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot copy to %s \"%s\"",
-                       table->relation->kind == 'v' ? "view" : "relation", rv->name);
+                       kind == 'v' ? "view" : kind == 'm' ? "materialized view" : "relation",
+                       rv->name);
     *out = table;
     return temp_check_access(&s->view, table, err);
 }

@@ -109,7 +109,8 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
             continue;
         }
         /* Who may give the name to another table is waited for. */
-        int rc = table && d->nowait ? 0 : ddl_find(d, rv, "r", KV_ACCESS_SHARE, false, &table, err);
+        int rc =
+            table && d->nowait ? 0 : ddl_find(d, rv, "rm", KV_ACCESS_SHARE, false, &table, err);
         if (rc)
             return rc;
         buf_put_le32(oids, table->oid);

@@ -64,7 +64,7 @@ static int comment_column(struct ddl *d, const struct ast_comment_stmt *stmt, st
     const struct cat_object *table;
     const struct cat_column *c;
     const char *schema;
-    int rc = find_table(d, stmt, "rvc", &table, err);
+    int rc = find_table(d, stmt, "rvcm", &table, err);
     if (!rc)
         rc = ddl_find_column(d, table, ddl_last_name(stmt->object, &schema), &c, err);
     return rc ? rc : comment_part(d, table, (uint32_t)c->attnum, stmt->text, err);
@@ -115,6 +115,9 @@ int ddl_comment(struct ddl *d, const struct ast_comment_stmt *stmt, struct err *
         break;
     case AST_OBJ_VIEW:
         rc = comment_relation(d, stmt, "v", &obj, err);
+        break;
+    case AST_OBJ_MATVIEW:
+        rc = comment_relation(d, stmt, "m", &obj, err);
         break;
     case AST_OBJ_SEQUENCE:
         rc = comment_relation(d, stmt, "S", &obj, err);

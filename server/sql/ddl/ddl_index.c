@@ -137,7 +137,7 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
     ddl_tag(d, "CREATE INDEX");
     int rc = stmt->concurrent ? session_forbid_block(d->s, "CREATE INDEX CONCURRENTLY", err) : 0;
     if (!rc)
-        rc = ddl_find(d, stmt->relation, "r",
+        rc = ddl_find(d, stmt->relation, "rm",
                       stmt->concurrent ? KV_SHARE_UPDATE_EXCLUSIVE : KV_SHARE, false, &old, err);
     if (rc)
         return rc;

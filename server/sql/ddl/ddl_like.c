@@ -92,7 +92,7 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     const struct cat_object *from;
     struct parse_result parsed;
     struct buf sql = {0};
-    int rc = ddl_find(d, like->relation, "rvc", KV_ACCESS_SHARE, false, &from, err);
+    int rc = ddl_find(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, &from, err);
     if (rc)
         return rc;
     buf_put_text(&sql, "CREATE TABLE t (");
@@ -168,7 +168,7 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
                   struct err *err)
 {
     const struct cat_object *from;
-    int rc = ddl_find(d, like->relation, "rvc", KV_ACCESS_SHARE, false, &from, err);
+    int rc = ddl_find(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, &from, err);
     for (uint32_t i = 0; !rc && includes(like, "indexes") && i < from->relation->n_indexes; i++)
         if (!from->relation->indexes[i].constraint_oid)
             rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);

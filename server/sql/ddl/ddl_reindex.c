@@ -281,7 +281,7 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
             rc = ddl_refuse_index(d, stmt->relation, err);
         index = rc ? 0 : table->relation->indexes[at].oid;
     } else if (!rc) {
-        rc = ddl_find(d, stmt->relation, "r", first_lock(concurrently), false, &table, err);
+        rc = ddl_find(d, stmt->relation, "rm", first_lock(concurrently), false, &table, err);
     }
     return rc ? rc : reindex_locked(d, table->oid, index, concurrently, err);
 }

@@ -81,8 +81,9 @@ static int rename_relation(struct ddl *d, const struct ast_rename_stmt *stmt, st
         return rename_index(d, stmt, err);
     const struct cat_object *obj;
     const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"
+                        : stmt->kind == AST_OBJ_MATVIEW  ? "m"
                         : stmt->kind == AST_OBJ_SEQUENCE ? "S"
-                                                         : "rvS";
+                                                         : "rvSm";
     int rc = ddl_find(d, stmt->relation, kinds, KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
@@ -97,7 +98,7 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
 {
     const struct cat_object *obj;
     const struct cat_column *c;
-    int rc = ddl_find(d, stmt->relation, "rvc", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    int rc = ddl_find(d, stmt->relation, "rvcm", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;
     c = cat_column_named(obj->relation, stmt->sub_name);
@@ -208,6 +209,7 @@ int ddl_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *er
     switch (stmt->kind) {
     case AST_OBJ_TABLE:
     case AST_OBJ_VIEW:
+    case AST_OBJ_MATVIEW:
     case AST_OBJ_SEQUENCE:
     case AST_OBJ_INDEX:
         return rename_relation(d, stmt, err);
@@ -237,10 +239,11 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
     ddl_tag(d, arena_printf(d->arena, "ALTER %s", ast_object_kind_name(stmt->kind)));
     if (ddl_class_of_kind(stmt->kind))
         return move_object(d, stmt, err);
-    if (stmt->kind != AST_OBJ_TABLE && stmt->kind != AST_OBJ_VIEW && stmt->kind != AST_OBJ_SEQUENCE)
+    if (stmt->kind != AST_OBJ_TABLE && stmt->kind != AST_OBJ_VIEW &&
+        stmt->kind != AST_OBJ_MATVIEW && stmt->kind != AST_OBJ_SEQUENCE)
         return session_unsupported(err, arena_printf(d->arena, "ALTER %s ... SET SCHEMA",
                                                      ast_object_kind_name(stmt->kind)));
-    int rc = ddl_find(d, stmt->relation, "rvS", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
+    int rc = ddl_find(d, stmt->relation, "rvSm", KV_ACCESS_EXCLUSIVE, stmt->missing_ok, &obj, err);
     if (!rc && obj)
         rc = ddl_check_unlinked(d, obj, err);
     if (!rc && obj)

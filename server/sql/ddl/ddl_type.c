@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "planner/catalog/relkind.h"
+
 const struct ast_node *ddl_name_node(struct ddl *d, const struct ast_list *name)
 {
     struct ast_node_list *node = ast_new(d->arena, node_list);
@@ -93,7 +95,7 @@ static int check_own(struct ddl *d, enum ast_object_kind kind, uint32_t type,
                        array ? "cannot alter array type %s" : "%s is a table's row type", name);
     const char *whole =
         array ? arena_printf(d->arena, "type %s", ddl_type_name(d, cat_object_type(obj)))
-              : arena_printf(d->arena, "%s %s", ddl_kind_name(obj->relation->kind), name);
+              : arena_printf(d->arena, "%s %s", ddl_kind_name(cat_relkind(obj->relation)), name);
     err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST, "cannot drop type %s because %s requires it",
             name, whole);
     return err_hint(err, "You can drop %s instead.", whole);

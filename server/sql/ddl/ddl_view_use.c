@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_class.h"
 
 enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
 
@@ -106,7 +106,7 @@ static const struct cat_object *find_view(struct ddl *d, const struct cat_object
     const struct cat_object *view;
     while ((view = catalog_view_next_user(d->view, table->oid, &at))) {
         const struct cat_relation *r = view->relation;
-        for (uint32_t i = 0; r->kind == 'v' && i < r->n_depends; i++)
+        for (uint32_t i = 0; r->view_query && i < r->n_depends; i++)
             if (r->depends[i] == table->oid && view_uses(d, view, table->oid, attnum))
                 return view;
     }
@@ -120,7 +120,7 @@ int ddl_check_views(struct ddl *d, const struct cat_object *table, const struct 
     if (!view)
         return 0;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by a view or rule");
-    return err_detail(err, "rule _RETURN on view %s depends on column \"%s\"", view->name,
+    return err_detail(err, "rule _RETURN on %s depends on column \"%s\"", ddl_describe(d, view),
                       column->name);
 }
 
@@ -139,10 +139,10 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t attnum
         if (!cascade) {
             err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                     "cannot drop %s because other objects depend on it", what);
-            err_detail(err, "view %s depends on %s", view->name, what);
+            err_detail(err, "%s depends on %s", ddl_describe(d, view), what);
             return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
         }
-        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to view %s", view->name);
+        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", ddl_describe(d, view));
         rc = ddl_drop_cascading(d, view->oid, err);
     }
     return rc;

@@ -1,6 +1,7 @@
 /* host_describe.c: functions' definitions and pg_describe_object. */
 #include <string.h>
 
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 
@@ -74,8 +75,12 @@ static int answer_function(struct host_answer *a, struct err *err)
 static void put_relation(const struct catalog_view *view, const struct cat_object *obj,
                          struct buf *out)
 {
-    char kind = obj->relation->kind;
-    buf_put_text(out, kind == 'v' ? "view " : kind == 'S' ? "sequence " : "table ");
+    char kind = cat_relkind(obj->relation);
+    buf_put_text(out, kind == 'v'   ? "view "
+                      : kind == 'm' ? "materialized view "
+                      : kind == 'c' ? "composite type "
+                      : kind == 'S' ? "sequence "
+                                    : "table ");
     system_def_relation(view, obj, false, out);
 }
 
