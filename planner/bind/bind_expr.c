@@ -871,6 +871,24 @@ static int bind_row(struct binder *b, struct scope *s, const struct ast_row_expr
     return rc;
 }
 
+/* t.f, where t has no such column, is f(t). */
+static int bind_column(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
+                       struct expr **out, struct err *err)
+{
+    int rc = bind_name(b, s, ref, out, err);
+    uint32_t n = ast_count(ref->fields);
+    if (rc != ERR_UNDEFINED_COLUMN || n < 2 || !ast_is(string, ref->fields->items[n - 1]) ||
+        !bind_find_routines(b, NULL, ast_string_at(ref->fields, n - 1)))
+        return rc;
+    struct ast_func_call *call = ast_new(b->arena, func_call);
+    struct ast_column_ref *row = arena_memdup(b->arena, ref, sizeof *ref);
+    struct err why;
+    row->fields = ast_list_add(b->arena, NULL, ref->fields->items[n - 2]);
+    call->name = ast_name_list(b->arena, NULL, ast_string_at(ref->fields, n - 1));
+    call->args = ast_list_add(b->arena, NULL, row);
+    return bind_call(b, s, call, out, &why) ? rc : 0;
+}
+
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
                      struct expr **out, struct err *err)
 {
@@ -878,7 +896,7 @@ static int bind_node(struct binder *b, struct scope *s, const struct ast_node *n
     case AST_a_const:
         return bind_const(b, ast_to(a_const, node), out, err);
     case AST_column_ref:
-        return bind_name(b, s, ast_to(column_ref, node), out, err);
+        return bind_column(b, s, ast_to(column_ref, node), out, err);
     case AST_param_ref:
         return bind_param(b, ast_to(param_ref, node), out, err);
     case AST_a_expr:

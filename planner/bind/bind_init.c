@@ -12,4 +12,6 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
     if (b->n_params)
         b->param_types =
             arena_memdup(arena, options->param_types, b->n_params * sizeof *b->param_types);
+    for (uint32_t i = 0; i < b->n_params; i++) /* a client may name a domain */
+        b->param_types[i] = catalog_type_base(b->view, b->param_types[i], NULL);
 }

@@ -8,6 +8,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/resolve_int.h"
 #include "types/type/array.h"
+#include "types/type/user_type.h"
 
 static uint32_t inputs_of(const struct func_info *f, const struct func_in **in)
 {
@@ -182,8 +183,8 @@ static void gather_variadic(struct binder *b, const struct func_info *f, struct 
 {
     uint32_t first = f->n_args - 1u, n = call->n - first;
     uint32_t elem = call->items[first]->type;
-    const struct type_info *t = type_info(elem);
-    struct expr *all = expr_new(b->arena, EXPR_ARRAY, t ? t->array : f->args[first], -1, n);
+    uint32_t array = type_info(elem) ? array_type_of(elem) : f->args[first];
+    struct expr *all = expr_new(b->arena, EXPR_ARRAY, array, -1, n);
     memcpy(all->args, call->items + first, n * sizeof *all->args);
     call->items[first] = all;
     call->n = f->n_args;
@@ -243,7 +244,7 @@ static bool is_cast_call(struct binder *b, const char *name, const struct call_a
     if (from == TYPE_UNKNOWN || from == t->oid)
         return true;
     return cast ? cast->method != 'f'
-                : from != TYPE_RECORD && !array_element_type(from) &&
+                : !type_is_record(from) && !array_element_type(from) &&
                       coerce_possible(from, t->oid, COERCE_EXPLICIT);
 }
 
