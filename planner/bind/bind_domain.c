@@ -99,17 +99,8 @@ static int add_tests(struct binder *b, struct tests *t, uint32_t declared, struc
         return 0;
     }
     int rc = add_tests(b, t, domain->type->base.domain_oid, err);
-    if (domain->type->base.not_null) {
-        /* Of a row too it is the value that must not be null, whatever its fields are. */
-        struct expr *passes = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        passes->args[0] = t->value;
-        if (type_is_record(t->value->type)) {
-            passes->args[0] = expr_new(b->arena, EXPR_RELABEL, TYPE_BYTEA, -1, 1);
-            passes->args[0]->args[0] = t->value;
-        }
-        passes->sub = 1;
-        add_test(b, t, make_test(b, passes, t->shown, ""));
-    }
+    if (domain->type->base.not_null)
+        add_test(b, t, make_test(b, bind_is_null(b, t->value, true), t->shown, ""));
     for (uint32_t i = 0; i < domain->type->n_constraints && !rc; i++)
         rc = add_check(b, t, &domain->type->constraints[i], err);
     return rc;

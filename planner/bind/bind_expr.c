@@ -792,7 +792,8 @@ static int bind_null_test(struct binder *b, struct scope *s, const struct ast_nu
 {
     struct expr **items;
     uint32_t n = 1;
-    if (ast_is(row_expr, t->arg)) {
+    bool are_fields = ast_is(row_expr, t->arg);
+    if (are_fields) {
         int rc = bind_row_items(b, s, t->arg, &items, &n, err);
         if (rc)
             return rc;
@@ -804,7 +805,8 @@ static int bind_null_test(struct binder *b, struct scope *s, const struct ast_nu
         struct target *fields; /* a row is null when all of it is, and not null likewise */
         uint32_t n_fields =
             bind_is_row_made(items[0]) ? bind_record_fields(b, items[0], &fields) : 0;
-        if (n_fields) {
+        are_fields = n_fields > 0;
+        if (are_fields) {
             items = arena_array(b->arena, struct expr *, n_fields);
             for (n = 0; n < n_fields; n++)
                 items[n] = fields[n].expr;
@@ -814,10 +816,10 @@ static int bind_null_test(struct binder *b, struct scope *s, const struct ast_nu
         int rc = coerce_unknown_text(b, items[i], &items[i], err);
         if (rc)
             return rc;
-        struct expr *e = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        e->args[0] = items[i];
-        e->sub = t->is_not;
-        items[i] = e;
+        struct expr *item = items[i];
+        items[i] = bind_is_null(b, item, t->is_not);
+        if (!are_fields)
+            items[i]->args[0] = item;
     }
     *out = expr_and(b->arena, items, n);
     return 0;

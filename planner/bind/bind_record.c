@@ -20,8 +20,7 @@ static struct expr *is_absent(struct binder *b, struct rel *rel)
         for (uint32_t k = 0; table && k < table->n_columns; k++)
             never_null |=
                 table->columns[k].attnum == rel->columns[i].attnum && table->columns[k].not_null;
-        struct expr *test = expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
-        test->args[0] = rel_column_expr(b, rel, i);
+        struct expr *test = bind_is_null(b, rel_column_expr(b, rel, i), false);
         if (never_null)
             return test;
         if (i < rel->n_visible)

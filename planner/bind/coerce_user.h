@@ -38,6 +38,8 @@ int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coe
 /* A row of these fields, which have their types. */
 struct expr *bind_named_row(struct binder *b, uint32_t type, const struct target *fields,
                             uint32_t n);
+/* IS [NOT] NULL of the value itself: a row whose fields are all null is not. */
+struct expr *bind_is_null(struct binder *b, struct expr *e, bool negated);
 /* Is it made of its fields here, by ROW or as the row of a relation? (bind_record.c) */
 bool bind_is_row_made(const struct expr *e);
 /* The fields of a value of a named row type. Returns how many. */
