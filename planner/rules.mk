@@ -6,3 +6,11 @@ $(B)/gen/planner/catalog/descriptor.pb-c.c: planner/catalog/descriptor.proto
 	@mkdir -p $(@D)
 	@protoc-c --c_out=$(B)/gen/planner/catalog --proto_path=planner/catalog descriptor.proto
 $(B)/gen/planner/catalog/descriptor.pb-c.h: $(B)/gen/planner/catalog/descriptor.pb-c.c ;
+
+# Bodies of routines and the constants of their calls, mutated without libFuzzer.
+$(B)/obj/tests/fuzz/fuzz_pl.o: CFLAGS_ALL += -DFUZZ_STANDALONE
+$(B)/obj/tests/fuzz/fuzz_pl.o: | $(foreach n,planner $(NEEDS_planner),$(GEN_HDR_$(n)))
+$(B)/tests/fuzz/fuzz_pl: $(B)/obj/tests/fuzz/fuzz_pl.o $(foreach n,planner $(NEEDS_planner),$(B)/lib/lib$(n).a)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(call libs_of,planner) -Wl,--end-group $(LIBS_SYS)

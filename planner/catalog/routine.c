@@ -91,7 +91,7 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
 
 /* ---- calls ---- */
 
-/* Immutable, stable and volatile, each followed by its strict twin (func.def). */
+/* Immutable, stable and volatile, each followed by its strict twin (func_routine.def). */
 enum { CALLER_FIRST = 12990, CALLER_COUNT = 6 };
 
 uint32_t routine_caller(const struct cat_function *function)

@@ -164,6 +164,12 @@ static void client_error(struct session_client *client, const struct err *err, c
     message_error(conn_of(client), err, severity);
 }
 
+static int client_drain(struct task *task, struct session_client *client, struct err *err)
+{
+    struct pg_conn *c = conn_of(client);
+    return c->out.len >= FLUSH_BYTES ? conn_flush(task, c, err) : 0;
+}
+
 static uint64_t client_mark(struct session_client *client)
 {
     struct pg_conn *c = conn_of(client);
@@ -296,6 +302,7 @@ const struct session_client_ops conn_client_ops = {
     .copy_in_begin = client_copy_in_begin,
     .copy_in = client_copy_in,
     .notified = conn_notified,
+    .drain = client_drain,
     .terminate = client_terminate,
 };
 

@@ -42,6 +42,8 @@ static int call_host(struct func_call *call, const struct host_entry *entry,
 
 int kernel_host(struct func_call *call, struct err *err)
 {
+    if (call->info->result == TYPE_ANY && call->host && call->host->routine && call->task)
+        return call->host->routine(call, err); /* func_routine.def */
     const struct host_entry *entry = find_entry(call->info->oid);
     if (!entry || !call->host || (entry->waits ? !call->host->wait_call : !call->host->call))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not available here",

@@ -19,6 +19,7 @@
              kernel)                                                                               \
     static const uint32_t args_of_##oid[] = args;
 #include "types/func/func.def"
+#include "types/func/func_routine.def"
 #undef FUNC
 
 #define FUNC(oid_, name_, kind_, vol_, flags_, variadic_, result_, cost_, n_args_, n_def_, args_,  \
@@ -38,6 +39,9 @@
      .kernel = k_},
 static const struct func_info funcs[] = {
 #include "types/func/func.def"
+};
+static const struct func_info routine_callers[] = {
+#include "types/func/func_routine.def"
 };
 
 #define OPER(oid_, name_, left_, right_, result_, func_, com_, neg_, rest_, join_, merge_, hash_)  \
@@ -121,7 +125,11 @@ const struct func_info *func_info(uint32_t oid)
         else
             hi = mid;
     }
-    return lo < N_FUNCS && funcs[lo].oid == oid ? &funcs[lo] : NULL;
+    if (lo < N_FUNCS && funcs[lo].oid == oid)
+        return &funcs[lo];
+    uint32_t caller = oid - routine_callers[0].oid;
+    return caller < sizeof routine_callers / sizeof *routine_callers ? &routine_callers[caller]
+                                                                     : NULL;
 }
 
 #define FUNC_OUT(func_, name_, type_) {.func = func_, .name = name_, .type = type_},

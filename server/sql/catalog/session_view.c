@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
@@ -93,7 +94,7 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     uint64_t number = node_catalog_number(s->node->catalog);
     bool same = s->view_number == number && s->view_settings == s->settings &&
                 s->view_role == s->role_oid && s->view.overlay == t->overlay &&
-                catalog_overlay_empty(t->overlay);
+                s->view_changes == catalog_overlay_stamp(t->overlay);
     if (same)
         return 0;
     struct catalog *c = node_catalog_get(s->node->catalog, &number);
@@ -113,6 +114,22 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     session_settings_unref(s->view_settings);
     s->view_settings = session_settings_ref(s->settings);
     s->view_role = s->role_oid;
+    s->view_changes = catalog_overlay_stamp(t->overlay);
     s->view_stamp++;
     return 0;
+}
+
+uint64_t session_view_key(const struct session *s)
+{
+    /* Overlays count their changes from 0: which transaction's it is tells them apart. */
+    const uint64_t parts[] = {s->view_number,
+                              s->view_changes,
+                              s->view_changes ? (uint64_t)s->txn.start_us : 0,
+                              s->view_changes ? s->txn.portals : 0,
+                              s->settings->plan_hash,
+                              s->role_oid,
+                              s->view.temp_oid,
+                              s->txn.tables_only};
+    uint64_t key = hash_bytes(parts, sizeof parts, 0);
+    return hash_bytes(s->search_path, s->view.n_search_path * sizeof *s->search_path, key) | 1;
 }

@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/host/sequence.h"
 
 struct oid_list {
@@ -74,7 +75,9 @@ int ddl_drop_object(struct ddl *d, const struct cat_object *obj, struct err *err
     const struct ddl_class *class = ddl_class_of(obj);
     int rc = class && class->before_drop ? class->before_drop(d, obj, err) : 0;
     if (obj->relation && obj->relation->kind == 'r') {
-        rc = cut_foreign_keys(d, obj, err);
+        rc = d->s->above->check_unused(d->s, obj, "DROP TABLE", err);
+        if (!rc)
+            rc = cut_foreign_keys(d, obj, err);
         obj = catalog_view_object(d->view, obj->oid);
         if (!rc)
             rc = ddl_drop_storages(d, obj, err);
@@ -690,12 +693,18 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
         if (!rc)
             rc = lock_all(d, &tables, err);
     } while (!rc && object_lock_count(d->s) != n_locks);
+    for (uint32_t i = 0; i < tables.n && !rc; i++)
+        rc = ddl_fire_truncate(d, tables.oids[i], true, err);
     for (uint32_t i = 0; i < tables.n && !rc; i++) {
         const struct cat_object *table = catalog_view_object(d->view, tables.oids[i]);
         if (table)
+            rc = d->s->above->check_unused(d->s, table, "TRUNCATE", err);
+        if (table && !rc)
             rc = truncate_one(d, table, err);
         if (table && !rc && stmt->restart_identity)
             rc = restart_owned(d, tables.oids[i], err);
     }
+    for (uint32_t i = 0; i < tables.n && !rc; i++)
+        rc = ddl_fire_truncate(d, tables.oids[i], false, err);
     return rc;
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_type.h"
 
 bool ddl_handles(const struct ast_node *stmt)
@@ -47,6 +48,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_composite_type_stmt:
     case AST_create_range_stmt:
     case AST_create_function_stmt:
+    case AST_create_trigger_stmt:
     case AST_alter_function_stmt:
     case AST_unsupported_stmt:
         return true;
@@ -73,15 +75,10 @@ static int refuse(const struct ast_node *stmt, struct err *err)
         {AST_refresh_stmt, "REFRESH MATERIALIZED VIEW"},
         {AST_cluster_stmt, "CLUSTER"},
         {AST_create_range_stmt, "CREATE TYPE ... AS RANGE"},
-        {AST_alter_function_stmt, "ALTER FUNCTION"},
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (names[i].tag == ast_tag_of(stmt))
             return session_unsupported(err, names[i].name);
-    if (ast_is(create_function_stmt, stmt))
-        return session_unsupported(err, ast_to(create_function_stmt, stmt)->is_procedure
-                                            ? "CREATE PROCEDURE"
-                                            : "CREATE FUNCTION");
     if (ast_is(unsupported_stmt, stmt))
         return session_unsupported(err, ast_to(unsupported_stmt, stmt)->name);
     return session_unsupported(err, "this statement");
@@ -101,7 +98,7 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
     case AST_composite_type_stmt:
         return ddl_create_composite(d, ast_to(composite_type_stmt, stmt), err);
     default:
-        return refuse(stmt, err);
+        return ddl_routine_handles(stmt) ? ddl_routine_run(d, stmt, err) : refuse(stmt, err);
     }
 }
 
@@ -207,6 +204,9 @@ void ddl_done(struct ddl *d)
 int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, const char *text,
             struct command_result *result, struct err *err)
 {
+    if (s->keeps_seen)
+        return session_unsupported(err, "a change of the catalog by a function that another such "
+                                        "change calls");
     struct arena arena;
     arena_init(&arena, &s->account);
     struct ddl d = {.task = task,
@@ -283,7 +283,7 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
 int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *err)
 {
     ddl_tag(d, "LOCK TABLE");
-    if (d->s->txn.block == TXN_NONE)
+    if (d->s->txn.block == TXN_NONE && !d->s->routine_depth)
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "LOCK TABLE can only be used in transaction blocks");
     d->nowait = stmt->nowait;

@@ -257,7 +257,9 @@ static int host_call(struct expr_host *host, enum host_func func, const struct d
     struct host_answer a = {
         .host = h, .view = h->view, .args = args, .n_args = n_args, .arena = arena, .out = out};
     bool handled;
-    int rc = host_catalog_call(&a, func, &handled, err);
+    int rc = host_routine_call(&a, func, &handled, err);
+    if (!rc && !handled)
+        rc = host_catalog_call(&a, func, &handled, err);
     return rc || handled ? rc : session_call(&a, func, err);
 }
 
@@ -470,6 +472,7 @@ void session_host_init(struct session_host *h, struct session *s, const struct c
     h->host.random_u64 = random_u64;
     h->host.call = host_call;
     h->host.wait_call = wait_call;
+    h->host.routine = s->above ? s->above->call_routine : NULL;
     h->host.ctx = s;
     h->system =
         (struct system_source){.ctx = s, .rows = host_system_rows, .size = host_system_size};

@@ -31,6 +31,8 @@ const char *arg_text(const struct host_answer *a, uint32_t i);
 /* *handled false: not one of these. */
 int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
                       struct err *err) MUST_CHECK;
+int host_routine_call(struct host_answer *a, enum host_func func, bool *handled,
+                      struct err *err) MUST_CHECK;
 int host_describe_call(struct host_answer *a, enum host_func func, bool *handled,
                        struct err *err) MUST_CHECK;
 int host_advisory_call(struct task *task, struct host_answer *a, enum host_func func,
@@ -62,6 +64,9 @@ int host_type_of(struct session_host *h, const char *text, struct arena *arena, 
 /* regprocedure, regoper, regoperator. */
 int host_oper_of(struct session_host *h, uint32_t reg, const char *text, struct arena *arena,
                  uint32_t *oid, struct err *err) MUST_CHECK;
+/* regproc and regprocedure of a stored routine; false = it is none. */
+bool host_routine_name(const struct catalog_view *view, uint32_t oid, bool signature,
+                       struct buf *out);
 /* regproc and the three above; false = no such object. */
 bool host_oper_name(uint32_t reg, uint32_t oid, struct buf *out);
 

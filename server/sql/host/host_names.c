@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/text.h"
@@ -54,11 +55,14 @@ static int find_function(struct session_host *h, const struct host_name *name, c
     int rc = host_name_schema(h, name, &schema, err);
     if (rc)
         return rc;
-    if (found == 0 || (schema && schema != OID_PG_CATALOG))
+    const struct cat_object *stored;
+    found = schema && schema != OID_PG_CATALOG ? 0 : found;
+    found += routine_find(h->view, schema, last, NULL, &stored);
+    if (found == 0)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
     if (found > 1)
         return err_set(err, ERR_AMBIGUOUS_FUNCTION, "more than one function named \"%s\"", text);
-    *oid = func_by_name(first)->oid;
+    *oid = stored ? stored->oid : func_by_name(first)->oid;
     return 0;
 }
 
@@ -193,6 +197,8 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
                 return put_name(out, collations[i].name);
         return false;
     default:
+        if ((reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE) && oid >= CATALOG_OID_FIRST)
+            return host_routine_name(h->view, oid, reg == TYPE_REGPROCEDURE, out);
         return host_oper_name(reg, oid, out);
     }
 }

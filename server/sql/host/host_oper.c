@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 
@@ -99,7 +100,11 @@ static int find_procedure(struct session_host *h, const char *text, struct arena
         *oid = f->oid;
         return 0;
     }
-    return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
+    const struct cat_object *stored;
+    if (!routine_find(h->view, schema, name, routine_signature(sig.args, sig.n, arena), &stored))
+        return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
+    *oid = stored->oid;
+    return 0;
 }
 
 static int find_operator(struct session_host *h, const char *text, struct arena *arena,

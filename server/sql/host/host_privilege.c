@@ -160,7 +160,7 @@ static bool find_id(struct host_answer *a, enum privilege_on on, uint32_t oid,
     case ON_DATABASE:
         return *obj && (*obj)->class_oid == CLASS_DATABASE;
     case ON_FUNCTION:
-        return func_info(oid) != NULL;
+        return func_info(oid) != NULL || (*obj && (*obj)->function);
     case ON_TYPE:
         return oid < USER_TYPE_FIRST ? type_info(oid) != NULL
                                      : catalog_type_object(a->view, oid) != NULL;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/run.h"
@@ -152,12 +153,17 @@ static int run_action(void *arg)
 
 /* ---- violations that wait ---- */
 
-static bool waits(const struct session *s, const struct cat_constraint *c)
+bool constraint_is_deferred(const struct session *s, uint32_t oid, bool initially)
 {
     const struct foreign_modes *m = s->txn.foreign_modes;
-    while (m && m->oid && m->oid != c->oid)
+    while (m && m->oid && m->oid != oid)
         m = m->older;
-    return m ? m->deferred : c->initially_deferred;
+    return m ? m->deferred : initially;
+}
+
+static bool waits(const struct session *s, const struct cat_constraint *c)
+{
+    return constraint_is_deferred(s, c->oid, c->initially_deferred);
 }
 
 static void remember(struct session *s, const struct exec_foreign *e)
@@ -466,6 +472,16 @@ static int set_named(struct session *s, const struct ast_range_var *name, bool d
                 add_mode(s, modes, c->oid, deferred);
         }
     }
+    for (at = 0; (obj = catalog_view_next(&s->view, CLASS_TRIGGER, &at));) {
+        const struct cat_object *table = catalog_view_object(&s->view, obj->parent_oid);
+        uint32_t place = table ? schema_place(&s->view, schema, table->namespace_oid) : UINT32_MAX;
+        if (!obj->trigger->is_constraint || place == UINT32_MAX || place > first ||
+            strcmp(obj->name, name->name) != 0)
+            continue;
+        first = place;
+        fixed |= !obj->trigger->deferrable;
+        add_mode(s, modes, obj->oid, deferred);
+    }
     if (first == UINT32_MAX)
         return err_set(err, ERR_UNDEFINED_OBJECT, "constraint \"%s\" does not exist", name->name);
     if (fixed && deferred)
@@ -478,7 +494,7 @@ int foreign_set_modes(struct task *task, struct session *s,
                       const struct ast_constraints_set_stmt *stmt, struct err *err)
 {
     const struct foreign_modes *modes = ast_count(stmt->constraints) ? s->txn.foreign_modes : NULL;
-    if (s->txn.block == TXN_NONE)
+    if (s->txn.block == TXN_NONE && !s->routine_depth)
         session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "SET CONSTRAINTS can only be used in transaction blocks");
     int rc = session_view_refresh(task, s, err);
@@ -490,5 +506,8 @@ int foreign_set_modes(struct task *task, struct session *s,
     if (!ast_count(stmt->constraints))
         add_mode(s, &modes, 0, stmt->deferred);
     s->txn.foreign_modes = modes;
-    return stmt->deferred ? 0 : settle(task, s, false, err);
+    if (stmt->deferred)
+        return 0;
+    rc = s->above->settle_triggers(task, s, false, err);
+    return rc ? rc : settle(task, s, false, err);
 }

@@ -149,6 +149,7 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     options.n_param_types = pr->n_types;
     options.param_types = pr->types;
     options.params_extend = !pr->settled;
+    options.variables = pr->variables;
     struct plan plan;
     rc = session_plan(task, s, pr->node, &options, &arena, &plan, err);
     if (!rc)

@@ -71,6 +71,8 @@ void portal_take_params(struct session *s, struct portal *p)
     pr->settled = true;
     if (!given)
         return;
+    pr->variables = given->variables;
+    pr->composed |= given->variables != NULL;
     pr->n_types = given->n;
     pr->types = arena_array(&pr->arena, uint32_t, given->n + 1);
     for (uint32_t i = 0; i < given->n; i++)
@@ -279,12 +281,17 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
     if (rc)
         return rc;
     take_view(s, p);
-    session_host_init(&p->host, s, &p->view, session_clock(s));
-    p->host.read = &p->read;
+    session_host_init(&p->host, s, &p->view, p->statement_us ? p->statement_us : session_clock(s));
+    struct kv_read *read = &p->read;
+    if (p->read_seq) {
+        read = arena_memdup(&p->arena, read, sizeof *read);
+        read->read_seq = p->read_seq;
+    }
+    p->host.read = read;
     struct exec_env env = {.task = task,
                            .kv = s->node->kv,
                            .txn = kv,
-                           .read = &p->read,
+                           .read = read,
                            .params = p->params,
                            .n_params = p->n_params,
                            .host = &p->host.host,
@@ -302,7 +309,8 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
                            .before = p->before,
                            .row_id_ctx = s->node,
                            .foreign = s->above->foreign_event,
-                           .foreign_ctx = s};
+                           .foreign_ctx = s,
+                           .triggers = session_triggers(s)};
     rc = exec_open(p->plan->exec, &env, &p->exec, err);
     if (rc) {
         release_run(task, p);
@@ -317,7 +325,17 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
 /* The next rows, at most `most` and what a batch holds; NULL: it has given all. */
 static int pull(struct portal *p, uint64_t most, struct batch **out, struct err *err)
 {
+    struct session *s = p->host.session;
+    bool pinned = p->pinned;
+    if (p->computes) /* a function that it has called asks */
+        return portal_refuse(p, err);
+    p->computes = p->pinned = true;
+    p->caller = s->running;
+    s->running = p;
     int rc = exec_next(p->exec, most < BATCH_ROWS ? (uint32_t)most : BATCH_ROWS, out, err);
+    s->running = p->caller;
+    p->computes = false;
+    p->pinned = pinned;
     if (rc)
         p->state = PORTAL_FAILED;
     else if (!*out)
@@ -337,8 +355,15 @@ static int check_memory(struct portal *p, struct err *err)
 static int deliver(struct task *task, struct session *s, struct portal *p,
                    const struct row_target *target, struct batch *batch, struct err *err)
 {
-    if (!target->to_client)
+    if (!target->to_client && (!target->each || !p->exec || p->computes))
         return target->each ? target->each(target->ctx, batch, err) : 0;
+    if (!target->to_client) { /* a loop over its rows may run other statements */
+        p->caller = s->running;
+        s->running = p;
+        int rc = target->each(target->ctx, batch, err);
+        s->running = p->caller;
+        return rc;
+    }
     struct session_host now;
     session_host_init(&now, s, &s->view, p->host.host.stmt_now_us);
     return s->client->ops->rows(task, s->client, &now.host.env, target->shape, batch, err);
@@ -603,6 +628,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
     uint32_t locks = object_lock_count(s);
     const struct advisory_step *advisory = s->txn.advisory_steps;
     struct notify_step *notify = s->txn.notify;
+    uint64_t changes = catalog_overlay_stamp(s->txn.overlay); /* a function's DDL is not undone */
     uint64_t mark = target->to_client ? s->client->ops->mark(s->client) : 0;
     for (int attempt = 0;; attempt++) {
         bool began;
@@ -618,7 +644,8 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
                          err->code == ERR_DEADLOCK_DETECTED || retry == KV_RETRY_STATEMENT ||
                          retry == KV_RETRY_SCHEMA || retry == KV_RETRY_GATE;
         if (!fresh || !retriable || attempt >= RETRIES_MAX || err->code == ERR_DEADLOCK_DETECTED ||
-            (!target->to_client && target->each && target->rows))
+            (!target->to_client && target->each && target->rows) ||
+            changes != catalog_overlay_stamp(s->txn.overlay))
             return rc;
         if (target->to_client && !s->client->ops->rewind(s->client, mark))
             return rc;
@@ -744,7 +771,7 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
                  struct row_target *target, struct err *err)
 {
     target->rows = 0;
-    if (p->state == PORTAL_FAILED)
+    if (p->state == PORTAL_FAILED || p->computes)
         return portal_refuse(p, err);
     if (p->exec)
         exec_set_task(p->exec, task);

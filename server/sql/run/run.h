@@ -105,6 +105,7 @@ struct prepared {
     uint32_t n_types;
     uint32_t *types;
     bool settled;
+    const struct planner_variables *variables; /* in its arena, of a routine; NULL = none */
     bool promised; /* its client was told the shape, which may not change any more */
     struct result_shape shape;
     struct cached_plan *plan; /* the last one */
@@ -134,6 +135,12 @@ struct portal {
     struct session_host host;
     struct catalog_view view; /* counted catalog; search path copied */
     struct kv_read read;
+    /* Of a routine's: the read_seq of the statement whose writes it must not see, and the clock of
+     * the client's statement. 0: its own. */
+    uint32_t read_seq;
+    int64_t statement_us;
+    bool computes;
+    struct portal *caller; /* while it is among session.running: the one around it */
     struct exec *exec;
     int (*source)(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
                   struct err *err); /* COPY FROM */
@@ -249,6 +256,8 @@ bool foreign_keeps_values(const struct cat_column *from, uint32_t type, int32_t 
  * remembered by its value, and a NOT VALID key is not checked anew. */
 int foreign_check_rewrite(struct task *task, struct session *s, const struct cat_object *table,
                           int32_t attnum, struct err *err) MUST_CHECK;
+/* Has SET CONSTRAINTS put off the foreign key or trigger, or else its definition? */
+bool constraint_is_deferred(const struct session *s, uint32_t oid, bool initially);
 /* Looks at all keys that were put off, before the commit. */
 int foreign_settle(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 int foreign_set_modes(struct task *task, struct session *s,

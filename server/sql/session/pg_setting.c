@@ -148,8 +148,7 @@ static bool has_meaning(const struct pg_setting *p)
     static const char *const names[] = {"allow_system_table_mods",     "array_nulls",
                                         "default_table_access_method", "default_tablespace",
                                         "ignore_checksum_failure",     "quote_all_identifiers",
-                                        "session_replication_role",    "temp_tablespaces",
-                                        "transform_null_equals"};
+                                        "temp_tablespaces",            "transform_null_equals"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(p->info.name, names[i]) == 0)
             return true;

@@ -33,10 +33,21 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .size_est = estimate_size,
                                     .n_param_types = s->params ? s->params->n : 0,
                                     .param_types = s->params ? s->params->types : NULL,
+                                    .variables = s->params ? s->params->variables : NULL,
                                     .ctx = s,
                                     .role_name = s->role,
                                     .database_name = s->database,
                                     .session_role_name = s->session_role};
+}
+
+struct trigger_host *session_triggers(struct session *s)
+{
+    char role[16];
+    s->triggers.is_replica =
+        s->settings->n_custom &&
+        session_settings_plain(s->settings, "session_replication_role", role, sizeof role) &&
+        strcmp(role, "replica") == 0;
+    return &s->triggers;
 }
 
 int64_t session_clock(struct session *s)

@@ -38,8 +38,10 @@
 #include "base/rpc.h"
 #include "executor/exec.h"
 #include "executor/spill.h"
+#include "executor/trigger_host.h"
 #include "parser/parser.h"
 #include "planner/planner.h"
+#include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
 #include "storage/kv.h"
 #include "types/expr/host.h"
@@ -148,6 +150,8 @@ struct session_client_ops {
     int (*copy_in)(struct task *task, struct session_client *c, struct buf *out, bool *end,
                    struct err *err);
     void (*notified)(struct session_client *c); /* notify_next has something; may be NULL */
+    /* Sends what waits, if that is much: between messages that may have no end. May be NULL. */
+    int (*drain)(struct task *task, struct session_client *c, struct err *err);
     void (*terminate)(
         struct session_client *c); /* ends the connection once the statement has ended */
 };
@@ -189,6 +193,7 @@ struct session_txn {
     /* server/sql/foreign's, in the arena: what SET CONSTRAINTS said; keys to look at again. */
     const struct foreign_modes *foreign_modes;
     struct foreign_wait *foreign_first, *foreign_last;
+    struct deferred_event *deferred_first, *deferred_last; /* of constraint triggers */
     const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
     const struct advisory_held *advisory;       /* server/sql/advisory's: keys it has locked */
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
@@ -201,19 +206,11 @@ struct session_txn {
 
 /* ---- the session ---- */
 
-/* What plans and portals (server/sql/run) do for those below them. */
-struct session_above {
-    /* exec_env.foreign: foreign keys that act or wait run statements of their own. */
-    int (*foreign_event)(void *ctx, struct task *task, const struct exec_foreign *event,
-                         bool *settled, struct err *err);
-    /* Rows of pg_cursors, or else of pg_prepared_statements. */
-    void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
-};
-
 struct statement_params {
     uint32_t n;
     const uint32_t *types;
     const struct datum *values;
+    const struct planner_variables *variables; /* of a routine; NULL = none */
 };
 
 enum session_activity { SESSION_IDLE, SESSION_ACTIVE };
@@ -273,6 +270,7 @@ struct session {
     uint64_t view_number; /* node_catalog_number, settings and role it was made of */
     struct session_settings *view_settings; /* counted */
     uint32_t view_role;
+    uint64_t view_changes; /* catalog_overlay_stamp then */
     uint32_t search_path[32];
     struct session_temp temp;
     struct notify_session *notify; /* server/sql/notify; NULL until LISTEN or NOTIFY */
@@ -290,6 +288,10 @@ struct session {
                         host_session_done */
 
     const struct session_above *above;
+    struct routine_session *routines;      /* server/sql/routine's; NULL until one runs */
+    uint32_t routine_depth, trigger_depth; /* those that run, one inside the other */
+    struct trigger_host triggers;          /* see session_triggers */
+    struct portal *running;                /* the innermost that computes; see portal.caller */
     struct advisory_lock *advisory;            /* server/sql/advisory's: locks the session holds */
     const struct advisory_wish *advisory_wish; /* the lock it waits for */
     uint64_t advisory_asked_ns;                /* when they were last known to stand */
@@ -355,6 +357,9 @@ struct kv_txn_options session_kv_options(struct session *s);
 /* Refreshes s->view: newest catalog, overlay, search path. Call before looking at it in a new
  * statement. */
 int session_view_refresh(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* Of a fresh view: the same number as long as statements mean the same and are planned alike. */
+uint64_t session_view_key(const struct session *s);
+struct trigger_host *session_triggers(struct session *s);
 /* DDL holds objects of its view while others change the catalog: between these two calls every
  * catalog that was the view's stays. */
 void session_views_keep(struct session *s);

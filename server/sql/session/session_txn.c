@@ -61,6 +61,9 @@ char session_status(const struct session *s)
 
 int session_forbid_block(struct session *s, const char *what, struct err *err)
 {
+    if (s->routine_depth && s->txn.block == TXN_NONE)
+        return err_set(err, ERR_ACTIVE_SQL_TRANSACTION, "%s cannot be executed from a function",
+                       what);
     if (s->txn.block != TXN_NONE)
         return err_set(err, ERR_ACTIVE_SQL_TRANSACTION, "%s cannot run inside a transaction block",
                        what);

@@ -64,7 +64,7 @@ int cursor_declare(struct task *task, struct utility_run *u,
 {
     struct session *s = u->s;
     snprintf(u->tag, sizeof u->tag, "DECLARE CURSOR");
-    if (!stmt->hold && !txn_in_block(s) && s->txn.block != TXN_IMPLICIT)
+    if (!stmt->hold && !txn_in_block(s) && s->txn.block != TXN_IMPLICIT && !s->routine_depth)
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "DECLARE CURSOR can only be used in transaction blocks");
     if (!ast_is(select_stmt, stmt->query))
@@ -86,6 +86,7 @@ int cursor_declare(struct task *task, struct utility_run *u,
     p->binary = stmt->binary;
     rc = portal_open_waiting(task, s, p, err);
     prepare_keep(p->prepared);
+    p->prepared->variables = NULL; /* an open cursor is not planned again */
     if (rc)
         portal_drop(task, s, p);
     return rc;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/routine/routine.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/statement/statement.h"
@@ -115,7 +116,27 @@ static void name_session(struct session *s)
     prng_init(&s->random, seed);
 }
 
+static int run_for_routine(struct task *task, struct utility_run *u, struct err *err)
+{
+    struct result_shape shape;
+    utility_shape(u->s, u->node, &u->keeps->arena, &shape);
+    portal_set_formats(u->keeps, &shape, NULL, 0);
+    return utility_execute(task, u, err);
+}
+
+static const struct routine_above for_routines = {.command = run_for_routine,
+                                                  .tag = statement_tag,
+                                                  .mark = txn_mark,
+                                                  .unmark = txn_unmark,
+                                                  .end = txn_renew};
+
 static const struct session_above above = {.foreign_event = foreign_event,
+                                           .call_routine = routine_call_kernel,
+                                           .check_routine = routine_check,
+                                           .settle_triggers = triggers_settle,
+                                           .check_unused = routine_check_unused,
+                                           .routines = &for_routines,
+                                           .setting_text = utility_setting_text,
                                            .add_portals = portal_add_rows};
 
 int session_create(struct task *task, struct sql_node *node, const struct session_start *start,
@@ -127,6 +148,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     s->sql_core = sql_core_of(task->core);
     s->client = start->client;
     s->above = &above;
+    routine_session_init(s);
     s->task = task;
     struct session_settings *defaults = __atomic_load_n(&node->defaults, __ATOMIC_ACQUIRE);
     s->defaults = defaults;
@@ -183,6 +205,7 @@ void session_destroy(struct task *task, struct session *s)
     portal_drop_all(task, s);
     advisory_release_all(task, s);
     host_session_done(s);
+    routine_session_done(s);
     notify_session_done(s);
     list_remove(&s->link);
     intmap_remove(&s->sql_core->by_pid, s->pid);

@@ -9,6 +9,12 @@
 
 int txn_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 void txn_abort(struct task *task, struct session *s);
+/* A savepoint that no statement can name, and its end: see routine_above. */
+void txn_mark(struct session *s);
+bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err);
+/* COMMIT and ROLLBACK in a procedure. */
+int txn_renew(struct task *task, struct session *s, bool commit, bool chain,
+              struct err *err) MUST_CHECK;
 /* After an error. */
 void txn_fail(struct task *task, struct session *s);
 int txn_statement(struct task *task, struct session *s, const struct ast_transaction_stmt *stmt,
@@ -23,6 +29,8 @@ void utility_shape(struct session *s, const struct ast_node *node, struct arena 
 const struct ast_node *utility_query(const struct ast_node *node);
 int utility_set(struct task *task, struct session *s, const struct ast_variable_set_stmt *stmt,
                 const char **tag, struct err *err) MUST_CHECK;
+int utility_setting_text(struct session *s, const struct ast_variable_set_stmt *stmt,
+                         struct buf *out, struct err *err) MUST_CHECK;
 int cursor_declare(struct task *task, struct utility_run *u,
                    const struct ast_declare_cursor_stmt *stmt, struct err *err) MUST_CHECK;
 int cursor_fetch(struct task *task, struct utility_run *u, const struct ast_fetch_stmt *stmt,

@@ -10,6 +10,7 @@
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/routine/routine.h"
 #include "server/sql/statement/statement.h"
 
 /* ---- ends ---- */
@@ -67,7 +68,9 @@ static void end_transaction(struct task *task, struct session *s, bool committed
 int txn_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    int rc = foreign_settle(task, s, err);
+    int rc = triggers_settle(task, s, true, err);
+    if (!rc)
+        rc = foreign_settle(task, s, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
     if (!rc)
@@ -234,6 +237,24 @@ static struct session_savepoint *find_savepoint(struct session *s, const char *n
     return sp;
 }
 
+static void add_savepoint(struct session *s, const char *name)
+{
+    struct session_savepoint *sp = mem_zalloc(1, sizeof *sp);
+    sp->outer = s->txn.savepoints;
+    sp->name = mem_strdup(name);
+    sp->portals = s->portal_count;
+    sp->advisory = s->txn.advisory;
+    sp->seq = kv_savepoint(session_kv(s));
+    sp->locks = object_lock_count(s);
+    sp->settings = session_settings_ref(s->settings);
+    sp->settings_session = session_settings_ref(s->settings_session);
+    sp->sequences = s->txn.sequences;
+    sp->notify = s->txn.notify;
+    sp->foreign_modes = s->txn.foreign_modes;
+    sp->read_only = s->txn.read_only;
+    s->txn.savepoints = sp;
+}
+
 static int savepoint_statement(struct task *task, struct session *s,
                                const struct ast_transaction_stmt *stmt, struct err *err)
 {
@@ -244,20 +265,7 @@ static int savepoint_statement(struct task *task, struct session *s,
         return err_set(err, ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "%s can only be used in transaction blocks", what);
     if (stmt->kind == AST_TRANS_SAVEPOINT) {
-        struct session_savepoint *sp = mem_zalloc(1, sizeof *sp);
-        sp->outer = s->txn.savepoints;
-        sp->name = mem_strdup(stmt->name);
-        sp->portals = s->portal_count;
-        sp->advisory = s->txn.advisory;
-        sp->seq = kv_savepoint(session_kv(s));
-        sp->locks = object_lock_count(s);
-        sp->settings = session_settings_ref(s->settings);
-        sp->settings_session = session_settings_ref(s->settings_session);
-        sp->sequences = s->txn.sequences;
-        sp->notify = s->txn.notify;
-        sp->foreign_modes = s->txn.foreign_modes;
-        sp->read_only = s->txn.read_only;
-        s->txn.savepoints = sp;
+        add_savepoint(s, stmt->name);
         return 0;
     }
     struct session_savepoint *sp = find_savepoint(s, stmt->name);
@@ -315,4 +323,35 @@ int txn_statement(struct task *task, struct session *s, const struct ast_transac
         return session_unsupported(err, "ROLLBACK PREPARED");
     }
     return bug_if(true, err) ? err->code : 0;
+}
+
+/* ---- for routines ---- */
+
+void txn_mark(struct session *s)
+{
+    add_savepoint(s, "");
+}
+
+bool txn_unmark(struct task *task, struct session *s, bool keep, struct err *err)
+{
+    struct session_savepoint *sp = s->txn.savepoints;
+    if (!keep)
+        portal_drop_since(task, s, sp->portals, false);
+    bool fine = keep || roll_back_to(task, s, sp, err);
+    s->txn.read_only = sp->read_only;
+    drop_savepoint(s);
+    return fine;
+}
+
+int txn_renew(struct task *task, struct session *s, bool commit, bool chain, struct err *err)
+{
+    struct session_txn before = s->txn;
+    int rc = commit ? txn_commit(task, s, err) : portal_hold_all(task, s, err);
+    if (!commit)
+        txn_abort(task, s);
+    if (chain)
+        chain_block(s, &before);
+    txn_enter(s, false);
+    s->txn.block = TXN_NONE;
+    return rc;
 }

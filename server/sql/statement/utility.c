@@ -12,6 +12,7 @@
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/routine/routine.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/statement/statement.h"
@@ -59,6 +60,7 @@ static const struct {
     {AST_create_range_stmt, "CREATE TYPE"},
     {AST_composite_type_stmt, "CREATE TYPE"},
     {AST_alter_enum_stmt, "ALTER TYPE"},
+    {AST_create_trigger_stmt, "CREATE TRIGGER"},
     {AST_alter_function_stmt, "ALTER FUNCTION"},
     {AST_alter_default_privileges_stmt, "ALTER DEFAULT PRIVILEGES"},
     {AST_drop_owned_stmt, "DROP OWNED"},
@@ -158,6 +160,10 @@ void utility_shape(struct session *s, const struct ast_node *node, struct arena 
         explain_shape(ast_to(explain_stmt, node), arena, shape);
         return;
     }
+    if (ast_is(call_stmt, node)) {
+        routine_call_shape(s, node, arena, shape);
+        return;
+    }
     const struct result_shape *of = NULL;
     struct err ignored;
     if (ast_is(fetch_stmt, node) && !ast_to(fetch_stmt, node)->is_move) {
@@ -250,8 +256,8 @@ static int put_hours(struct session *s, const struct ast_a_const *c, struct buf 
 
 /* One argument as text; lists (search_path, DateStyle) joined by commas, identifiers quoted where
  * the parameter is a list of names. */
-static int join_args(struct session *s, const struct ast_variable_set_stmt *stmt, struct buf *out,
-                     struct err *err)
+int utility_setting_text(struct session *s, const struct ast_variable_set_stmt *stmt,
+                         struct buf *out, struct err *err)
 {
     bool names = strcasecmp(stmt->name, "search_path") == 0;
     for (uint32_t i = 0; i < ast_count(stmt->args); i++) {
@@ -286,7 +292,7 @@ static int join_args(struct session *s, const struct ast_variable_set_stmt *stmt
 static int set_value(struct session *s, const struct ast_variable_set_stmt *stmt, struct err *err)
 {
     struct buf value = {0};
-    int rc = stmt->kind == AST_SET_VALUE ? join_args(s, stmt, &value, err) : 0;
+    int rc = stmt->kind == AST_SET_VALUE ? utility_setting_text(s, stmt, &value, err) : 0;
     if (!rc)
         rc = setting_set(s, stmt->name, stmt->kind == AST_SET_VALUE ? buf_text(&value) : NULL,
                          stmt->is_local, err);
@@ -309,7 +315,7 @@ int utility_set(struct task *task, struct session *s, const struct ast_variable_
 {
     *tag = stmt->kind == AST_SET_RESET || stmt->kind == AST_SET_RESET_ALL ? "RESET" : "SET";
     int rc = 0;
-    if (stmt->is_local && s->txn.block != TXN_BLOCK)
+    if (stmt->is_local && s->txn.block != TXN_BLOCK && !s->routine_depth)
         session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
                        "SET LOCAL can only be used in transaction blocks");
     switch (stmt->kind) {
@@ -584,6 +590,9 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
         return copy_run(task, u, ast_to(copy_stmt, u->node), err);
     case AST_discard_stmt:
         return discard(task, u, ast_to(discard_stmt, u->node), err);
+    case AST_do_stmt:
+    case AST_call_stmt:
+        return routine_command(task, u, err);
     default:
         if (backup_call_is(u->node))
             return backup_call_run(task, u, err);
@@ -616,6 +625,8 @@ int utility_execute(struct task *task, struct utility_run *u, struct err *err)
     for (;;) {
         s->begin_again = false;
         int rc = execute(task, u, err);
+        if (ast_is(do_stmt, u->node) || ast_is(call_stmt, u->node))
+            return rc; /* what it has done is not undone for another try */
         if (rc && !ddl_handles(u->node))
             s->begin_again |= object_await_change(task, s, u->node, err);
         if (!rc || !s->begin_again || !s->client->ops->rewind(s->client, mark) || !reparse(task, u))

@@ -1,0 +1,39 @@
+/* ddl_routine.h: commands about functions and procedures (ddl_function.c, ddl_function_option.c)
+ * and about triggers (ddl_trigger.c). */
+#ifndef CAIRN_SERVER_SQL_DDL_ROUTINE_H
+#define CAIRN_SERVER_SQL_DDL_ROUTINE_H
+
+#include "planner/catalog/routine_def.h"
+#include "server/sql/ddl/ddl_class.h"
+
+extern const struct ddl_class ddl_class_function, ddl_class_trigger;
+
+static inline bool ddl_routine_handles(const struct ast_node *stmt)
+{
+    return ast_is(create_function_stmt, stmt) || ast_is(alter_function_stmt, stmt) ||
+           ast_is(create_trigger_stmt, stmt);
+}
+
+int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err) MUST_CHECK;
+
+int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt,
+                       struct err *err) MUST_CHECK;
+/* What CREATE and ALTER both may say, into the routine that is being built. AS and LANGUAGE are
+ * left to the caller. */
+int ddl_function_options(struct ddl *d, const struct ast_list *options, struct cat_object *routine,
+                         struct err *err) MUST_CHECK;
+
+int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
+                       struct err *err) MUST_CHECK;
+/* ALTER TABLE ... ENABLE and DISABLE TRIGGER. */
+int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
+                        const struct ast_alter_table_cmd *cmd, struct err *err) MUST_CHECK;
+/* Before a column goes (cascade: with the triggers that name it, else 2BP01), or gets another type
+ * (0A000). */
+int ddl_free_column_of_triggers(struct ddl *d, const struct cat_object *table,
+                                const struct cat_column *column, bool drops, bool cascade,
+                                struct err *err) MUST_CHECK;
+/* The BEFORE or AFTER TRUNCATE triggers of a table that is locked. */
+int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,272 @@
+/* assign.c: a value of any type into a variable, a field or an element of one. */
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/stack.h"
+#include "server/sql/routine/routine_int.h"
+#include "types/type/array_assign.h"
+
+static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
+                   uint32_t domain, struct err *err);
+
+/* Fields that the row lacks are null; those it has beyond the shape's are dropped. */
+static int convert_row(struct frame *f, const struct row *row, const struct shape *shape,
+                       struct datum **out, struct err *err)
+{
+    *out = arena_array(&f->scratch, struct datum, shape->n + 1);
+    for (uint32_t i = 0; i < shape->n; i++) {
+        const struct routine_column *to = &shape->columns[i];
+        struct value field = {null_of(to->type), to->type, to->typmod};
+        if (i < row->n && row->values)
+            field = (struct value){row->values[i], row->columns[i].type, row->columns[i].typmod};
+        int rc =
+            convert(f, &field, to->type, to->typmod, shape->domains ? shape->domains[i] : 0, err);
+        if (rc)
+            return rc;
+        (*out)[i] = field.datum;
+    }
+    return 0;
+}
+
+/* Records nest RECORD_DEPTH_MAX deep at most. */
+static int convert(struct frame *f, struct value *value, uint32_t type, int32_t typmod,
+                   uint32_t domain, struct err *err)
+{
+    if (!domain && value->type == type && (typmod < 0 || typmod == value->typmod))
+        return 0;
+    if (!type_is_record(type) || !type_is_record(value->type))
+        return cast_scalar(f, value, domain ? domain : type, domain ? -1 : typmod, err);
+    const struct shape *shape = shape_of_type(f, type);
+    struct row row;
+    struct datum *fields;
+    value->type = type;
+    if (shape && !value->datum.null &&
+        (record_to_row(f, &value->datum, &row, err) || convert_row(f, &row, shape, &fields, err) ||
+         row_to_record(f, &(struct row){shape->n, shape->columns, fields}, &value->datum, err)))
+        return err->code;
+    return domain ? cast_scalar(f, value, domain, -1, err) : 0;
+}
+
+int slot_assign_row(struct frame *f, struct slot *slot, const struct row *row, struct err *err)
+{
+    const struct datum *values = row->values;
+    int rc = 0;
+    if (slot->keeps_shape) {
+        struct datum *converted;
+        rc = convert_row(f, row, slot->shape, &converted, err);
+        values = converted;
+    } else {
+        const struct shape *shape = shape_of(f, TYPE_RECORD, row->columns, row->n);
+        if (shape != slot->shape)
+            slot_declare_row(f, slot, shape);
+    }
+    for (uint32_t i = 0; i < slot->shape->n && !rc; i++)
+        rc =
+            slot_put(f, &slot->fields[i], values ? &values[i] : &(struct datum){.null = true}, err);
+    slot->value.datum.null &= rc != 0;
+    return rc;
+}
+
+static int assign_record(struct frame *f, struct slot *slot, struct value value, struct err *err)
+{
+    struct row row;
+    if (value.datum.null) {
+        slot_clear(f, slot);
+        return 0;
+    }
+    bool is_text = value.type == TYPE_TEXT && slot->value.type != TYPE_RECORD && slot->keeps_shape;
+    if (is_text && cast_scalar(f, &value, slot->value.type, -1, err))
+        return err->code;
+    if (!type_is_record(value.type))
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "cannot assign non-composite value to a record variable");
+    if (record_to_row(f, &value.datum, &row, err))
+        return err->code;
+    const struct shape *named = slot->keeps_shape ? NULL : shape_of_type(f, value.type);
+    if (!named)
+        return slot_assign_row(f, slot, &row, err);
+    slot_declare_row(f, slot, named); /* so that it is of that type, too */
+    slot->keeps_shape = true;
+    int rc = slot_assign_row(f, slot, &row, err);
+    slot->keeps_shape = false;
+    return rc;
+}
+
+int slot_assign(struct frame *f, struct slot *slot, const struct value *value, struct err *err)
+{
+    if (slot->is_row)
+        return assign_record(f, slot, *value, err);
+    struct value own = *value;
+    int rc = convert(f, &own, slot->value.type, slot->value.typmod, slot->domain, err);
+    return rc ? rc : slot_put(f, slot, &own.datum, err);
+}
+
+/* ---- parts of a value ---- */
+
+struct update {
+    struct frame *f;
+    struct value *whole;
+    const struct pl_step *step;
+    const struct value *value;
+    struct err *err;
+};
+
+static int update_here(void *arg);
+
+/* Makes `whole` what it is with the part at the end of the steps replaced. */
+static int update(struct frame *f, struct value *whole, const struct pl_step *step,
+                  const struct value *value, struct err *err)
+{
+    if (step)
+        return stack_call(update_here, &(struct update){f, whole, step, value, err}, err);
+    struct value part = *value;
+    int rc = convert(f, &part, whole->type, whole->typmod, 0, err);
+    whole->datum = part.datum;
+    return rc;
+}
+
+static int update_field(const struct update *u)
+{
+    struct frame *f = u->f;
+    struct value *whole = u->whole;
+    const struct shape *shape = shape_of_type(f, whole->type);
+    struct row row = {0};
+    struct datum *fields;
+    if (!type_is_record(whole->type))
+        return err_set(u->err, ERR_DATATYPE_MISMATCH,
+                       "cannot assign to field \"%s\" because its type %s is not a composite type",
+                       u->step->field, type_name(whole->type, &f->scratch));
+    if (!whole->datum.null && record_to_row(f, &whole->datum, &row, u->err))
+        return u->err->code;
+    if (!shape)
+        shape = shape_of(f, TYPE_RECORD, row.columns, row.n);
+    int32_t at = shape_field(shape, u->step->field);
+    if (at < 0)
+        return err_set(u->err, ERR_UNDEFINED_COLUMN,
+                       "cannot assign to field \"%s\" because there is no such column",
+                       u->step->field);
+    if (convert_row(f, &row, shape, &fields, u->err))
+        return u->err->code;
+    struct value field = {fields[at], shape->columns[at].type, shape->columns[at].typmod};
+    if (update(f, &field, u->step->next, u->value, u->err))
+        return u->err->code;
+    fields[at] = field.datum;
+    return row_to_record(f, &(struct row){shape->n, shape->columns, fields}, &whole->datum, u->err);
+}
+
+static int update_element(const struct update *u)
+{
+    struct frame *f = u->f;
+    struct value *whole = u->whole;
+    const struct pl_step *step = u->step;
+    uint32_t type = array_element_type(whole->type), n = 0;
+    int32_t at[ARRAY_DIMS_MAX];
+    if (whole->type == TYPE_JSONB)
+        return session_unsupported(u->err, "assignment to a subscript of jsonb");
+    if (!type)
+        return err_set(u->err, ERR_DATATYPE_MISMATCH,
+                       "cannot subscript type %s because it does not support subscripting",
+                       type_name(whole->type, &f->scratch));
+    for (; step && step->subscript; step = step->next) {
+        struct datum subscript;
+        if (n == ARRAY_DIMS_MAX)
+            return err_set(u->err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "number of array dimensions (%u) exceeds the maximum allowed (%d)",
+                           n + 1, ARRAY_DIMS_MAX);
+        if (evaluate_as(f, step->subscript, TYPE_INT4, &subscript, u->err))
+            return u->err->code;
+        if (subscript.null)
+            return err_set(u->err, ERR_NULL_VALUE_NOT_ALLOWED,
+                           "array subscript in assignment must not be null");
+        at[n++] = subscript.u.i32;
+    }
+    struct value element = {null_of(type), type, whole->typmod};
+    if (step && !whole->datum.null)
+        (void)array_element(&whole->datum.u.bytes, at, n, &element.datum);
+    if (update(f, &element, step, u->value, u->err))
+        return u->err->code;
+    struct datum old = whole->datum;
+    bool computes = compute_open(f->task);
+    int rc = array_assign(&old, type, at, n, &element.datum, &f->scratch, &whole->datum, u->err);
+    compute_close(f->task, computes);
+    return rc;
+}
+
+static int update_here(void *arg)
+{
+    const struct update *u = arg;
+    return u->step->field ? update_field(u) : update_element(u);
+}
+
+/* ---- targets ---- */
+
+int target_assign(struct frame *f, const struct pl_target *target, const struct value *value,
+                  struct err *err)
+{
+    const struct pl_var *var = &f->routine->pl.vars[target->var];
+    const struct pl_step *step = target->steps;
+    struct slot *slot = &f->slots[target->var];
+    if (!step && var->not_null && value->datum.null)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
+                       "null value cannot be assigned to variable \"%s\" declared NOT NULL",
+                       var->name);
+    if (step && step->field && slot->is_row) {
+        int32_t field = shape_field(slot->shape, step->field);
+        if (field < 0)
+            return refuse_field(f, target->var, step->field, err);
+        slot->value.datum.null = false;
+        slot = &slot->fields[field];
+        step = step->next;
+    }
+    if (!step)
+        return slot_assign(f, slot, value, err);
+    struct value whole = slot->value;
+    int rc = update(f, &whole, step, value, err);
+    return rc ? rc : slot_assign(f, slot, &whole, err);
+}
+
+int targets_assign(struct frame *f, const struct pl_target *targets, const struct row *row,
+                   struct err *err)
+{
+    if (!targets->next && !targets->steps && f->slots[targets->var].is_row)
+        return slot_assign_row(f, &f->slots[targets->var], row, err);
+    int rc = 0;
+    for (uint32_t i = 0; targets && !rc; targets = targets->next, i++) {
+        struct value value = {datum_null(PHYS_BYTES), TYPE_TEXT, -1};
+        if (i < row->n && row->values)
+            value = (struct value){row->values[i], row->columns[i].type, row->columns[i].typmod};
+        rc = target_assign(f, targets, &value, err);
+    }
+    return rc;
+}
+
+/* ---- values that statements need ---- */
+
+int evaluate_as(struct frame *f, const struct pl_sql *sql, uint32_t type, struct datum *out,
+                struct err *err)
+{
+    struct value value;
+    int rc = evaluate(f, sql, &value, err);
+    if (!rc && value.type != type)
+        rc = cast_scalar(f, &value, type, -1, err);
+    if (!rc)
+        *out = value.datum;
+    return rc;
+}
+
+int evaluate_text(struct frame *f, const struct pl_sql *sql, const char **out, struct err *err)
+{
+    struct value value;
+    struct buf text = {.task = f->task};
+    int rc = evaluate(f, sql, &value, err);
+    *out = NULL;
+    if (rc || value.datum.null)
+        return rc;
+    bool computes = compute_open(f->task);
+    rc = type_out(&f->host.host.env, value.type, &value.datum, &text, err);
+    compute_close(f->task, computes);
+    if (!rc)
+        *out = arena_strndup(&f->scratch, buf_text(&text), text.len);
+    buf_done(&text);
+    return rc;
+}

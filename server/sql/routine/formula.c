@@ -1,0 +1,121 @@
+/* formula.c: expressions that read no table, and casts: computed without a plan's execution. */
+#include <string.h>
+
+#include "base/compute.h"
+#include "server/sql/routine/routine_int.h"
+#include "types/expr/scalar.h"
+
+struct formula {
+    struct expr_scalar *scalar;
+    uint32_t type;
+    int32_t typmod;
+};
+
+struct cast {
+    struct cast *next;
+    struct arena arena;
+    uint32_t from, to;
+    int32_t typmod;
+    struct formula *formula;
+};
+
+/* ---- what they are made for ---- */
+
+int frame_refresh(struct frame *f, struct err *err)
+{
+    struct session *s = f->s;
+    int rc = session_view_refresh(f->task, s, err);
+    if (rc)
+        return rc;
+    session_host_init(&f->host, s, &s->view, (int64_t)(s->statement_us - SQL_EPOCH_US));
+    uint64_t key = session_view_key(s);
+    if (key != f->key)
+        casts_drop(f);
+    f->key = key;
+    f->stamp = s->view_stamp;
+    return 0;
+}
+
+void frame_planner_options(struct frame *f, struct planner_options *out)
+{
+    session_planner_options(f->s, &f->host.host.env, NULL, 0, out);
+}
+
+/* ---- formulas ---- */
+
+int formula_create(struct frame *f, struct expr *e, uint32_t n_inputs, struct arena *arena,
+                   struct formula **out, struct err *err)
+{
+    struct formula *formula = arena_new(arena, struct formula);
+    formula->type = e->type;
+    formula->typmod = e->typmod;
+    int rc = expr_scalar_create(e, n_inputs, &f->host.host, arena, &formula->scalar, err);
+    if (!rc)
+        *out = formula;
+    return rc;
+}
+
+void formula_destroy(struct formula *formula)
+{
+    if (formula)
+        expr_scalar_destroy(formula->scalar);
+}
+
+int formula_run(struct frame *f, struct formula *formula, const struct datum *inputs,
+                struct value *out, struct err *err)
+{
+    bool computes = compute_open(f->task);
+    int rc = expr_scalar_run(f->task, formula->scalar, inputs, &f->scratch, &out->datum, err);
+    compute_close(f->task, computes);
+    out->type = formula->type;
+    out->typmod = formula->typmod;
+    return rc;
+}
+
+/* ---- casts ---- */
+
+void casts_drop(struct frame *f)
+{
+    for (struct cast *cast; (cast = f->casts);) {
+        f->casts = cast->next;
+        formula_destroy(cast->formula);
+        struct arena arena = cast->arena;
+        arena_done(&arena);
+    }
+}
+
+static int add_cast(struct frame *f, uint32_t from, uint32_t to, int32_t typmod, struct err *err)
+{
+    struct planner_options options;
+    struct arena arena;
+    struct expr *e;
+    struct formula *formula;
+    frame_planner_options(f, &options);
+    arena_init(&arena, f->arena.account);
+    struct cast *cast = arena_new(&arena, struct cast);
+    *cast = (struct cast){f->casts, arena, from, to, typmod};
+    if (plan_cast(from, to, typmod, &options, &cast->arena, &e, err) ||
+        formula_create(f, e, 1, &cast->arena, &formula, err)) {
+        arena = cast->arena;
+        arena_done(&arena);
+        return err->code;
+    }
+    cast->formula = formula;
+    f->casts = cast;
+    return 0;
+}
+
+int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmod, struct err *err)
+{
+    if (value->datum.null && type_info(to)) { /* a domain may mind */
+        *value = (struct value){null_of(to), to, typmod};
+        return 0;
+    }
+    const struct cast *cast = f->casts;
+    while (cast && (cast->from != value->type || cast->to != to || cast->typmod != typmod))
+        cast = cast->next;
+    if (!cast && add_cast(f, value->type, to, typmod, err))
+        return err->code;
+    struct datum input = value->datum.null ? null_of(value->type) : value->datum;
+    return formula_run(f, (cast ? cast : f->casts)->formula, &input, value, err);
+}

@@ -1,0 +1,488 @@
+/* interpret.c: the statements of a routine, one after another.
+ *
+ * A statement returns an error, or says in frame.flow how the ones around it go on. frame.stmt
+ * stays where an error happened, for its context. */
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/mem.h"
+#include "base/stack.h"
+#include "server/sql/routine/routine_int.h"
+
+enum { STEPS_BETWEEN_CHECKS = 64 };
+
+static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err);
+
+/* An endless loop must not keep the core, nor outlast its statement. */
+static int count_step(struct frame *f, struct err *err)
+{
+    if (++f->steps % STEPS_BETWEEN_CHECKS)
+        return 0;
+    task_tick(f->task, STEPS_BETWEEN_CHECKS);
+    return task_check(f->task, err) ? err->code : mem_check(&f->s->routines->account, err);
+}
+
+static int test(struct frame *f, const struct pl_sql *condition, bool *holds, struct err *err)
+{
+    struct datum value;
+    int rc = evaluate_as(f, condition, TYPE_BOOL, &value, err);
+    *holds = !rc && !value.null && value.u.b;
+    return rc;
+}
+
+static int put_text(struct frame *f, uint32_t var, const char *text, struct err *err)
+{
+    struct datum value = datum_bytes(text, (uint32_t)strlen(text));
+    return slot_put(f, &f->slots[var], &value, err);
+}
+
+/* ---- blocks ---- */
+
+static int initialise(struct frame *f, uint32_t number, struct err *err)
+{
+    const struct pl_var *var = &f->routine->pl.vars[number];
+    struct slot *slot = &f->slots[number];
+    struct value value;
+    slot_clear(f, slot);
+    if (var->cursor)
+        return put_text(f, number, var->name, err);
+    if (!var->initial)
+        return slot->domain ? slot_assign(f, slot, &slot->value, err) : 0;
+    int rc = evaluate(f, var->initial, &value, err);
+    return rc ? rc : target_assign(f, &(struct pl_target){.var = number}, &value, err);
+}
+
+static bool may_catch(const struct frame *f)
+{
+    struct session *s = f->s;
+    return s->txn.kv && kv_txn_retry(s->txn.kv) == KV_RETRY_NONE && !s->begin_again &&
+           !task_is_cancelled(f->task);
+}
+
+static int run_handler(struct frame *f, const struct pl_stmt *block, const struct pl_arm *handler,
+                       struct caught *caught, struct err *err)
+{
+    if (!f->context_told)
+        context_add_frame(f, &caught->err);
+    catalog_type_name_error(&f->s->view, &caught->err);
+    f->context_told = false;
+    f->phase = NULL;
+    f->flow = FLOW_NEXT;
+    f->returned = NULL;
+    if (put_text(f, block->var2, err_sqlstate(caught->err.code), err) ||
+        put_text(f, block->var2 + 1, caught->err.message, err))
+        return err->code;
+    f->caught = caught;
+    int rc = run_statements(f, handler->body, err);
+    f->caught = caught->outer;
+    return rc;
+}
+
+/* Not inlined: an error's room is on the stack only where there are handlers. */
+static __attribute__((noinline)) int run_guarded(struct frame *f, const struct pl_stmt *block,
+                                                 struct err *err)
+{
+    const struct routine_above *above = f->s->above->routines;
+    struct caught caught = {.outer = f->caught};
+    above->mark(f->s);
+    int rc = run_statements(f, block->body, &caught.err);
+    const struct pl_arm *handler = rc && may_catch(f) ? find_handler(block, &caught.err) : NULL;
+    /* What no handler here is for is undone by who does handle it. */
+    if (!above->unmark(f->task, f->s, !handler, err))
+        return err->code;
+    if (handler)
+        return run_handler(f, block, handler, &caught, err);
+    if (rc)
+        *err = caught.err;
+    return rc;
+}
+
+static int run_block(struct frame *f, const struct pl_stmt *block, struct err *err)
+{
+    f->phase = "during statement block local variable initialization";
+    for (uint32_t i = 0; i < block->n_vars; i++)
+        if (initialise(f, block->var + i, err))
+            return err->code;
+    f->phase = NULL;
+    int rc = block->arms ? run_guarded(f, block, err) : run_statements(f, block->body, err);
+    if (f->flow == FLOW_EXIT && f->flow_to == block)
+        f->flow = FLOW_NEXT;
+    return rc;
+}
+
+/* ---- branches ---- */
+
+static int run_branch(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    if (stmt->value) {
+        struct slot *slot = &f->slots[stmt->var];
+        struct value value;
+        if (evaluate(f, stmt->value, &value, err) ||
+            slot_declare(f, slot, value.type, value.typmod, err) ||
+            slot_assign(f, slot, &value, err))
+            return err->code;
+    }
+    for (const struct pl_arm *arm = stmt->arms; arm; arm = arm->next) {
+        bool holds = true;
+        if (arm->test && test(f, arm->test, &holds, err))
+            return err->code;
+        if (holds)
+            return run_statements(f, arm->body, err);
+    }
+    if (stmt->kind == PL_IF)
+        return 0;
+    err_set(err, ERR_CASE_NOT_FOUND, "case not found");
+    return err_hint(err, "CASE statement is missing ELSE part.");
+}
+
+/* ---- loops ---- */
+
+/* One turn; *more false: the loop is left, perhaps with others around it. */
+static int run_turn(struct frame *f, const struct pl_stmt *loop, bool *more, struct err *err)
+{
+    int rc = count_step(f, err);
+    if (!rc)
+        rc = run_statements(f, loop->body, err);
+    *more = false;
+    if (rc)
+        return rc;
+    f->stmt = f->flow == FLOW_RETURN ? f->stmt : loop;
+    bool own = (f->flow == FLOW_EXIT || f->flow == FLOW_CONTINUE) && f->flow_to == loop;
+    *more = f->flow == FLOW_NEXT || (own && f->flow == FLOW_CONTINUE);
+    if (own)
+        f->flow = FLOW_NEXT;
+    return 0;
+}
+
+static int run_loop(struct frame *f, const struct pl_stmt *loop, struct err *err)
+{
+    int rc = 0;
+    for (bool more = true; more;) {
+        arena_reset(&f->scratch);
+        if (loop->value)
+            rc = test(f, loop->value, &more, err);
+        if (more)
+            rc = run_turn(f, loop, &more, err);
+    }
+    return rc;
+}
+
+static int read_bound(struct frame *f, const struct pl_sql *sql, const char *what, int64_t *out,
+                      struct err *err)
+{
+    struct datum value;
+    if (evaluate_as(f, sql, TYPE_INT4, &value, err))
+        return err->code;
+    *out = value.u.i32;
+    return value.null
+               ? err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "%s of FOR loop cannot be null", what)
+               : 0;
+}
+
+static int run_for_numbers(struct frame *f, const struct pl_stmt *loop, struct err *err)
+{
+    int64_t at = 0, last = 0, step = 1;
+    if (read_bound(f, loop->value, "lower bound", &at, err) ||
+        read_bound(f, loop->upper, "upper bound", &last, err) ||
+        (loop->step && read_bound(f, loop->step, "BY value", &step, err)))
+        return err->code;
+    if (step <= 0)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "BY value of FOR loop must be greater than zero");
+    int rc = 0;
+    bool found = false;
+    for (bool more = true; more && (loop->reverse ? at >= last : at <= last);
+         at += loop->reverse ? -step : step) {
+        found = true;
+        f->slots[loop->var].value.datum =
+            (struct datum){.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)at};
+        rc = run_turn(f, loop, &more, err);
+    }
+    frame_set_found(f, found);
+    return rc;
+}
+
+static int run_row(struct frame *f, struct sink *sink, const struct row *row, struct err *err)
+{
+    bool more = false;
+    int rc = targets_assign(f, sink->stmt->into, row, err);
+    if (!rc)
+        rc = run_turn(f, sink->stmt, &more, err);
+    arena_reset(&f->scratch);
+    sink->stop = !more;
+    return rc;
+}
+
+/* A query does not outlive its transaction: where the body may end that, it has ended before. */
+static int run_for_rows(struct frame *f, const struct pl_stmt *loop, struct err *err)
+{
+    struct sink sink = {run_row, loop, .at_once = f->may_commit && f->routine->pl.may_commit};
+    if (run_query(f, &loop->query, &sink, err))
+        return err->code;
+    if (!sink.has_rows)
+        return err_set(err, ERR_INVALID_CURSOR_DEFINITION,
+                       "cannot open a query without rows as cursor");
+    int rc = sink.rows ? 0 : targets_assign(f, loop->into, &sink.first, err);
+    frame_set_found(f, sink.rows > 0);
+    return rc;
+}
+
+static int run_for_cursor(struct frame *f, const struct pl_stmt *loop, struct err *err)
+{
+    struct portal *p;
+    bool found = false, unnamed = f->slots[loop->var].value.datum.null;
+    int rc = open_cursor(f, loop, &p, err);
+    if (rc)
+        return rc;
+    p->pinned = p->hold = true; /* the body may commit */
+    for (bool more = true; more && !rc;) {
+        struct sink sink = {0};
+        arena_reset(&f->scratch);
+        rc = fetch_rows(f, p, AST_FETCH_FORWARD, 1, &sink, err);
+        if (rc || !sink.rows)
+            break;
+        found = true;
+        rc = targets_assign(f, loop->into, &sink.first, err);
+        if (!rc)
+            rc = run_turn(f, loop, &more, err);
+    }
+    portal_drop(f->task, f->s, p);
+    if (unnamed)
+        slot_clear(f, &f->slots[loop->var]);
+    frame_set_found(f, found);
+    return rc;
+}
+
+static int open_array(struct frame *f, const struct pl_stmt *loop, struct arena *arena,
+                      struct value *array, struct array *out, struct err *err)
+{
+    if (evaluate(f, loop->value, array, err))
+        return err->code;
+    if (array->datum.null)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "FOREACH expression must not be null");
+    if (!array_element_type(array->type))
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "FOREACH expression must yield an array, not type %s",
+                       type_name(array->type, &f->scratch));
+    array->datum = compute_copy_datum(&array->datum, arena); /* the body may change the variable */
+    if (!array_open(&array->datum.u.bytes, out))
+        return err_set(err, ERR_DATA_CORRUPTED, "malformed array");
+    if (loop->slice > out->n_dims)
+        return err_set(err, ERR_ARRAY_SUBSCRIPT_ERROR,
+                       "slice dimension (%u) is out of the valid range 0..%u", loop->slice,
+                       out->n_dims);
+    bool into_array =
+        !loop->into->steps && array_element_type(f->slots[loop->into->var].value.type);
+    if (loop->into->steps || into_array == (loop->slice > 0))
+        return 0;
+    return err_set(err, ERR_DATATYPE_MISMATCH, "FOREACH %sloop variable must %sbe of an array type",
+                   loop->slice ? "... SLICE " : "", loop->slice ? "" : "not ");
+}
+
+/* The next element or slice; false at the end. */
+static bool next_part(struct frame *f, struct array *a, uint32_t slice, struct datum *out)
+{
+    bool any = array_next(a, out);
+    if (!any || !slice)
+        return any;
+    struct array_builder part;
+    uint32_t first = a->n_dims - slice, n = 1;
+    array_begin(&part, a->elem);
+    array_shape(&part, slice, a->dims + first, a->lower + first);
+    for (uint32_t d = first; d < a->n_dims; d++)
+        n *= (uint32_t)a->dims[d];
+    do
+        array_add(&part, out);
+    while (--n && array_next(a, out));
+    *out = array_end(&part, &f->scratch);
+    return true;
+}
+
+static int assign_part(struct frame *f, const struct pl_target *into, const struct value *part,
+                       struct err *err)
+{
+    struct row row = {0};
+    if (!into->next)
+        return target_assign(f, into, part, err);
+    if (!type_is_record(part->type))
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "cannot assign non-composite value to a row variable");
+    if (!part->datum.null && record_to_row(f, &part->datum, &row, err))
+        return err->code;
+    return targets_assign(f, into, &row, err);
+}
+
+static int run_foreach(struct frame *f, const struct pl_stmt *loop, struct err *err)
+{
+    struct arena arena;
+    struct value array;
+    struct array elements;
+    bool found = false;
+    arena_init(&arena, f->arena.account);
+    int rc = open_array(f, loop, &arena, &array, &elements, err);
+    for (bool more = !rc; more && !rc;) {
+        struct value part = {.type = loop->slice ? array.type : array_element_type(array.type),
+                             .typmod = array.typmod};
+        arena_reset(&f->scratch);
+        if (!next_part(f, &elements, loop->slice, &part.datum))
+            break;
+        found = true;
+        rc = assign_part(f, loop->into, &part, err);
+        if (!rc)
+            rc = run_turn(f, loop, &more, err);
+    }
+    arena_done(&arena);
+    frame_set_found(f, found);
+    return rc;
+}
+
+static int run_exit(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    bool leaves = true;
+    int rc = stmt->value ? test(f, stmt->value, &leaves, err) : 0;
+    if (leaves) {
+        f->flow = stmt->kind == PL_EXIT ? FLOW_EXIT : FLOW_CONTINUE;
+        f->flow_to = stmt->leaves;
+    }
+    return rc;
+}
+
+/* ---- SQL ---- */
+
+static int take_into(struct frame *f, const struct pl_stmt *stmt, const struct sink *sink,
+                     struct err *err)
+{
+    if (!sink->has_rows)
+        return err_set(err, ERR_SYNTAX_ERROR, "INTO used with a command that cannot return data");
+    if (!sink->rows && stmt->strict)
+        return err_set(err, ERR_NO_DATA_FOUND, "query returned no rows");
+    if (sink->rows > 1 && (stmt->strict || (sink->writes && !stmt->query.dynamic))) {
+        err_set(err, ERR_TOO_MANY_ROWS, "query returned more than one row");
+        return stmt->query.dynamic
+                   ? err->code
+                   : err_hint(err, "Make sure the query returns a single row, or use LIMIT 1.");
+    }
+    return targets_assign(f, stmt->into, &sink->first, err);
+}
+
+static int run_sql(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    struct sink sink = {.rows_max = stmt->into ? 1u + stmt->strict : 0};
+    if (run_query(f, &stmt->query, &sink, err))
+        return err->code;
+    f->row_count = sink.row_count;
+    if (!stmt->query.dynamic && !sink.is_command)
+        frame_set_found(f, sink.row_count > 0);
+    if (stmt->into)
+        return take_into(f, stmt, &sink, err);
+    if (!sink.has_rows || stmt->kind == PL_PERFORM || stmt->query.dynamic)
+        return 0;
+    err_set(err, ERR_SYNTAX_ERROR, "query has no destination for result data");
+    return sink.writes || sink.is_command
+               ? err->code
+               : err_hint(err,
+                          "If you want to discard the results of a SELECT, use PERFORM instead.");
+}
+
+static int run_end(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    bool commit = stmt->kind == PL_COMMIT;
+    if (!f->may_commit)
+        return err_set(err, ERR_INVALID_TRANSACTION_TERMINATION, "invalid transaction termination");
+    if (f->s->txn.savepoints)
+        return err_set(err, ERR_INVALID_TRANSACTION_TERMINATION,
+                       "cannot %s while a subtransaction is active",
+                       commit ? "commit" : "roll back");
+    int rc = f->s->above->routines->end(f->task, f->s, commit, stmt->chain, err);
+    return rc ? rc : frame_refresh(f, err);
+}
+
+static int run_assignment(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    struct value value;
+    int rc = evaluate(f, stmt->value, &value, err);
+    return rc ? rc : target_assign(f, stmt->into, &value, err);
+}
+
+static int run_open(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    struct portal *p;
+    return open_cursor(f, stmt, &p, err);
+}
+
+/* ---- statements ---- */
+
+static int (*const runners[])(struct frame *f, const struct pl_stmt *stmt, struct err *err) = {
+    [PL_BLOCK] = run_block,
+    [PL_ASSIGN] = run_assignment,
+    [PL_IF] = run_branch,
+    [PL_CASE] = run_branch,
+    [PL_LOOP] = run_loop,
+    [PL_FOR_NUMBERS] = run_for_numbers,
+    [PL_FOR_ROWS] = run_for_rows,
+    [PL_FOR_CURSOR] = run_for_cursor,
+    [PL_FOREACH] = run_foreach,
+    [PL_EXIT] = run_exit,
+    [PL_CONTINUE] = run_exit,
+    [PL_RETURN] = run_return,
+    [PL_RETURN_NEXT] = run_return,
+    [PL_RETURN_QUERY] = run_return_query,
+    [PL_RAISE] = run_raise,
+    [PL_ASSERT] = run_assert,
+    [PL_SQL] = run_sql,
+    [PL_PERFORM] = run_sql,
+    [PL_CALL] = run_call,
+    [PL_DIAGNOSTICS] = run_diagnostics,
+    [PL_OPEN] = run_open,
+    [PL_FETCH] = run_fetch,
+    [PL_CLOSE] = run_close,
+    [PL_COMMIT] = run_end,
+    [PL_ROLLBACK] = run_end,
+    [PL_RESULT] = run_result,
+};
+
+struct deeper {
+    struct frame *f;
+    const struct pl_stmt *stmt;
+    struct err *err;
+};
+
+static int run_deeper(void *arg)
+{
+    const struct deeper *d = arg;
+    return runners[d->stmt->kind](d->f, d->stmt, d->err);
+}
+
+static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    for (; stmt && f->flow == FLOW_NEXT; stmt = stmt->next) {
+        f->stmt = stmt;
+        arena_reset(&f->scratch);
+        /* Loops over rows and handlers take much stack for each level. */
+        int rc = stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,
+                                               &(struct deeper){f, stmt, err}, err)
+                            : runners[stmt->kind](f, stmt, err);
+        if (rc || (rc = count_step(f, err)))
+            return rc;
+    }
+    return 0;
+}
+
+int run_body(struct frame *f, struct err *err)
+{
+    const struct routine *r = f->routine;
+    f->phase = NULL;
+    f->caught = NULL;
+    if (run_statements(f, r->pl.body, err))
+        return err->code;
+    f->stmt = NULL;
+    f->phase = NULL;
+    if (r->in_sql)
+        return r->pl.body || r->call.result == TYPE_VOID ? 0 : result_check_columns(f, NULL, err);
+    if (f->flow == FLOW_RETURN || r->call.result == TYPE_VOID || r->call.returns_set ||
+        r->n_outputs)
+        return 0;
+    return err_set(err, ERR_FUNCTION_EXECUTED_NO_RETURN_STATEMENT,
+                   "control reached end of %s without RETURN",
+                   r->is_trigger ? "trigger procedure" : "function");
+}

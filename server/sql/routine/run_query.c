@@ -1,0 +1,404 @@
+/* run_query.c: a routine's SQL on its way to portals and commands, and their rows coming back. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/compute.h"
+#include "server/sql/routine/routine_int.h"
+
+/* ---- rows ---- */
+
+struct delivery {
+    struct frame *f;
+    struct sink *sink;
+    struct portal *portal;
+    struct row_target target;
+    struct routine_column *columns; /* of the batch that is handed on */
+    bool sink_failed;
+};
+
+static struct routine_column *columns_of(const struct result_shape *shape, struct arena *arena)
+{
+    struct routine_column *columns = arena_array(arena, struct routine_column, shape->n + 1);
+    for (uint32_t i = 0; i < shape->n; i++) {
+        const struct result_column *c = &shape->columns[i];
+        columns[i] = (struct routine_column){arena_strdup(arena, c->name), c->type_oid, c->typmod};
+    }
+    return columns;
+}
+
+static int hand_on(struct delivery *d, struct datum *values, struct err *err)
+{
+    struct frame *f = d->f;
+    struct sink *sink = d->sink;
+    const struct result_shape *shape = &d->portal->shape;
+    if (sink->row) {
+        const char *running = f->running;
+        f->running = NULL;
+        int rc = sink->row(f, sink, &(struct row){shape->n, d->columns, values}, err);
+        f->running = running;
+        return rc;
+    }
+    struct datum *kept = arena_array(&f->scratch, struct datum, shape->n + 1);
+    for (uint32_t c = 0; c < shape->n; c++)
+        kept[c] = compute_copy_datum(&values[c], &f->scratch);
+    sink->first.values = kept;
+    return 0;
+}
+
+static int take_batch(void *ctx, struct batch *batch, struct err *err)
+{
+    struct delivery *d = ctx;
+    struct sink *sink = d->sink;
+    uint32_t n_columns = d->portal->shape.n, n = batch_count(batch);
+    d->target.rows += !d->target.rows; /* rows went out: the statement cannot be run again */
+    if (!sink->row && sink->rows) {
+        sink->rows += n;
+        return 0;
+    }
+    if (!d->columns)
+        d->columns = columns_of(&d->portal->shape, batch->arena);
+    struct datum *values = arena_array(batch->arena, struct datum, n_columns + 1);
+    for (uint32_t c = 0; c < n_columns; c++)
+        if (batch->cols[c].form == VEC_ENCODED)
+            vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
+    int rc = 0;
+    for (uint32_t i = 0; i < n && !rc && !sink->stop; i++) {
+        if (sink->rows++ && !sink->row)
+            continue;
+        for (uint32_t c = 0; c < n_columns; c++)
+            values[c] = vec_datum(&batch->cols[c], batch_row(batch, i));
+        rc = hand_on(d, values, err);
+    }
+    d->columns = NULL;
+    d->sink_failed = rc != 0;
+    return !rc && sink->stop ? err_set(err, ERR_NO_DATA, "no more rows are wanted") : rc;
+}
+
+static void begin_delivery(struct delivery *d, struct frame *f, struct portal *p, struct sink *sink)
+{
+    *d = (struct delivery){f, sink, p, .target = {.each = take_batch, .ctx = d}};
+    sink->rows = 0;
+    sink->first = (struct row){0};
+}
+
+/* The error of a statement gets its text as context; that of who took its rows has its own. */
+static int end_delivery(struct delivery *d, const char *text, int rc, struct err *err)
+{
+    struct frame *f = d->f;
+    struct sink *sink = d->sink;
+    const struct portal *p = d->portal;
+    f->running = NULL;
+    if (rc && !d->sink_failed && sink->stop)
+        rc = 0;
+    if (rc && !d->sink_failed) {
+        err->position = 0;
+        if (text && !f->routine->in_sql)
+            context_add(err, "SQL statement \"%s\"", text);
+    }
+    if (rc)
+        return rc;
+    sink->has_rows = p->shape.has_rows;
+    sink->writes = p->plan && p->plan->command != PLAN_SELECT;
+    sink->row_count = sink->writes ? p->affected : sink->rows;
+    if (!sink->row || !sink->rows) {
+        sink->first.n = p->shape.n;
+        sink->first.columns = columns_of(&p->shape, &f->scratch);
+    }
+    return 0;
+}
+
+/* ---- statements ---- */
+
+static int check_read_only(struct frame *f, const struct ast_node *node, struct err *err)
+{
+    if (!f->routine->read_only || ast_is(variable_show_stmt, node) || ast_is(explain_stmt, node))
+        return 0;
+    if (ast_is(select_stmt, node) && !ast_count(ast_to(select_stmt, node)->locking))
+        return 0;
+    const char *tag =
+        ast_is(select_stmt, node) ? "SELECT FOR UPDATE" : f->s->above->routines->tag(node);
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
+                   tag);
+}
+
+static void make_portal(struct frame *f, struct portal *p, struct prepared *pr,
+                        const struct datum *values)
+{
+    p->prepared = prepared_ref(pr);
+    p->read_seq = f->read_seq;
+    p->statement_us = f->host.host.stmt_now_us;
+    portal_set_params(f->s, p, values, pr->n_types);
+}
+
+static int run_planned(struct frame *f, struct prepared *pr, const struct datum *values,
+                       struct sink *sink, struct err *err)
+{
+    struct portal *p;
+    struct delivery d;
+    portal_create_internal(f->s, NULL, &p);
+    make_portal(f, p, pr, values);
+    begin_delivery(&d, f, p, sink);
+    bool selects = ast_is(select_stmt, pr->node) && !ast_to(select_stmt, pr->node)->with;
+    p->stores = sink->at_once || (sink->row && !selects);
+    d.target.rows_max = selects ? sink->rows_max : 0;
+    f->running = pr->whole;
+    int rc = portal_run_retrying(f->task, f->s, p, &d.target, false, err);
+    rc = end_delivery(&d, pr->whole, rc, err);
+    portal_drop(f->task, f->s, p);
+    return rc;
+}
+
+static int check_command(const struct frame *f, const struct ast_node *node, bool dynamic,
+                         struct err *err)
+{
+    if (ast_is(transaction_stmt, node) && f->routine->in_sql)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s is not allowed in an SQL function",
+                       f->s->above->routines->tag(node));
+    if (ast_is(transaction_stmt, node))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s",
+                       dynamic ? "EXECUTE of transaction commands is not implemented"
+                               : "unsupported transaction command in PL/pgSQL");
+    if (ast_is(copy_stmt, node))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot COPY to/from client in %s",
+                       f->routine->in_sql ? "an SQL function" : "PL/pgSQL");
+    if (ast_is(select_stmt, node) && dynamic)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "EXECUTE of SELECT ... INTO is not implemented");
+    return 0;
+}
+
+static int run_command(struct frame *f, struct prepared *pr, const struct datum *values,
+                       struct sink *sink, struct err *err)
+{
+    struct session *s = f->s;
+    struct portal *p;
+    struct delivery d;
+    struct statement_params params = {pr->n_types, pr->types, values, pr->variables};
+    portal_create_internal(s, NULL, &p);
+    begin_delivery(&d, f, p, sink);
+    struct utility_run u = {.s = s,
+                            .node = ast_copy(&p->arena, pr->node),
+                            .text = pr->whole,
+                            .len = pr->whole_len,
+                            .shape = &p->shape,
+                            .keeps = p};
+    f->running = pr->whole;
+    s->params = pr->n_types ? &params : NULL;
+    int rc = s->above->routines->command(f->task, &u, err);
+    s->params = NULL;
+    p->stores = true;
+    if (!rc)
+        rc = frame_refresh(f, err);
+    if (!rc)
+        rc = portal_run(f->task, s, p, &d.target, err);
+    rc = end_delivery(&d, pr->whole, rc, err);
+    const char *count = strrchr(u.tag, ' ');
+    if (!sink->has_rows && count)
+        sink->row_count = strtoull(count, NULL, 10);
+    sink->is_command = true;
+    portal_drop(f->task, s, p);
+    return rc;
+}
+
+static int run_statement(struct frame *f, struct prepared *pr, const struct datum *values,
+                         bool dynamic, struct sink *sink, struct err *err)
+{
+    int rc = check_read_only(f, pr->node, err);
+    if (!rc && !pr->plannable)
+        rc = check_command(f, pr->node, dynamic, err);
+    if (rc)
+        return rc;
+    prepared_ref(pr);
+    rc = (pr->plannable ? run_planned : run_command)(f, pr, values, sink, err);
+    prepared_unref(pr);
+    return rc;
+}
+
+static int run_formula(struct frame *f, const struct site *site, struct sink *sink, struct err *err)
+{
+    struct value value;
+    f->running = site->prepared->whole;
+    int rc = formula_run(f, site->formula, site->values, &value, err);
+    f->running = NULL;
+    if (rc && !f->routine->in_sql)
+        context_add(err, "SQL statement \"%s\"", site->prepared->whole);
+    if (rc)
+        return rc;
+    struct routine_column *column = arena_new(&f->scratch, struct routine_column);
+    struct datum *kept = arena_memdup(&f->scratch, &value.datum, sizeof value.datum);
+    *column = (struct routine_column){site->name, value.type, value.typmod};
+    sink->first = (struct row){1, column, kept};
+    sink->rows = sink->row_count = 1;
+    sink->has_rows = true;
+    return sink->row ? sink->row(f, sink, &sink->first, err) : 0;
+}
+
+/* ---- EXECUTE ---- */
+
+/* A text with the values of USING; a loop over its rows resets the frame's scratch. */
+struct dynamic {
+    struct arena arena;
+    const char *text;
+    struct parse_result parsed;
+    uint32_t n, *types;
+    struct datum *values;
+};
+
+static int read_dynamic(struct frame *f, const struct pl_query *query, struct dynamic *d,
+                        struct err *err)
+{
+    *d = (struct dynamic){0};
+    arena_init(&d->arena, &f->s->account);
+    if (evaluate_text(f, query->sql, &d->text, err))
+        return err->code;
+    if (!d->text)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "query string argument of EXECUTE is null");
+    d->text = arena_strdup(&d->arena, d->text);
+    uint32_t n = 0;
+    for (const struct pl_item *item = query->params; item; item = item->next)
+        n++;
+    d->types = arena_array(&d->arena, uint32_t, n + 2);
+    d->values = arena_array(&d->arena, struct datum, n + 2);
+    for (const struct pl_item *item = query->params; item; item = item->next) {
+        struct value value;
+        if (evaluate(f, item->value, &value, err))
+            return err->code;
+        d->types[d->n] = value.type;
+        d->values[d->n++] = compute_copy_datum(&value.datum, &d->arena);
+    }
+    int rc = statement_parse(f->task, f->s, &d->arena, d->text, strlen(d->text), &d->parsed, err);
+    if (rc) {
+        err->position = 0;
+        context_add(err, "SQL statement \"%s\"", d->text);
+    }
+    return rc;
+}
+
+/* It has its own text and tree: a cursor outlives the statement that opens it. */
+static int prepare_dynamic(struct frame *f, const struct dynamic *d, uint32_t i,
+                           struct prepared **out, struct err *err)
+{
+    const struct parse_statement *from = &d->parsed.statements[i];
+    struct prepared *pr = *out = prepared_create(f->s, "");
+    pr->whole_len = from->end - from->start;
+    pr->whole = arena_strndup(&pr->arena, d->text + from->start, pr->whole_len);
+    pr->settled = true;
+    pr->plannable = statement_is_plannable(from->node);
+    prepared_set_types(pr, d->types, d->n + 2);
+    pr->n_types = d->n;
+    if (f->tables[0].name || f->tables[1].name) {
+        struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
+        site_add_tables(f, pr, variables);
+        for (int k = 0; k < 2; k++)
+            if (variables->tables[k].name)
+                d->values[variables->tables[k].param] = f->tables[k].rows;
+        pr->variables = variables;
+        pr->composed = true;
+    }
+    return prepared_need_ast(f->task, f->s, pr, err);
+}
+
+/* Of several statements the last one's rows count. */
+static int run_dynamic(struct frame *f, const struct pl_query *query, struct sink *sink,
+                       struct err *err)
+{
+    struct dynamic d;
+    int rc = read_dynamic(f, query, &d, err);
+    for (uint32_t i = 0; !rc && i < d.parsed.count; i++) {
+        struct prepared *pr;
+        struct sink none = {0};
+        rc = prepare_dynamic(f, &d, i, &pr, err);
+        if (!rc)
+            rc = run_statement(f, pr, d.values, true, i + 1 < d.parsed.count ? &none : sink, err);
+        prepared_unref(pr);
+    }
+    arena_done(&d.arena);
+    return rc;
+}
+
+/* ---- the doors ---- */
+
+int run_query(struct frame *f, const struct pl_query *query, struct sink *sink, struct err *err)
+{
+    struct site *site;
+    if (query->dynamic)
+        return run_dynamic(f, query, sink, err);
+    if (site_get(f, query->sql, &site, err))
+        return err->code;
+    if (site->formula)
+        return run_formula(f, site, sink, err);
+    return run_statement(f, site->prepared, site->values, false, sink, err);
+}
+
+static int evaluate_query(struct frame *f, struct site *site, struct value *out, struct err *err)
+{
+    struct sink sink = {.rows_max = 2};
+    if (run_statement(f, site->prepared, site->values, false, &sink, err))
+        return err->code;
+    if (sink.first.n != 1)
+        return err_set(err, ERR_SYNTAX_ERROR, "query returned %u columns", sink.first.n);
+    if (sink.rows > 1)
+        return err_set(err, ERR_CARDINALITY_VIOLATION, "query returned more than one row");
+    const struct routine_column *c = sink.first.columns;
+    *out = (struct value){sink.rows ? sink.first.values[0] : null_of(c->type), c->type, c->typmod};
+    return 0;
+}
+
+int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out, struct err *err)
+{
+    struct site *site;
+    if (site_get(f, sql, &site, err))
+        return err->code;
+    return site->formula ? formula_run(f, site->formula, site->values, out, err)
+                         : evaluate_query(f, site, out, err);
+}
+
+static int open_prepared(struct frame *f, struct prepared *pr, const struct datum *values,
+                         struct portal *p, struct err *err)
+{
+    if (!pr->plannable)
+        return err_set(err, ERR_INVALID_CURSOR_DEFINITION, "cannot open %s query as cursor",
+                       f->s->above->routines->tag(pr->node));
+    make_portal(f, p, pr, values);
+    p->query = pr->whole;
+    p->stores |= !ast_is(select_stmt, pr->node);
+    if (!check_read_only(f, pr->node, err) && !portal_open_waiting(f->task, f->s, p, err))
+        return 0;
+    err->position = 0;
+    return err->code;
+}
+
+int open_query(struct frame *f, const struct pl_query *query, struct portal *p, struct err *err)
+{
+    struct site *site;
+    struct dynamic d;
+    struct prepared *pr = NULL;
+    if (!query->dynamic)
+        return site_get(f, query->sql, &site, err)
+                   ? err->code
+                   : open_prepared(f, site->prepared, site->values, p, err);
+    int rc = read_dynamic(f, query, &d, err);
+    if (!rc && d.parsed.count != 1)
+        rc = err_set(err, ERR_INVALID_CURSOR_DEFINITION, "cannot open multi-query plan as cursor");
+    if (!rc)
+        rc = prepare_dynamic(f, &d, 0, &pr, err);
+    if (!rc)
+        rc = open_prepared(f, pr, d.values, p, err);
+    if (pr)
+        prepared_unref(pr);
+    arena_done(&d.arena);
+    return rc;
+}
+
+int fetch_rows(struct frame *f, struct portal *p, uint8_t direction, int64_t count,
+               struct sink *sink, struct err *err)
+{
+    struct delivery d;
+    begin_delivery(&d, f, p, sink);
+    if (!p->plan)
+        return portal_refuse(p, err);
+    int rc = p->state == PORTAL_NEW ? portal_open_waiting(f->task, f->s, p, err) : 0;
+    if (!rc)
+        rc = portal_fetch(f->task, f->s, p, direction, count, &d.target, err);
+    return end_delivery(&d, NULL, rc, err);
+}

@@ -1,0 +1,371 @@
+/* slot.c: a frame's variables: their types, their memory, and records taken apart into fields. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "server/sql/routine/routine_int.h"
+#include "types/type/record.h"
+
+enum { KEPT_BYTES_MAX = 4096 }; /* of a slot between two runs */
+
+struct datum null_of(uint32_t type)
+{
+    const struct type_info *info = type_info(type);
+    return datum_null(info ? (enum phys_kind)info->phys : PHYS_BYTES);
+}
+
+/* ---- shapes ---- */
+
+static bool is_same_shape(const struct shape *shape, const struct routine_column *columns,
+                          const uint32_t *domains)
+{
+    for (uint32_t i = 0; i < shape->n; i++)
+        if (shape->columns[i].type != columns[i].type ||
+            shape->columns[i].typmod != columns[i].typmod ||
+            (shape->domains ? shape->domains[i] : 0) != (domains ? domains[i] : 0) ||
+            strcmp(shape->columns[i].name, columns[i].name) != 0)
+            return false;
+    return true;
+}
+
+static const struct shape *find_shape(struct frame *f, uint32_t type,
+                                      const struct routine_column *columns, const uint32_t *domains,
+                                      uint32_t n)
+{
+    struct shape *shape = f->shapes;
+    while (shape &&
+           (shape->type != type || shape->n != n || !is_same_shape(shape, columns, domains)))
+        shape = shape->next;
+    if (shape)
+        return shape;
+    shape = arena_new(&f->arena, struct shape);
+    *shape =
+        (struct shape){f->shapes, type, n, arena_array(&f->arena, struct routine_column, n + 1)};
+    for (uint32_t i = 0; i < n; i++) {
+        shape->columns[i] = columns[i];
+        shape->columns[i].name = arena_strdup(&f->arena, columns[i].name);
+    }
+    if (domains)
+        shape->domains = arena_memdup(&f->arena, domains, (n + 1) * sizeof *domains);
+    return f->shapes = shape;
+}
+
+const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
+                             uint32_t n)
+{
+    return find_shape(f, type, columns, NULL, n);
+}
+
+const struct shape *shape_of_table(struct frame *f, const struct cat_object *table)
+{
+    const struct cat_relation *r = table->relation;
+    struct routine_column *columns =
+        arena_array(&f->scratch, struct routine_column, r->n_columns + 1);
+    uint32_t *domains = arena_array(&f->scratch, uint32_t, r->n_columns + 1), n = 0;
+    for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++) {
+        if (c->dropped)
+            continue;
+        domains[n] = c->domain_oid;
+        columns[n++] = (struct routine_column){c->name, c->type_oid, c->typmod};
+    }
+    uint32_t type = cat_object_type(table);
+    return find_shape(f, type ? type : TYPE_RECORD, columns, domains, n);
+}
+
+const struct shape *shape_of_type(struct frame *f, uint32_t type)
+{
+    const struct cat_object *table =
+        type_is_named_row(type) ? catalog_view_object(&f->s->view, user_type_object(type)) : NULL;
+    return table && table->relation ? shape_of_table(f, table) : NULL;
+}
+
+int32_t shape_field(const struct shape *shape, const char *name)
+{
+    for (uint32_t i = 0; shape && i < shape->n; i++)
+        if (strcmp(shape->columns[i].name, name) == 0)
+            return (int32_t)i;
+    return -1;
+}
+
+int refuse_field(const struct frame *f, uint32_t var, const char *field, struct err *err)
+{
+    const char *name = f->routine->pl.vars[var].name ? f->routine->pl.vars[var].name : "$n";
+    if (f->slots[var].shape)
+        return err_set(err, ERR_UNDEFINED_COLUMN, "record \"%s\" has no field \"%s\"", name, field);
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "record \"%s\" is not assigned yet", name);
+    return err_detail(err, "The tuple structure of a not-yet-assigned record is indeterminate.");
+}
+
+/* ---- values ---- */
+
+static void release_bytes(struct frame *f, struct slot *slot)
+{
+    mem_release(&f->s->routines->account, slot->capacity);
+    free(slot->bytes);
+    slot->bytes = NULL;
+    slot->capacity = 0;
+}
+
+int slot_put(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
+{
+    if (value->null) {
+        slot->value.datum = null_of(slot->value.type);
+        return 0;
+    }
+    uint32_t len = value->kind == PHYS_BYTES ? value->u.bytes.len : 0;
+    if (len <= VIEW_INLINE) {
+        slot->value.datum = *value;
+        return 0;
+    }
+    if (len > slot->capacity) { /* so the value is no part of what the slot has */
+        size_t capacity = (size_t)len + len / 4;
+        if (!mem_charge(&f->s->routines->account, capacity))
+            return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for a variable of %u bytes", len);
+        release_bytes(f, slot);
+        slot->bytes = mem_alloc(capacity);
+        slot->capacity = capacity;
+        task_copy(f->task, slot->bytes, value->u.bytes.ptr, len);
+    } else if (value->u.bytes.ptr >= slot->bytes &&
+               value->u.bytes.ptr < slot->bytes + slot->capacity) {
+        memmove(slot->bytes, value->u.bytes.ptr, len);
+    } else {
+        task_copy(f->task, slot->bytes, value->u.bytes.ptr, len);
+    }
+    slot->value.datum = datum_bytes(slot->bytes, len);
+    return 0;
+}
+
+void slot_clear(struct frame *f, struct slot *slot)
+{
+    if (!slot->value.datum.null)
+        slot->value.datum = (struct datum){
+            .kind = slot->value.datum.kind, .null = true, .dec_scale = slot->value.datum.dec_scale};
+    if (!slot->is_row)
+        return;
+    for (uint32_t i = 0; slot->shape && i < slot->shape->n; i++)
+        slot_clear(f, &slot->fields[i]);
+    if (!slot->keeps_shape) {
+        slot->shape = NULL;
+        slot->value.type = TYPE_RECORD;
+    }
+}
+
+void slot_release(struct frame *f, struct slot *slot, bool all)
+{
+    slot_clear(f, slot);
+    if (slot->capacity > (all ? 0 : KEPT_BYTES_MAX))
+        release_bytes(f, slot);
+    for (uint32_t i = 0; i < slot->n_fields; i++)
+        if (slot->fields[i].capacity > (all ? 0 : KEPT_BYTES_MAX))
+            release_bytes(f, &slot->fields[i]);
+}
+
+int record_to_row(struct frame *f, const struct datum *record, struct row *out, struct err *err)
+{
+    /* Short values lie in the datum itself. */
+    const struct datum *kept = arena_memdup(&f->scratch, record, sizeof *record);
+    struct record r;
+    struct record_field field;
+    if (!record_open(&kept->u.bytes, &r))
+        return err_set(err, ERR_DATA_CORRUPTED, "malformed record");
+    struct routine_column *columns = arena_array(&f->scratch, struct routine_column, r.n + 1);
+    struct datum *values = arena_array(&f->scratch, struct datum, r.n + 1);
+    *out = (struct row){0, columns, values};
+    for (uint32_t n = r.n; out->n < n && record_next(&r, &field); out->n++) {
+        const char *name = field.name_len ? arena_strndup(&f->scratch, field.name, field.name_len)
+                                          : arena_printf(&f->scratch, "f%u", out->n + 1);
+        columns[out->n] = (struct routine_column){name, field.type, -1};
+        values[out->n] = field.value;
+    }
+    return 0;
+}
+
+int row_to_record(struct frame *f, const struct row *row, struct datum *out, struct err *err)
+{
+    struct buf bytes = {.task = f->task};
+    int rc = 0;
+    record_begin(&bytes, row->n);
+    for (uint32_t i = 0; i < row->n && !rc; i++) {
+        const struct routine_column *c = &row->columns[i];
+        struct datum value = row->values ? row->values[i] : null_of(c->type);
+        record_add(&bytes, c->type, c->name, (uint32_t)strlen(c->name), &value);
+        rc = type_check_size(bytes.len, err);
+    }
+    if (!rc)
+        rc = record_end(&bytes, err);
+    if (!rc) {
+        *out = datum_null(PHYS_BYTES);
+        out->null = false;
+        out->u.bytes = view_copy_slowly(f->task, &f->scratch, bytes.data, (uint32_t)bytes.len);
+    }
+    buf_done(&bytes);
+    return rc;
+}
+
+int slot_get(struct frame *f, const struct slot *slot, struct value *out, struct err *err)
+{
+    *out = slot->value;
+    if (!slot->is_row || slot->value.datum.null)
+        return 0;
+    struct datum *values = arena_array(&f->scratch, struct datum, slot->shape->n + 1);
+    for (uint32_t i = 0; i < slot->shape->n; i++)
+        values[i] = slot->fields[i].value.datum;
+    return row_to_record(f, &(struct row){slot->shape->n, slot->shape->columns, values},
+                         &out->datum, err);
+}
+
+/* ---- types ---- */
+
+static void set_type(struct slot *slot, uint32_t type, int32_t typmod, uint32_t domain)
+{
+    slot->value = (struct value){null_of(type), type, typmod};
+    slot->domain = domain;
+    slot->is_row = slot->keeps_shape = false;
+    slot->shape = NULL;
+}
+
+/* The fields keep their memory: what they held may be what they are about to be given. */
+void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape)
+{
+    if (shape->n > slot->n_fields) {
+        struct slot *fields = arena_array(&f->arena, struct slot, shape->n);
+        if (slot->n_fields)
+            memcpy(fields, slot->fields, slot->n_fields * sizeof *fields);
+        slot->fields = fields;
+        slot->n_fields = shape->n;
+    }
+    for (uint32_t i = 0; i < shape->n; i++)
+        set_type(&slot->fields[i], shape->columns[i].type, shape->columns[i].typmod,
+                 shape->domains ? shape->domains[i] : 0);
+    slot->value = (struct value){datum_null(PHYS_BYTES), shape->type, -1};
+    slot->is_row = true;
+    slot->shape = shape;
+}
+
+int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t typmod,
+                 struct err *err)
+{
+    uint32_t type = catalog_type_base(&f->s->view, declared, &typmod);
+    set_type(slot, type, typmod, type == declared ? 0 : declared);
+    slot->is_row = type_is_record(type);
+    if (!slot->is_row || type == TYPE_RECORD)
+        return 0;
+    const struct shape *shape = shape_of_type(f, type);
+    if (!shape)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "type with OID %u does not exist", type);
+    slot_declare_row(f, slot, shape);
+    slot->keeps_shape = true;
+    return 0;
+}
+
+/* The relation that the first n of these names mean. */
+static int find_relation(struct frame *f, const struct ast_list *names, uint32_t n,
+                         const struct cat_object **out, struct err *err)
+{
+    const char *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
+    const char *name = ast_string_at(names, n - 1);
+    *out = catalog_view_relation(&f->s->view, schema, name);
+    if (*out && (*out)->relation)
+        return 0;
+    return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s%s%s\" does not exist",
+                   schema ? schema : "", schema ? "." : "", name);
+}
+
+static int declare_as_column(struct frame *f, struct slot *slot, const struct ast_list *names,
+                             struct err *err)
+{
+    const struct cat_object *table;
+    const char *name = ast_string_at(names, names->count - 1);
+    if (names->count == 1)
+        return err_set(err, ERR_SYNTAX_ERROR, "invalid type name \"%s%%TYPE\"", name);
+    if (find_relation(f, names, names->count - 1, &table, err))
+        return err->code;
+    const struct cat_column *c = cat_column_named(table->relation, name);
+    if (!c)
+        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
+                       name, table->name);
+    int rc = slot_declare(f, slot, c->type_oid, c->typmod, err);
+    slot->domain = c->domain_oid;
+    return rc;
+}
+
+static int declare_as_var(struct frame *f, struct slot *slot, const struct pl_var *var,
+                          struct err *err)
+{
+    const struct slot *of = &f->slots[var->of_var];
+    int32_t field = var->names ? shape_field(of->shape, ast_string_at(var->names, 0)) : -1;
+    if (var->names && field < 0) { /* a table that is called as a variable */
+        const char *table = f->routine->pl.vars[var->of_var].name;
+        return declare_as_column(
+            f, slot, ast_name_list(&f->scratch, table, ast_string_at(var->names, 0)), err);
+    }
+    if (field >= 0)
+        of = &of->fields[field];
+    int rc = slot_declare(f, slot, of->value.type, of->value.typmod, err);
+    slot->domain = of->domain;
+    if (!rc && of->keeps_shape) {
+        slot_declare_row(f, slot, of->shape);
+        slot->keeps_shape = true;
+    }
+    return rc;
+}
+
+static int declare_named(struct frame *f, struct slot *slot, const struct pl_var *var,
+                         struct err *err)
+{
+    struct planner_options options;
+    uint32_t type;
+    int32_t typmod;
+    frame_planner_options(f, &options);
+    int rc = bind_declared_type(&options, var->type_name, &f->scratch, &type, &typmod, err);
+    const struct type_info *info = rc ? NULL : type_info(type);
+    if (info && (info->flags & TYPE_PSEUDO) && type != TYPE_RECORD)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "variable \"%s\" has pseudo-type %s",
+                       var->name, type_name(type, &f->scratch));
+    return rc ? rc : slot_declare(f, slot, type, typmod, err);
+}
+
+static int declare_var(struct frame *f, struct slot *slot, const struct pl_var *var,
+                       struct err *err)
+{
+    const struct cat_object *table;
+    switch ((enum pl_type_kind)var->type) {
+    case PL_TYPE_GIVEN:
+    case PL_TYPE_ANY:
+        return slot_declare(f, slot, TYPE_RECORD, -1, err);
+    case PL_TYPE_NAMED:
+        return declare_named(f, slot, var, err);
+    case PL_TYPE_OF_VAR:
+        return declare_as_var(f, slot, var, err);
+    case PL_TYPE_COLUMN:
+        return declare_as_column(f, slot, var->names, err);
+    case PL_TYPE_ROW:
+        if (find_relation(f, var->names, var->names->count, &table, err))
+            return err->code;
+        slot_declare_row(f, slot, shape_of_table(f, table));
+        slot->keeps_shape = true;
+        slot->domain = 0;
+    }
+    return 0;
+}
+
+int slots_declare(struct frame *f, struct err *err)
+{
+    const struct routine *r = f->routine;
+    const struct routine_call *call = &r->call;
+    struct slot *result = &f->slots[r->pl.result_var];
+    int rc = 0;
+    for (uint32_t i = 0, var = 0; i < call->n_params && !rc; i++)
+        if (!r->in_sql || cat_param_is_input(&r->object->function->params[i]))
+            rc = slot_declare(f, &f->slots[var++], call->types[i], -1, err);
+    if (!rc)
+        rc = slot_declare(f, result, r->is_trigger ? TYPE_RECORD : call->result, -1, err);
+    if (!rc && call->n_columns && call->result == TYPE_RECORD) {
+        slot_declare_row(f, result, shape_of(f, TYPE_RECORD, call->columns, call->n_columns));
+        result->keeps_shape = true;
+    }
+    for (uint32_t i = r->pl.result_var + 1; i < r->pl.n_vars && !rc; i++)
+        rc = declare_var(f, &f->slots[i], &r->pl.vars[i], err);
+    f->typed_key = rc ? 0 : f->key;
+    return rc;
+}

@@ -1,0 +1,30 @@
+/* session_above.h: what the folders above a session (run, routine, statement) do for those below
+ * them. Every session points at the one table of these that statement/session_life.c fills. */
+#ifndef CAIRN_SERVER_SQL_SESSION_ABOVE_H
+#define CAIRN_SERVER_SQL_SESSION_ABOVE_H
+
+#include "executor/exec.h"
+
+struct routine_above;
+struct session;
+
+struct session_above {
+    /* exec_env.foreign: foreign keys that act or wait run statements of their own. */
+    int (*foreign_event)(void *ctx, struct task *task, const struct exec_foreign *event,
+                         bool *settled, struct err *err);
+    /* Rows of pg_cursors, or else of pg_prepared_statements. */
+    void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
+    /* These are in routine/routine.h. */
+    func_kernel call_routine;
+    int (*check_routine)(struct task *task, struct session *s, const struct cat_object *function,
+                         const char *statement, struct err *err);
+    int (*settle_triggers)(struct task *task, struct session *s, bool at_commit, struct err *err);
+    int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
+                        struct err *err);
+    const struct routine_above *routines;
+    /* The value of a SET as one text. */
+    int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
+                        struct buf *out, struct err *err);
+};
+
+#endif
