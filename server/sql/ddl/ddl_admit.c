@@ -26,7 +26,9 @@ static int use_object(struct ddl *d, const struct cat_object *user, const struct
     int rc = type_is_user(use->named) ? check_level(d, user, err) : 0;
     if (!rc)
         rc = ddl_lock_object(d, use->oid, KV_ACCESS_SHARE, err);
-    if (!rc && !catalog_view_object(d->view, use->oid))
+    const struct cat_constraint *key;
+    if (!rc && !catalog_view_object(d->view, use->oid) &&
+        !catalog_view_constraint(d->view, use->oid, &key))
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "object %u, which \"%s\" uses, was dropped",
                      use->oid, user->name);
     return rc;

@@ -4,6 +4,7 @@
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/relkind.h"
 #include "server/sql/ddl/ddl_routine.h"
 
 static const struct {
@@ -81,7 +82,7 @@ const char *ddl_describe(struct ddl *d, const struct cat_object *obj)
                             obj->class_oid == CLASS_DATABASE ? "database" : "schema",
                             ast_print_name(d->arena, obj->name));
     bool visible = catalog_view_relation(d->view, NULL, obj->name) == obj;
-    return arena_printf(d->arena, "%s %s", ddl_kind_name(obj->relation->kind),
+    return arena_printf(d->arena, "%s %s", ddl_kind_name(cat_relkind(obj->relation)),
                         name_relation(d, obj, obj->name, visible));
 }
 
