@@ -21,7 +21,7 @@ $(B)/gen/types/search/stop_words.h: tools/stop_words.sh
 $(B)/obj/types/func/kern_%.o: CFLAGS_ALL += -O3
 
 # The fuzzers of types/, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_expr, then run it.
-FUZZ_TYPES := numeric datetime expr value json regex
+FUZZ_TYPES := form numeric datetime expr value json regex
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_TYPES),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_types)
 $(foreach f,$(FUZZ_TYPES),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libtypes.a \

@@ -3,6 +3,7 @@
 
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 
@@ -26,12 +27,8 @@ static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *
 
 static int refuse_absent(const char *text, struct err *err)
 {
-    static const char *const later[] = {
-        "xml",    "point",
-        "line",     "lseg", "box",   "circle",   "polygon", "path"};
-    for (size_t i = 0; i < sizeof later / sizeof *later; i++)
-        if (strcmp(text, later[i]) == 0)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);
+    if (strcmp(text, "xml") == 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);
     return 0;
 }
 
@@ -44,7 +41,7 @@ static int find_type(const struct planner_options *options, const struct ast_typ
     const char *schema = parts > 1 ? ast_string_at(name->names, parts - 2) : NULL;
     bool built_in = !schema || strcmp(schema, "pg_catalog") == 0;
     const struct type_info *t = built_in ? type_by_name(text, strlen(text)) : NULL;
-    *type = t ? t->oid : catalog_type_named(options->view, schema, text);
+    *type = t && !extension_has(t->oid) ? t->oid : catalog_type_named(options->view, schema, text);
     if (*type)
         return 0;
     if (built_in && refuse_absent(text, err))

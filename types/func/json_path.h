@@ -61,4 +61,10 @@ int path_call_method(struct path_search *s, const struct path_node *node, struct
 int path_test(struct path_search *s, const struct path_node *node, struct path_item a,
               struct path_item b, enum path_truth *out) MUST_CHECK;
 
+/* ---- json_path_time.c ------------------------------------------------------------------------ */
+
+/* template NULL: one of ISO's forms. */
+int path_read_time(struct path_search *s, const char *template, const char *text,
+                   struct path_item *out) MUST_CHECK;
+
 #endif

@@ -99,90 +99,16 @@ int path_compute(struct path_search *s, enum path_kind kind, const struct path_i
 
 /* ---- dates and times ------------------------------------------------------------------------- */
 
-/* Reads numbers by a layout in which a digit is the most digits that one has. */
-static bool read_numbers(const char **text, const char *layout, int *numbers)
-{
-    const char *p = *text;
-    for (; *layout; layout++) {
-        if (!form_is_digit(*layout)) {
-            if (*p++ != *layout)
-                return false;
-            continue;
-        }
-        const char *start = p;
-        for (*numbers = 0; form_is_digit(*p) && p - start < *layout - '0'; p++)
-            *numbers = *numbers * 10 + (*p - '0');
-        if (p == start)
-            return false;
-        numbers++;
-    }
-    *text = p;
-    return true;
-}
-
-/* Appends the time of day and its zone in the form that JSON has them. */
-static bool read_clock(const char **p, struct buf *iso, bool *has_zone)
-{
-    int n[3], minutes = 0;
-    if (!read_numbers(p, "2:2:2", n))
-        return false;
-    buf_printf(iso, "%02d:%02d:%02d", n[0], n[1], n[2]);
-    size_t digits = **p == '.' ? strspn(*p + 1, "0123456789") : 0, kept = digits;
-    while (kept && (*p)[kept] == '0')
-        kept--;
-    buf_put(iso, *p, kept ? kept + 1 : 0);
-    *p += digits && digits <= 6 ? digits + 1 : 0;
-    *p += strspn(*p, " ");
-    *has_zone = **p == '+' || **p == '-';
-    if (!*has_zone)
-        return true;
-    char sign = *(*p)++;
-    if (!read_numbers(p, "2", n) || (**p == ':' && !read_numbers(p, ":2", &minutes)))
-        return false;
-    buf_printf(iso, "%c%02d:%02d", sign, n[0], minutes);
-    return true;
-}
-
-/* The SQL type of an ISO date, time or both; 0: it is none. */
-static uint32_t read_iso(const char *p, struct buf *iso)
-{
-    int n[3];
-    bool has_zone = false, has_date = read_numbers(&p, "6-2-2", n);
-    if (has_date)
-        buf_printf(iso, "%04d-%02d-%02d", n[0], n[1], n[2]);
-    if (has_date && !*p)
-        return TYPE_DATE;
-    if (has_date && *p != ' ' && *p != 'T')
-        return 0;
-    p += has_date;
-    buf_put(iso, "T", has_date);
-    if (!read_clock(&p, iso, &has_zone) || *p)
-        return 0;
-    return has_date   ? has_zone ? TYPE_TIMESTAMPTZ : TYPE_TIMESTAMP
-           : has_zone ? TYPE_TIMETZ
-                      : TYPE_TIME;
-}
-
 static int call_datetime(struct path_search *s, const struct path_node *node, struct path_item item,
                          struct path_items *out)
 {
-    const enum err_code code = ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION;
     if (!is_string(item))
-        return err_set(s->err, code,
+        return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
                        "jsonpath item method .datetime() can only be applied to a string");
-    if (node->text)
-        return err_set(s->err, ERR_FEATURE_NOT_SUPPORTED,
-                       "jsonpath item method .datetime() with a template is not supported");
-    struct jsonb given = characters(item);
-    const char *text = arena_strndup(s->arena, (const char *)given.at, given.len);
-    struct buf iso = {0};
-    struct datum value;
-    uint32_t type = read_iso(text, &iso);
-    int rc = !type || type_in(s->env, type, -1, buf_text(&iso), iso.len, s->arena, &value, s->err)
-                 ? err_set(s->err, code, "datetime format is not recognized: \"%s\"", text)
-                 : add_made(s, out, jsonb_value_string(iso.data, iso.len, s->arena), type);
-    buf_done(&iso);
-    return rc;
+    struct jsonb text = characters(item);
+    int rc = path_read_time(s, node->text, arena_strndup(s->arena, (const char *)text.at, text.len),
+                            &item);
+    return rc ? rc : path_items_add(s, out, item);
 }
 
 static bool has_zone(uint32_t type)

@@ -27,6 +27,7 @@ static enum shape shape_of(uint32_t type)
         return SHAPE_TIME;
     case TYPE_JSON:
     case TYPE_JSONB:
+    case TYPE_HSTORE: /* its values are jsonb's */
         return SHAPE_JSON;
     case TYPE_RECORD:
         return SHAPE_ROW;
@@ -266,7 +267,7 @@ int json_add_value(const struct type_env *env, uint32_t type, const struct datum
         return rc;
     if (d->null) {
         jsonb_build_add(b, &v);
-    } else if (type == TYPE_JSONB) {
+    } else if (type == TYPE_JSONB || type == TYPE_HSTORE) {
         add_node(b, &d->u.bytes);
     } else if (type == TYPE_JSON) {
         rc = jsonb_build_text(b, view_data(&d->u.bytes), d->u.bytes.len, err);

@@ -334,3 +334,39 @@ ROW_KERNEL(ts_parse)
     }
     return give_array(r, &rows, rc);
 }
+
+static struct datum list_one(uint32_t type, struct datum value, bool present, struct arena *arena)
+{
+    struct array_builder list;
+    array_begin(&list, type);
+    if (present)
+        array_add(&list, &value);
+    return array_end(&list, arena);
+}
+
+ROW_KERNEL(ts_debug)
+{
+    struct dictionary *d;
+    int rc = dictionary_of_row(r, &d, err);
+    if (rc)
+        return rc;
+    struct lexeme_reader words = lexeme_reader_open(d, row_data(r, 0), row_len(r, 0), r->arena);
+    struct array_builder rows;
+    array_begin(&rows, TYPE_RECORD);
+    while (!rc && !(rc = lexeme_reader_next(&words, err)) && words.token.kind) {
+        const struct token_info *t = &token_infos[words.token.kind];
+        const struct language *l = dictionary_for(dictionary_language(d), words.token.kind);
+        struct datum dictionary = l ? datum_i64(l->dictionary) : datum_null(PHYS_INT64);
+        struct datum lexeme = datum_bytes(words.lexeme.text, words.lexeme.len);
+        const struct datum values[] = {
+            datum_bytes(t->alias, (uint32_t)strlen(t->alias)),
+            datum_bytes(t->description, (uint32_t)strlen(t->description)),
+            datum_bytes(words.token.text, words.token.len),
+            list_one(TYPE_REGDICTIONARY, dictionary, l, r->arena),
+            dictionary,
+            l ? list_one(TYPE_TEXT, lexeme, words.lexeme.len, r->arena) : datum_null(PHYS_BYTES)};
+        kern_row_add_record(r, &rows, values);
+        rc = form_room(r->arena, rows.bytes.len, err);
+    }
+    return give_array(r, &rows, rc);
+}

@@ -1,13 +1,17 @@
 /* form_table.c: which module serves which type. */
 #include "types/type/array.h"
 #include "types/type/bit.h"
+#include "types/type/citext.h"
 #include "types/type/form.h"
+#include "types/type/hstore.h"
 #include "types/type/inet.h"
 #include "types/type/jsonpath.h"
 #include "types/type/language.h"
+#include "types/type/ltree.h"
 #include "types/type/macaddr.h"
 #include "types/type/money.h"
 #include "types/type/range.h"
+#include "types/type/shape.h"
 #include "types/type/tsquery.h"
 
 const struct type_form *type_form(uint32_t type)
@@ -33,6 +37,22 @@ const struct type_form *type_form(uint32_t type)
         return &bit_form;
     case TYPE_MONEY:
         return &money_form;
+    case TYPE_POINT:
+    case TYPE_LSEG:
+    case TYPE_LINE:
+    case TYPE_BOX:
+    case TYPE_PATH:
+    case TYPE_POLYGON:
+    case TYPE_CIRCLE:
+        return &shape_form;
+    case TYPE_CITEXT:
+        return &citext_form;
+    case TYPE_HSTORE:
+        return &hstore_form;
+    case TYPE_LTREE:
+        return &ltree_form;
+    case TYPE_LQUERY:
+        return &lquery_form;
 #define RANGE(range, multirange, subtype)                                                          \
     case range:                                                                                    \
         return &range_form;                                                                        \

@@ -11,6 +11,7 @@
 
 #include "types/func/agg.h"
 #include "types/func/func.h"
+#include "types/type/extension.h"
 
 #define PG_BIN "/usr/lib/postgresql/15/bin"
 
@@ -69,7 +70,7 @@ static void test_operators_and_casts(void **state)
     for (uint32_t i = 0; i < n; i++) {
         const struct func_info *f = func_info(o[i].func);
         assert_non_null(f);
-        assert_non_null(f->kernel);
+        assert_true(f->kernel || type_info(o[i].right)->category == 'G'); /* these say 0A000 */
         assert_int_equal(f->n_args, o[i].left ? 2 : 1);
         assert_ptr_equal(oper_exact(o[i].name, o[i].left, o[i].right), &o[i]);
         if (o[i].commutator)
@@ -260,6 +261,8 @@ static void test_against_postgres(void **state)
     qsort(theirs.lines, theirs.n, sizeof *theirs.lines, compare_lines);
     size_t missing = 0;
     for (size_t i = 0; i < ours.n; i++) {
+        if (extension_has((uint32_t)strtoul(strchr(ours.lines[i], ' '), NULL, 10)))
+            continue; /* PostgreSQL numbers these anew in each database */
         if (!bsearch(&ours.lines[i], theirs.lines, theirs.n, sizeof *theirs.lines, compare_lines)) {
             fprintf(stderr, "not in PostgreSQL's catalog: %s\n", ours.lines[i]);
             missing++;

@@ -1,0 +1,153 @@
+/* Fuzzes the types that are modules (types/type/form.h), and the functions that read their values.
+ * The first byte picks a sample; the rest is read as text and as binary of its type. What is
+ * accepted prints and is sent as what reads the same, and goes through the sample's function. */
+#include <assert.h>
+#include <string.h>
+
+#include "tests/fuzz/fuzz_main.h"
+#include "types/func/kern_row.h"
+
+static const struct sample {
+    uint32_t type;
+    const char *text;
+    const char *function; /* has one parameter of the type; NULL = none */
+    const char *others[3];
+} samples[] = {
+    {TYPE_INET, "::ffff:1.2.3.4/100", "broadcast"},
+    {TYPE_CIDR, "10.1/16", "abbrev"},
+    {TYPE_MACADDR, "0800.2b01.0203", "trunc"},
+    {TYPE_MACADDR8, "08:00:2b:01:02:03", "macaddr"},
+    {TYPE_INT4RANGE, "(1,\"5\"]"},
+    {TYPE_TSMULTIRANGE, "{(,2020-01-02], empty, [2020-01-01,infinity)}"},
+    {TYPE_NUMMULTIRANGE, "{[1.5,2),[2,3e2]}"},
+    {TYPE_VARBIT, "x1f0", "bit_count"},
+    {TYPE_MONEY, "($1,234.567)", "numeric"},
+    {TYPE_PATH, "[(0,1),(2,3e1)]", "length"},
+    {TYPE_CIRCLE, "<(0,1),2>", "area"},
+    {TYPE_LINE, "{1,2,3}"},
+    {TYPE_TSVECTOR, "a:1,3A 'b''c':2 ab", "ts_rank", {"a:* <-> !b | ab"}},
+    {TYPE_TSQUERY, "!(a:*B | b) <2> (a & !c) <-> b", "ts_rank_cd", {"a:1B,4 b:2,5 ab:3"}},
+    {TYPE_TSQUERY, "a <-> b | !c", "ts_headline", {"simple", "a b <i>c</i> a-b", "MaxFragments=2"}},
+    {TYPE_TEXT, "x-y1 a@b.cd http://e.fg:1/h ../i 1.2e3 <j k='l'>&#1;", "to_tsvector", {"english"}},
+    {TYPE_TEXT, "-\"a b\" or the & c:*", "websearch_to_tsquery", {"english"}},
+    {TYPE_TEXT, "'a the b' <-> the & !(c:* | the)", "to_tsquery", {"english"}},
+    {TYPE_TEXT, "Two wörds ½", "strict_word_similarity", {NULL, "two wards"}},
+    {TYPE_TEXT, "Łódź ½ ﬁ", "unaccent"},
+    {TYPE_JSONPATH,
+     "$.**{1 to 2}[0,last] ? (@.a > -1.5 || !exists(@.*) && @ like_regex \"\\u0061\").keyvalue()",
+     "jsonb_path_query_array",
+     {"[{\"a\": [1, \"a\"]}, [2], null]", "{}", "f"}},
+    {TYPE_JSONPATH,
+     "strict ($[*].datetime() < $x.datetime()).type().size() % 2",
+     "jsonb_path_exists",
+     {"[\"2020-01-02 03:04:05\"]", "{\"x\": \"2021-01-01\"}", "t"}},
+    {TYPE_HSTORE, "a=>1, \"b c\"=>NULL", "hstore_to_jsonb_loose"},
+    {TYPE_LTREE, "a.b_c.d", "subpath", {"-2"}},
+    {TYPE_LQUERY, "*{1,2}.!a|b@*%{1}.*", "ltq_regex", {"x.b_c.d"}},
+    {TYPE_BYTEA,
+     "\\xc30c040701026ae936c9d3112b88d23d01ed5f5fd9beeb912b76f4996fbd22e5252808"
+     "f539670bfdab211f4162d65246052add890ebae555b2860361cd008de4d34d9899a10232492dc8fb5ed2",
+     "pgp_sym_decrypt",
+     {"pw"}},
+};
+enum { N_SAMPLES = sizeof samples / sizeof *samples };
+
+static int read_text(uint32_t type, const char *text, size_t len, struct arena *arena,
+                     struct datum *out)
+{
+    struct err err;
+    return type_in(&type_env_default, type, -1, text, len, arena, out, &err);
+}
+
+/* False: the function does not take the value and the sample's others, in some order. */
+static bool fill_arguments(const struct func_info *f, const struct sample *s,
+                           const struct datum *value, struct arena *arena, struct datum *args)
+{
+    const char *const *other = s->others, *const *end = s->others + 3;
+    bool placed = false;
+    for (uint32_t i = 0; i < f->n_args; i++) {
+        if (!placed && f->args[i] == s->type) {
+            args[i] = *value;
+            placed = true;
+            other += other < end && !*other;
+        } else if (other == end || !*other ||
+                   read_text(f->args[i], *other, strlen(*other), arena, &args[i])) {
+            return false;
+        } else {
+            other++;
+        }
+    }
+    return placed && (other == end || !*other);
+}
+
+static void call_function(const struct sample *s, const struct datum *value, struct arena *arena)
+{
+    struct func_call call = {.env = &type_env_default};
+    struct kern_row row = {.call = &call, .arena = arena};
+    struct datum args[KERN_ROW_ARGS_MAX], result;
+    struct buf text = {0};
+    struct err err;
+    uint32_t first, n = func_find(s->function, strlen(s->function), &first);
+    while (n && !fill_arguments(func_by_name(first + n - 1), s, value, arena, args))
+        n--;
+    assert(n);
+    const struct func_info *f = func_by_name(first + n - 1);
+    if (kern_row_call(&row, f->oid, args, &result, &err) == 0 && !result.null)
+        assert(type_out(&type_env_default, f->result, &result, &text, &err) == 0);
+    buf_done(&text);
+}
+
+static void check_value(const struct sample *s, const struct datum *value, struct arena *arena)
+{
+    struct buf text = {0}, wire = {0}, again = {0};
+    struct datum read = {0};
+    struct err err;
+    assert(type_out(&type_env_default, s->type, value, &text, &err) == 0);
+    assert(type_send(&type_env_default, s->type, value, &wire, &err) == 0);
+    assert(type_recv(&type_env_default, s->type, -1, wire.data, wire.len, arena, &read, &err) == 0);
+    assert(type_out(&type_env_default, s->type, &read, &again, &err) == 0);
+    assert(strcmp(buf_text(&text), buf_text(&again)) == 0);
+    assert(read_text(s->type, buf_text(&text), text.len, arena, &read) == 0);
+    if (type_info(s->type)->flags & TYPE_ORDERED)
+        assert(type_compare(s->type, value, &read) == 0);
+    if (s->function)
+        call_function(s, value, arena);
+    buf_done(&text);
+    buf_done(&wire);
+    buf_done(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (!size)
+        return 0;
+    const struct sample *s = &samples[data[0] % N_SAMPLES];
+    struct mem_account account = {.limit_bytes = (uint64_t)16 << 20};
+    struct arena arena;
+    struct datum value = {0};
+    struct err err;
+    arena_init(&arena, &account);
+    if (read_text(s->type, (const char *)data + 1, size - 1, &arena, &value) == 0)
+        check_value(s, &value, &arena);
+    if (type_recv(&type_env_default, s->type, -1, data + 1, size - 1, &arena, &value, &err) == 0)
+        check_value(s, &value, &arena);
+    arena_done(&arena);
+    return 0;
+}
+
+void fuzz_draw(struct prng *prng, struct buf *out)
+{
+    uint8_t pick = (uint8_t)prng_below(prng, N_SAMPLES);
+    const struct sample *s = &samples[pick];
+    struct arena arena;
+    struct datum value = {0};
+    struct err err;
+    arena_init(&arena, NULL);
+    buf_put_u8(out, pick);
+    assert(read_text(s->type, s->text, strlen(s->text), &arena, &value) == 0);
+    if (prng_below(prng, 3))
+        buf_put_text(out, s->text);
+    else
+        assert(type_send(&type_env_default, s->type, &value, out, &err) == 0);
+    arena_done(&arena);
+}

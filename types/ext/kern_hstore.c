@@ -1,0 +1,242 @@
+/* Those functions of hstore that are not jsonb's (type/hstore.h). */
+#include "types/func/kern_row.h"
+#include "types/type/hstore.h"
+#include "types/type/record.h"
+
+static struct jsonb store_at(const struct kern_row *r, uint32_t arg)
+{
+    return jsonb_of(&r->arg[arg].u.bytes);
+}
+
+static bool find(struct jsonb h, const struct datum *key, uint32_t *at)
+{
+    return !key->null && jsonb_find(h, view_data(&key->u.bytes), key->u.bytes.len, at);
+}
+
+/* A null array has no elements. */
+static struct array array_at(const struct kern_row *r, uint32_t arg)
+{
+    struct array a = {0};
+    return !r->arg[arg].null && array_open(&r->arg[arg].u.bytes, &a) ? a : (struct array){0};
+}
+
+static struct datum next_text(struct array *a)
+{
+    struct datum d;
+    return a->n && array_next(a, &d) ? d : datum_null(PHYS_BYTES);
+}
+
+static int refuse_array(const char *message, struct err *err)
+{
+    return err_set(err, ERR_ARRAY_SUBSCRIPT_ERROR, "%s", message);
+}
+
+/* ---- making ---------------------------------------------------------------------------------- */
+
+ROW_KERNEL(hstore_from_text)
+{
+    if (r->arg[0].null)
+        return give_null(r);
+    struct hstore_builder b = hstore_begin(r->arena);
+    return hstore_end(hstore_add(&b, r->arg[0], r->arg[1], err), &b, &r->out, err);
+}
+
+static int give_pairs(struct kern_row *r, struct array *keys, struct array *values, uint32_t n,
+                      struct err *err)
+{
+    struct hstore_builder b = hstore_begin(r->arena);
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < n; i++) {
+        struct datum key = next_text(keys);
+        rc = hstore_add(&b, key, next_text(values), err);
+    }
+    return hstore_end(rc, &b, &r->out, err);
+}
+
+ROW_KERNEL(hstore_from_arrays)
+{
+    struct array keys = array_at(r, 0), values = array_at(r, 1);
+    if (r->arg[0].null)
+        return give_null(r);
+    if (keys.n_dims > 1 || values.n_dims > 1)
+        return refuse_array("wrong number of array subscripts", err);
+    if (!r->arg[1].null && (keys.n != values.n || (keys.n && keys.lower[0] != values.lower[0])))
+        return refuse_array("arrays must have same bounds", err);
+    return give_pairs(r, &keys, &values, keys.n, err);
+}
+
+ROW_KERNEL(hstore_from_array)
+{
+    struct array a = array_at(r, 0);
+    if (a.n_dims > 2)
+        return refuse_array("wrong number of array subscripts", err);
+    if (a.n_dims == 2 ? a.dims[1] != 2 : a.n % 2)
+        return refuse_array(a.n_dims == 2 ? "array must have two columns"
+                                          : "array must have even number of elements",
+                            err);
+    return give_pairs(r, &a, &a, a.n / 2, err);
+}
+
+ROW_KERNEL(hstore_from_record)
+{
+    struct record record;
+    struct record_field f;
+    if (r->arg[0].null || !record_open(&r->arg[0].u.bytes, &record))
+        return give_null(r);
+    struct hstore_builder b = hstore_begin(r->arena);
+    int rc = 0;
+    for (uint32_t i = 1; !rc && record_next(&record, &f); i++) {
+        const char *name = f.name_len ? f.name : arena_printf(r->arena, "f%u", i);
+        struct datum value = f.value;
+        buf_reset(r->text);
+        if (!value.null && !(rc = type_out(r->call->env, f.type, &f.value, r->text, err)))
+            value = form_bytes(r->text->data, r->text->len, r->arena);
+        if (!rc)
+            rc = hstore_add(&b, datum_bytes(name, f.name_len ? f.name_len : (uint32_t)strlen(name)),
+                            value, err);
+    }
+    return hstore_end(rc, &b, &r->out, err);
+}
+
+/* ---- parts ----------------------------------------------------------------------------------- */
+
+ROW_KERNEL(hstore_defined)
+{
+    uint32_t at;
+    return give_bool(r, find(store_at(r, 0), &r->arg[1], &at) &&
+                            !hstore_value(store_at(r, 0), at).null);
+}
+
+ROW_KERNEL(hstore_slice_to_array)
+{
+    struct array keys = array_at(r, 1);
+    struct array_builder values;
+    int rc = 0;
+    array_begin(&values, TYPE_TEXT);
+    if (keys.n_dims)
+        array_shape(&values, keys.n_dims, keys.dims, keys.lower);
+    for (uint32_t i = 0, at; !rc && i < keys.n; i++) {
+        struct datum key = next_text(&keys), value = datum_null(PHYS_BYTES);
+        if (find(store_at(r, 0), &key, &at))
+            value = hstore_value(store_at(r, 0), at);
+        array_add(&values, &value);
+        rc = form_room(r->arena, values.bytes.len, err);
+    }
+    return give_array(r, &values, rc);
+}
+
+ROW_KERNEL(hstore_slice_to_hstore)
+{
+    struct array keys = array_at(r, 1);
+    struct hstore_builder b = hstore_begin(r->arena);
+    int rc = 0;
+    for (uint32_t i = 0, at; !rc && i < keys.n && !compute_over(1); i++) {
+        struct datum key = next_text(&keys);
+        if (find(store_at(r, 0), &key, &at))
+            rc = hstore_add(&b, key, hstore_value(store_at(r, 0), at), err);
+    }
+    return hstore_end(rc, &b, &r->out, err);
+}
+
+/* Without the pairs that the second has too. */
+ROW_KERNEL(hstore_delete_hstore)
+{
+    struct jsonb h = store_at(r, 0), other = store_at(r, 1);
+    struct hstore_builder b = hstore_begin(r->arena);
+    int rc = 0;
+    for (uint32_t i = 0, at; !rc && i < jsonb_count(h) && !compute_over(1); i++) {
+        struct datum key = hstore_key(h, i);
+        if (!find(other, &key, &at) || jsonb_compare(jsonb_item(h, i), jsonb_item(other, at)))
+            rc = hstore_add(&b, key, hstore_value(h, i), err);
+    }
+    return hstore_end(rc, &b, &r->out, err);
+}
+
+static int give_texts(struct kern_row *r, bool keys, bool values, bool as_matrix)
+{
+    struct jsonb h = store_at(r, 0);
+    struct array_builder texts;
+    array_begin(&texts, TYPE_TEXT);
+    if (as_matrix && jsonb_count(h))
+        array_shape(&texts, 2, (int32_t[]){(int32_t)jsonb_count(h), 2}, (int32_t[]){1, 1});
+    for (uint32_t i = 0; i < jsonb_count(h); i++) {
+        const struct datum key = hstore_key(h, i), value = hstore_value(h, i);
+        if (keys)
+            array_add(&texts, &key);
+        if (values)
+            array_add(&texts, &value);
+        compute_tick(1);
+    }
+    return give_array(r, &texts, 0);
+}
+ROW_KERNEL(hstore_akeys)
+{
+    return give_texts(r, true, false, false);
+}
+ROW_KERNEL(hstore_avals)
+{
+    return give_texts(r, false, true, false);
+}
+ROW_KERNEL(hstore_to_array)
+{
+    return give_texts(r, true, true, false);
+}
+ROW_KERNEL(hstore_to_matrix)
+{
+    return give_texts(r, true, true, true);
+}
+
+ROW_KERNEL(hstore_each)
+{
+    struct jsonb h = store_at(r, 0);
+    struct array_builder rows;
+    array_begin(&rows, TYPE_RECORD);
+    for (uint32_t i = 0; i < jsonb_count(h) && !compute_over(2); i++)
+        kern_row_add_record(r, &rows, (struct datum[]){hstore_key(h, i), hstore_value(h, i)});
+    return give_array(r, &rows, 0);
+}
+
+/* ---- JSON ------------------------------------------------------------------------------------ */
+
+ROW_KERNEL(hstore_to_jsonb)
+{
+    return give(r, r->arg[0]);
+}
+ROW_KERNEL(hstore_to_json)
+{
+    int rc = jsonb_out(store_at(r, 0), false, r->text, err);
+    return rc ? rc : give_text(r);
+}
+
+/* t and f become booleans, and what reads as a number becomes one. */
+static void put_loose(const struct datum *value, struct buf *out)
+{
+    const uint8_t *p = view_data(&value->u.bytes);
+    uint32_t len = value->null ? 0 : value->u.bytes.len;
+    struct err no_number;
+    if (value->null || (len == 1 && (*p == 't' || *p == 'f')))
+        buf_put_text(out, value->null ? "null" : *p == 't' ? "true" : "false");
+    else if (len && (*p == '-' || form_is_digit(*p)) && form_is_digit(p[len - 1]) &&
+             json_check(p, len, &no_number) == 0)
+        buf_put(out, p, len);
+    else
+        json_put_string(p, len, out);
+}
+
+ROW_KERNEL(hstore_to_json_loose)
+{
+    struct jsonb h = store_at(r, 0);
+    buf_put_u8(r->text, '{');
+    for (uint32_t i = 0; i < jsonb_count(h) && !compute_over(2); i++) {
+        struct jsonb key = jsonb_key(h, i);
+        struct datum value = hstore_value(h, i);
+        buf_put_text(r->text, i ? ", " : "");
+        json_put_string(key.at, key.len, r->text);
+        buf_put_text(r->text, ": ");
+        put_loose(&value, r->text);
+    }
+    buf_put_u8(r->text, '}');
+    if (r->call->result_type == TYPE_JSONB)
+        return jsonb_in(buf_text(r->text), r->text->len, r->arena, &r->out, err);
+    return give_text(r);
+}

@@ -1,0 +1,269 @@
+/* Functions and operators of ltree and lquery. */
+#include "types/func/kern_row.h"
+#include "types/type/ltree.h"
+#include "types/type/text.h"
+
+/* Label i is the text from starts[i] to the dot before starts[i + 1]. */
+struct path {
+    const char *text;
+    uint32_t *starts;
+    int64_t n;
+};
+
+static struct path open_path(const struct bytes_view *v, struct arena *arena)
+{
+    struct path p = {(const char *)view_data(v)};
+    p.starts =
+        arena_array(arena, uint32_t, (v->len < LTREE_LEVELS_MAX ? v->len : LTREE_LEVELS_MAX) + 1);
+    for (uint32_t i = 1; i <= v->len && p.n < LTREE_LEVELS_MAX; i++)
+        if (i == v->len || p.text[i] == '.')
+            p.starts[++p.n] = i + 1;
+    compute_tick(COMPUTE_BYTES(v->len));
+    return p;
+}
+
+static struct path path_at(const struct kern_row *r, uint32_t arg)
+{
+    return open_path(&r->arg[arg].u.bytes, r->arena);
+}
+
+static struct datum labels_of(const struct path *p, int64_t from, int64_t to)
+{
+    return datum_bytes(p->text + p->starts[from],
+                       from < to ? p->starts[to] - p->starts[from] - 1 : 0);
+}
+
+static bool is_ancestor(const struct bytes_view *a, const struct bytes_view *b)
+{
+    return a->len <= b->len && memcmp(view_data(a), view_data(b), a->len) == 0 &&
+           (!a->len || a->len == b->len || view_data(b)[a->len] == '.');
+}
+
+/* ---- parts ----------------------------------------------------------------------------------- */
+
+ROW_KERNEL(nlevel)
+{
+    return give_i32(r, (int32_t)path_at(r, 0).n);
+}
+
+static int give_labels(struct kern_row *r, const struct path *p, int64_t from, int64_t to,
+                       struct err *err)
+{
+    if (from < 0 || from >= p->n || from > to)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid positions");
+    return give(r, labels_of(p, from, to < p->n ? to : p->n));
+}
+ROW_KERNEL(subltree)
+{
+    struct path p = path_at(r, 0);
+    return give_labels(r, &p, r->arg[1].u.i32, r->arg[2].u.i32, err);
+}
+/* What is negative counts from the end. */
+ROW_KERNEL(subpath)
+{
+    struct path p = path_at(r, 0);
+    int64_t from = r->arg[1].u.i32, n = r->n_args == 3 ? r->arg[2].u.i32 : p.n;
+    from += from < 0 ? p.n : 0;
+    return give_labels(r, &p, from, n < 0 ? p.n + n : from + n, err);
+}
+
+ROW_KERNEL(ltree_index)
+{
+    struct path p = path_at(r, 0);
+    int64_t from = r->n_args == 3 ? r->arg[2].u.i32 : 0;
+    from += from < 0 ? p.n : 0;
+    for (int64_t i = from < 0 ? 0 : from; row_len(r, 1) && i < p.n; i++) {
+        struct datum rest = labels_of(&p, i, p.n);
+        if (is_ancestor(&r->arg[1].u.bytes, &rest.u.bytes) ||
+            compute_over(COMPUTE_BYTES(row_len(r, 1))))
+            return give_i32(r, (int32_t)i);
+    }
+    return give_i32(r, -1);
+}
+
+ROW_KERNEL(text2ltree)
+{
+    return type_in(r->call->env, r->call->result_type, -1, (const char *)row_data(r, 0),
+                   row_len(r, 0), r->arena, &r->out, err);
+}
+
+/* Either may be a text. */
+ROW_KERNEL(ltree_addltree)
+{
+    buf_put(r->text, row_data(r, 0), row_len(r, 0));
+    buf_put(r->text, ".", row_len(r, 0) && row_len(r, 1));
+    buf_put(r->text, row_data(r, 1), row_len(r, 1));
+    return type_in(r->call->env, TYPE_LTREE, -1, buf_text(r->text), r->text->len, r->arena, &r->out,
+                   err);
+}
+
+/* Goes through the elements of an argument that is an array, or gives the one value it is. */
+struct values {
+    struct array array;
+    struct datum at;
+    bool is_array;
+    uint32_t left;
+};
+
+static struct values open_values(const struct kern_row *r, uint32_t arg)
+{
+    struct values v = {.at = r->arg[arg], .left = 1};
+    v.is_array = array_element_type(r->call->info->args[arg]);
+    if (v.is_array)
+        v.left = array_open(&r->arg[arg].u.bytes, &v.array) ? v.array.n : 0;
+    return v;
+}
+
+static bool next_value(struct values *v)
+{
+    return v->left && v->left-- && (!v->is_array || array_next(&v->array, &v->at));
+}
+
+static int refuse_null(struct err *err)
+{
+    return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "array must not contain nulls");
+}
+
+/* The longest path that is above all. */
+ROW_KERNEL(lca)
+{
+    struct datum first;
+    struct path p = {0};
+    for (uint32_t arg = 0; arg < r->n_args; arg++) {
+        for (struct values v = open_values(r, arg); next_value(&v) && !compute_over(1);) {
+            if (v.at.null || !v.at.u.bytes.len)
+                return v.at.null ? refuse_null(err) : give_null(r);
+            if (!p.text) {
+                first = v.at;
+                p = open_path(&first.u.bytes, r->arena);
+            }
+            for (r->out = labels_of(&p, 0, p.n); r->out.u.bytes.len >= v.at.u.bytes.len ||
+                                                 !is_ancestor(&r->out.u.bytes, &v.at.u.bytes);)
+                r->out = labels_of(&p, 0, --p.n);
+            r->out = form_bytes(view_data(&r->out.u.bytes), r->out.u.bytes.len, r->arena);
+        }
+    }
+    return p.text ? 0 : give_null(r);
+}
+
+/* ---- patterns -------------------------------------------------------------------------------- */
+
+struct piece {
+    const char *at, *end;
+};
+
+/* Takes what stands before the next separator. False: nothing is left. */
+static bool cut_piece(struct piece *all, char separator, struct piece *out)
+{
+    if (all->at >= all->end)
+        return false;
+    const char *stop = memchr(all->at, separator, (size_t)(all->end - all->at));
+    *out = (struct piece){all->at, stop ? stop : all->end};
+    all->at = stop ? stop + 1 : all->end;
+    return true;
+}
+
+static bool is_alike(struct piece word, struct piece label, bool any_case, bool is_prefix)
+{
+    uint32_t word_len, label_len;
+    for (; word.at < word.end && label.at < label.end; word.at += word_len, label.at += label_len) {
+        uint32_t a = text_decode((const uint8_t *)word.at, (const uint8_t *)word.end, &word_len);
+        uint32_t b = text_decode((const uint8_t *)label.at, (const uint8_t *)label.end, &label_len);
+        if (a != b && !(any_case && text_lower_char(a) == text_lower_char(b)))
+            return false;
+    }
+    return word.at == word.end && (is_prefix || label.at == label.end);
+}
+
+/* Flags: @ in any case, * as a prefix, % each part between underscores is among the label's. */
+static bool word_matches(struct piece word, struct piece label)
+{
+    bool any_case = false, is_prefix = false, by_parts = false;
+    for (; strchr("@*%", word.end[-1]); word.end--) {
+        any_case |= word.end[-1] == '@';
+        is_prefix |= word.end[-1] == '*';
+        by_parts |= word.end[-1] == '%';
+    }
+    if (!by_parts)
+        return is_alike(word, label, any_case, is_prefix);
+    for (struct piece part; cut_piece(&word, '_', &part);) {
+        bool found = part.at == part.end;
+        for (struct piece rest = label, own; !found && cut_piece(&rest, '_', &own);)
+            found = is_alike(part, own, any_case, is_prefix);
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
+static bool level_matches(const struct lquery_level *level, const struct path *p, int64_t i)
+{
+    struct piece words = {level->words, level->words_end}, word;
+    struct piece label = {p->text + p->starts[i], p->text + p->starts[i + 1] - 1};
+    while (cut_piece(&words, '|', &word) && !compute_over(1))
+        if (word_matches(word, label))
+            return !level->negated;
+    return level->negated || !level->words;
+}
+
+/* reached[i]: the levels so far can take exactly the first i labels. Each level is one pass:
+ * `begun` is the last such place that lies far enough back and from which all labels fit. */
+static bool path_matches(const struct bytes_view *path, const struct bytes_view *pattern,
+                         struct arena *arena)
+{
+    struct path p = open_path(path, arena);
+    bool *reached = arena_array(arena, bool, p.n + 1), *next = arena_array(arena, bool, p.n + 1);
+    const char *at = (const char *)view_data(pattern), *end = at + pattern->len;
+    reached[0] = true;
+    for (struct lquery_level level; at < end && lquery_next(&at, end, &level);) {
+        for (int64_t i = 0, fit_from = 0, begun = -1; i <= p.n; i++) {
+            if (i > 0 && !level_matches(&level, &p, i - 1))
+                fit_from = i;
+            if (i >= level.least && reached[i - level.least])
+                begun = i - level.least;
+            next[i] = begun >= fit_from && i - begun <= level.most;
+        }
+        memcpy(reached, next, (size_t)p.n + 1);
+        if (compute_over((uint32_t)p.n / 16))
+            break;
+    }
+    return reached[p.n];
+}
+
+/* ---- tests, of which either side may be an array: true of some pair -------------------------- */
+
+enum relation { IS_ABOVE, IS_BELOW, MATCHES };
+
+/* A function that gives a path gives the first element for which the test holds. */
+static int test_pairs(struct kern_row *r, enum relation relation, uint32_t first, struct err *err)
+{
+    for (struct values a = open_values(r, first); next_value(&a);) {
+        for (struct values b = open_values(r, 1 - first); next_value(&b) && !compute_over(1);) {
+            const struct bytes_view *x = &a.at.u.bytes, *y = &b.at.u.bytes;
+            if (a.at.null || b.at.null)
+                return refuse_null(err);
+            if (relation == MATCHES    ? path_matches(x, y, r->arena)
+                : relation == IS_ABOVE ? is_ancestor(x, y)
+                                       : is_ancestor(y, x))
+                return r->out.kind == PHYS_BOOL ? give_bool(r, true) : give(r, a.at);
+            arena_reset(r->arena);
+        }
+    }
+    return r->out.kind == PHYS_BOOL ? give_bool(r, false) : give_null(r);
+}
+ROW_KERNEL(ltree_isparent)
+{
+    return test_pairs(r, IS_ABOVE, 0, err);
+}
+ROW_KERNEL(ltree_risparent)
+{
+    return test_pairs(r, IS_BELOW, 0, err);
+}
+ROW_KERNEL(ltq_regex)
+{
+    return test_pairs(r, MATCHES, 0, err);
+}
+ROW_KERNEL(ltq_rregex)
+{
+    return test_pairs(r, MATCHES, 1, err);
+}

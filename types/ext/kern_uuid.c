@@ -1,0 +1,73 @@
+/* uuid-ossp: UUIDs of RFC 4122 from a time or a name. Those of version 4 are gen_random_uuid's. */
+#include "base/env.h"
+#include "types/func/kern_row.h"
+
+static int give_uuid(struct kern_row *r, uint8_t *uuid, uint8_t version)
+{
+    uuid[6] = (uint8_t)((uuid[6] & 0x0f) | version << 4);
+    uuid[8] = (uint8_t)((uuid[8] & 0x3f) | 0x80);
+    return give_bytes(r, uuid, 16);
+}
+
+ROW_KERNEL(uuid_nil)
+{
+    return give_bytes(r, arena_zalloc(r->arena, 16), 16);
+}
+
+static int give_namespace(struct kern_row *r, uint32_t first)
+{
+    buf_put_be32(r->text, first);
+    buf_put(r->text, "\x9d\xad\x11\xd1\x80\xb4\x00\xc0\x4f\xd4\x30\xc8", 12);
+    return give_text(r);
+}
+ROW_KERNEL(uuid_ns_dns)
+{
+    return give_namespace(r, 0x6ba7b810);
+}
+ROW_KERNEL(uuid_ns_url)
+{
+    return give_namespace(r, 0x6ba7b811);
+}
+ROW_KERNEL(uuid_ns_oid)
+{
+    return give_namespace(r, 0x6ba7b812);
+}
+ROW_KERNEL(uuid_ns_x500)
+{
+    return give_namespace(r, 0x6ba7b814);
+}
+
+/* Clock sequence and node are drawn anew each time, so no two cores or nodes need to agree. */
+ROW_KERNEL(uuid_generate_v1)
+{
+    const uint64_t ticks_before_1970 = 0x01b21dd213814000; /* of 100 ns, from 1582 on */
+    uint8_t *uuid = buf_extend(r->text, 16);
+    int rc = kern_row_random(r, uuid + 8, 8, err);
+    if (rc)
+        return rc;
+    uint64_t ticks = env_wall_us(r->call->task->env) * 10 + ticks_before_1970;
+    store_be32(uuid, (uint32_t)ticks);
+    store_be16(uuid + 4, (uint16_t)(ticks >> 32));
+    store_be16(uuid + 6, (uint16_t)(ticks >> 48));
+    uuid[10] |= 3; /* multicast, locally administered: no card has this address */
+    return give_uuid(r, uuid, 1);
+}
+
+static int give_named(struct kern_row *r, const char *digest, uint8_t version, struct err *err)
+{
+    enum { DIGEST = 8002 }; /* pgcrypto's */
+    buf_put(r->text, row_data(r, 0), row_len(r, 0));
+    buf_put(r->text, row_data(r, 1), row_len(r, 1));
+    struct datum sum, args[] = {datum_bytes(r->text->data, (uint32_t)r->text->len),
+                                datum_bytes(digest, (uint32_t)strlen(digest))};
+    int rc = kern_row_call(r, DIGEST, args, &sum, err);
+    return rc ? rc : give_uuid(r, arena_memdup(r->arena, view_data(&sum.u.bytes), 16), version);
+}
+ROW_KERNEL(uuid_generate_v3)
+{
+    return give_named(r, "md5", 3, err);
+}
+ROW_KERNEL(uuid_generate_v5)
+{
+    return give_named(r, "sha1", 5, err);
+}

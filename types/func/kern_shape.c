@@ -1,0 +1,398 @@
+/* The geometric types: making them, their measures, and how points, boxes and circles lie to each
+ * other and to polygons. One kernel serves all types that func.def gives it. */
+#include <math.h>
+
+#include "types/func/kern_row.h"
+#include "types/type/shape.h"
+
+static struct shape shape_at(const struct kern_row *r, uint32_t arg)
+{
+    return shape_of(r->call->info->args[arg], &r->arg[arg].u.bytes);
+}
+
+/* By the formula that gives PostgreSQL's last digit; hypot's differs. */
+static double length_of(double x, double y)
+{
+    double longer = fmax(fabs(x), fabs(y)), ratio = fmin(fabs(x), fabs(y)) / longer;
+    return isnormal(x) && isnormal(y) ? longer * sqrt(1 + ratio * ratio) : hypot(x, y);
+}
+
+static double apart(struct point a, struct point b)
+{
+    return length_of(a.x - b.x, a.y - b.y);
+}
+
+static bool is_at_most(double a, double b)
+{
+    return a <= b + SHAPE_EPSILON;
+}
+
+static bool is_near(double a, double b)
+{
+    return is_at_most(a, b) && is_at_most(b, a);
+}
+
+static double radius_of(const struct shape *s)
+{
+    return s->type == TYPE_CIRCLE ? shape_last(s) : 0;
+}
+
+/* The least box around it. */
+struct extent {
+    struct point high, low;
+};
+
+static struct extent extent_of(const struct shape *s)
+{
+    struct point first = shape_point(s, 0);
+    double radius = radius_of(s);
+    struct extent e = {{first.x + radius, first.y + radius}, {first.x - radius, first.y - radius}};
+    for (size_t i = 1; i < shape_points(s) && !compute_byte(i); i++) {
+        struct point p = shape_point(s, i);
+        e = (struct extent){{fmax(e.high.x, p.x), fmax(e.high.y, p.y)},
+                            {fmin(e.low.x, p.x), fmin(e.low.y, p.y)}};
+    }
+    return e;
+}
+
+static struct point center_of(const struct shape *s)
+{
+    struct point sum = shape_point(s, 0);
+    for (size_t i = 1; i < shape_points(s) && !compute_byte(i); i++)
+        sum = (struct point){sum.x + shape_point(s, i).x, sum.y + shape_point(s, i).y};
+    return (struct point){sum.x / (double)shape_points(s), sum.y / (double)shape_points(s)};
+}
+
+/* Edge i goes from point i to the next, the last one's back to the first. */
+static size_t count_edges(const struct shape *s)
+{
+    bool closed = s->type == TYPE_POLYGON || (s->type == TYPE_PATH && shape_last(s));
+    return shape_points(s) - !closed;
+}
+
+static struct point edge_end(const struct shape *s, size_t i)
+{
+    return shape_point(s, (i + 1) % shape_points(s));
+}
+
+/* ---- making ---------------------------------------------------------------------------------- */
+
+/* Of its points and numbers, in the order of the arguments. */
+ROW_KERNEL(shape_construct)
+{
+    for (uint32_t i = 0; i < r->n_args; i++)
+        if (r->arg[i].kind == PHYS_FLOAT64)
+            buf_put(r->text, &r->arg[i].u.f64, sizeof(double));
+        else
+            buf_put(r->text, row_data(r, i), row_len(r, i));
+    return give_text(r);
+}
+
+ROW_KERNEL(shape_bound)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, r->n_args - 1);
+    struct extent x = extent_of(&a), y = extent_of(&b);
+    shape_put_box((struct point){fmax(x.high.x, y.high.x), fmax(x.high.y, y.high.y)},
+                  (struct point){fmin(x.low.x, y.low.x), fmin(x.low.y, y.low.y)}, r->text);
+    return give_text(r);
+}
+
+ROW_KERNEL(line_construct_pp)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, 1);
+    int rc = shape_put_line(shape_point(&a, 0), shape_point(&b, 0), r->text, err);
+    return rc ? rc : give_text(r);
+}
+
+ROW_KERNEL(box_poly)
+{
+    struct shape box = shape_at(r, 0);
+    struct extent e = extent_of(&box);
+    const struct point corners[] = {e.low, {e.low.x, e.high.y}, e.high, {e.high.x, e.low.y}};
+    buf_put(r->text, corners, sizeof corners);
+    return give_text(r);
+}
+
+static int give_path(struct kern_row *r, double closed)
+{
+    struct shape s = shape_at(r, 0);
+    buf_put(r->text, s.numbers, shape_points(&s) * sizeof(struct point));
+    buf_put(r->text, &closed, sizeof closed);
+    return give_text(r);
+}
+ROW_KERNEL(path_close)
+{
+    return give_path(r, 1);
+}
+ROW_KERNEL(path_open)
+{
+    return give_path(r, 0);
+}
+ROW_KERNEL(path_poly)
+{
+    struct shape s = shape_at(r, 0);
+    if (!shape_last(&s))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "open path cannot be converted to polygon");
+    return give_bytes(r, s.numbers, shape_points(&s) * sizeof(struct point));
+}
+
+/* Each point with the second argument, as complex numbers: moved, or turned and scaled. */
+static int transform(struct kern_row *r, char sign, struct err *err)
+{
+    struct shape s = shape_at(r, 0), other = shape_at(r, 1);
+    struct point by = shape_point(&other, 0);
+    double square = by.x * by.x + by.y * by.y, last = shape_last(&s);
+    if (sign == '/' && square == 0)
+        return err_set(err, ERR_DIVISION_BY_ZERO, "division by zero");
+    for (size_t i = 0; i < shape_points(&s) && !compute_byte(i); i++) {
+        struct point p = shape_point(&s, i);
+        p = sign == '+'   ? (struct point){p.x + by.x, p.y + by.y}
+            : sign == '-' ? (struct point){p.x - by.x, p.y - by.y}
+            : sign == '*' ? (struct point){p.x * by.x - p.y * by.y, p.x * by.y + p.y * by.x}
+                          : (struct point){(p.x * by.x + p.y * by.y) / square,
+                                           (p.y * by.x - p.x * by.y) / square};
+        buf_put(r->text, &p, sizeof p);
+    }
+    if (s.type == TYPE_CIRCLE && (sign == '*' || sign == '/'))
+        last = sign == '*' ? last * length_of(by.x, by.y) : last / length_of(by.x, by.y);
+    buf_put(r->text, &last, s.n_numbers % 2 * sizeof last);
+    if (s.type == TYPE_BOX) {
+        s.numbers = r->text->data;
+        struct point a = shape_point(&s, 0), b = shape_point(&s, 1);
+        buf_reset(r->text);
+        shape_put_box(a, b, r->text);
+    }
+    return give_text(r);
+}
+ROW_KERNEL(shape_add)
+{
+    return transform(r, '+', err);
+}
+ROW_KERNEL(shape_subtract)
+{
+    return transform(r, '-', err);
+}
+ROW_KERNEL(shape_multiply)
+{
+    return transform(r, '*', err);
+}
+ROW_KERNEL(shape_divide)
+{
+    return transform(r, '/', err);
+}
+
+/* ---- measures -------------------------------------------------------------------------------- */
+
+ROW_KERNEL(shape_center)
+{
+    struct shape s = shape_at(r, 0);
+    struct point center = center_of(&s);
+    buf_put(r->text, &center, sizeof center);
+    return give_text(r);
+}
+ROW_KERNEL(shape_npoints)
+{
+    struct shape s = shape_at(r, 0);
+    return give_i32(r, (int32_t)shape_points(&s));
+}
+ROW_KERNEL(path_isclosed)
+{
+    struct shape s = shape_at(r, 0);
+    return give_bool(r, shape_last(&s) != 0);
+}
+ROW_KERNEL(path_isopen)
+{
+    struct shape s = shape_at(r, 0);
+    return give_bool(r, shape_last(&s) == 0);
+}
+ROW_KERNEL(circle_radius)
+{
+    struct shape s = shape_at(r, 0);
+    return give_f64(r, radius_of(&s));
+}
+ROW_KERNEL(circle_diameter)
+{
+    struct shape s = shape_at(r, 0);
+    return give_f64(r, 2 * radius_of(&s));
+}
+ROW_KERNEL(box_width)
+{
+    struct shape s = shape_at(r, 0);
+    return give_f64(r, shape_point(&s, 0).x - shape_point(&s, 1).x);
+}
+ROW_KERNEL(box_height)
+{
+    struct shape s = shape_at(r, 0);
+    return give_f64(r, shape_point(&s, 0).y - shape_point(&s, 1).y);
+}
+
+ROW_KERNEL(shape_length)
+{
+    struct shape s = shape_at(r, 0);
+    double length = 0;
+    for (size_t i = 0; i < count_edges(&s) && !compute_byte(i); i++)
+        length += apart(shape_point(&s, i), edge_end(&s, i));
+    return give_f64(r, length);
+}
+
+/* Of a box, a circle or a closed path. */
+static double area_of(const struct shape *s)
+{
+    struct extent e = extent_of(s);
+    double twice = 0;
+    if (s->type != TYPE_PATH)
+        return s->type == TYPE_BOX ? (e.high.x - e.low.x) * (e.high.y - e.low.y)
+                                   : radius_of(s) * radius_of(s) * M_PI;
+    for (size_t i = 0; i < count_edges(s) && !compute_byte(i); i++)
+        twice += shape_point(s, i).x * edge_end(s, i).y - shape_point(s, i).y * edge_end(s, i).x;
+    return fabs(twice) / 2;
+}
+
+ROW_KERNEL(shape_area)
+{
+    struct shape s = shape_at(r, 0);
+    return s.type == TYPE_PATH && !shape_last(&s) ? give_null(r) : give_f64(r, area_of(&s));
+}
+
+/* = of boxes and circles is about their areas. */
+ROW_KERNEL(shape_area_eq)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, 1);
+    return give_bool(r, is_near(area_of(&a), area_of(&b)));
+}
+
+/* ---- how two lie to each other --------------------------------------------------------------- */
+
+static double apart_from_edges(const struct shape *s, struct point p)
+{
+    double least = apart(shape_point(s, 0), p);
+    for (size_t i = 0; i < count_edges(s) && !compute_byte(i); i++) {
+        struct point a = shape_point(s, i), b = edge_end(s, i), along = {b.x - a.x, b.y - a.y};
+        double part = ((p.x - a.x) * along.x + (p.y - a.y) * along.y) /
+                      (along.x * along.x + along.y * along.y);
+        part = fmin(fmax(part, 0), 1);
+        least = fmin(least, apart((struct point){a.x + part * along.x, a.y + part * along.y}, p));
+    }
+    return least;
+}
+
+/* By how often its edges wind around the point. */
+static bool encloses(const struct shape *polygon, struct point p)
+{
+    int64_t turns = 0;
+    for (size_t i = 0; i < count_edges(polygon) && !compute_byte(i); i++) {
+        struct point a = shape_point(polygon, i), b = edge_end(polygon, i);
+        double side = (b.x - a.x) * (p.y - a.y) - (p.x - a.x) * (b.y - a.y);
+        turns += (a.y <= p.y && b.y > p.y && side > 0) - (a.y > p.y && b.y <= p.y && side < 0);
+    }
+    return turns != 0;
+}
+
+/* Of any shape from a point or a circle; negative within a circle. */
+static double gap_between(const struct shape *s, const struct shape *round)
+{
+    struct point p = shape_point(round, 0);
+    struct extent e = extent_of(s);
+    double gap;
+    if (s->type == TYPE_LINE)
+        gap = fabs(shape_number(s, 0) * p.x + shape_number(s, 1) * p.y + shape_last(s)) /
+              length_of(shape_number(s, 0), shape_number(s, 1));
+    else if (s->type == TYPE_BOX)
+        gap = apart(p, (struct point){fmin(fmax(p.x, e.low.x), e.high.x),
+                                      fmin(fmax(p.y, e.low.y), e.high.y)});
+    else
+        gap = s->type == TYPE_POLYGON && encloses(s, p) ? 0 : apart_from_edges(s, p);
+    return gap - (radius_of(s) + radius_of(round));
+}
+
+static bool is_round(const struct shape *s)
+{
+    return s->type == TYPE_POINT || s->type == TYPE_CIRCLE;
+}
+
+/* Two boxes are as far apart as their centres. */
+ROW_KERNEL(shape_distance)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, 1);
+    double gap = is_round(&b)   ? gap_between(&a, &b)
+                 : is_round(&a) ? gap_between(&b, &a)
+                                : apart(center_of(&a), center_of(&b));
+    return give_f64(r, gap < 0 ? 0 : gap);
+}
+
+/* A point in anything, a box in a box, a circle in a circle. */
+static bool contains(struct shape outer, struct shape inner)
+{
+    struct extent o = extent_of(&outer), i = extent_of(&inner);
+    if (inner.type == TYPE_BOX)
+        return is_at_most(i.high.x, o.high.x) && is_at_most(o.low.x, i.low.x) &&
+               is_at_most(i.high.y, o.high.y) && is_at_most(o.low.y, i.low.y);
+    if (outer.type == TYPE_BOX)
+        return i.low.x >= o.low.x && i.low.x <= o.high.x && i.low.y >= o.low.y &&
+               i.low.y <= o.high.y;
+    double gap = gap_between(&outer, &inner) + 2 * radius_of(&inner);
+    return outer.type == TYPE_CIRCLE && inner.type == TYPE_POINT ? gap <= 0 : is_at_most(gap, 0);
+}
+ROW_KERNEL(shape_contains)
+{
+    return give_bool(r, contains(shape_at(r, 0), shape_at(r, 1)));
+}
+ROW_KERNEL(shape_contained)
+{
+    return give_bool(r, contains(shape_at(r, 1), shape_at(r, 0)));
+}
+
+/* Of two boxes or two circles. */
+ROW_KERNEL(shape_overlaps)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, 1);
+    struct extent x = extent_of(&a), y = extent_of(&b);
+    if (a.type == TYPE_CIRCLE)
+        return give_bool(r, is_at_most(gap_between(&a, &b), 0));
+    return give_bool(r, is_at_most(x.low.x, y.high.x) && is_at_most(y.low.x, x.high.x) &&
+                            is_at_most(x.low.y, y.high.y) && is_at_most(y.low.y, x.high.y));
+}
+
+static bool is_same(const struct kern_row *r)
+{
+    struct shape a = shape_at(r, 0), b = shape_at(r, 1);
+    for (size_t i = 0; i < a.n_numbers; i++) {
+        double x = shape_number(&a, i), y = shape_number(&b, i);
+        if (!is_near(x, y) && !(isnan(x) && isnan(y)))
+            return false;
+    }
+    return true;
+}
+ROW_KERNEL(shape_same)
+{
+    return give_bool(r, is_same(r));
+}
+ROW_KERNEL(shape_not_same)
+{
+    return give_bool(r, !is_same(r));
+}
+
+/* Does all of the one argument lie left of the other, or below it? */
+static int give_before(struct kern_row *r, uint32_t first, bool upwards)
+{
+    struct shape a = shape_at(r, first), b = shape_at(r, 1 - first);
+    struct point high = extent_of(&a).high, low = extent_of(&b).low;
+    return give_bool(r, upwards ? high.y + SHAPE_EPSILON < low.y : high.x + SHAPE_EPSILON < low.x);
+}
+ROW_KERNEL(shape_left)
+{
+    return give_before(r, 0, false);
+}
+ROW_KERNEL(shape_right)
+{
+    return give_before(r, 1, false);
+}
+ROW_KERNEL(shape_below)
+{
+    return give_before(r, 0, true);
+}
+ROW_KERNEL(shape_above)
+{
+    return give_before(r, 1, true);
+}
