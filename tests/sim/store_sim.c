@@ -280,7 +280,7 @@ static int open_server(struct task *task, struct world_node *node, struct server
     int rc = store_dir_open(task, "s", &server->dir, err);
     if (rc)
         return rc;
-    struct rpc_config rc_config = {0};
+    struct rpc_config rc_config = {.version = {.level = RPC_LEVEL}};
     server->rpc = rpc_create(task_core(task)->runtime, &rc_config);
     server->port = store_port_create(server->rpc);
     rc = world->bootstrap ? bootstrap_server(task, node, server, err)

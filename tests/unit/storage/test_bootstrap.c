@@ -240,6 +240,7 @@ static void test_messages(void **state)
     struct bootstrap_stand stand, got;
     fill_stand(&w, 1, &stand);
     strcpy(stand.sql, "h:5432");
+    stand.level = 6;
     struct buf msg = {0};
     bootstrap_put_stand(&msg, &stand, &w.list);
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &w.list, &got, NULL), 0);
@@ -249,8 +250,11 @@ static void test_messages(void **state)
     assert_int_equal(join_list_parse("a:1,b:2", &other, NULL), 0);
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &other, &got, NULL), 0);
     assert_false(got.same_list);
+    assert_int_equal(got.level, 6);
+    size_t older = msg.len - 4; /* programs up to level 5 do not say theirs */
     for (size_t cut = 0; cut < msg.len; cut++)
-        assert_int_not_equal(bootstrap_take_stand(msg.data, cut, &w.list, &got, NULL), 0);
+        assert_true(!bootstrap_take_stand(msg.data, cut, &w.list, &got, NULL) == (cut == older));
+    assert_int_equal(got.level, 0);
     msg.data[0] = 2;
     assert_int_equal(bootstrap_take_stand(msg.data, msg.len, &w.list, &got, NULL),
                      ERR_FEATURE_NOT_SUPPORTED);

@@ -57,7 +57,7 @@ static int start_node(struct task *task, struct cluster *c, int i, const char *j
     int rc = store_dir_open(task, path, &n->dir, err);
     if (rc)
         return rc;
-    struct rpc_config config = {0};
+    struct rpc_config config = {.version = {.level = RPC_LEVEL}};
     n->rpc = rpc_create(task->core->runtime, &config);
     struct placement_config pc = {.rpc = n->rpc,
                                   .dir = n->dir,
