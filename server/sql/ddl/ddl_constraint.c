@@ -148,7 +148,8 @@ static int check_adoptable(const struct cat_relation *r, const struct cat_index 
                                "index.");
     }
     for (uint32_t i = 0; i < x->n_keys; i++) {
-        if (x->keys[i].desc || x->keys[i].nulls_first)
+        if (x->keys[i].desc || x->keys[i].nulls_first || x->keys[i].opclass ||
+            x->keys[i].collation != cat_column_at(r, x->keys[i].attnum)->collation)
             return err_set(err, ERR_WRONG_OBJECT_TYPE,
                            "index \"%s\" column number %u does not have default sorting behavior",
                            x->name, i + 1);

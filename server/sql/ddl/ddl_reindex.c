@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/tablet_fit.h"
@@ -100,26 +101,31 @@ static int reindex_table(struct ddl *d, const struct cat_object *table, struct e
     return rc;
 }
 
-/* What a CREATE INDEX CONCURRENTLY that failed has left. only: OID of the one named; 0: all. */
-static int rebuild_invalid(struct ddl *d, uint32_t table_oid, uint32_t only, struct err *err)
+/* What a CREATE INDEX CONCURRENTLY that failed has left, and what was computed by functions, which
+ * may have been replaced. only: OID of the one named; 0: all. */
+static bool is_doubtful(const struct cat_index *x, uint32_t only)
+{
+    return (!x->valid || x->predicate || index_has_expressions(x)) && (!only || x->oid == only);
+}
+
+static int rebuild_doubtful(struct ddl *d, uint32_t table_oid, uint32_t only, struct err *err)
 {
     const struct cat_object *old = catalog_view_object(d->view, table_oid);
     bool any = false;
     for (uint32_t i = 0; old && i < old->relation->n_indexes; i++)
-        any |= !old->relation->indexes[i].valid && (!only || old->relation->indexes[i].oid == only);
+        any |= is_doubtful(&old->relation->indexes[i], only);
     int rc = any ? ddl_lock_object(d, table_oid, KV_ACCESS_EXCLUSIVE, err) : 0;
     old = any && !rc ? catalog_view_object(d->view, table_oid) : NULL;
     if (!old)
         return rc;
     struct cat_object *copy = cat_object_copy(old);
+    rc = ddl_oblige_writers(d, old, copy, err);
     for (uint32_t i = 0; i < copy->relation->n_indexes && !rc; i++) {
         struct cat_index *x = &copy->relation->indexes[i];
-        if (x->valid || (only && x->oid != only))
+        if (!is_doubtful(x, only))
             continue;
         x->valid = true;
-        rc = kv_storage_drop(d->task, d->txn, x->schema, err);
-        if (!rc)
-            rc = ddl_build_index(d, old, copy, x, err);
+        rc = rebuild_index(d, copy, x, err);
     }
     if (rc) {
         cat_object_unref(copy);
@@ -190,12 +196,12 @@ static int reindex_locked(struct ddl *d, uint32_t oid, uint32_t only, bool concu
         rc = ddl_lock_object(d, oid, KV_ACCESS_EXCLUSIVE, err);
     d->changes_nothing = false;
     table = rc ? NULL : catalog_view_object(d->view, oid);
-    /* What this transaction changed has its tablets when it commits. */
-    if (!table || !table->relation->schema || !table->version)
+    if (!table || !table->relation->schema)
         return rc;
-    rc = reindex_table(d, table, err);
+    /* What this transaction changed has its tablets when it commits. */
+    rc = table->version ? reindex_table(d, table, err) : 0;
     if (rc || !concurrently)
-        return rc ? rc : rebuild_invalid(d, oid, only, err);
+        return rc ? rc : rebuild_doubtful(d, oid, only, err);
     table = catalog_view_object(d->view, oid);
     return table ? rebuild_beside(d, table, only, err) : 0;
 }
