@@ -88,7 +88,7 @@ void pl_command(struct pl_reader *r, struct pl_stmt *stmt);
 /* EXECUTE text [USING ...], or a query, up to a token in `until`. */
 void pl_any_query(struct pl_reader *r, const char *until, struct pl_query *query);
 /* The arguments of a bound cursor, in the order of its own. */
-struct pl_item *pl_cursor_args(struct pl_reader *r, uint32_t cursor);
+struct pl_item *pl_cursor_args(struct pl_reader *r, uint32_t var);
 /* A condition's name or SQLSTATE 'xxxxx'. */
 const char *pl_condition(struct pl_reader *r, const char **written);
 

@@ -70,6 +70,29 @@ static int compare_names(const void *a, const void *b)
                   (*(const struct cat_object *const *)b)->name);
 }
 
+static const struct {
+    uint32_t oid;
+    const char *name;
+} builtin_triggers[] = {{TRIGGER_SUPPRESS_REDUNDANT, "suppress_redundant_updates_trigger"},
+                        {TRIGGER_TSVECTOR, "tsvector_update_trigger"},
+                        {TRIGGER_TSVECTOR_COLUMN, "tsvector_update_trigger_column"}};
+
+const char *trigger_builtin_name(uint32_t function)
+{
+    for (size_t i = 0; i < sizeof builtin_triggers / sizeof *builtin_triggers; i++)
+        if (builtin_triggers[i].oid == function)
+            return builtin_triggers[i].name;
+    return NULL;
+}
+
+uint32_t trigger_builtin_named(const char *name)
+{
+    for (size_t i = 0; i < sizeof builtin_triggers / sizeof *builtin_triggers; i++)
+        if (strcmp(builtin_triggers[i].name, name) == 0)
+            return builtin_triggers[i].oid;
+    return 0;
+}
+
 uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, struct arena *arena,
                          const struct cat_object ***out)
 {
@@ -85,7 +108,7 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
     for (uint64_t at = 0; (obj = catalog_view_next_dependant(view, table_oid, &at));)
         if (obj->trigger && obj->parent_oid == table_oid)
             (*out)[n++] = obj;
-    qsort((void *)*out, n, sizeof **out, compare_names);
+    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
     return n;
 }
 

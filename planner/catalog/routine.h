@@ -58,6 +58,11 @@ enum cat_trigger_type {
     TRIGGER_EVENTS = TRIGGER_INSERT | TRIGGER_DELETE | TRIGGER_UPDATE | TRIGGER_TRUNCATE,
 };
 
+/* The trigger functions that are there from the start; no object stands for them. */
+enum { TRIGGER_SUPPRESS_REDUNDANT = 1291, TRIGGER_TSVECTOR = 3752, TRIGGER_TSVECTOR_COLUMN = 3753 };
+const char *trigger_builtin_name(uint32_t function); /* NULL: it is none */
+uint32_t trigger_builtin_named(const char *name);    /* 0: there is none */
+
 struct cat_trigger {
     uint32_t function;
     uint32_t type; /* enum cat_trigger_type */

@@ -268,7 +268,8 @@ int trigger_def(const struct catalog_view *view, const struct cat_object *trigge
     const struct cat_trigger *t = trigger->trigger;
     const struct cat_object *table = catalog_view_object(view, trigger->parent_oid);
     const struct cat_object *function = catalog_view_object(view, t->function);
-    if (bug_if(!table || !table->relation || !function || !function->function, err))
+    const char *builtin = trigger_builtin_name(t->function);
+    if (bug_if(!table || !table->relation || (!builtin && (!function || !function->function)), err))
         return err->code;
     buf_printf(out, "CREATE %sTRIGGER ", t->is_constraint ? "CONSTRAINT " : "");
     system_def_name(out, trigger->name);
@@ -286,7 +287,10 @@ int trigger_def(const struct catalog_view *view, const struct cat_object *trigge
     if (t->when && system_def_expr(view, t->when, table->oid, out, err))
         return err->code;
     buf_printf(out, "%s EXECUTE FUNCTION ", t->when ? ")" : "");
-    routine_put_name(view, function, false, out);
+    if (builtin)
+        buf_put_text(out, builtin);
+    else
+        routine_put_name(view, function, false, out);
     buf_put_text(out, "(");
     for (uint32_t i = 0; i < t->n_args; i++) {
         buf_put_text(out, i ? ", " : "");

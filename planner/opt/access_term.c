@@ -25,7 +25,7 @@ bool is_known_before(const struct planner *p, const struct expr *e)
 {
     return !(expr_traits(e) &
              (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
-              EXPR_WAITS | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
+              EXPR_HAS_SUBPLAN | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
 }
 
 static bool is_int_type(uint32_t t)

@@ -114,6 +114,14 @@ static int read_function(struct ddl *d, const struct ast_create_trigger_stmt *st
     struct cat_trigger *t = obj->trigger;
     struct ast_object_with_args named = {.name = stmt->function};
     const struct cat_object *function;
+    uint32_t n = ast_count(stmt->function);
+    t->args = arena_array(obj->arena, const char *, ast_count(stmt->args) + 1);
+    for (; t->n_args < ast_count(stmt->args); t->n_args++)
+        t->args[t->n_args] = arena_strdup(obj->arena, ast_string_at(stmt->args, t->n_args));
+    if (n == 1 || strcmp(ast_string_at(stmt->function, n - 2), "pg_catalog") == 0)
+        t->function = trigger_builtin_named(ast_string_at(stmt->function, n - 1));
+    if (t->function)
+        return 0;
     if (ddl_class_function.find(d, AST_OBJ_FUNCTION, &named.node, false, &function, err))
         return err->code;
     if (function->function->result != TYPE_TRIGGER)
@@ -121,9 +129,6 @@ static int read_function(struct ddl *d, const struct ast_create_trigger_stmt *st
                        function->name);
     t->function = function->oid;
     cat_uses_add(obj, function->oid);
-    t->args = arena_array(obj->arena, const char *, ast_count(stmt->args) + 1);
-    for (; t->n_args < ast_count(stmt->args); t->n_args++)
-        t->args[t->n_args] = arena_strdup(obj->arena, ast_string_at(stmt->args, t->n_args));
     return 0;
 }
 

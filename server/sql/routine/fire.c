@@ -117,8 +117,9 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
     if (bug_if(!table, err))
         return err->code;
     if (!slots[PL_TG_NEW].keeps_shape) { /* the frame is new, or the catalog is */
-        struct slot *rows[] = {&slots[PL_TG_NEW], &slots[PL_TG_OLD], &f->slots[pl->result_var]};
-        for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct slot *rows[] = {&slots[PL_TG_NEW], &slots[PL_TG_OLD], &f->slots[pl->result_var],
+                               NULL};
+        for (size_t i = 0; rows[i]; i++) {
             slot_declare_row(f, rows[i], shape_of_table(f, table));
             rows[i]->keeps_shape = true;
         }

@@ -142,31 +142,54 @@ int routine_read(struct session *s, const struct cat_object *function,
     return rc;
 }
 
+/* With a reference; NULL: it is gone. The one column of a trigger's call is its OID (fire.c). */
+static const struct cat_object *function_called(struct session *s, const struct bytes_view *bytes)
+{
+    struct arena arena;
+    struct routine_call call;
+    const struct cat_object *obj = NULL;
+    arena_init(&arena, NULL);
+    if (routine_call_decode(bytes, &arena, &call))
+        obj = catalog_view_object(&s->view, trigger_builtin_name(call.oid) && call.n_columns
+                                                ? call.columns[0].type
+                                                : call.oid);
+    arena_done(&arena);
+    if (obj && obj->trigger)
+        return builtin_trigger_function(obj);
+    return obj && obj->function ? cat_object_ref(obj) : NULL;
+}
+
+/* *r: what the session has for the call, if anything; then what it has now. */
+static int read_anew(struct session *s, const struct cat_object *function,
+                     const struct bytes_view *call, struct routine **r, struct err *err)
+{
+    struct routine_session *all = s->routines;
+    if (*r)
+        routine_unref(hashmap_remove(&all->by_call, view_data(call), call->len));
+    if (all->by_call.count >= ROUTINES_MAX ||
+        (!all->innermost && all->account.used_bytes > all->account.limit_bytes / 4))
+        forget_all(all);
+    int rc = routine_read(s, function, call, function->function->source, r, err);
+    if (rc)
+        err->position = 0;
+    else
+        hashmap_put(&all->by_call, view_data(&(*r)->key), (*r)->key.len, *r);
+    return rc;
+}
+
 int routine_get(struct task *task, struct session *s, const struct bytes_view *call,
                 struct routine **out, struct err *err)
 {
     struct routine_session *all = routines_of(s);
     struct routine *r = hashmap_get(&all->by_call, view_data(call), call->len);
     if (!r || r->checked != s->view_stamp) {
-        struct buf_reader bytes = buf_reader_of(view_data(call), call->len);
-        uint32_t oid = (uint32_t)buf_take_varint(&bytes);
-        const struct cat_object *newest = catalog_view_object(&s->view, oid);
-        if (!newest || !newest->function)
-            return err_set(err, ERR_UNDEFINED_FUNCTION, "function with OID %u does not exist", oid);
-        if (r && r->object != newest) {
-            routine_unref(hashmap_remove(&all->by_call, view_data(call), call->len));
-            r = NULL;
-        }
-        if (!r) {
-            if (all->by_call.count >= ROUTINES_MAX ||
-                (!all->innermost && all->account.used_bytes > all->account.limit_bytes / 4))
-                forget_all(all);
-            if (routine_read(s, newest, call, newest->function->source, &r, err)) {
-                err->position = 0;
-                return err->code;
-            }
-            hashmap_put(&all->by_call, view_data(&r->key), r->key.len, r);
-        }
+        const struct cat_object *newest = function_called(s, call);
+        if (!newest)
+            return err_set(err, ERR_UNDEFINED_FUNCTION, "the function was dropped");
+        int rc = r && r->object == newest ? 0 : read_anew(s, newest, call, &r, err);
+        cat_object_unref(newest);
+        if (rc)
+            return rc;
         r->checked = s->view_stamp;
     }
     r->refs++;

@@ -313,4 +313,7 @@ int run_body(struct frame *f, struct err *err) MUST_CHECK;
 /* CALL and DO within a routine. */
 int run_call(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 
+/* builtin.c: the function, with a reference, of a trigger that calls one of PostgreSQL's own. */
+struct cat_object *builtin_trigger_function(const struct cat_object *trigger);
+
 #endif

@@ -1,0 +1,67 @@
+/* builtin.c: the trigger functions that PostgreSQL comes with, written in PL/pgSQL for the
+ * arguments of one trigger. */
+#include "planner/catalog/system_def.h"
+#include "server/sql/routine/routine_int.h"
+
+static void put_demand(struct buf *body, const char *name, const char *holds, const char *what)
+{
+    buf_printf(body,
+               "if not (%s) then raise trigger_protocol_violated using message = '%s: must %s'; "
+               "end if;\n",
+               holds, name, what);
+}
+
+static void put_field(struct buf *body, const char *before, const char *column)
+{
+    buf_printf(body, "%snew.", before);
+    system_def_name(body, column);
+}
+
+/* The arguments: the column to set, the configuration or its column, the columns of text. */
+static void put_search_vector(struct buf *body, const struct cat_trigger *t)
+{
+    put_field(body, "", t->args[0]);
+    buf_put_text(body, " := pg_catalog.to_tsvector(");
+    if (t->function == TRIGGER_TSVECTOR_COLUMN)
+        put_field(body, "", t->args[1]);
+    else
+        buf_put_text(body, "tg_argv[1]::pg_catalog.regconfig");
+    buf_put_text(body, ", pg_catalog.concat_ws(' '");
+    for (uint32_t i = 2; i < t->n_args; i++)
+        put_field(body, ", ", t->args[i]);
+    buf_put_text(body, "));\n");
+}
+
+struct cat_object *builtin_trigger_function(const struct cat_object *trigger)
+{
+    static const char *exact_floats[] = {"extra_float_digits=1"};
+    const struct cat_trigger *t = trigger->trigger;
+    const char *name = trigger_builtin_name(t->function);
+    bool suppresses = t->function == TRIGGER_SUPPRESS_REDUNDANT;
+    struct buf body = {0};
+    buf_put_text(&body, "begin\n");
+    if ((t->type & (TRIGGER_BEFORE | TRIGGER_ROW)) != (TRIGGER_BEFORE | TRIGGER_ROW))
+        put_demand(&body, name, "false", "be called before each row");
+    if (t->type & (suppresses ? TRIGGER_INSERT | TRIGGER_DELETE : TRIGGER_DELETE))
+        put_demand(&body, name, suppresses ? "tg_op = 'UPDATE'" : "tg_op <> 'DELETE'",
+                   suppresses ? "be called on update" : "be fired for INSERT or UPDATE");
+    if (suppresses)
+        buf_put_text(&body, "if new::text = old::text then return null; end if;\n");
+    else if (t->n_args < 3)
+        put_demand(&body, name, "false", "be given a column, a configuration and columns of text");
+    else
+        put_search_vector(&body, t);
+    buf_put_text(&body, "return new; end");
+    struct cat_object *obj = cat_object_create(CLASS_PROC, t->function, trigger->db_oid, name);
+    obj->namespace_oid = OID_PG_CATALOG;
+    obj->function = arena_new(obj->arena, struct cat_function);
+    *obj->function = (struct cat_function){.kind = 'f',
+                                           .volatility = 'v',
+                                           .language = LANGUAGE_PLPGSQL,
+                                           .result = TYPE_TRIGGER,
+                                           .source = arena_strdup(obj->arena, buf_text(&body)),
+                                           .n_settings = suppresses,
+                                           .settings = exact_floats};
+    buf_done(&body);
+    return obj;
+}
