@@ -27,6 +27,8 @@ static const char usage[] =
     "  cairnctl node replace N         the same for a dead one, as soon as a node can take them\n"
     "  cairnctl node recommission N    takes each of these back, until the node has left\n"
     "                                  A node is added by starting it: cairnd start --join\n"
+    "  cairnctl rebalance status       each node's share of copies and leaders, and what moves\n"
+    "  cairnctl rebalance plan         every move that would even them out, with its reason\n"
     "  cairnctl upgrade check          which versions run, and whether it can be finalised\n"
     "  cairnctl upgrade finalize       new features from now on, and no way back\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
@@ -719,6 +721,7 @@ static const struct ctl_order orders[] = {
     {"node", "drain", .has_node = true},      {"node", "decommission", .has_node = true},
     {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
     {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
+    {"rebalance", "status", .only_looks = true}, {"rebalance", "plan", .only_looks = true},
 };
 
 static int run_order(struct options *o, const char *const words[3])

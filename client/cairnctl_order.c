@@ -7,9 +7,10 @@
 
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_json.h"
+#include "client/cairnctl_rebalance.h"
 #include "client/cairnctl_sql.h"
 
-enum { ANSWER_MAX = 8000, ASK_AGAIN_MS = 250, MISSES_MAX = 8 };
+enum { ANSWER_MAX = 40000, ASK_AGAIN_MS = 250, MISSES_MAX = 8 };
 
 /* The function's, or why there is none. */
 struct answer {
@@ -138,6 +139,8 @@ static void print_text(const struct ctl_order *order, const char *answer, char l
         return;
     if (order->only_looks && json_member(answer, "level"))
         print_levels(answer);
+    if (json_member(answer, "data_groups"))
+        ctl_rebalance_print(answer);
     printf("%s%s\n", order->dry_run && json_true(answer, "changed") ? "dry run: " : "", text);
     fflush(stdout);
     memcpy(last, text, ANSWER_MAX);

@@ -53,6 +53,19 @@ static int order_node(struct task *task, struct host_answer *a, uint8_t verb, st
     return 0;
 }
 
+static int explain_balance(struct task *task, struct host_answer *a, bool plans, struct err *err)
+{
+    struct roster_outcome outcome;
+    struct buf json = {0};
+    buf_put_text(&json, "{");
+    if (steward_explain(task, a->host->session->node->steward, plans, &outcome, &json, err)) {
+        buf_done(&json);
+        return err->code;
+    }
+    answer_outcome(a, &outcome, &json);
+    return 0;
+}
+
 /* ---- upgrades ---- */
 
 static void answer_levels(struct host_answer *a, const struct roster_outcome *outcome)
@@ -136,6 +149,9 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
         return finalize(task, a, err);
     case HOST_UPGRADE_CHECK:
         return check_upgrade(task, a, err);
+    case HOST_REBALANCE_STATUS:
+    case HOST_REBALANCE_PLAN:
+        return explain_balance(task, a, func == HOST_REBALANCE_PLAN, err);
     case HOST_STATUS:
         core_call(task, status.node->runtime->cores[0], TASK_BACKGROUND, ask_status, &status);
         answer_buf(a, &status.json);
