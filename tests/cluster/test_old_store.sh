@@ -22,7 +22,7 @@ play "$other" "$stores/e4ac450-other.slt"
 tables="kinds app.orders keyless indexed_later widened_later retyped keyed_later taken_back twice_unique twice_include"
 read_all() {
     for t in $tables; do
-        sql "$URLS" -c "SELECT * FROM $t ORDER BY 1"
+        sql "$URLS" -c "SELECT * FROM $t ORDER BY 1" | sort
     done
 }
 read_all >"$DIR/before"
@@ -58,4 +58,14 @@ NODES=1 start_cluster "$1"
 check 'rows of format 2' '201|20301' "$(sql "$URLS" -c "INSERT INTO moved VALUES (201, 'new')" -c 'SELECT count(*), sum(id) FROM moved')"
 check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 150'")"
 check 'its roster' 'node 1 has left the cluster' "$(sql "$URLS" -c "SELECT cairn_node_replace(1) ->> 'text'")"
+stop_cluster
+
+# Format 3, level 7: a group was added, and a table has moved into it.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/level7.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'rows of level 7' '201|20301' "$(sql "$URLS" -c "INSERT INTO moved VALUES (201, 'new')" -c 'SELECT count(*), sum(id) FROM moved')"
+check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 150'")"
+check 'its groups' '2 3 4 5' "$(status tablet ls moved --plain | cut -f 4 | sort -u | paste -sd ' ')"
 end_rounds

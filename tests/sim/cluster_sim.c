@@ -15,7 +15,7 @@
 #include "tests/sim/cluster_work.h"
 #include "tests/sim/env_sim.h"
 
-enum { SLOW_DISK_FACTOR = 200 };
+enum { SLOW_DISK_FACTOR = 200, STALL_MS = 4000, GAP_MS_MAX = 1500 };
 
 struct world;
 
@@ -387,6 +387,23 @@ static bool leads_again(struct sim *sim, void *arg)
     return !is_relieved(sim, arg);
 }
 
+/* The disk of who leads the first data group stands still: commits go on elsewhere. */
+static void stall_leader(struct world *w)
+{
+    uint32_t gap_ms = 0, committed = w->result->committed, i = 0;
+    while (i + 1 < w->n && !store_find(w->machines[i].node->store, PLACE_DATA_GROUP_FIRST)->leads)
+        i++;
+    say(w, "the disk of node %u stalls", i + 1);
+    sim_disk_stall(w->sim, i, STALL_MS * SIM_MS);
+    for (uint32_t ms = 0; ms < STALL_MS && gap_ms <= GAP_MS_MAX; ms += 10) {
+        sim_run_for(w->sim, 10 * SIM_MS);
+        gap_ms = committed == w->result->committed ? gap_ms + 10 : 0;
+        committed = w->result->committed;
+    }
+    if (gap_ms > GAP_MS_MAX)
+        cluster_work_fail(w->work, "no commit for %u ms beside a disk that stands still", gap_ms);
+}
+
 /* Where nothing else breaks, it must lose what it leads, and get its share back. */
 static void slow_down(struct world *w)
 {
@@ -401,6 +418,7 @@ static void slow_down(struct world *w)
     calm_disk_event(w->sim, m);
     if (!sim_run_until(w->sim, leads_again, m, 60 * SIM_SECOND))
         cluster_work_fail(w->work, "node %u leads nothing though its disk is well", m->i + 1);
+    stall_leader(w);
 }
 
 static void run_load(struct world *w, uint32_t ms)

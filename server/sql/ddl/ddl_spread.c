@@ -15,6 +15,7 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "storage/kv_level.h"
 #include "storage/kv_spread.h"
+#include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 
 enum {
@@ -62,7 +63,7 @@ static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
     for (uint32_t shard = 1; shard < schema->n_shards && shard < n_groups; shard++)
         if (schema->groups[shard] == schema->groups[0])
             return true;
-    return schema->n_shards > 1 && schema->n_shards < n_groups;
+    return schema->n_shards < n_groups;
 }
 
 uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r)
@@ -75,7 +76,10 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r)
                    ? ordered
                    : 0;
     kv_size_est(node->kv, r->schema, &rows, &bytes);
-    bool is_narrow = leaves_groups_out(r->schema, n_groups) && ddl_is_worth_moving(node, bytes);
+    /* Beyond three nodes one tablet leaves some of them without any of its bytes. */
+    bool is_narrow =
+        ddl_is_worth_moving(node, bytes) &&
+        (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
     if (!limit || (bytes <= now * limit && !is_narrow))
         return 0;
     uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
@@ -164,6 +168,16 @@ static int give_way(const struct spreading *p, struct err *err)
     return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is needed by others", p->table->name);
 }
 
+/* The lead of its groups would not move before this transaction has ended. */
+static int mind_leaders(const struct store *store, struct err *err)
+{
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (store_node_drains(store, node) && store_node_alive(store, node))
+            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                           "node %u gives away what it leads", node);
+    return 0;
+}
+
 /* Whoever waits for a strong lock has all statements on the table queue up behind him: work that
  * nobody has ordered ends then. And it leaves half of the time to others. */
 static int pace_own_work(struct task *task, void *arg, struct err *err)
@@ -177,6 +191,8 @@ static int pace_own_work(struct task *task, void *arg, struct err *err)
         return 0;
     if (object_marks_meet(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now, &met))
         return give_way(p, err);
+    if (mind_leaders(p->d->s->node->store, err))
+        return err->code;
     if (!p->rested_at)
         return 0;
     uint64_t worked_ns = now - p->rested_at;
