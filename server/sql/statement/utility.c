@@ -592,10 +592,10 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
         return discard(task, u, ast_to(discard_stmt, u->node), err);
     case AST_do_stmt:
     case AST_call_stmt:
+        if (u->top_level && backup_call_is(u->node))
+            return backup_call_run(task, u, err);
         return routine_command(task, u, err);
     default:
-        if (backup_call_is(u->node))
-            return backup_call_run(task, u, err);
         return ddl_handles(u->node) ? run_ddl(task, u, err) : maintain(task, u, err);
     }
     if (tag)
