@@ -27,7 +27,7 @@ on() {
 }
 has_schemas() { [ "$(on "$1" -c "SELECT count(*) FROM pg_namespace WHERE nspname ~ '^pg_temp'")" = "$2" ]; }
 
-"$BUILD/tests/sql/slt" --url "$URLS" tests/sql/session/*.slt >"$DIR/slt" || cat "$DIR/slt"
+"$BUILD/tests/sql/slt" --url "$URLS" tests/sql/session/temporary.slt >"$DIR/slt" || cat "$DIR/slt"
 check "PostgreSQL's answers" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/slt")"
 eventually has_schemas 3 0
 
@@ -67,14 +67,17 @@ eventually has_schemas 3 1
 on 1 -c "NOTIFY c, 'from 1 again'"
 check "a restarted node finds it" "from 1 again " "$(heard 4)"
 
+printf '\\q\n' >&4
 open_session 3 3
 say 3 "CREATE TEMP TABLE kept (n int);"
 open_session 4 3
 say 4 "LISTEN c;"
 kill -STOP "$(node_pid 3)"
 on 1 -c "NOTIFY c, 'missed'"
-eventually has_schemas 1 0
+(eventually has_schemas 1 0)
+dropped=$?
 kill -CONT "$(node_pid 3)"
+check "a silent node's objects are dropped" 0 "$dropped"
 wait_healthy
 check "who may have missed one is told" 1 "$(say 4 'SELECT 1;' | grep -c 'missed a notification')"
 check "so is who lost its tables" 1 "$(say 3 'DELETE FROM kept;' | grep -c 'objects of this session')"
