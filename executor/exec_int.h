@@ -15,6 +15,7 @@
 #include "base/task.h"
 #include "executor/exec.h"
 #include "planner/plan/plan_op.h"
+#include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
 
 struct op;

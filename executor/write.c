@@ -150,18 +150,28 @@ static int report_null(struct target *t, struct batch *rows, uint32_t row, uint3
     return err->code;
 }
 
-static int report_check(struct target *t, struct batch *rows, uint32_t row, const char *name,
-                        struct err *err)
+static int report_check(struct target *t, struct batch *rows, uint32_t row,
+                        const struct plan_check *check, struct err *err)
 {
+    const char *table = plan_str(&t->x->plan->plan, t->plan->table_name),
+               *name = plan_str(&t->x->plan->plan, check->name);
     struct buf text;
     buf_init(&text);
     t->failed_row = row;
     target_row_text(t, rows, row, &text);
-    err_set(err, ERR_CHECK_VIOLATION,
-            "new row for relation \"%s\" violates check constraint \"%s\"",
-            plan_str(&t->x->plan->plan, t->plan->table_name), name);
+    if (check->kind == PLAN_CHECK_VIEW)
+        err_set(err, ERR_WITH_CHECK_OPTION_VIOLATION,
+                "new row violates check option for view \"%s\"", name);
+    else if (check->kind == PLAN_CHECK_PARTITION)
+        err_set(err, ERR_CHECK_VIOLATION,
+                "new row for relation \"%s\" violates partition constraint", table);
+    else
+        err_set(err, ERR_CHECK_VIOLATION,
+                "new row for relation \"%s\" violates check constraint \"%s\"", table, name);
     err_detail(err, "Failing row contains %s.", buf_text(&text));
     buf_done(&text);
+    if (check->kind == PLAN_CHECK_VIEW)
+        return err->code;
     target_name(t, err);
     snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
     return err->code;
@@ -249,7 +259,7 @@ int target_complete(struct target *t, struct batch *rows, struct err *err)
         for (uint32_t r = 0; r < bad_row; r++) {
             struct datum d = vec_datum(&v, r);
             if (!d.null && !d.u.b)
-                return report_check(t, rows, r, plan_str(bytes, check->name), err);
+                return report_check(t, rows, r, check, err);
         }
     }
     return bad_row < n ? report_null(t, rows, bad_row, bad_column, err) : 0;

@@ -129,6 +129,7 @@ int target_fetch(struct target *t, uint32_t index, const struct bytes_view *inde
 /* Foreign keys: old and new rows gathered over the statement. */
 struct foreign_keys {
     struct target *t;
+    bool waits; /* for writers_finish */
     struct batch_list added, removed;
     const struct batch_list *moved; /* what became of the removed ones, pairwise; NULL: deleted */
 };

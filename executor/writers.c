@@ -71,6 +71,9 @@ int writers_settle(struct foreign_keys *f, bool shares, struct err *err)
 {
     if (!shares)
         return check_keys(f, err);
+    if (f->waits)
+        return 0;
+    f->waits = true;
     struct writers *all = writers_of(f->t->x);
     struct unsettled *u = op_alloc(f->t->x, sizeof *u);
     u->keys = f;

@@ -479,7 +479,18 @@ static void close_insert(struct op *op)
     triggers_close(&ins->target);
 }
 
-static const struct op_vtable insert_vtable = {next_insert, NULL, close_insert};
+/* For a partition's next rows, of the same statement. */
+static void rewind_insert(struct op *op)
+{
+    struct insert_op *ins = (struct insert_op *)op;
+    batch_list_clear(&ins->out);
+    if (!ins->plan->role.shares)
+        batch_list_clear(&ins->moved);
+    ins->at = 0;
+    ins->done = false;
+}
+
+static const struct op_vtable insert_vtable = {next_insert, rewind_insert, close_insert};
 
 /* Rows that point at an updated one need not wait while its keys stay. */
 static bool sets_column(const struct insert_op *ins, uint32_t column)

@@ -7,6 +7,7 @@ struct lock_op {
     struct op op;
     uint32_t n_rels;
     struct relock *rels;
+    const struct plan_lock_rel **plans; /* of them */
     struct program recheck;
     struct program choice;   /* MERGE */
     struct row_table merged; /* its target's rows that have an action */
@@ -22,12 +23,29 @@ static void select_rows(struct batch *rows, const bool *picked)
             sel[rows->n_sel++] = (uint16_t)i;
 }
 
+static int lock_partition(struct lock_op *l, uint32_t r, struct batch *rows, bool *live,
+                          bool *changed, struct err *err)
+{
+    const struct vec *oids = &rows->cols[l->plans[r]->oid];
+    bool own[BATCH_ROWS], kept[BATCH_ROWS];
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        own[i] = kept[i] = live[i] && !vec_is_null(oids, i) &&
+                           ((const int64_t *)oids->data)[i] == l->plans[r]->partition;
+    if (!memchr(own, true, rows->n_rows))
+        return 0;
+    int rc = relock_rows(&l->rels[r], rows, kept, changed, err);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        live[i] &= !own[i] || kept[i];
+    return rc;
+}
+
 static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
                     struct err *err)
 {
     int rc = 0;
     for (uint32_t r = 0; rc == 0 && r < l->n_rels; r++)
-        rc = relock_rows(&l->rels[r], rows, live, changed, err);
+        rc = l->plans[r]->partition ? lock_partition(l, r, rows, live, changed, err)
+                                    : relock_rows(&l->rels[r], rows, live, changed, err);
     return rc ? rc : relock_recheck(l->op.x, &l->recheck, rows, live, changed, err);
 }
 
@@ -68,9 +86,9 @@ static void unmatch(const struct relock *target, struct batch *rows, uint32_t ro
 static int refuse_repeats(struct lock_op *l, const struct batch *rows, const bool *live,
                           struct err *err)
 {
-    const struct vec *keys = &rows->cols[l->rels[0].key];
+    const struct vec keys[2] = {rows->cols[l->rels[0].key], rows->cols[l->plans[0]->oid]};
     uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
-    keys_hash(keys, 1, rows->n_rows, hashes);
+    keys_hash(keys, l->merged.n_keys, rows->n_rows, hashes);
     for (uint32_t i = 0; i < rows->n_rows; i++) {
         bool added = true;
         if (live[i] && !vec_is_null(keys, i))
@@ -157,8 +175,9 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     l->op.pure = false;
     l->n_rels = plan->rels.n;
     l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
+    l->plans = op_alloc(x, sizeof *l->plans * (l->n_rels + 1));
     for (uint32_t i = 0; i < l->n_rels; i++) {
-        const struct plan_lock_rel *r =
+        const struct plan_lock_rel *r = l->plans[i] =
             plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);
         uint32_t *types = op_alloc(x, sizeof *types * (r->columns.n + 1));
         for (uint32_t c = 0; c < r->columns.n; c++)
@@ -177,7 +196,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
             .n_columns = r->columns.n,
             .types = types};
     }
-    row_table_init(&l->merged, 1, &x->arena);
+    row_table_init(&l->merged, l->n_rels && l->plans[0]->partition ? 2 : 1, &x->arena);
     rc = program_open(x, plan->choice, &l->choice, err);
     return rc ? rc : program_open(x, plan->recheck, &l->recheck, err);
 }

@@ -335,7 +335,16 @@ static void close_modify(struct op *op)
     arena_done(&m->arena);
 }
 
-static const struct op_vtable modify_vtable = {next_modify, NULL, close_modify};
+/* For a partition's next rows, of the same statement. */
+static void rewind_modify(struct op *op)
+{
+    struct modify_op *m = (struct modify_op *)op;
+    batch_list_clear(&m->out);
+    m->at = 0;
+    m->done = m->filled = false;
+}
+
+static const struct op_vtable modify_vtable = {next_modify, rewind_modify, close_modify};
 
 int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **out, struct err *err)
 {

@@ -8,6 +8,7 @@
 #include "planner/bind/bind_index.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/write_view.h"
 
 enum { FUNC_NEXTVAL = 1574 };
 
@@ -75,11 +76,8 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
                 obj->name);
         return bind_error(b, &rv->node, err);
     }
-    if (obj->relation->kind == 'v') {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot %s view \"%s\"", verb, obj->name);
-        err_hint(err, "Updatable views are not supported; change the table the view reads.");
-        return bind_error(b, &rv->node, err);
-    }
+    if (obj->relation->kind == 'v')
+        return write_view_open(b, rv, verb, out, err);
     if (obj->relation->kind == 'S') {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);
@@ -91,12 +89,13 @@ static const struct cat_column *find_target_column(struct binder *b, const struc
                                                    const char *name, const struct ast_node *at,
                                                    struct err *err)
 {
-    const struct cat_column *c = cat_column_named(rel->object->relation, name);
-    if (!c) {
+    const struct cat_column *c = rel->through ? write_view_column(rel->through, name, err)
+                                              : cat_column_named(rel->object->relation, name);
+    if (!c && !rel->through)
         err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist", name,
                 rel->object->name);
+    if (!c)
         bind_error(b, at, err);
-    }
     return c;
 }
 
@@ -142,6 +141,10 @@ static int bind_insert_columns(struct binder *b, const struct rel *rel,
 {
     const struct cat_relation *r = rel->object->relation;
     uint32_t width = row_width(r);
+    if (rel->through && !columns) {
+        *out = write_view_row(b, rel->through, n);
+        return 0;
+    }
     *n = columns ? ast_count(columns) : width;
     *out = arena_array(b->arena, const struct cat_column *, *n + 1);
     for (uint32_t i = 0; i < *n; i++) {
@@ -366,7 +369,7 @@ static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
 {
     struct on_conflict *out = q->conflict = arena_new(b->arena, struct on_conflict);
     out->action = c->action == AST_CONFLICT_NOTHING ? PLAN_CONFLICT_NOTHING : PLAN_CONFLICT_UPDATE;
-    int rc = bind_arbiters(b, s, target, c, out, err);
+    int rc = bind_arbiters(b, s, target, write_view_conflict(b, target, c), out, err);
     if (rc || c->action == AST_CONFLICT_NOTHING)
         return rc;
     if (out->n_arbiters == 0) {
@@ -381,7 +384,9 @@ static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
     excluded->n_columns = excluded->n_visible = target->n_visible;
     out->excluded_rel = excluded->number;
     struct scope inner = {.parent = s->parent, .query = q, .ctes = s->ctes};
-    rc = scope_add_rel(b, &inner, target, true, err);
+    rc = scope_add_rel(b, &inner, write_view_named(target), true, err);
+    if (rc == 0)
+        rc = write_view_excluded(b, target, &excluded, err);
     if (rc == 0)
         rc = scope_add_rel(b, &inner, excluded, true, err);
     if (rc == 0)
@@ -409,6 +414,8 @@ int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_
         rc = bind_insert_query(b, s, stmt, n_columns, &source, err);
     if (rc == 0 && source && (source->kind != REL_VALUES || source->n_rows > 1))
         q->from = bind_leaf(b, source);
+    if (rc == 0 && source && target->through && !stmt->columns)
+        rc = write_view_check_row(target->through, source->n_columns, err);
     q->has_srf = s->has_srf;
     return rc ? rc : make_insert_row(b, q, target, source, columns, stmt, err);
 }
@@ -428,7 +435,7 @@ static int bind_insert(struct binder *b, struct scope *parent, const struct ast_
     q->target_rel = target->number;
     struct scope named = {.query = q};
     s.level = &named;
-    rc = scope_add_rel(b, &named, target, true, err);
+    rc = scope_add_rel(b, &named, write_view_named(target), true, err);
     if (rc == 0)
         rc = bind_insert_rows(b, &s, stmt, target, q, err);
     if (rc == 0 && stmt->on_conflict)
@@ -436,13 +443,13 @@ static int bind_insert(struct binder *b, struct scope *parent, const struct ast_
     if (rc)
         return rc;
     struct scope returning = {.parent = parent, .query = q, .ctes = s.ctes};
-    rc = scope_add_rel(b, &returning, target, true, err);
+    rc = scope_add_rel(b, &returning, write_view_named(target), true, err);
     *out = q;
     b->inserted = target;
     if (rc == 0)
         rc = bind_returning(b, &returning, q, stmt->returning, err);
     b->inserted = NULL;
-    return rc;
+    return rc ? rc : write_view_finish(b, q, err);
 }
 
 /* ---- UPDATE, DELETE ---- */
@@ -570,7 +577,7 @@ static int join_sources(struct binder *b, struct scope *s, struct query *q, stru
                         const struct ast_list *sources, struct err *err)
 {
     struct join_node *others;
-    int rc = scope_add_rel(b, s, target, true, err);
+    int rc = scope_add_rel(b, s, write_view_named(target), true, err);
     if (rc == 0)
         rc = bind_from(b, s, sources, &others, err);
     if (rc)
@@ -606,7 +613,9 @@ static int bind_update(struct binder *b, struct scope *parent, const struct ast_
     if (rc == 0)
         rc = bind_returning(b, &s, q, stmt->returning, err);
     *out = q;
-    return rc ? rc : bind_set_list(b, &s, stmt->targets, target, &q->set_exprs, err);
+    if (rc == 0)
+        rc = bind_set_list(b, &s, stmt->targets, target, &q->set_exprs, err);
+    return rc ? rc : write_view_finish(b, q, err);
 }
 
 static int bind_delete(struct binder *b, struct scope *parent, const struct ast_delete_stmt *stmt,
@@ -626,7 +635,9 @@ static int bind_delete(struct binder *b, struct scope *parent, const struct ast_
     if (rc == 0)
         rc = bind_locked_where(b, &s, q, stmt->where, err);
     *out = q;
-    return rc ? rc : bind_returning(b, &s, q, stmt->returning, err);
+    if (rc == 0)
+        rc = bind_returning(b, &s, q, stmt->returning, err);
+    return rc ? rc : write_view_finish(b, q, err);
 }
 
 int bind_statement(struct binder *b, struct scope *parent, const struct ast_node *stmt,

@@ -40,11 +40,12 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
     return catalog_view_relation(b->view, rv->schema, rv->name);
 }
 
-/* Columns: the live ones in order (a full row), then the hidden row id, then the key bytes. */
-static void fill_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj)
+void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)
 {
     const struct cat_relation *r = obj->relation;
-    rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 2);
+    rel->partitioned = r->partition_key.n && !only;
+    rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 3);
+    rel->n_columns = 0;
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
         if (c->dropped)
@@ -56,9 +57,12 @@ static void fill_table_columns(struct binder *b, struct rel *rel, const struct c
                                                              .attnum = c->attnum};
     }
     rel->n_visible = rel->n_columns;
-    if (r->hidden_rowid)
+    if (r->hidden_rowid || rel->partitioned)
         rel->columns[rel->n_columns++] = (struct rel_column){
             .name = "", .type = TYPE_INT8, .typmod = -1, .attnum = CATALOG_ROWID};
+    if (rel->partitioned)
+        rel->columns[rel->n_columns++] = (struct rel_column){
+            .name = "tableoid", .type = TYPE_OID, .typmod = -1, .attnum = REL_TABLEOID};
     if (!r->system)
         rel->columns[rel->n_columns++] =
             (struct rel_column){.name = "", .type = TYPE_BYTEA, .typmod = -1, .attnum = REL_KEY};
@@ -69,7 +73,7 @@ struct rel *bind_object_rel(struct binder *b, const struct cat_object *obj)
 {
     bind_depend(b, obj->oid);
     struct rel *rel = bind_new_rel(b, REL_TABLE, obj->name);
-    fill_table_columns(b, rel, obj);
+    bind_table_columns(b, rel, obj, false);
     return rel;
 }
 
@@ -151,6 +155,8 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
         return bind_error(b, &rv->node, err);
     }
     *out = bind_object_rel(b, obj);
+    if (rv->only && (*out)->partitioned)
+        bind_table_columns(b, *out, obj, true);
     if (rv->alias)
         (*out)->alias = rv->alias->name;
     return 0;

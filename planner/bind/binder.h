@@ -341,6 +341,9 @@ int bind_from_item(struct binder *b, struct scope *s, const struct ast_node *ite
  * other functions. */
 int json_record_query(struct binder *b, const struct ast_range_function *f, struct buf *sql,
                       struct ast_node **arg, struct err *err);
+/* The live columns in order (a full row), the hidden row id, with partitions (unless `only`) the
+ * OID of a row's partition, then the key bytes. */
+void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only);
 /* A relation for an object already found. */
 struct rel *bind_object_rel(struct binder *b, const struct cat_object *obj);
 struct join_node *bind_leaf(struct binder *b, struct rel *rel);

@@ -63,6 +63,11 @@ struct rel {
     struct expr **rows;
     uint8_t lock; /* enum kv_lock_mode asked by FOR UPDATE ..., or of the DML target */
     uint8_t wait;
+    struct write_view *through; /* a DML target that was named by a view (write_view.h) */
+    /* TABLE with its partitions (opt/partitioned.h); those that its scan reads, once planned. */
+    bool partitioned;
+    struct partition_node *read;
+    bool routed; /* a partition that is written for a statement about its parent */
 };
 
 /* Join tree: a leaf is one relation. */

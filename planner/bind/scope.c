@@ -137,8 +137,11 @@ static int report_lateral(struct binder *b, const char *table, const struct ast_
 }
 
 /* tableoid reads as the table's OID. */
-static struct expr *tableoid_of(struct binder *b, const struct rel *rel)
+static struct expr *tableoid_of(struct binder *b, struct rel *rel)
 {
+    for (uint32_t i = 0; rel->partitioned && i < rel->n_columns; i++)
+        if (rel->columns[i].attnum == REL_TABLEOID)
+            return rel_column_expr(b, rel, i);
     struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = rel->object->oid};
     return expr_const(b->arena, TYPE_OID, -1, &oid);
 }

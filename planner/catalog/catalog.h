@@ -147,6 +147,11 @@ struct cat_sequence {
 
 struct stat_table;
 
+struct cat_texts {
+    uint32_t n;
+    const char **items;
+};
+
 struct cat_relation {
     char kind; /* pg_class.relkind: 'r' 'v' 'S'; system tables 'r' with system = true */
     bool system;
@@ -166,6 +171,7 @@ struct cat_relation {
     struct cat_sequence *sequence;
     uint32_t n_options;
     const char **options;
+    struct cat_texts partition_key, partition_bound; /* partition.h; n == 0: none */
     uint32_t n_depends;
     uint32_t *depends; /* a view's relations */
     uint32_t n_referenced_by;

@@ -281,6 +281,10 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->sequence = sequence_out(arena, r->sequence);
     out->n_options = r->n_options;
     out->options = (char **)r->options;
+    out->n_partition_key = r->partition_key.n;
+    out->partition_key = (char **)r->partition_key.items;
+    out->n_partition_bound = r->partition_bound.n;
+    out->partition_bound = (char **)r->partition_bound.items;
     out->n_depends = r->n_depends;
     out->depends = r->depends;
     out->n_referenced_by = r->n_referenced_by;
@@ -316,6 +320,14 @@ static void sequence_in(struct arena *arena, const pb_sequence *s, struct cat_re
     };
 }
 
+static struct cat_texts texts_in(struct arena *arena, char *const *items, size_t n)
+{
+    struct cat_texts texts = {(uint32_t)n, n ? arena_array(arena, const char *, n) : NULL};
+    for (size_t i = 0; i < n; i++)
+        texts.items[i] = arena_strdup(arena, items[i]);
+    return texts;
+}
+
 static int relation_in(struct arena *arena, const pb_relation *r, struct cat_relation **out,
                        struct err *err)
 {
@@ -344,6 +356,8 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->options = arena_array(arena, const char *, r->n_options);
     for (size_t i = 0; i < r->n_options; i++)
         rel->options[i] = arena_strdup(arena, r->options[i]);
+    rel->partition_key = texts_in(arena, r->partition_key, r->n_partition_key);
+    rel->partition_bound = texts_in(arena, r->partition_bound, r->n_partition_bound);
     rel->n_depends = (uint32_t)r->n_depends;
     rel->depends = arena_memdup(arena, r->depends, r->n_depends * sizeof *r->depends);
     rel->n_referenced_by = (uint32_t)r->n_referenced_by;

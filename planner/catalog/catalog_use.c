@@ -49,6 +49,8 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
     for (uint32_t i = 0; i < r->n_depends; i++)
         visit_oid(w, CAT_WHOLE, 0, r->depends[i]);
     visit_text(w, CAT_WHOLE, 0, r->view_query);
+    for (uint32_t i = 0; i < r->partition_key.n; i++)
+        visit_text(w, CAT_WHOLE, 0, r->partition_key.items[i]);
     for (uint32_t i = 0; i < r->n_columns; i++)
         if (!r->columns[i].dropped)
             visit_column(w, r, &r->columns[i]);

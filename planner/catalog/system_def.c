@@ -199,7 +199,7 @@ int system_def_index(const struct catalog_view *view, const struct cat_object *t
     buf_printf(out, "CREATE %sINDEX ",
                index_is_unique(table->relation, index) ? "UNIQUE " : "");
     system_def_name(out, index->name);
-    buf_put_text(out, " ON ");
+    buf_put_text(out, table->relation->partition_key.n ? " ON ONLY " : " ON ");
     system_def_relation(view, table, qualify, out);
     buf_put_text(out, " ");
     return put_index_body(view, table, index, false, out, err);

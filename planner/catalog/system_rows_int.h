@@ -27,6 +27,10 @@ struct system_rows {
 
 typedef void system_rows_maker(struct system_rows *rows);
 
+/* system_rows_partition.c */
+void make_pg_inherits(struct system_rows *rows);
+void make_pg_partitioned_table(struct system_rows *rows);
+
 /* system_rows_relation.c */
 system_rows_maker make_pg_class, make_pg_attribute, make_pg_index, make_pg_constraint,
     make_pg_attrdef, make_pg_sequence, make_pg_depend, make_pg_description, make_pg_shdescription,

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/partition.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
@@ -77,14 +78,18 @@ static void add_class_index(struct system_rows *rows, const struct cat_object *t
     system_row_int(rows, "relfilenode", x->oid);
     add_size(rows, x->schema, false);
     system_row_char(rows, "relpersistence", persistence_of(rows, table));
-    system_row_char(rows, "relkind", 'i');
+    system_row_char(rows, "relkind", is_partitioned(table) ? 'I' : 'i');
     system_row_int(rows, "relnatts", x->n_keys + x->n_include);
     system_row_bool(rows, "relispopulated", true);
     system_row_char(rows, "relreplident", 'n');
+    const struct cat_object *parent = partition_parent(rows->view, table);
+    system_row_bool(rows, "relispartition", parent && partition_match_index(table, x, parent));
 }
 
 static char kind_of(const struct cat_object *obj)
 {
+    if (is_partitioned(obj))
+        return 'p';
     return obj->relation->system && obj->oid >= VIEW_OID_FIRST ? 'v' : obj->relation->kind;
 }
 
@@ -110,6 +115,19 @@ static bool has_foreign_keys(const struct cat_relation *r)
     return r->n_referenced_by > 0;
 }
 
+static void add_partitioning(struct system_rows *rows, const struct cat_object *obj)
+{
+    uint64_t at = 0;
+    struct buf bound = {0};
+    system_row_bool(rows, "relhassubclass", partition_next(rows->view, obj, &at) != NULL);
+    if (!is_partition(obj))
+        return;
+    partition_put_bound(&obj->relation->partition_bound, &bound);
+    system_row_bool(rows, "relispartition", true);
+    system_row_text(rows, "relpartbound", buf_text(&bound));
+    buf_done(&bound);
+}
+
 static void add_class(struct system_rows *rows, const struct cat_object *obj)
 {
     const struct cat_relation *r = obj->relation;
@@ -121,7 +139,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "reltype", cat_object_type(obj));
     system_row_int(rows, "relowner", obj->owner);
     system_row_int(rows, "relam", kind == 'r' ? AM_HEAP : 0);
-    system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' ? 0 : obj->oid);
+    system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
     add_size(rows, r->schema, kind == 'r' && r->system);
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
     system_row_bool(rows, "relisshared", is_shared(obj->oid));
@@ -135,7 +153,8 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
                     has_foreign_keys(r) ||
                         cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", true);
-    system_row_char(rows, "relreplident", kind == 'r' && !r->system ? 'd' : 'n');
+    system_row_char(rows, "relreplident", r->kind == 'r' && !r->system ? 'd' : 'n');
+    add_partitioning(rows, obj);
     if (r->n_options)
         system_row_texts(rows, "reloptions", r->options, r->n_options);
     for (uint32_t i = 0; i < r->n_indexes; i++)
@@ -181,7 +200,8 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
         system_row_text(rows, "attidentity", zero);
     system_row_text(rows, "attgenerated", c->generated_expr ? "s" : "");
     system_row_bool(rows, "attisdropped", c->dropped);
-    system_row_bool(rows, "attislocal", true);
+    system_row_bool(rows, "attislocal", !is_partition(obj));
+    system_row_int(rows, "attinhcount", is_partition(obj));
     system_row_int(rows, "attcollation", c->collation);
 }
 
@@ -283,7 +303,7 @@ static void add_indexes(struct system_rows *rows, const struct cat_object *obj)
         system_row_bool(rows, "indisprimary", x->primary || (c && c->kind == 'p'));
         system_row_bool(rows, "indisexclusion", c && c->kind == 'x');
         system_row_bool(rows, "indimmediate", !c || !c->deferrable);
-        system_row_bool(rows, "indisvalid", x->valid);
+        system_row_bool(rows, "indisvalid", partition_index_is_whole(rows->view, obj, x));
         system_row_bool(rows, "indisready", true);
         system_row_bool(rows, "indislive", true);
         add_index_vectors(rows, obj, x);
@@ -351,7 +371,11 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     system_row_char(rows, "confupdtype", foreign ? (c->on_update ? c->on_update : 'a') : ' ');
     system_row_char(rows, "confdeltype", foreign ? (c->on_delete ? c->on_delete : 'a') : ' ');
     system_row_char(rows, "confmatchtype", foreign ? (c->match ? c->match : 's') : ' ');
-    system_row_bool(rows, "conislocal", true);
+    const struct cat_object *parent = partition_parent(rows->view, obj);
+    const struct cat_constraint *above = parent ? partition_match_constraint(obj, c, parent) : NULL;
+    system_row_int(rows, "conparentid", above && c->kind != 'c' ? above->oid : 0);
+    system_row_bool(rows, "conislocal", !above);
+    system_row_int(rows, "coninhcount", above != NULL);
     system_row_bool(rows, "connoinherit", c->kind != 'c');
     add_attnums(rows, "conkey", c->columns, c->n_columns);
     add_attnums(rows, "confkey", c->ref_columns, c->n_ref_columns);

@@ -1,6 +1,7 @@
 /* system_rows_routine.c: the rows of pg_proc that users have made, and pg_trigger. */
 #include <string.h>
 
+#include "planner/catalog/partition.h"
 #include "planner/catalog/routine_def.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/type/array.h"
@@ -96,6 +97,10 @@ static void add_trigger(struct system_rows *rows, const struct cat_object *obj)
     system_row_begin(rows);
     system_row_int(rows, "oid", obj->oid);
     system_row_int(rows, "tgrelid", obj->parent_oid);
+    const struct cat_object *table = catalog_view_object(rows->view, obj->parent_oid),
+                            *above = partition_parent(rows->view, table);
+    above = above ? catalog_view_named(rows->view, CLASS_TRIGGER, above->oid, obj->name) : NULL;
+    system_row_int(rows, "tgparentid", above ? above->oid : 0);
     system_row_text(rows, "tgname", obj->name);
     system_row_int(rows, "tgfoid", t->function);
     system_row_int(rows, "tgtype", t->type);

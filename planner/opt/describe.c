@@ -443,6 +443,13 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_FUNCTION_SCAN:
         buf_printf(title, "Function Scan on %s", function_name(p, n->rel));
         break;
+    case PLAN_OP_ROUTE:
+        buf_printf(title, "%s on %s",
+                   n->query->command == PLAN_INSERT   ? "Insert"
+                   : n->query->command == PLAN_UPDATE ? "Update"
+                                                      : "Delete",
+                   n->rel->object->name);
+        return;
     case PLAN_OP_INSERT:
         buf_printf(title, "Insert on %s", n->rel->object->name);
         return;

@@ -1,7 +1,7 @@
 /* dml.c: INSERT, UPDATE, DELETE, MERGE: the operator that writes, over the query that says what. */
 #include <string.h>
 
-#include "planner/opt/opt.h"
+#include "planner/opt/partitioned.h"
 
 struct carried {
     struct planner *p;
@@ -136,6 +136,28 @@ static struct pnode *make_modify(struct planner *p, struct query *q, struct pnod
     return finish(p, q, m);
 }
 
+static struct pnode *make_writer(struct planner *p, struct query *q, struct pnode *source)
+{
+    return q->command == PLAN_INSERT ? make_insert(p, q, source) : make_modify(p, q, source);
+}
+
+static int plan_writer(struct planner *p, struct query *q, struct pnode *source, struct pnode **out,
+                       struct err *err)
+{
+    struct expr **terms = NULL;
+    uint32_t n_terms = 0;
+    if (!p->b->rels[q->target_rel]->partitioned) {
+        *out = make_writer(p, q, source);
+        return 0;
+    }
+    if (q->command != PLAN_INSERT)
+        recheck_terms(p, q, &terms, &n_terms);
+    int rc = plan_partitioned_write(p, q, source, terms, n_terms, make_writer, out, err);
+    if (rc == 0)
+        *out = finish(p, q, *out);
+    return rc;
+}
+
 /* ---- MERGE ---- */
 
 /* The pairs of source and target that have an action, locked, with their choice. */
@@ -159,8 +181,9 @@ static struct pnode *make_choices(struct planner *p, struct query *q, struct pno
 }
 
 /* The writer of one kind of action, over the choices that `pick` lets through. */
-static struct pnode *make_action(struct planner *p, const struct query *q, uint8_t command,
-                                 const struct pnode *choices, struct expr *pick)
+static int plan_action(struct planner *p, const struct query *q, uint8_t command,
+                       const struct pnode *choices, struct expr *pick, struct pnode **out,
+                       struct err *err)
 {
     struct query *part = arena_new(p->arena, struct query);
     *part = (struct query){.command = command,
@@ -176,22 +199,26 @@ static struct pnode *make_action(struct planner *p, const struct query *q, uint8
     scan->n_outs = choices->n_outs;
     node_price(p, scan);
     struct pnode *rows = node_filter(p, scan, arena_memdup(p->arena, &pick, sizeof pick), 1);
-    return command == PLAN_INSERT ? make_insert(p, part, rows) : make_modify(p, part, rows);
+    return plan_writer(p, part, rows, out, err);
 }
 
 /* Rows go first, then change, then come: a key that one frees, another may take. */
-static struct pnode *make_merge(struct planner *p, struct query *q, struct pnode *pairs)
+static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, struct pnode **out,
+                      struct err *err)
 {
     static const uint8_t commands[MERGE_SLOTS] = {PLAN_DELETE, PLAN_UPDATE, PLAN_INSERT};
     const struct merge *merge = q->merge;
     struct expr *picks[MERGE_SLOTS] = {merge->deletes, merge->updates, merge->inserts};
     struct pnode *choices = make_choices(p, q, pairs), *all = NULL;
     for (uint32_t i = 0; i < MERGE_SLOTS; i++) {
-        struct pnode *writer = picks[i] ? make_action(p, q, commands[i], choices, picks[i]) : NULL;
+        struct pnode *writer = NULL;
+        if (picks[i] && plan_action(p, q, commands[i], choices, picks[i], &writer, err))
+            return err->code;
         if (writer)
-            all = all ? plan_spool(p, merge->slot + i, writer, writer->query, all) : writer;
+            all = all ? plan_spool(p, merge->slot + i, writer, q, all) : writer;
     }
-    return all ? plan_spool(p, merge->slot, choices, NULL, all) : choices;
+    *out = all ? plan_spool(p, merge->slot, choices, NULL, all) : choices;
+    return 0;
 }
 
 int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err *err)
@@ -203,11 +230,10 @@ int plan_dml(struct planner *p, struct query *q, struct pnode **out, struct err 
     int rc = plan_cte_bodies(p, q, err);
     if (rc == 0)
         rc = plan_from(p, q->from, terms, n_terms, NULL, 0, &source, err);
+    if (rc == 0)
+        rc = q->merge ? plan_merge(p, q, source, out, err) : plan_writer(p, q, source, out, err);
     if (rc)
         return rc;
-    *out = q->command == PLAN_INSERT  ? make_insert(p, q, source)
-           : q->command == PLAN_MERGE ? make_merge(p, q, source)
-                                      : make_modify(p, q, source);
     p->writes = true;
     plan_ctes_of(p, q, out);
     return 0;

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/write_view.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/emit_index.h"
 #include "planner/opt/emit_trigger.h"
+#include "planner/opt/partitioned.h"
 
 static const struct cat_column *live_column(const struct cat_relation *r, uint32_t at)
 {
@@ -174,11 +176,24 @@ static int emit_foreign_keys(struct planner *p, const struct cat_object *self, u
 
 /* ---- the target ---- */
 
+static int emit_condition(struct planner *p, const struct pnode *row, enum plan_check_kind kind,
+                          const char *name, struct expr *condition, uint32_t *out, struct err *err)
+{
+    struct plan_check check = {.kind = (uint8_t)kind, .name = plan_put_str(&p->pb, name)};
+    int rc = emit_program(p, row, NULL, &condition, 1, false, &check.program, err);
+    *out = plan_put(&p->pb, &check, sizeof check);
+    return rc;
+}
+
 static int emit_checks(struct planner *p, const struct rel *rel, const struct pnode *row,
                        struct plan_list *out, struct err *err)
 {
     const struct cat_relation *r = rel->object->relation;
-    uint32_t *items = arena_array(p->arena, uint32_t, r->n_constraints + 1), n = 0;
+    const struct view_check *views = rel->through ? rel->through->checks : NULL;
+    uint32_t room = r->n_constraints + PARTITION_DEPTH_MAX, n = 0;
+    for (const struct view_check *v = views; v; v = v->next)
+        room++;
+    uint32_t *items = arena_array(p->arena, uint32_t, room);
     for (uint32_t i = 0; i < r->n_constraints; i++) {
         if (r->constraints[i].kind != 'c')
             continue;
@@ -188,6 +203,17 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
             return rc;
         items[n++] = plan_put(&p->pb, &check, sizeof check);
     }
+    const struct cat_object *table = rel->object;
+    for (uint32_t up = 0; up < PARTITION_DEPTH_MAX && is_partition(table); up++) {
+        struct expr *within;
+        if (bind_partition_condition(p->b, rel, table, &within, err) ||
+            emit_condition(p, row, PLAN_CHECK_PARTITION, "", within, &items[n++], err))
+            return err->code;
+        table = partition_parent(p->b->view, table);
+    }
+    for (const struct view_check *v = views; v; v = v->next)
+        if (emit_condition(p, row, PLAN_CHECK_VIEW, v->view, v->condition, &items[n++], err))
+            return err->code;
     *out = plan_put_list(&p->pb, items, n);
     return 0;
 }
@@ -261,7 +287,7 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
         rc = emit_foreign_keys(p, obj, command, emit_columns_set(p, obj, set), &t.foreign_keys,
                                err);
     if (rc == 0)
-        rc = emit_triggers(p, obj, command, set, &t.triggers, err);
+        rc = emit_triggers(p, obj, command, set, rel->routed, &t.triggers, err);
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);
     return rc;
@@ -365,15 +391,15 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
 struct lock_rels {
     struct planner *p;
     const struct pnode *child;
-    uint32_t items[64], n;
+    uint32_t *items, n, cap;
     struct err *err;
     int rc;
 };
 
-static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
+static void emit_lock_table(struct lock_rels *l, const struct rel *rel, uint32_t partition)
 {
     struct planner *p = l->p;
-    struct plan_lock_rel x = {.mode = rel->lock, .wait = rel->wait};
+    struct plan_lock_rel x = {.mode = rel->lock, .wait = rel->wait, .partition = partition};
     uint32_t *columns = arena_array(p->arena, uint32_t, rel->n_columns + 1),
              *ids = arena_array(p->arena, uint32_t, rel->n_columns + 1),
              *keys = arena_array(p->arena, uint32_t, rel->n_columns + 1);
@@ -389,6 +415,8 @@ static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
         if (rel->columns[i].attnum == REL_KEY) {
             x.key = (uint16_t)at;
             has_key = true;
+        } else if (rel->columns[i].attnum == REL_TABLEOID) {
+            x.oid = e->type == TYPE_OID ? (uint16_t)at : x.oid;
         } else {
             if (rel_locks_column(rel, rel->columns[i].attnum))
                 keys[n_keys++] = n;
@@ -396,7 +424,7 @@ static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
             ids[n++] = (uint32_t)rel->columns[i].attnum;
         }
     }
-    if (bug_if(!has_key || l->n == 64, l->err)) {
+    if (bug_if(!has_key, l->err)) {
         l->rc = ERR_INTERNAL_ERROR;
         return;
     }
@@ -404,7 +432,16 @@ static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
     x.column_ids = plan_put_list(&p->pb, ids, n);
     x.keys = plan_put_list(&p->pb, keys, n_keys);
     x.table_name = plan_put_str(&p->pb, rel->object->name);
+    l->items = bind_grow(p->b, l->items, l->n, &l->cap, sizeof *l->items);
     l->items[l->n++] = plan_put(&p->pb, &x, sizeof x);
+}
+
+static void emit_lock_rel(struct lock_rels *l, const struct rel *rel)
+{
+    if (!rel->partitioned)
+        emit_lock_table(l, rel, 0);
+    for (const struct partition_node *node = rel->read; node; node = node->next)
+        emit_lock_table(l, bind_partition_rel(l->p->b, rel, node->table), node->table->oid);
 }
 
 static void emit_lock_rels(struct lock_rels *l, const struct join_node *j)
@@ -426,10 +463,11 @@ static int emit_lock_rows(struct planner *p, struct pnode *n, const plan_off *ki
     struct merge *merge = n->locks->merge;
     struct expr **terms = NULL;
     uint32_t n_terms = 0, cap = 0;
-    if (merge) {
+    if (n->locks->command != PLAN_SELECT) {
         struct rel target = *p->b->rels[n->locks->target_rel];
         target.lock = KV_LOCK_NO_KEY_UPDATE; /* who needs more asks for it */
-        l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
+        if (merge)
+            l.rc = emit_program(p, n->child[0], NULL, &merge->choice, 1, false, &x.choice, err);
         emit_lock_rel(&l, &target);
         split_terms(p->arena, n->locks->recheck, &terms, &n_terms, &cap);
     } else {
@@ -470,6 +508,8 @@ int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, 
         return emit_modify(p, n, kids, out, err);
     case PLAN_OP_FILL:
         return emit_fill(p, n, kids, out, err);
+    case PLAN_OP_ROUTE:
+        return emit_route(p, n, child, out, err);
     case PLAN_OP_LOCK_ROWS:
         return emit_lock_rows(p, n, kids, out, err);
     default:

@@ -38,7 +38,7 @@ static int emit_when(struct planner *p, const struct cat_object *table, const ch
 }
 
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
-                  struct expr *const *set, struct plan_list *out, struct err *err)
+                  struct expr *const *set, bool rows_only, struct plan_list *out, struct err *err)
 {
     const struct cat_object **all;
     uint32_t n_all = cat_triggers_of(p->opt->view, table->oid, p->arena, &all), n = 0;
@@ -54,7 +54,7 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
                                        .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),
                                        .enabled = t->enabled,
                                        .has_tables = t->old_table || t->new_table};
-        if (!(t->type & events) || t->enabled == 'D')
+        if (!(t->type & events) || t->enabled == 'D' || (rows_only && !(t->type & TRIGGER_ROW)))
             continue;
         if (t->when && emit_when(p, table, t->when, &trigger.when, err))
             return err->code;

@@ -6,7 +6,8 @@
 
 /* set: what an UPDATE or ON CONFLICT DO UPDATE assigns, by full-row position. */
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
-                  struct expr *const *set, struct plan_list *out, struct err *err) MUST_CHECK;
+                  struct expr *const *set, bool rows_only, struct plan_list *out,
+                  struct err *err) MUST_CHECK;
 /* `set` as it is where a BEFORE ROW trigger may change any column: none of it is NULL. */
 struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,
                                      struct expr *const *set);

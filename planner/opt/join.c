@@ -11,6 +11,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "planner/opt/opt.h"
+#include "planner/opt/partitioned.h"
 
 /* JOINS_MAX: ways to join two sets of relations that the full search may look at; one by more than
  * TERMS_CHEAP terms counts as several. Ten relations that hang together in a star need 2,600, ten
@@ -79,6 +80,8 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     relset_add(&out->rels, rel->number);
     switch (rel->kind) {
     case REL_TABLE:
+        if (rel->partitioned)
+            return plan_partitioned_scan(p, rel, terms, n_terms, order, n_order, &out->node, err);
         return plan_table(p, rel, terms, n_terms, order, n_order, out, err);
     case REL_SUBQUERY:
         rc = push_terms(p, rel, &terms, &n_terms, err);

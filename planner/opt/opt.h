@@ -106,6 +106,7 @@ struct pnode {
     bool bulk;
     uint8_t fill;        /* enum plan_fill_mode */
     struct query *locks; /* LOCK_ROWS */
+    struct route *route; /* ROUTE (partitioned.h) */
 };
 
 /* What the planner was told of a relation. */

@@ -643,7 +643,7 @@ static void mark_join_rel(struct planner *p, const struct join_node *j)
         /* The re-check needs what was read and the key; what the conditions use is marked already.
          */
         for (uint32_t i = 0; i < rel->n_columns; i++)
-            if (rel->columns[i].attnum == REL_KEY || rel_locks_column(rel, rel->columns[i].attnum))
+            if (rel->columns[i].attnum < 0 || rel_locks_column(rel, rel->columns[i].attnum))
                 p->used[rel->number][i / 64] |= (uint64_t)1 << (i % 64);
     }
     mark_join_rel(p, j->left);

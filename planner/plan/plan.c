@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/stack.h"
 #include "planner/plan/plan_op.h"
+#include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
 #include "types/expr/expr.h"
 

@@ -38,8 +38,10 @@ struct plan_item_source {
     uint32_t class_oid, type_oid;
 };
 
+enum plan_check_kind { PLAN_CHECK_CONSTRAINT, PLAN_CHECK_PARTITION, PLAN_CHECK_VIEW };
 struct plan_check {
-    plan_off name;
+    uint8_t kind;  /* enum plan_check_kind */
+    plan_off name; /* of the constraint or the view */
     plan_off program; /* over the full row: false fails */
 };
 
@@ -148,6 +150,8 @@ struct plan_lock_rel {
     struct plan_list keys; /* KEY SHARE: places in `columns` of what makes another key, beside that
                               of the table */
     plan_off table_name;
+    uint32_t partition; /* not 0: only rows that have this in child column `oid` are of it */
+    uint16_t oid;
 };
 struct plan_lock_rows {
     struct plan_op op;

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "planner/bind/write_view.h"
 #include "planner/opt/opt.h"
 
 /* ---- terms ---- */
@@ -150,6 +151,9 @@ static void visit_query(struct planner *p, struct query *q, visit_expr *visit, v
         visit_conflict(p, q, visit, arg);
     if (q->merge)
         visit(arg, &q->merge->choice);
+    struct write_view *view = q->command == PLAN_SELECT ? NULL : p->b->rels[q->target_rel]->through;
+    for (struct view_check *check = view ? view->checks : NULL; check; check = check->next)
+        visit(arg, &check->condition);
 }
 
 static void change_from(struct change_all *c, struct join_node *j)
@@ -291,6 +295,19 @@ static int pull_up(struct planner *p, struct query *q, struct join_node *leaf, s
     }
     *leaf = *inner;
     return 0;
+}
+
+/* A statement that writes through a view: what its columns stand for takes their place. */
+static int see_through(struct planner *p, struct query *q, struct err *err)
+{
+    const struct write_view *view = p->b->rels[q->target_rel]->through;
+    struct pull_args args;
+    struct change_all c = {p, change_pulled, &args, err, 0, false};
+    for (const struct view_level *level = view ? view->levels : NULL; level; level = level->next) {
+        args = (struct pull_args){level->rel, level->query};
+        change_query(&c, q);
+    }
+    return c.rc;
 }
 
 int settle_params(struct planner *p, struct query *q, struct err *err)
@@ -710,7 +727,7 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
         return 0;
     q->rewritten = true;
     choose_ctes(p, q);
-    int rc = 0;
+    int rc = q->command == PLAN_SELECT ? 0 : see_through(p, q, err);
     for (uint32_t i = 0; rc == 0 && i < q->n_ctes; i++)
         if (q->ctes[i]->materialize)
             rc = rewrite_query(p, q->ctes[i]->query, err);

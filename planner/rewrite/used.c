@@ -1,4 +1,5 @@
 /* used.c: which columns of which relations a statement reads: what scans must fetch. */
+#include "planner/bind/write_view.h"
 #include "planner/opt/opt.h"
 
 struct used_ctx {
@@ -82,6 +83,10 @@ void mark_used(struct planner *p, struct query *q)
         mark(p, q->conflict->set[i]);
     if (q->conflict)
         mark(p, q->conflict->where);
+    const struct write_view *view =
+        q->command == PLAN_SELECT ? NULL : p->b->rels[q->target_rel]->through;
+    for (const struct view_check *check = view ? view->checks : NULL; check; check = check->next)
+        mark(p, check->condition);
     if (q->merge)
         mark(p, q->merge->choice);
     if (q->command != PLAN_SELECT && q->command != PLAN_INSERT) {

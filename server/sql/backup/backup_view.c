@@ -3,6 +3,7 @@
 #include "base/row.h"
 #include "base/task.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"
@@ -87,7 +88,7 @@ bool backup_view_is_sound(const struct cat_relation *r)
     for (uint32_t i = 0; i < r->n_indexes; i++)
         if (!is_sound_index(r, &r->indexes[i]))
             return false;
-    return r->kind == 'r' && r->schema->id > CATALOG_SEQUENCE &&
+    return partition_is_sound(r) && r->kind == 'r' && r->schema->id > CATALOG_SEQUENCE &&
            r->hidden_rowid == !phys_primary(r);
 }
 

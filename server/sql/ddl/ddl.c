@@ -9,6 +9,7 @@
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_temp.h"
 
 /* ---- names and look-ups ---- */
@@ -410,6 +411,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
     int rc = old ? check_current(d, old, err) : 0;
     if (!rc)
         rc = ddl_temp_admit(d, old, take_new, err);
+    if (!rc && take_new)
+        rc = ddl_partition_admit(d, old, take_new, err);
     if (!rc && take_new && (!old || old->owner != take_new->owner))
         rc = use_owner(d, take_new->owner, err);
     if (!rc && take_new)

@@ -9,7 +9,9 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_spread.h"
+#include "server/sql/ddl/ddl_view_option.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
 
@@ -648,6 +650,8 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
         arena_printf(d->arena, "column %s of table %s", c->name, table->name); /* outlives it */
     int rc = ddl_drop_views(d, table, attnum, what, cascade, err);
     if (!rc)
+        rc = ddl_free_column_of_triggers(d, table, c, true, cascade, err);
+    if (!rc)
         rc = cut_generated(d, oid, attnum, what, cascade, err);
     if (!rc)
         rc = ddl_drop_owned(d, oid, attnum, what, cascade, err);
@@ -759,6 +763,11 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     default:
         break;
     }
+    bool view = old->relation->kind == 'v';
+    if (view && (cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS))
+        return ddl_view_set_options(d, old, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
+    if (view && (cmd->kind == AST_AT_SET_DEFAULT || cmd->kind == AST_AT_DROP_DEFAULT))
+        return set_default(d, old, cmd, err);
     if (!table)
         return session_unsupported(err, "this form of ALTER for a relation that is not a table");
     switch (cmd->kind) {
@@ -779,6 +788,9 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_SET_OPTIONS:
     case AST_AT_RESET_OPTIONS:
         return set_options(d, old, cmd, err);
+    case AST_AT_ENABLE_TRIGGER:
+    case AST_AT_DISABLE_TRIGGER:
+        return ddl_switch_triggers(d, old, cmd, err);
     case AST_AT_CLUSTER_ON:
         return cluster_on(old, cmd->name, err);
     case AST_AT_SET_NOT_NULL:
@@ -859,6 +871,10 @@ static enum kv_table_lock lock_of(const struct ast_alter_table_stmt *stmt)
         case AST_AT_SET_OPTIONS:
         case AST_AT_RESET_OPTIONS:
             break;
+        case AST_AT_ENABLE_TRIGGER:
+        case AST_AT_DISABLE_TRIGGER:
+            strongest = KV_SHARE_ROW_EXCLUSIVE;
+            break;
         case AST_AT_ADD_CONSTRAINT:
             if (ast_to(constraint, cmd->def)->kind != AST_CONSTR_FOREIGN)
                 return KV_ACCESS_EXCLUSIVE;
@@ -884,7 +900,9 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     if (rc || !obj)
         return rc;
     uint32_t oid = obj->oid;
-    rc = ddl_retype_identities(d, oid, stmt, err);
+    rc = d->s->above->check_unused(d->s, obj, "ALTER TABLE", err);
+    if (!rc)
+        rc = ddl_retype_identities(d, oid, stmt, err);
     for (enum pass pass = PASS_DROP; pass <= PASS_MISC && !rc; pass++)
         rc = run_pass(d, oid, stmt, pass, err);
     return rc;

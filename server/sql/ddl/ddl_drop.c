@@ -164,7 +164,7 @@ static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct c
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
         } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, obj->oid))) {
-            if (!inside || !parent)
+            if (!inside || !parent || (other->relation && !sequence))
                 note_dependant(d, p, ddl_describe(d, other), obj);
             add_oid(d, &p->drop, other->oid);
         }

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_dml.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/ddl_view_option.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
 #include "types/type/type.h"
@@ -63,6 +64,9 @@ static int check_replacement(struct ddl *d, const struct cat_object *old,
                            "cannot change data type of view column \"%s\" from %s to %s",
                            a->columns[i].name, type_name(a->columns[i].type_oid, d->arena),
                            type_name(b->columns[i].type_oid, d->arena));
+        b->columns[i].has_default = a->columns[i].has_default;
+        if (a->columns[i].default_expr)
+            b->columns[i].default_expr = arena_strdup(new->arena, a->columns[i].default_expr);
     }
     return 0;
 }
@@ -132,8 +136,6 @@ int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err 
 {
     uint32_t ns, oid = 0;
     ddl_tag(d, "CREATE VIEW");
-    if (stmt->check_option != AST_CHECK_NONE)
-        return session_unsupported(err, "WITH CHECK OPTION");
     int rc = stmt->recursive ? unfold_recursion(d, &stmt, err) : 0;
     if (!rc)
         rc = ddl_temp_view(d, &stmt, err);
@@ -159,7 +161,7 @@ int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err 
         cat_object_unref(obj);
         return rc;
     }
-    return ddl_put(d, old, obj, err);
+    return ddl_view_put(d, old, obj, stmt, err);
 }
 
 /* ---- schemas ---- */

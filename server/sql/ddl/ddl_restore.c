@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
 #include "server/sql/host/sequence.h"
@@ -96,10 +97,15 @@ static void cut_ties(struct cat_object *table)
     rel->n_referenced_by = rel->n_depends = table->n_column_comments = 0;
     table->comment = rel->view_query = NULL;
     rel->unpopulated = false;
+    table->parent_oid = rel->partition_bound.n = 0;
 }
 
 static int check_table(struct ddl_restore *r, struct err *err)
 {
+    if (is_partitioned(r->wish.table)) {
+        session_unsupported(err, "restoring a partitioned table by itself");
+        return err_hint(err, "Its rows are in its partitions: restore those.");
+    }
     struct cat_object *table = cat_object_copy(r->wish.table);
     cut_ties(table);
     int rc = ddl_restore_check_uses(&r->d, r->wish.objects, table, err);

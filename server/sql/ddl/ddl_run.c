@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_type.h"
 
@@ -219,7 +220,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     /* Binding marks names in the tree it is given: a tree of its own keeps the statement's good for
      * another run. */
     if (!rc)
-        rc = dispatch(&d, ast_copy(&arena, stmt), err);
+        rc = ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
     if (rc)
         catalog_type_name_error(d.view, err);
     ddl_done(&d);

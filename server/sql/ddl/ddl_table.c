@@ -348,8 +348,8 @@ static int refuse_forms(const struct ast_create_stmt *stmt, struct err *err)
         return session_unsupported(err, "table inheritance");
     if (stmt->of_type)
         return session_unsupported(err, "CREATE TABLE ... OF");
-    if (stmt->partition_of || stmt->partition_by)
-        return session_unsupported(err, "table partitioning");
+    if (stmt->partition_of || stmt->partition_by) /* else ddl_partition.c has seen to it */
+        return session_unsupported(err, "table partitioning within CREATE SCHEMA");
     if (stmt->access_method && strcmp(stmt->access_method, "heap") != 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                        stmt->access_method);

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
+#include "server/sql/host/host_partition.h"
 
 /* The pretty form has no brackets around the whole: from `at` on, "(a > 0)" becomes "a > 0". */
 static void drop_outer_brackets(struct buf *text, size_t at)
@@ -32,11 +34,36 @@ static bool is_pretty(const struct host_answer *a, uint32_t arg)
     return a->n_args > arg && !a->args[arg].null && a->args[arg].u.b;
 }
 
+static int answer_updatable(struct host_answer *a, bool of_column, struct err *err)
+{
+    enum { UPDATES = 4, INSERTS = 8, DELETES = 16 };
+    const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
+    const struct cat_relation *r = obj ? obj->relation : NULL;
+    bool table = r && r->kind == 'r' && !r->view_query, view = r && r->kind == 'v' && !r->system;
+    struct view_updatable how = {.why_not = table ? NULL : "", .any_column = table};
+    struct planner_options options;
+    session_planner_options(a->host->session, &a->host->host.env, NULL, 0, &options);
+    options.view = a->view;
+    if (view && write_view_examine(&options, obj, true, a->arena, &how, err))
+        return err->code;
+    int32_t attnum = of_column ? a->args[1].u.i16 : 0;
+    if (of_column)
+        answer_bool(a, attnum > 0 && (table || (view && (uint32_t)attnum <= r->n_columns &&
+                                                how.columns[attnum - 1])));
+    else
+        answer_int(a, (how.why_not ? 0 : DELETES) | (how.any_column ? INSERTS | UPDATES : 0));
+    return 0;
+}
+
 static int answer_expr(struct host_answer *a, struct err *err)
 {
     const char *bound = arg_text(a, 0);
     uint32_t table = arg_oid(a, 1);
     struct buf out = {0};
+    if (strncmp(bound, "FOR VALUES ", strlen("FOR VALUES ")) == 0 || !strcmp(bound, "DEFAULT")) {
+        answer_text(a, bound); /* relpartbound */
+        return 0;
+    }
     char *copy = arena_strdup(a->arena, bound);
     for (char *part = copy; part;) { /* expressions of an index stand side by side */
         char *next = strchr(part, '\x1f');
@@ -317,14 +344,15 @@ static int definition_call(struct host_answer *a, enum host_func func, bool *han
         return answer_constraint(a, err);
     case HOST_PG_GET_SERIAL_SEQUENCE:
         return answer_serial(a, err);
+    case HOST_PG_GET_PARTKEYDEF:
+    case HOST_PG_GET_PARTITION_CONSTRAINTDEF:
+        return host_partition_call(a, func, err);
     case HOST_PG_GET_RULEDEF:
     case HOST_PG_GET_RULEDEF_EXT:
         return answer_rule(a, err);
     case HOST_PG_GET_TRIGGERDEF:
     case HOST_PG_GET_TRIGGERDEF_EXT:
     case HOST_PG_GET_STATISTICSOBJDEF_COLUMNS:
-    case HOST_PG_GET_PARTKEYDEF:
-    case HOST_PG_GET_PARTITION_CONSTRAINTDEF:
     case HOST_PG_GET_REPLICA_IDENTITY_INDEX:
         answer_null(a); /* there are no such objects */
         return 0;
@@ -383,13 +411,8 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
     case HOST_TO_REGROLE:
         return answer_reg(a, TYPE_REGROLE, err);
     case HOST_PG_RELATION_IS_UPDATABLE:
-        obj = catalog_view_object(a->view, arg_oid(a, 0));
-        answer_int(a, obj && obj->relation && obj->relation->kind == 'r' ? 28 : 0);
-        return 0;
     case HOST_PG_COLUMN_IS_UPDATABLE:
-        obj = catalog_view_object(a->view, arg_oid(a, 0));
-        answer_bool(a, obj && obj->relation && obj->relation->kind == 'r');
-        return 0;
+        return answer_updatable(a, func == HOST_PG_COLUMN_IS_UPDATABLE, err);
     case HOST_PG_RELATION_IS_PUBLISHABLE:
         answer_bool(a, false);
         return 0;

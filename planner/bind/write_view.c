@@ -1,0 +1,395 @@
+#include "planner/bind/write_view.h"
+
+#include <string.h>
+
+#include "planner/bind/binder.h"
+
+enum { FUNC_BOOLEQ = 60 };
+
+/* ---- which views can be written ---- */
+
+static bool is_view(const struct rel *rel)
+{
+    return rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v';
+}
+
+static struct rel *rel_below(const struct binder *b, const struct rel *view)
+{
+    return b->rels[view->query->from->rel];
+}
+
+static bool reads_one_relation(const struct binder *b, const struct rel *view)
+{
+    if (!view->query->from || !view->query->from->is_leaf)
+        return false;
+    const struct rel *below = rel_below(b, view);
+    return is_view(below) || (below->kind == REL_TABLE && !below->object->relation->system &&
+                              !below->object->relation->view_query);
+}
+
+/* What it is about the view's own query; NULL: nothing. */
+static const char *find_obstacle(const struct binder *b, const struct rel *view)
+{
+    const struct query *q = view->query;
+    return q->distinct || q->n_distinct_on ? "containing DISTINCT"
+           : q->n_group || q->n_sets       ? "containing GROUP BY"
+           : q->having                     ? "containing HAVING"
+           : q->set                        ? "containing UNION, INTERSECT, or EXCEPT"
+           : q->n_ctes                     ? "containing WITH"
+           : q->limit || q->offset         ? "containing LIMIT or OFFSET"
+           : q->has_agg                    ? "that return aggregate functions"
+           : q->has_window                 ? "that return window functions"
+           : q->has_srf                    ? "that return set-returning functions"
+           : !reads_one_relation(b, view)  ? "that do not select from a single table or view"
+                                           : NULL;
+}
+
+static const char *word_obstacle(struct binder *b, const char *obstacle)
+{
+    return arena_printf(b->arena, "Views %s are not automatically updatable.", obstacle);
+}
+
+/* Follows a column one level down; false: it is computed. */
+static bool step_down(const struct binder *b, struct rel **rel, uint32_t *at)
+{
+    const struct expr *e = (*rel)->query->targets[*at].expr;
+    *rel = rel_below(b, *rel);
+    *at = e->index;
+    return e->op == EXPR_COLUMN;
+}
+
+/* Its number in the table, or with !deep in whatever the view reads; 0: it is computed. */
+static int32_t trace_column(const struct binder *b, struct rel *rel, uint32_t at, bool deep)
+{
+    do {
+        if (!step_down(b, &rel, &at))
+            return 0;
+    } while (deep && is_view(rel));
+    return rel->columns[at].attnum;
+}
+
+static bool has_plain_column(const struct binder *b, struct rel *view, bool deep)
+{
+    for (uint32_t i = 0; i < view->n_visible; i++)
+        if (trace_column(b, view, i, deep))
+            return true;
+    return false;
+}
+
+static int bind_view(struct binder *b, const struct ast_range_var *name, struct rel **out,
+                     struct err *err)
+{
+    struct scope alone = {.query = arena_new(b->arena, struct query)};
+    struct join_node *leaf;
+    int rc = bind_from_item(b, &alone, &name->node, &leaf, err);
+    if (rc == 0)
+        *out = b->rels[leaf->rel];
+    return rc;
+}
+
+int write_view_examine(const struct planner_options *options, const struct cat_object *view,
+                       bool deep, struct arena *arena, struct view_updatable *out, struct err *err)
+{
+    struct binder b;
+    struct rel *top;
+    struct ast_range_var *name = ast_new(arena, range_var);
+    name->name = arena_printf(arena, "\x01%u", view->oid);
+    bind_init(&b, options, arena);
+    int rc = bind_view(&b, name, &top, err);
+    if (rc)
+        return rc;
+    *out = (struct view_updatable){.columns = arena_array(arena, bool, top->n_visible + 1)};
+    for (struct rel *v = top; is_view(v) && (deep || v == top); v = rel_below(&b, v)) {
+        if (find_obstacle(&b, v)) {
+            out->why_not = word_obstacle(&b, find_obstacle(&b, v));
+            return 0;
+        }
+    }
+    for (uint32_t i = 0; i < top->n_visible; i++) {
+        out->columns[i] = trace_column(&b, top, i, deep) != 0;
+        out->any_column |= out->columns[i];
+    }
+    return 0;
+}
+
+static int check_updatable(struct binder *b, struct rel *top, const char *verb, struct err *err)
+{
+    bool inserts = verb[0] == 'i', deletes = verb[0] == 'd';
+    const char *command = inserts ? "INSERT" : deletes ? "DELETE" : "UPDATE";
+    for (struct rel *v = top; is_view(v); v = rel_below(b, v)) {
+        const char *obstacle = find_obstacle(b, v);
+        if (!obstacle && !deletes && !has_plain_column(b, v, false))
+            obstacle = "that have no updatable columns";
+        if (!obstacle)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s view \"%s\"", verb,
+                v->object->name);
+        err_detail(err, "%s", word_obstacle(b, obstacle));
+        return err_hint(err, "To enable %s the view, provide an INSTEAD OF %s trigger.",
+                        inserts   ? "inserting into"
+                        : deletes ? "deleting from"
+                                  : "updating",
+                        command);
+    }
+    return 0;
+}
+
+/* ---- from the view's columns to the table's ---- */
+
+static struct rel *table_below(const struct binder *b, struct rel *rel)
+{
+    while (is_view(rel))
+        rel = rel_below(b, rel);
+    return rel;
+}
+
+static void add_level(struct binder *b, struct write_view *v, const struct rel *rel,
+                      struct query *query)
+{
+    struct view_level *level = *v->last = arena_new(b->arena, struct view_level);
+    level->rel = rel->number;
+    level->query = query;
+    v->last = &level->next;
+}
+
+/* A column may be named twice: its subquery must not become a join for one of the two. */
+static void shield_subqueries(struct binder *b, struct query *q)
+{
+    for (uint32_t i = 0; i < q->n_targets; i++) {
+        struct expr *e = q->targets[i].expr;
+        if (e->type != TYPE_BOOL || !(expr_traits(e) & EXPR_HAS_SUBQUERY))
+            continue;
+        struct expr *args[2] = {e, expr_const_bool(b->arena, true)};
+        q->targets[i].expr = expr_call(b->arena, FUNC_BOOLEQ, TYPE_BOOL, args, 2);
+    }
+}
+
+/* `row` has the table's full row. */
+static void lead_to_row(struct binder *b, struct write_view *v, struct rel *rel, struct rel *row)
+{
+    for (; is_view(rel); rel = rel_below(b, rel)) {
+        shield_subqueries(b, rel->query);
+        add_level(b, v, rel, rel->query);
+    }
+    struct query *same = arena_new(b->arena, struct query);
+    same->targets = arena_array(b->arena, struct target, rel->n_columns);
+    for (uint32_t i = 0; i < rel->n_columns; i++) {
+        const struct rel_column *c = &rel->columns[i];
+        same->targets[i].expr = expr_const_null(b->arena, c->type, c->typmod);
+        for (uint32_t k = 0; k < row->n_columns; k++)
+            if (row->columns[k].attnum == c->attnum)
+                same->targets[i].expr = rel_column_expr(b, row, k);
+    }
+    add_level(b, v, rel, same);
+}
+
+static int bind_again(struct binder *b, struct write_view *v, struct rel *row, struct rel **out,
+                      struct err *err)
+{
+    int rc = bind_view(b, v->name, out, err);
+    if (rc == 0)
+        lead_to_row(b, v, *out, row);
+    return rc;
+}
+
+static const struct cat_object *copy_table(struct binder *b, const struct cat_object *table)
+{
+    struct cat_object *copy = arena_new(b->arena, struct cat_object);
+    memcpy(copy, table, offsetof(struct cat_object, refs)); /* which other cores change */
+    struct cat_relation *r = copy->relation = arena_memdup(b->arena, table->relation, sizeof *r);
+    r->columns = arena_memdup(b->arena, r->columns, r->n_columns * sizeof *r->columns);
+    return copy;
+}
+
+/* Into a copy of the table. The outermost view that has a default for a column is right. */
+static void take_defaults(struct binder *b, struct rel *view, struct cat_relation *table)
+{
+    bool *taken = arena_array(b->arena, bool, table->n_columns);
+    for (; is_view(view); view = rel_below(b, view)) {
+        for (uint32_t i = 0; i < view->object->relation->n_columns; i++) {
+            const struct cat_column *own = &view->object->relation->columns[i];
+            const struct cat_column *c =
+                own->has_default ? cat_column_at(table, trace_column(b, view, i, true)) : NULL;
+            if (!c || taken[c - table->columns] || c->generated_expr || c->identity)
+                continue;
+            taken[c - table->columns] = table->columns[c - table->columns].has_default = true;
+            table->columns[c - table->columns].default_expr = own->default_expr;
+        }
+    }
+}
+
+int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
+                    struct rel **target, struct err *err)
+{
+    struct write_view *v = arena_new(b->arena, struct write_view);
+    *v = (struct write_view){.name = name, .verb = verb, .last = &v->levels};
+    int rc = bind_view(b, name, &v->named, err);
+    if (rc == 0)
+        rc = check_updatable(b, v->named, verb, err);
+    if (rc)
+        return rc;
+    const struct cat_object *table = copy_table(b, table_below(b, v->named)->object);
+    take_defaults(b, v->named, table->relation);
+    v->columns = arena_array(b->arena, const struct cat_column *, v->named->n_visible + 1);
+    for (uint32_t i = 0; i < v->named->n_visible; i++)
+        v->columns[i] = cat_column_at(table->relation, trace_column(b, v->named, i, true));
+    *target = bind_object_rel(b, table);
+    (*target)->through = v;
+    lead_to_row(b, v, v->named, *target);
+    return 0;
+}
+
+static int refuse_computed(const struct write_view *v, uint32_t at, struct err *err)
+{
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot %s column \"%s\" of view \"%s\"", v->verb,
+            v->named->columns[at].name, v->named->object->name);
+    return err_detail(
+        err, "View columns that are not columns of their base relation are not updatable.");
+}
+
+const struct cat_column *write_view_column(const struct write_view *v, const char *name,
+                                           struct err *err)
+{
+    const struct cat_column *own = cat_column_named(v->named->object->relation, name);
+    if (!own)
+        err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist", name,
+                v->named->object->name);
+    else if (!v->columns[own->attnum - 1])
+        refuse_computed(v, (uint32_t)own->attnum - 1, err);
+    return own ? v->columns[own->attnum - 1] : NULL;
+}
+
+const struct cat_column **write_view_row(struct binder *b, const struct write_view *v, uint32_t *n)
+{
+    *n = v->named->n_visible;
+    const struct cat_column **row = arena_array(b->arena, const struct cat_column *, *n + 1);
+    for (uint32_t i = 0; i < *n; i++)
+        row[i] = v->columns[i] ? v->columns[i] : &v->named->object->relation->columns[i];
+    return row;
+}
+
+int write_view_check_row(const struct write_view *v, uint32_t n, struct err *err)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (!v->columns[i])
+            return refuse_computed(v, i, err);
+        for (uint32_t k = 0; k < i; k++)
+            if (v->columns[k] == v->columns[i])
+                return err_set(err, ERR_SYNTAX_ERROR, "multiple assignments to same column \"%s\"",
+                               v->columns[i]->name);
+    }
+    return 0;
+}
+
+/* ---- ON CONFLICT ---- */
+
+static const char *table_name_of(const struct write_view *v, const char *name)
+{
+    const struct cat_column *own = cat_column_named(v->named->object->relation, name);
+    return own && v->columns[own->attnum - 1] ? v->columns[own->attnum - 1]->name : name;
+}
+
+static int rename_column(struct ast_node *node, void *arg)
+{
+    if (ast_is(index_elem, node) && ast_to(index_elem, node)->name)
+        ast_to(index_elem, node)->name = table_name_of(arg, ast_to(index_elem, node)->name);
+    if (ast_is(column_ref, node) && ast_count(ast_to(column_ref, node)->fields) == 1 &&
+        ast_is(string, ast_to(column_ref, node)->fields->items[0])) {
+        struct ast_string *name = ast_to(string, ast_to(column_ref, node)->fields->items[0]);
+        name->text = table_name_of(arg, name->text);
+    }
+    return 0;
+}
+
+const struct ast_on_conflict *write_view_conflict(struct binder *b, const struct rel *target,
+                                                  const struct ast_on_conflict *c)
+{
+    if (!target->through)
+        return c;
+    struct ast_on_conflict *copy = ast_to(on_conflict, ast_copy(b->arena, &c->node));
+    copy->targets = NULL;
+    copy->where = NULL;
+    ast_walk(&copy->node, b->arena, rename_column, target->through);
+    return copy;
+}
+
+int write_view_excluded(struct binder *b, const struct rel *target, struct rel **excluded,
+                        struct err *err)
+{
+    int rc = target->through ? bind_again(b, target->through, *excluded, excluded, err) : 0;
+    (*excluded)->alias = "excluded";
+    return rc;
+}
+
+/* ---- the views' conditions ---- */
+
+static struct expr *add_term(struct binder *b, struct expr *first, struct expr *second)
+{
+    struct expr *both[2] = {first, second};
+    return !first ? second : !second ? first : expr_and(b->arena, both, 2);
+}
+
+/* The innermost view's come first: they may guard the others. */
+static struct expr *add_conditions(struct binder *b, struct rel *view, struct expr *where)
+{
+    for (; is_view(view); view = rel_below(b, view))
+        where = add_term(b, view->query->where, where);
+    return where;
+}
+
+static int restrict_rows(struct binder *b, struct query *q, struct rel *target, struct err *err)
+{
+    struct write_view *v = target->through;
+    struct expr *shown = add_conditions(b, v->named, NULL);
+    if (q->recheck || (shown && expr_traits(shown) & EXPR_HAS_SUBQUERY)) {
+        struct rel *again;
+        int rc = bind_again(b, v, target, &again, err);
+        if (rc)
+            return rc;
+        q->recheck = add_conditions(b, again, q->recheck ? q->recheck : q->where);
+    }
+    q->where = add_term(b, shown, q->where);
+    return 0;
+}
+
+/* "local", "cascaded" or NULL. */
+static const char *check_option_of(const struct rel *view)
+{
+    static const char prefix[] = "check_option=";
+    const struct cat_relation *r = view->object->relation;
+    for (uint32_t i = 0; i < r->n_options; i++)
+        if (strncmp(r->options[i], prefix, sizeof prefix - 1) == 0)
+            return r->options[i] + sizeof prefix - 1;
+    return NULL;
+}
+
+static int add_checks(struct binder *b, struct rel *target, struct err *err)
+{
+    struct write_view *v = target->through;
+    struct rel *view = v->named;
+    while (is_view(view) && !check_option_of(view))
+        view = rel_below(b, view);
+    int rc = is_view(view) ? bind_again(b, v, target, &view, err) : 0;
+    for (bool cascaded = false; rc == 0 && is_view(view); view = rel_below(b, view)) {
+        const char *option = check_option_of(view);
+        cascaded |= option && strcmp(option, "cascaded") == 0;
+        if (!view->query->where || !(option || cascaded))
+            continue;
+        struct expr *holds = expr_new(b->arena, EXPR_BOOL_TEST, TYPE_BOOL, -1, 1);
+        holds->sub = EXPR_IS_TRUE;
+        holds->args[0] = view->query->where;
+        struct view_check *check = arena_new(b->arena, struct view_check);
+        *check = (struct view_check){v->checks, view->object->name, holds};
+        v->checks = check;
+    }
+    return rc;
+}
+
+int write_view_finish(struct binder *b, struct query *q, struct err *err)
+{
+    struct rel *target = b->rels[q->target_rel];
+    if (!target->through)
+        return 0;
+    int rc = q->command == PLAN_INSERT ? 0 : restrict_rows(b, q, target, err);
+    return rc || q->command == PLAN_DELETE ? rc : add_checks(b, target, err);
+}

@@ -1,0 +1,160 @@
+/* partitioned_scan.c: the partitions that are left, one after another. */
+#include "planner/opt/partitioned.h"
+
+struct scan {
+    struct planner *p;
+    struct rel *rel;
+    struct expr **terms, **above; /* asked in each partition; of all their rows */
+    uint32_t n_terms, n_above;
+    const struct expr_order *order;
+    uint32_t n_order;
+    struct expr **outs;
+    uint32_t n_outs;
+    struct known known; /* of all */
+};
+
+static bool is_used(const uint64_t *used, uint32_t column)
+{
+    return used[column / 64] >> (column % 64) & 1;
+}
+
+static bool find_oid(const struct expr *e, void *arg, bool *stop)
+{
+    const struct rel **rel = arg;
+    *stop = e->op == EXPR_COLUMN && e->rel == (*rel)->number &&
+            (*rel)->columns[e->index].attnum == REL_TABLEOID;
+    if (*stop)
+        *rel = NULL;
+    return true;
+}
+
+/* A subquery is asked once, not once a partition. */
+static void sort_terms(struct scan *s, struct expr **terms, uint32_t n)
+{
+    s->terms = arena_array(s->p->arena, struct expr *, n + 1);
+    s->above = arena_array(s->p->arena, struct expr *, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct rel *without_oid = s->rel;
+        expr_walk(terms[i], find_oid, &without_oid);
+        if (without_oid && !(expr_traits(terms[i]) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)))
+            s->terms[s->n_terms++] = terms[i];
+        else
+            s->above[s->n_above++] = terms[i];
+    }
+}
+
+/* Of the first n rows of all, each partition has n at most. */
+static struct pnode *take_first(const struct scan *s, struct pnode *rows)
+{
+    struct planner *p = s->p;
+    if (!s->n_order || s->n_above || p->offset || !p->limit || !is_for_all(p->limit))
+        return rows;
+    rows = node_sort(p, rows, s->order, s->n_order, p->limit, NULL);
+    struct pnode *n = node_new(p, PLAN_OP_LIMIT, rows, NULL);
+    double kept = limit_value(p->limit, NULL);
+    n->limit = p->limit;
+    n->rows = kept > 0 && kept < n->rows ? kept : n->rows;
+    node_price(p, n);
+    n->cost = cost_of_part(rows, n->rows);
+    return n;
+}
+
+/* What a partition's storage lacks is its OID, or a row id. */
+static struct pnode *complete_rows(const struct scan *s, const struct rel *part, struct pnode *rows)
+{
+    struct pnode *n = node_new(s->p, PLAN_OP_PROJECT, rows, NULL);
+    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = part->object->oid};
+    bool same = rows->n_outs == s->n_outs;
+    n->outs = s->outs;
+    n->n_outs = s->n_outs;
+    n->n_order = 0;
+    n->defs = arena_array(s->p->arena, struct expr *, s->n_outs + 1);
+    for (uint32_t i = 0; i < s->n_outs; i++) {
+        struct expr *e = s->outs[i];
+        n->defs[i] = part->columns[e->index].attnum != REL_TABLEOID ? e
+                     : e->type == TYPE_OID ? expr_const(s->p->arena, TYPE_OID, -1, &oid)
+                                           : expr_const_null(s->p->arena, e->type, -1);
+        same = same && expr_equal(rows->outs[i], n->defs[i]);
+    }
+    node_price(s->p, n);
+    return same ? rows : n;
+}
+
+static int scan_partition(struct scan *s, const struct partition_node *node, struct pnode **out,
+                          struct err *err)
+{
+    struct planner *p = s->p;
+    struct rel *part = bind_partition_rel(p->b, s->rel, node->table);
+    struct stand_in stand_in = {part, arena_array(p->arena, uint64_t, part->n_columns / 64 + 1)};
+    for (uint32_t i = 0; i < part->n_columns; i++)
+        if (is_used(p->used[part->number], i) && part->columns[i].attnum != REL_TABLEOID)
+            stand_in.used[i / 64] |= (uint64_t)1 << (i % 64);
+    if (part->lock)
+        bind_use(p->b, node->table->oid, KV_ROW_SHARE);
+    stand_in_swap(p, &stand_in);
+    int rc = plan_rel(p, part, s->terms, s->n_terms, s->order, s->n_order, out, err);
+    s->known.rows += rel_known(p, part)->rows;
+    s->known.bytes += rel_known(p, part)->bytes;
+    stand_in_swap(p, &stand_in);
+    if (rc)
+        return rc;
+    *out = complete_rows(s, part, take_first(s, *out));
+    if (node->when)
+        *out = node_filter(p, *out, arena_memdup(p->arena, &node->when, sizeof node->when), 1);
+    return 0;
+}
+
+/* Pair by pair, so that a row passes few operators however many partitions there are. */
+static struct pnode *append_all(struct planner *p, struct pnode **scans, uint32_t n)
+{
+    if (n == 1)
+        return scans[0];
+    struct pnode *first = append_all(p, scans, n / 2),
+                 *second = append_all(p, scans + n / 2, n - n / 2);
+    struct pnode *both = node_new(p, PLAN_OP_APPEND, first, second);
+    both->n_order = 0;
+    both->rows = first->rows + second->rows;
+    node_price(p, both);
+    return both;
+}
+
+/* Those with rows; if there is none, the table's own storage, which is empty. */
+static struct partition_node *keep_leaves(struct partition_node *root, uint32_t *n)
+{
+    struct partition_node **at = &root->next;
+    for (*n = 0; *at;) {
+        bool is_leaf = !is_partitioned((*at)->table);
+        *n += is_leaf;
+        if (is_leaf)
+            at = &(*at)->next;
+        else
+            *at = (*at)->next;
+    }
+    *n += !root->next;
+    return root->next ? root->next : root;
+}
+
+int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                          const struct expr_order *order, uint32_t n_order, struct pnode **out,
+                          struct err *err)
+{
+    struct scan s = {.p = p, .rel = rel, .order = order, .n_order = n_order, .known.asked = true};
+    uint32_t n;
+    sort_terms(&s, terms, n_terms);
+    s.outs = arena_array(p->arena, struct expr *, rel->n_columns);
+    for (uint32_t i = 0; i < rel->n_columns; i++)
+        if (is_used(p->used[rel->number], i))
+            s.outs[s.n_outs++] = rel_column_expr(p->b, rel, i);
+    struct prune_input input = {.terms = s.terms, .n_terms = s.n_terms};
+    int rc = prune_partitions(p, rel, &input, &rel->read, err);
+    if (rc)
+        return rc;
+    rel->read = keep_leaves(rel->read, &n);
+    struct pnode **scans = arena_array(p->arena, struct pnode *, n), **next = scans;
+    for (const struct partition_node *node = rel->read; node; node = node->next)
+        if (scan_partition(&s, node, next++, err))
+            return err->code;
+    p->known[rel->number] = s.known;
+    *out = node_filter(p, append_all(p, scans, n), s.above, s.n_above);
+    return 0;
+}

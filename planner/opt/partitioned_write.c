@@ -1,0 +1,488 @@
+/* partitioned_write.c: INSERT, UPDATE and DELETE of a partitioned table. */
+#include <string.h>
+
+#include "planner/bind/write_view.h"
+#include "planner/opt/partitioned.h"
+
+struct columns {
+    struct planner *p;
+    struct expr **items;
+    uint32_t n, cap;
+};
+
+struct writing {
+    struct planner *p;
+    struct rel *rel;
+    writer_maker *make;
+    struct expr *oid; /* the relation's column */
+    struct err *err;
+    int rc; /* the first failure: what is built after it is not used */
+};
+
+static void add_column(struct columns *c, struct expr *e)
+{
+    for (uint32_t i = 0; i < c->n; i++)
+        if (expr_equal(c->items[i], e))
+            return;
+    c->items = bind_grow(c->p->b, c->items, c->n, &c->cap, sizeof *c->items);
+    c->items[c->n++] = e;
+}
+
+static bool collect(const struct expr *e, void *columns, bool *stop)
+{
+    if (e->op == EXPR_COLUMN)
+        add_column(columns, (struct expr *)e);
+    return true;
+}
+
+static void add_columns_of(struct columns *c, const struct expr *e)
+{
+    if (e)
+        expr_walk(e, collect, c);
+}
+
+static struct pnode *make_project(struct planner *p, struct pnode *rows, struct expr **outs,
+                                  struct expr **defs, uint32_t n)
+{
+    struct pnode *project = node_new(p, PLAN_OP_PROJECT, rows, NULL);
+    project->outs = outs;
+    project->defs = defs;
+    project->n_outs = n;
+    project->n_order = 0;
+    node_price(p, project);
+    return project;
+}
+
+/* The rows with more columns, each called names[i]. */
+static struct pnode *add_values(struct planner *p, struct pnode *rows, struct expr *const *names,
+                                struct expr *const *values, uint32_t n)
+{
+    uint32_t had = rows->n_outs;
+    struct expr **outs = arena_array(p->arena, struct expr *, had + n + 1),
+                **defs = arena_array(p->arena, struct expr *, had + n + 1);
+    for (uint32_t i = 0; i < had + n; i++) {
+        outs[i] = i < had ? rows->outs[i] : names[i - had];
+        defs[i] = i < had ? rows->outs[i] : values[i - had];
+    }
+    return make_project(p, rows, outs, defs, had + n);
+}
+
+static struct expr *make_oid(struct planner *p, const struct cat_object *table)
+{
+    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
+    return expr_const(p->arena, TYPE_OID, -1, &oid);
+}
+
+/* ---- the statement as one partition has it ---- */
+
+struct translation {
+    struct writing *w;
+    const struct rel *part;
+    uint32_t excluded; /* its number; UINT32_MAX: none */
+    int32_t *places;   /* in part's columns, by the relation's; -1: it has none such */
+};
+
+static struct expr *translate_column(struct expr *e, void *arg, struct err *err)
+{
+    const struct translation *t = arg;
+    struct planner *p = t->w->p;
+    if (e->op != EXPR_COLUMN || (e->rel != t->part->number && e->rel != t->excluded))
+        return e;
+    if (t->places[e->index] >= 0)
+        return expr_column(p->arena, e->rel, (uint32_t)t->places[e->index], e->type, e->typmod);
+    return e->type == TYPE_OID ? make_oid(p, t->part->object)
+                               : expr_const_null(p->arena, e->type, -1);
+}
+
+static struct expr *translate(struct translation *t, struct expr *e)
+{
+    if (e && !t->w->rc)
+        t->w->rc = expr_rewrite(t->w->p->arena, e, translate_column, t, &e, t->w->err);
+    return e;
+}
+
+/* A row of expressions by the relation's columns, as one by the partition's. */
+static struct expr **translate_row(struct translation *t, struct expr *const *row)
+{
+    uint32_t n = t->w->rel->n_visible;
+    struct expr **own = row ? arena_array(t->w->p->arena, struct expr *, n + 1) : NULL;
+    for (uint32_t i = 0; row && i < n; i++)
+        own[t->places[i]] = translate(t, row[i]);
+    return own;
+}
+
+static void find_places(struct translation *t)
+{
+    struct writing *w = t->w;
+    const struct rel *same = bind_partition_rel(w->p->b, w->rel, t->part->object);
+    t->places = arena_array(w->p->arena, int32_t, same->n_columns);
+    for (uint32_t i = 0; i < same->n_columns; i++) {
+        t->places[i] = -1;
+        for (uint32_t k = 0; k < t->part->n_columns; k++)
+            if (t->part->columns[k].attnum == same->columns[i].attnum)
+                t->places[i] = (int32_t)k;
+        if (!w->rc && bug_if(i < same->n_visible && t->places[i] < 0, w->err))
+            w->rc = w->err->code;
+    }
+}
+
+/* The index of `table` that stands for one of the relation's, any number of levels above. */
+static const struct cat_index *find_index(const struct writing *w, const struct cat_object *table,
+                                          uint32_t at)
+{
+    const struct cat_object *parent = partition_parent(w->p->b->view, table);
+    if (table->oid == w->rel->object->oid)
+        return &table->relation->indexes[at];
+    const struct cat_index *above = find_index(w, parent, at);
+    return above ? partition_match_index(parent, above, table) : NULL;
+}
+
+static struct on_conflict *translate_conflict(struct translation *t, const struct on_conflict *c)
+{
+    struct writing *w = t->w;
+    const struct cat_object *table = t->part->object;
+    struct on_conflict *own = arena_memdup(w->p->arena, c, sizeof *c);
+    own->arbiters = arena_array(w->p->arena, uint32_t, c->n_arbiters + 1);
+    for (uint32_t i = 0; !w->rc && i < c->n_arbiters; i++) {
+        const struct cat_index *index = find_index(w, table, c->arbiters[i]);
+        if (index && index->valid)
+            own->arbiters[i] = (uint32_t)(index - table->relation->indexes);
+        else
+            w->rc = err_set(w->err, ERR_INVALID_COLUMN_REFERENCE,
+                            "partition \"%s\" has no unique constraint matching the ON CONFLICT "
+                            "specification",
+                            table->name);
+    }
+    own->set = translate_row(t, c->set);
+    own->where = translate(t, c->where);
+    return own;
+}
+
+static struct write_view *translate_checks(struct translation *t, const struct write_view *through)
+{
+    struct arena *arena = t->w->p->arena;
+    struct write_view *own = arena_new(arena, struct write_view);
+    struct view_check **last = &own->checks;
+    for (const struct view_check *c = through->checks; c; c = c->next) {
+        *last = arena_new(arena, struct view_check);
+        **last = (struct view_check){.view = c->view, .condition = translate(t, c->condition)};
+        last = &(*last)->next;
+    }
+    return own;
+}
+
+static struct query *translate_query(struct translation *t, const struct query *q)
+{
+    struct planner *p = t->w->p;
+    struct query *own = arena_memdup(p->arena, q, sizeof *q);
+    own->where = translate(t, q->where);
+    own->set_exprs = translate_row(t, q->set_exprs);
+    own->conflict = q->conflict ? translate_conflict(t, q->conflict) : NULL;
+    own->n_targets = q->command == PLAN_INSERT ? t->part->n_visible : 0;
+    own->targets = arena_array(p->arena, struct target, own->n_targets + 1);
+    for (uint32_t i = 0; i < own->n_targets; i++)
+        own->targets[i].expr = rel_column_expr(p->b, (struct rel *)t->part, i);
+    own->returning = arena_array(p->arena, struct target, q->n_returning + 1);
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        own->returning[i].expr = translate(t, q->returning[i].expr);
+    return own;
+}
+
+static void make_way(struct writing *w, const struct query *q, const struct pnode *route,
+                     struct route_way *way)
+{
+    struct planner *p = w->p;
+    struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
+    bind_table_columns(p->b, part, way->table, true);
+    part->routed = true;
+    struct translation t = {w, part, UINT32_MAX};
+    if (q->conflict && q->conflict->set) {
+        t.excluded = q->conflict->excluded_rel;
+        struct rel *excluded = arena_memdup(p->arena, p->b->rels[t.excluded], sizeof *excluded);
+        excluded->object = way->table;
+        excluded->columns = part->columns;
+        way->excluded.rel = excluded;
+    }
+    find_places(&t);
+    if (w->rc)
+        return;
+    part->through = part->through ? translate_checks(&t, part->through) : NULL;
+    struct query *own = translate_query(&t, q);
+    struct pnode *rows = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    rows->slot = route->route->slot;
+    rows->rows = route->rows;
+    node_outs(p, rows, route->child[0]->outs, route->child[0]->n_outs);
+    for (uint32_t i = 0; i < rows->n_outs; i++)
+        rows->outs[i] = translate(&t, rows->outs[i]);
+    stand_in_swap(p, &way->target);
+    node_price(p, rows);
+    way->writer = w->rc ? NULL : w->make(p, own, rows);
+    stand_in_swap(p, &way->target);
+}
+
+/* q has no FROM; its RETURNING is plain columns, which are the Route's. */
+static struct pnode *make_route(struct writing *w, struct query *q, struct pnode *rows,
+                                const struct partition_node *tables)
+{
+    struct planner *p = w->p;
+    struct pnode *n = node_new(p, PLAN_OP_ROUTE, rows, NULL);
+    struct route *route = n->route = arena_new(p->arena, struct route);
+    *route = (struct route){.slot = p->b->n_ctes++, .oid = w->oid};
+    n->query = q;
+    n->rel = w->rel;
+    n->n_order = 0;
+    n->n_outs = q->n_returning;
+    n->outs = arena_array(p->arena, struct expr *, n->n_outs + 1);
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        n->outs[i] = q->returning[i].expr;
+    uint32_t count = 0;
+    for (const struct partition_node *node = tables; node; node = node->next)
+        count++;
+    route->ways = arena_array(p->arena, struct route_way, count);
+    for (const struct partition_node *node = tables; node && !w->rc; node = node->next) {
+        struct route_way *way = &route->ways[route->n_ways++];
+        way->table = node->table;
+        if (!is_partitioned(node->table))
+            make_way(w, q, n, way);
+    }
+    node_price(p, n);
+    return n;
+}
+
+static void set_returned(struct planner *p, struct query *q, const struct columns *columns)
+{
+    q->n_returning = columns->n;
+    q->returning = arena_array(p->arena, struct target, columns->n + 1);
+    for (uint32_t i = 0; i < columns->n; i++)
+        q->returning[i].expr = columns->items[i];
+}
+
+/* ---- where a row belongs ---- */
+
+/* The OID of the partition below *node that takes a row, or of the last table on the way that has
+ * none for it. *node moves behind all that is below. */
+static struct expr *make_choice(struct writing *w, const struct partition_node **node)
+{
+    struct planner *p = w->p;
+    const struct cat_object *table = (*node)->table;
+    struct columns args = {.p = p};
+    struct expr *otherwise = make_oid(p, table);
+    for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid && !w->rc;) {
+        const struct cat_object *partition = (*node)->table;
+        struct expr *pair[2] = {NULL, make_choice(w, node)};
+        if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
+            otherwise = pair[1];
+            continue;
+        }
+        if (!w->rc)
+            w->rc = bind_partition_condition(p->b, w->rel, partition, &pair[0], w->err);
+        for (int i = 0; i < 2; i++) {
+            args.items = bind_grow(p->b, args.items, args.n, &args.cap, sizeof *args.items);
+            args.items[args.n++] = pair[i];
+        }
+    }
+    if (!args.n || w->rc)
+        return otherwise;
+    struct expr *choice = expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, args.n + 1);
+    memcpy(choice->args, args.items, args.n * sizeof *args.items);
+    choice->args[args.n] = otherwise;
+    return choice;
+}
+
+static struct pnode *insert_rows(struct writing *w, struct query *q, struct pnode *source,
+                                 struct expr **row)
+{
+    struct planner *p = w->p;
+    uint32_t width = w->rel->n_visible;
+    struct partition_node *tables;
+    if (w->rc ||
+        (w->rc = prune_partitions(p, w->rel, &(struct prune_input){.row = row}, &tables, w->err)))
+        return source;
+    struct expr **names = arena_array(p->arena, struct expr *, width + 1);
+    for (uint32_t i = 0; i < width; i++)
+        names[i] = rel_column_expr(p->b, w->rel, i);
+    const struct partition_node *first = tables;
+    struct expr *choice = make_choice(w, &first);
+    struct pnode *rows = make_project(p, source, names, row, width);
+    return make_route(w, q, add_values(p, rows, &w->oid, &choice, 1), tables);
+}
+
+/* ---- rows that may change their partition ---- */
+
+struct new_row {
+    uint32_t rel;
+    struct expr **values;
+};
+
+static struct expr *put_new(struct expr *e, void *arg, struct err *err)
+{
+    const struct new_row *row = arg;
+    return e->op == EXPR_COLUMN && e->rel == row->rel ? row->values[e->index] : e;
+}
+
+/* Does it set what the key of this table reads, or that of one below? */
+static bool sets_key(struct writing *w, const struct query *q, const struct cat_object *table)
+{
+    struct columns read = {.p = w->p};
+    struct expr *parts[PARTITION_KEYS_MAX];
+    const struct cat_object *below;
+    if (!is_partitioned(table) || w->rc ||
+        (w->rc = bind_partition_key(w->p->b, w->rel, table, parts, w->err)))
+        return false;
+    for (uint32_t i = 0; i < partition_count(&table->relation->partition_key); i++)
+        add_columns_of(&read, parts[i]);
+    bool sets = false;
+    for (uint32_t i = 0; i < read.n; i++)
+        sets |= q->set_exprs[read.items[i]->index] != NULL;
+    for (uint64_t at = 0; !sets && (below = partition_next(w->p->b->view, table, &at));)
+        sets = sets_key(w, q, below);
+    return sets;
+}
+
+/* Columns for values that no relation has. */
+static struct expr *make_name(struct writing *w, uint32_t at, const struct expr *value)
+{
+    return expr_column(w->p->arena, UINT32_MAX - 3, at, value->type, value->typmod);
+}
+
+/* The rows, locked, with their new values as `row` names them, and where they belong then. */
+static struct pnode *compute_rows(struct writing *w, struct query *q, struct pnode *source,
+                                  const struct partition_node *tables, struct expr **row,
+                                  struct expr **stays)
+{
+    struct planner *p = w->p;
+    struct pnode *rows = node_new(p, PLAN_OP_LOCK_ROWS, source, NULL);
+    rows->locks = arena_memdup(p->arena, q, sizeof *q);
+    rows->locks->recheck = q->where;
+    node_price(p, rows);
+    struct expr **names = arena_array(p->arena, struct expr *, w->rel->n_visible + 1),
+                **values = arena_array(p->arena, struct expr *, w->rel->n_visible + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < w->rel->n_visible; i++) {
+        row[i] = rel_column_expr(p->b, w->rel, i);
+        if (!q->set_exprs[i])
+            continue;
+        values[n] = q->set_exprs[i];
+        row[i] = names[n++] = make_name(w, i, row[i]);
+    }
+    struct expr *choice = make_choice(w, &tables);
+    if (!w->rc)
+        w->rc = expr_rewrite(p->arena, choice, put_new, &(struct new_row){w->rel->number, row},
+                             &choice, w->err);
+    if (!w->rc)
+        w->rc = resolve_oper_name(p->b, "=", w->oid, choice, NULL, &choice, w->err);
+    *stays = make_name(w, w->rel->n_columns, choice);
+    return add_values(p, add_values(p, rows, names, values, n), stays, &choice, 1);
+}
+
+static struct pnode *read_some(struct planner *p, uint32_t slot, const struct pnode *spooled,
+                               struct expr *term)
+{
+    struct pnode *rows = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    rows->slot = slot;
+    rows->rows = spooled->rows;
+    node_outs(p, rows, spooled->outs, spooled->n_outs);
+    node_price(p, rows);
+    return node_filter(p, rows, arena_memdup(p->arena, &term, sizeof term), 1);
+}
+
+static struct pnode *update_or_move(struct writing *w, struct query *q, struct pnode *source,
+                                    const struct partition_node *tables)
+{
+    struct planner *p = w->p;
+    uint32_t width = w->rel->n_visible, slot = p->b->n_ctes++;
+    struct expr **row = arena_array(p->arena, struct expr *, width + 1), *stays;
+    for (uint32_t i = 0; !w->rc && i < q->n_returning; i++)
+        if (q->returning[i].expr->rel != w->rel->number)
+            w->rc =
+                err_set(w->err, ERR_FEATURE_NOT_SUPPORTED,
+                        "RETURNING columns of other tables from an UPDATE of a partition key is "
+                        "not supported");
+    struct pnode *all = compute_rows(w, q, source, tables, row, &stays);
+    struct query *parts = arena_array(p->arena, struct query, 3);
+    struct columns moved = {.p = p};
+    parts[0] = parts[1] = parts[2] = *q;
+    parts[0].where = parts[1].where = parts[2].where = NULL;
+    parts[0].set_exprs = arena_array(p->arena, struct expr *, width + 1);
+    add_column(&moved, w->oid);
+    for (uint32_t i = 0; i < width; i++) {
+        parts[0].set_exprs[i] = q->set_exprs[i] ? row[i] : NULL;
+        add_column(&moved, row[i]);
+    }
+    parts[1].command = PLAN_DELETE;
+    parts[1].in_with = true; /* the row counts where it comes */
+    parts[2].command = PLAN_INSERT;
+    parts[1].set_exprs = parts[2].set_exprs = NULL;
+    set_returned(p, &parts[1], &moved);
+    struct pnode *kept = make_route(w, &parts[0], read_some(p, slot, all, stays), w->rel->read);
+    struct pnode *gone =
+        make_route(w, &parts[1], read_some(p, slot, all, expr_not(p->arena, stays)), w->rel->read);
+    struct pnode *both = node_new(p, PLAN_OP_APPEND, kept, insert_rows(w, &parts[2], gone, row));
+    node_price(p, both);
+    return plan_spool(p, slot, all, NULL, both);
+}
+
+/* ---- the statement ---- */
+
+static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnode *source)
+{
+    struct planner *p = w->p;
+    struct columns input = {.p = p};
+    struct partition_node *tables = NULL;
+    for (uint32_t i = 0; i < w->rel->n_columns; i++)
+        add_column(&input, rel_column_expr(p->b, w->rel, i));
+    add_columns_of(&input, q->where);
+    for (uint32_t i = 0; q->set_exprs && i < w->rel->n_visible; i++)
+        add_columns_of(&input, q->set_exprs[i]);
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        add_column(&input, q->returning[i].expr);
+    source = node_project(p, source, input.items, input.n);
+    if (!q->set_exprs || !sets_key(w, q, w->rel->object))
+        return make_route(w, q, source, w->rel->read);
+    if (!w->rc)
+        w->rc = prune_partitions(p, w->rel, &(struct prune_input){0}, &tables, w->err);
+    return w->rc ? source : update_or_move(w, q, source, tables);
+}
+
+static bool is_fed_from_outside(const struct planner *p, const struct query *q)
+{
+    return q->from && q->from->is_leaf && p->b->rels[q->from->rel]->is_source;
+}
+
+int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *source,
+                           struct expr **recheck, uint32_t n_recheck, writer_maker *make,
+                           struct pnode **out, struct err *err)
+{
+    struct writing w = {.p = p, .rel = p->b->rels[q->target_rel], .make = make, .err = err};
+    struct columns returned = {.p = p};
+    for (uint32_t i = 0; i < w.rel->n_columns; i++) {
+        if (w.rel->columns[i].attnum == REL_TABLEOID)
+            w.oid = rel_column_expr(p->b, w.rel, i);
+        if (w.rel->columns[i].attnum == REL_XMAX)
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "cannot retrieve a system column in this context");
+    }
+    if (q->n_returning)
+        add_column(&returned, w.oid); /* so that there is a column */
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        add_columns_of(&returned, q->returning[i].expr);
+    bind_use(p->b, w.rel->object->oid, KV_ROW_EXCLUSIVE);
+    struct query *own = arena_new(p->arena, struct query);
+    *own = (struct query){.command = q->command,
+                          .target_rel = q->target_rel,
+                          .where = n_recheck ? expr_and(p->arena, recheck, n_recheck) : NULL,
+                          .set_exprs = q->set_exprs,
+                          .conflict = q->conflict,
+                          .in_with = q->in_with,
+                          .shares = !is_fed_from_outside(p, q)}; /* COPY may go on from any batch */
+    set_returned(p, own, &returned);
+    if (q->command != PLAN_INSERT) {
+        *out = modify_rows(&w, own, source);
+        return w.rc;
+    }
+    struct expr **row = arena_array(p->arena, struct expr *, q->n_targets + 1);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        row[i] = q->targets[i].expr;
+    *out = insert_rows(&w, own, q->has_srf ? plan_srf(p, row, q->n_targets, source) : source, row);
+    return w.rc;
+}

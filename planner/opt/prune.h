@@ -1,0 +1,31 @@
+/* prune.h: which partitions of a table can hold the rows that a statement is about.
+ *
+ * A term that compares a part of the key with a value asks that value against each bound. What
+ * comes out as false now leaves the partition out of the plan; what waits for parameters becomes a
+ * condition that is asked once before the partition is read.
+ */
+#ifndef CAIRN_PLANNER_OPT_PRUNE_H
+#define CAIRN_PLANNER_OPT_PRUNE_H
+
+#include "planner/bind/bind_partition.h"
+
+struct planner;
+
+/* A table of the tree that is left. Its partitions follow it, theirs each of them. */
+struct partition_node {
+    struct partition_node *next;
+    const struct cat_object *table;
+    struct expr *when; /* reads no row; NULL: always */
+};
+
+struct prune_input {
+    struct expr *const *terms; /* that every row fulfils */
+    uint32_t n_terms;
+    struct expr *const *row; /* or the row itself, by the columns of the relation; NULL: unknown */
+};
+
+/* The first node is the relation's own table. The plan depends on all that are left. */
+int prune_partitions(struct planner *p, const struct rel *rel, const struct prune_input *input,
+                     struct partition_node **out, struct err *err) MUST_CHECK;
+
+#endif

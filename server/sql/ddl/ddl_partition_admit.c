@@ -1,0 +1,88 @@
+/* ddl_partition_admit.c: what a partitioned table cannot have or lose, whichever statement asks. */
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/routine.h"
+#include "server/sql/ddl/ddl_partition.h"
+#include "storage/kv_level.h"
+
+static int check_unique(const struct cat_object *table, const struct cat_index *x, struct err *err)
+{
+    const char *what = x->primary ? "PRIMARY KEY" : "UNIQUE";
+    for (uint32_t part = 0; part < partition_count(&table->relation->partition_key); part++) {
+        int32_t attnum = partition_key_column(table, part);
+        bool included = false;
+        if (!attnum) {
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                    "unsupported %s constraint with partition key definition", what);
+            return err_detail(
+                err, "%s constraints cannot be used when partition keys include expressions.",
+                what);
+        }
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            included |= x->keys[k].attnum == attnum;
+        if (included)
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "unique constraint on partitioned table must include all partitioning columns");
+        return err_detail(err,
+                          "%s constraint on table \"%s\" lacks column \"%s\" which is part of the "
+                          "partition key.",
+                          what, table->name, cat_column_at(table->relation, attnum)->name);
+    }
+    return 0;
+}
+
+static bool is_in_key(const struct cat_texts *key, int32_t attnum)
+{
+    for (uint32_t i = 0; i < partition_count(key); i++)
+        if (bound_uses(partition_item(key, i), attnum))
+            return true;
+    return false;
+}
+
+static int check_key_columns(const struct cat_object *old, const struct cat_object *new,
+                             struct err *err)
+{
+    for (uint32_t i = 0; i < old->relation->n_columns; i++) {
+        const struct cat_column *was = &old->relation->columns[i],
+                                *is = cat_column_at(new->relation, was->attnum);
+        bool dropped = !is || is->dropped;
+        if (was->dropped || !is_in_key(&old->relation->partition_key, was->attnum) ||
+            (!dropped && is->type_oid == was->type_oid && is->typmod == was->typmod))
+            continue;
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "cannot %s column \"%s\" because it is part of the partition key of "
+                       "relation \"%s\"",
+                       dropped ? "drop" : "alter", was->name, old->name);
+    }
+    return 0;
+}
+
+int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                        struct err *err)
+{
+    const struct cat_trigger *t = new->trigger;
+    if (t && is_partitioned(catalog_view_object(d->view, new->parent_oid)) &&
+        (!(t->type & TRIGGER_ROW) || t->old_table || t->new_table))
+        return session_unsupported(
+            err, t->type & TRIGGER_ROW ? "a trigger with transition tables on a partitioned table"
+                                       : "a statement trigger on a partitioned table");
+    if (!is_partitioned(new))
+        return 0;
+    const struct cat_relation *r = new->relation;
+    int rc = is_partitioned(old) ? check_key_columns(old, new, err)
+                                 : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
+                                                  "create a partitioned table", err);
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        if (r->constraints[i].kind == 'x')
+            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                         "exclusion constraints are not supported on partitioned tables");
+        if (r->constraints[i].kind == 'f' && r->constraints[i].ref_table == new->oid)
+            rc = session_unsupported(err, "a foreign key that references a partitioned table");
+    }
+    if (!rc && r->n_referenced_by)
+        rc = session_unsupported(err, "a foreign key that references a partitioned table");
+    for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
+        if (r->indexes[i].unique || r->indexes[i].primary)
+            rc = check_unique(new, &r->indexes[i], err);
+    return rc;
+}

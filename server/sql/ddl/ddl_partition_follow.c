@@ -1,0 +1,342 @@
+/* ddl_partition_follow.c: a partition follows its parent. What the parent has lost or got is found
+ * by comparing its two forms, and is done to the partition by the statement that a user would
+ * write. */
+#include <string.h>
+
+#include "planner/catalog/system_def.h"
+#include "server/sql/ddl/ddl_partition.h"
+
+struct following {
+    struct ddl *d;
+    ddl_command *command;
+    const struct cat_object *old, *new; /* the parent; old NULL: all that it has is new */
+    uint32_t oid;                       /* the partition */
+};
+
+struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table)
+{
+    struct ast_range_var *rv = ast_new(d->arena, range_var);
+    rv->schema = catalog_view_namespace_name(d->view, table->namespace_oid);
+    rv->name = table->name;
+    return rv;
+}
+
+static const struct cat_object *partition_now(const struct following *f)
+{
+    return catalog_view_object(f->d->view, f->oid);
+}
+
+/* The partition's own partitions follow in turn. */
+static int run(const struct following *f, const struct ast_node *stmt, struct err *err)
+{
+    struct ddl *d = f->d;
+    const struct cat_object *before = partition_now(f);
+    const char *text = d->text;
+    struct command_result said = *d->result;
+    d->text = d->po.text = NULL; /* positions in it mean nothing here */
+    int rc = f->command(d, ast_copy(d->arena, stmt), err);
+    if (!rc)
+        rc = ddl_partition_follow(d, f->command, before, stmt, err);
+    d->text = d->po.text = text;
+    *d->result = said;
+    return rc;
+}
+
+/* Frees the text. */
+static int parse_one(struct ddl *d, struct buf *sql, struct ast_node **out, struct err *err)
+{
+    struct parse_result parsed;
+    const char *text = arena_strdup(d->arena, buf_text(sql));
+    buf_done(sql);
+    int rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
+    if (!rc)
+        *out = parsed.statements[0].node;
+    return rc;
+}
+
+static int run_text(const struct following *f, struct buf *sql, struct err *err)
+{
+    struct ast_node *stmt;
+    int rc = parse_one(f->d, sql, &stmt, err);
+    return rc ? rc : run(f, stmt, err);
+}
+
+static void begin_alter(const struct following *f, const char *what, struct buf *sql)
+{
+    buf_put_text(sql, "ALTER TABLE ");
+    system_def_relation(f->d->view, partition_now(f), true, sql);
+    buf_printf(sql, " %s ", what);
+}
+
+/* ---- indexes and constraints ---- */
+
+static const struct cat_constraint *constraint_of(const struct cat_object *table, uint32_t oid)
+{
+    for (uint32_t i = 0; table && i < table->relation->n_constraints; i++)
+        if (table->relation->constraints[i].oid == oid)
+            return &table->relation->constraints[i];
+    return NULL;
+}
+
+static bool has_index(const struct cat_object *table, uint32_t oid)
+{
+    for (uint32_t i = 0; table && i < table->relation->n_indexes; i++)
+        if (table->relation->indexes[i].oid == oid)
+            return true;
+    return false;
+}
+
+static bool has_constraint_named(const struct cat_object *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
+        if (strcmp(table->relation->constraints[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Checks are called as their parent's; a foreign key is valid when its parent's becomes so. */
+static int keep_constraint(const struct following *f, const struct cat_constraint *was,
+                           const struct cat_constraint *own, struct err *err)
+{
+    const struct cat_constraint *is = constraint_of(f->new, was->oid);
+    bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
+    struct buf sql = {0};
+    if (is && !renamed && (!is->validated || own->validated || !strchr("cf", is->kind)))
+        return 0;
+    begin_alter(f,
+                !is       ? "DROP CONSTRAINT"
+                : renamed ? "RENAME CONSTRAINT"
+                          : "VALIDATE CONSTRAINT",
+                &sql);
+    system_def_name(&sql, own->name);
+    if (renamed) {
+        buf_put_text(&sql, " TO ");
+        system_def_name(&sql, is->name);
+    }
+    return run_text(f, &sql, err);
+}
+
+static int follow_old_parts(const struct following *f, struct err *err)
+{
+    const struct cat_object *table = partition_now(f); /* as it matches the old parent */
+    const struct cat_relation *r = f->old->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        const struct cat_constraint *own =
+            partition_match_constraint(f->old, &r->constraints[i], table);
+        rc = own ? keep_constraint(f, &r->constraints[i], own, err) : 0;
+    }
+    for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++) {
+        bool goes = !x->constraint_oid && !has_index(f->new, x->oid);
+        const struct cat_index *own = goes ? partition_match_index(f->old, x, table) : NULL;
+        struct buf sql = {0};
+        if (!own)
+            continue;
+        buf_put_text(&sql, "DROP INDEX ");
+        system_def_name(&sql, catalog_view_namespace_name(f->d->view, table->namespace_oid));
+        buf_put_text(&sql, ".");
+        system_def_name(&sql, own->name);
+        rc = run_text(f, &sql, err);
+    }
+    return rc;
+}
+
+static int add_constraint(const struct following *f, const struct cat_constraint *c,
+                          struct err *err)
+{
+    struct buf sql = {0};
+    begin_alter(f, "ADD", &sql);
+    if (c->kind == 'c' || (c->kind == 'f' && !has_constraint_named(partition_now(f), c->name))) {
+        buf_put_text(&sql, "CONSTRAINT ");
+        system_def_name(&sql, c->name);
+        buf_put_text(&sql, " ");
+    }
+    if (!system_def_constraint(f->d->view, f->new, c, &sql, err))
+        return run_text(f, &sql, err);
+    buf_done(&sql);
+    return err->code;
+}
+
+static int add_index(const struct following *f, const struct cat_index *x, struct err *err)
+{
+    struct buf sql = {0};
+    struct ast_node *stmt;
+    if (system_def_index(f->d->view, f->new, x, 0, true, &sql, err)) {
+        buf_done(&sql);
+        return err->code;
+    }
+    if (parse_one(f->d, &sql, &stmt, err))
+        return err->code;
+    ast_to(index_stmt, stmt)->name = NULL;
+    ast_to(index_stmt, stmt)->relation = ddl_partition_name(f->d, partition_now(f));
+    return run(f, stmt, err);
+}
+
+static int add_new_parts(const struct following *f, struct err *err)
+{
+    const struct cat_relation *r = f->new->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        const struct cat_constraint *c = &r->constraints[i];
+        if (!constraint_of(f->old, c->oid) &&
+            !partition_match_constraint(f->new, c, partition_now(f)))
+            rc = add_constraint(f, c, err);
+    }
+    for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
+        if (!x->constraint_oid && !has_index(f->old, x->oid) &&
+            !partition_match_index(f->new, x, partition_now(f)))
+            rc = add_index(f, x, err);
+    return rc;
+}
+
+int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, struct err *err)
+{
+    const struct cat_object *parent = partition_parent(d->view, catalog_view_object(d->view, oid));
+    return add_new_parts(&(struct following){d, command, NULL, parent, oid}, err);
+}
+
+/* ---- columns ---- */
+
+/* As the parent has it now: a serial draws from the parent's sequence, constraints come later. */
+static int define_column(const struct following *f, struct ast_alter_table_cmd **cmd,
+                         struct err *err)
+{
+    struct ddl *d = f->d;
+    const char *name = ast_to(column_def, (*cmd)->def)->name;
+    const struct cat_column *c = cat_column_named(f->new->relation, name);
+    struct ast_node *stmt;
+    struct ast_list *columns;
+    struct buf sql = {0};
+    if (c && c->identity)
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "cannot recursively add identity column to table that has child tables");
+    buf_put_text(&sql, "CREATE TABLE t (LIKE ");
+    system_def_relation(d->view, f->new, true, &sql);
+    buf_put_text(&sql, " INCLUDING DEFAULTS INCLUDING GENERATED)");
+    if (parse_one(d, &sql, &stmt, err) ||
+        ddl_like_elements(d, ast_to(table_like, ast_to(create_stmt, stmt)->elements->items[0]),
+                          &columns, err))
+        return err->code;
+    *cmd = arena_memdup(d->arena, *cmd, sizeof **cmd);
+    for (uint32_t i = 0; i < ast_count(columns); i++)
+        if (strcmp(ast_to(column_def, columns->items[i])->name, name) == 0)
+            (*cmd)->def = columns->items[i];
+    return 0;
+}
+
+static bool is_about_column(const struct ast_alter_table_cmd *cmd)
+{
+    switch (cmd->kind) {
+    case AST_AT_ADD_COLUMN:
+    case AST_AT_DROP_COLUMN:
+    case AST_AT_ALTER_TYPE:
+    case AST_AT_SET_DEFAULT:
+    case AST_AT_DROP_DEFAULT:
+    case AST_AT_SET_NOT_NULL:
+    case AST_AT_DROP_NOT_NULL:
+    case AST_AT_DROP_EXPRESSION:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static int follow_columns(const struct following *f, const struct ast_node *stmt, struct err *err)
+{
+    struct arena *arena = f->d->arena;
+    struct ast_range_var *name = ddl_partition_name(f->d, partition_now(f));
+    if (ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_COLUMN) {
+        struct ast_rename_stmt own = *ast_to(rename_stmt, stmt);
+        own.relation = name;
+        return run(f, &own.node, err);
+    }
+    if (!ast_is(alter_table_stmt, stmt))
+        return 0;
+    const struct ast_list *cmds = ast_to(alter_table_stmt, stmt)->cmds;
+    struct ast_alter_table_stmt own = *ast_to(alter_table_stmt, stmt);
+    own.relation = name;
+    own.cmds = NULL;
+    for (uint32_t i = 0; i < ast_count(cmds); i++) {
+        struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
+        if (cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
+            return err->code;
+        if (is_about_column(cmd))
+            own.cmds = ast_list_add(arena, own.cmds, cmd);
+    }
+    return own.cmds ? run(f, &own.node, err) : 0;
+}
+
+int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                         const struct ast_node *stmt, struct err *err)
+{
+    struct following f = {d, command, old, catalog_view_object(d->view, old->oid)};
+    const struct cat_object *partition;
+    int rc = 0;
+    for (uint64_t at = 0;
+         !rc && f.new != old && (partition = partition_next(d->view, f.new, &at));) {
+        f.oid = partition->oid;
+        rc = task_check(d->task, err);
+        if (!rc)
+            rc = follow_old_parts(&f, err);
+        if (!rc)
+            rc = follow_columns(&f, stmt, err);
+        if (!rc)
+            rc = add_new_parts(&f, err);
+    }
+    return rc;
+}
+
+/* ---- what a partition must keep ---- */
+
+static int check_columns_kept(const struct cat_object *parent, const struct cat_object *old,
+                              const struct cat_object *new, struct err *err)
+{
+    for (uint32_t i = 0; i < new->relation->n_columns; i++) {
+        const struct cat_column *is = &new->relation->columns[i],
+                                *was = cat_column_at(old->relation, is->attnum);
+        if (!was)
+            return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot add column to a partition");
+        const struct cat_column *above = cat_column_named(parent->relation, was->name);
+        if (was->dropped || !above)
+            continue;
+        const char *verb = is->dropped                        ? "drop"
+                           : strcmp(is->name, was->name) != 0 ? "rename"
+                           : is->type_oid != was->type_oid || is->typmod != was->typmod ||
+                                   !is->generated_expr != !was->generated_expr
+                               ? "alter"
+                               : NULL;
+        if (verb)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION, "cannot %s inherited column \"%s\"",
+                           verb, was->name);
+        if (above->not_null && was->not_null && !is->not_null)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "column \"%s\" is marked NOT NULL in parent table", is->name);
+    }
+    return 0;
+}
+
+int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old, struct err *err)
+{
+    const struct cat_object *new = catalog_view_object(d->view, old->oid),
+                            *parent = partition_parent(d->view, new);
+    if (!parent || check_columns_kept(parent, old, new, err))
+        return parent ? err->code : 0;
+    const struct cat_relation *r = parent->relation;
+    for (uint32_t i = 0; i < r->n_constraints; i++) {
+        const struct cat_constraint *own =
+            partition_match_constraint(parent, &r->constraints[i], old);
+        if (own && !partition_match_constraint(parent, &r->constraints[i], new))
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "cannot %s inherited constraint \"%s\" of relation \"%s\"",
+                           constraint_of(new, own->oid) ? "rename" : "drop", own->name, old->name);
+    }
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *own = partition_match_index(parent, &r->indexes[i], old);
+        if (!own || partition_match_index(parent, &r->indexes[i], new))
+            continue;
+        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                "cannot drop index %s because index %s requires it", own->name, r->indexes[i].name);
+        return err_hint(err, "You can drop index %s instead.", r->indexes[i].name);
+    }
+    return 0;
+}
