@@ -9,6 +9,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
+#include "planner/catalog/relkind.h"
 
 enum { FUNC_NEXTVAL = 1574 };
 
@@ -78,6 +79,10 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
     }
     if (obj->relation->kind == 'v')
         return write_view_open(b, rv, verb, out, err);
+    if (cat_relkind(obj->relation) == 'm' && rv->name[0] != 1) { /* REFRESH goes by its OID */
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"", obj->name);
+        return bind_error(b, &rv->node, err);
+    }
     if (obj->relation->kind == 'S') {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);

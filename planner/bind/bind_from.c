@@ -292,6 +292,13 @@ static int bind_sequence(struct binder *b, struct scope *s, const struct cat_obj
     return bind_rewritten(b, s, &sql, NULL, sequence_alias(b->arena, alias), obj->name, out, err);
 }
 
+static int refuse_unpopulated(const struct cat_object *obj, struct err *err)
+{
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "materialized view \"%s\" has not been populated", obj->name);
+    return err_hint(err, "Use the REFRESH MATERIALIZED VIEW command.");
+}
+
 static int bind_range_var(struct binder *b, struct scope *s, const struct ast_range_var *rv,
                           struct join_node **out, struct err *err)
 {
@@ -306,6 +313,8 @@ static int bind_range_var(struct binder *b, struct scope *s, const struct ast_ra
             b->refs = bind_grow(b, b->refs, b->n_refs, &b->cap_refs, sizeof *b->refs);
             b->refs[b->n_refs++] = (struct view_ref){(struct ast_range_var *)rv, rel->object};
         }
+        if (rc == 0 && rel->object->relation->unpopulated && !b->records_refs)
+            return refuse_unpopulated(rel->object, err);
         if (rc == 0 && rel->object->relation->kind == 'v')
             rc = expand_view(b, rel, err);
         if (rc == 0 && rel->object->relation->kind == 'S')

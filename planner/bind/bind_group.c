@@ -250,6 +250,8 @@ static bool is_determined(struct binder *b, struct query *q, const struct expr *
         if (!found)
             return false;
     }
+    if (bind_stores(b)) /* pg_dump makes the view after the key */
+        bind_use(b, pk->constraint_oid, 0);
     return true;
 }
 

@@ -228,6 +228,7 @@ static const struct {
     {12014, make_pg_user},
     {12028, make_pg_views},
     {12033, make_pg_tables},
+    {12038, make_pg_matviews},
     {12043, make_pg_indexes},
     {12081, make_pg_available_extensions},
     {12085, make_pg_available_extension_versions},

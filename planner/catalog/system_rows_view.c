@@ -2,6 +2,7 @@
  * objects (databases, schemas, roles). */
 #include <string.h>
 
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
@@ -38,7 +39,7 @@ void make_pg_tables(struct system_rows *rows)
     uint64_t at = 0;
     const struct cat_object *obj;
     while ((obj = next_relation(rows, &system_at, &at))) {
-        if (!is_table(obj))
+        if (!is_table(obj) || cat_relkind(obj->relation) == 'm')
             continue;
         system_row_begin(rows);
         system_row_text(rows, "schemaname", schema_of(rows, obj));
@@ -51,6 +52,26 @@ void make_pg_tables(struct system_rows *rows)
                         obj->relation->n_referenced_by > 0 ||
                             cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
         system_row_bool(rows, "rowsecurity", false);
+    }
+}
+
+void make_pg_matviews(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0;
+         !rows->rc && (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));) {
+        if (cat_relkind(obj->relation) != 'm')
+            continue;
+        struct buf text = {0};
+        rows->rc = system_def_view(rows->view, obj, &text, rows->err);
+        system_row_begin(rows);
+        system_row_text(rows, "schemaname", schema_of(rows, obj));
+        system_row_text(rows, "matviewname", obj->name);
+        system_row_text(rows, "matviewowner", name_of(rows, obj->owner));
+        system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
+        system_row_bool(rows, "ispopulated", !obj->relation->unpopulated);
+        system_row_text(rows, "definition", buf_text(&text));
+        buf_done(&text);
     }
 }
 

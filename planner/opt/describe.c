@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/access_int.h"
 #include "planner/opt/emit_index.h"
@@ -36,10 +37,17 @@ static void print_list(struct planner *p, struct expr *const *items, uint32_t n,
     }
 }
 
+static void print_type(struct planner *p, uint32_t type, struct buf *out)
+{
+    buf_put_text(out, "::");
+    (void)catalog_type_format(p->opt->view, type, TYPMOD_UNASKED, out);
+}
+
 static void print_const(struct planner *p, const struct expr *e, struct buf *out)
 {
     if (e->value.null) {
-        buf_printf(out, "NULL::%s", type_name(e->type, p->arena));
+        buf_put_text(out, "NULL");
+        print_type(p, e->type, out);
         return;
     }
     struct buf text;
@@ -52,7 +60,9 @@ static void print_const(struct planner *p, const struct expr *e, struct buf *out
     else if (bare)
         buf_put(out, text.data, text.len);
     else
-        buf_printf(out, "'%s'::%s", buf_text(&text), type_name(e->type, p->arena));
+        buf_printf(out, "'%s'", buf_text(&text));
+    if (!bare)
+        print_type(p, e->type, out);
     buf_done(&text);
 }
 
@@ -92,7 +102,8 @@ static void print_func(struct planner *p, const struct expr *e, struct buf *out)
     if (e->form == EXPR_FORM_EXPLICIT_CAST) {
         buf_put_text(out, "(");
         expr_print(p, e->args[0], out);
-        buf_printf(out, ")::%s", type_name(e->type, p->arena));
+        buf_put_text(out, ")");
+        print_type(p, e->type, out);
         return;
     }
     const struct func_info *f = func_info(e->func);
@@ -227,7 +238,8 @@ static int print_here(void *arg)
     case EXPR_COERCE_LENGTH:
         buf_put_text(out, "(");
         print_list(p, e->args, e->n_args, "", out);
-        buf_printf(out, ")::%s", type_name(e->type, p->arena));
+        buf_put_text(out, ")");
+        print_type(p, e->type, out);
         break;
     default:
         if (!print_wrapped(p, e, out))

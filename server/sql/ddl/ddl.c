@@ -6,6 +6,7 @@
 
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl_class.h"
@@ -21,6 +22,8 @@ const char *ddl_kind_name(char relkind)
         return "view";
     case 'S':
         return "sequence";
+    case 'm':
+        return "materialized view";
     case 'c':
         return "type";
     case 'i':
@@ -232,7 +235,7 @@ static int check_kind(const struct cat_object *obj, const char *kinds, struct er
                 obj->name);
         return err->code;
     }
-    return strchr(kinds, obj->relation->kind) ? 0 : refuse_kind(obj->name, kinds, err);
+    return strchr(kinds, cat_relkind(obj->relation)) ? 0 : refuse_kind(obj->name, kinds, err);
 }
 
 int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,

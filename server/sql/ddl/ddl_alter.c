@@ -7,6 +7,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_routine.h"
@@ -747,7 +748,9 @@ static int cluster_on(const struct cat_object *table, const char *index, struct 
 static int run_command(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
-    bool table = old->relation->kind == 'r';
+    bool storing = cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS ||
+                   cmd->kind == AST_AT_CLUSTER_ON;
+    bool table = (storing ? old->relation->kind : cat_relkind(old->relation)) == 'r';
     switch (cmd->kind) {
     case AST_AT_OWNER:
         return set_owner(d, old, cmd, err);
@@ -847,7 +850,7 @@ static int run_pass(struct ddl *d, uint32_t oid, const struct ast_alter_table_st
 {
     const struct cat_object *obj = catalog_view_object(d->view, oid);
     int rc = 0;
-    if (pass == PASS_TYPE && obj->relation->kind == 'r')
+    if (pass == PASS_TYPE && cat_relkind(obj->relation) == 'r')
         return ddl_alter_types(d, obj, stmt, err);
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
@@ -894,8 +897,9 @@ int ddl_alter_table(struct ddl *d, const struct ast_alter_table_stmt *stmt, stru
     if (stmt->kind == AST_OBJ_INDEX)
         return ddl_alter_index(d, stmt, err);
     const char *kinds = stmt->kind == AST_OBJ_VIEW       ? "v"
+                        : stmt->kind == AST_OBJ_MATVIEW  ? "m"
                         : stmt->kind == AST_OBJ_SEQUENCE ? "S"
-                                                         : "rvS";
+                                                         : "rvSm";
     int rc = ddl_find(d, stmt->relation, kinds, lock_of(stmt), stmt->missing_ok, &obj, err);
     if (rc || !obj)
         return rc;

@@ -87,7 +87,7 @@ static int answer_expr(struct host_answer *a, struct err *err)
 static int answer_view(struct host_answer *a, const struct cat_object *obj, struct err *err)
 {
     struct buf out = {0};
-    if (!obj || !obj->relation || obj->relation->kind != 'v' || !obj->relation->view_query) {
+    if (!obj || !obj->relation || !obj->relation->view_query) {
         answer_null(a);
         return 0;
     }
@@ -104,7 +104,7 @@ static int answer_rule(struct host_answer *a, struct err *err)
 {
     struct buf out = {0};
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
-    if (!obj || !obj->relation || obj->relation->kind != 'v' || !obj->relation->view_query) {
+    if (!obj || !obj->relation || !obj->relation->view_query) {
         answer_null(a);
         return 0;
     }
