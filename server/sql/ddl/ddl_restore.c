@@ -197,29 +197,31 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
     return rc;
 }
 
-/* A new OID and name for an index and its constraint. A constraint without a name has not had its
- * turn: its OID is still the backup's, which a new one may equal. */
+/* One without a name has not had its turn: its OID is still the backup's, which a new one may
+ * equal. */
+static struct cat_constraint *find_constraint(struct cat_relation *rel, const struct cat_index *x)
+{
+    for (uint32_t i = 0; i < rel->n_constraints; i++)
+        if (!*rel->constraints[i].name && rel->constraints[i].oid == x->constraint_oid)
+            return &rel->constraints[i];
+    return NULL;
+}
+
+/* A new OID and name for an index and its constraint. */
 static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
                        struct err *err)
 {
-    struct cat_relation *rel = table->relation;
-    const char *label = x->primary           ? "pkey"
-                        : !x->constraint_oid ? "idx"
-                        : x->unique          ? "key"
-                                             : "excl";
+    struct cat_constraint *c = find_constraint(table->relation, x);
+    const char *label = x->primary ? "pkey" : !c ? "idx" : c->kind == 'x' ? "excl" : "key";
     x->name = arena_strdup(table->arena, ddl_name_index(d, table, x, label));
-    int rc = ddl_oid(d, &x->oid, err);
-    for (uint32_t i = 0; !rc && i < rel->n_constraints; i++) {
-        struct cat_constraint *c = &rel->constraints[i];
-        if (*c->name || c->oid != x->constraint_oid)
-            continue;
-        rc = ddl_oid(d, &c->oid, err);
+    if (ddl_oid(d, &x->oid, err) || (c && ddl_oid(d, &c->oid, err)))
+        return err->code;
+    if (c) {
         c->name = x->name;
         c->index_oid = x->oid;
         x->constraint_oid = c->oid;
-        break;
     }
-    return rc;
+    return 0;
 }
 
 static int put_table(struct ddl_restore *r, struct err *err)
