@@ -191,6 +191,12 @@ struct cat_role {
     bool superuser, login, create_db, create_role;
 };
 
+/* What sessions of a role, or in a database, begin with. */
+struct cat_setting {
+    uint32_t db_oid; /* of a role's: in this database alone; 0 = in all */
+    const char *name, *value;
+};
+
 struct cat_type;
 struct cat_function;
 struct cat_trigger;
@@ -200,6 +206,8 @@ struct cat_object {
     const char *name;
     const char *signature; /* tells those of one name apart, as "(23,25)"; NULL: the name does */
     uint32_t parent_oid;   /* it is dropped with this object, without CASCADE; 0 = none */
+    uint32_t n_settings;
+    struct cat_setting *settings;
     uint32_t n_uses;
     uint32_t *uses; /* objects and types that it cannot be without (catalog_use.h) */
     const char *comment; /* NULL = none */

@@ -427,6 +427,29 @@ static int type_in_of(const Cairn__CatType *t, struct cat_object *obj, struct er
     return 0;
 }
 
+static void settings_out(struct arena *arena, const struct cat_object *obj, pb_object *pb)
+{
+    pb->n_settings = obj->n_settings;
+    pb->settings = arena_array(arena, Cairn__CatSetting *, obj->n_settings);
+    for (uint32_t i = 0; i < obj->n_settings; i++) {
+        Cairn__CatSetting *s = pb->settings[i] = arena_new(arena, Cairn__CatSetting);
+        cairn__cat_setting__init(s);
+        s->db_oid = obj->settings[i].db_oid;
+        s->name = text_out(obj->settings[i].name);
+        s->value = text_out(obj->settings[i].value);
+    }
+}
+
+static void settings_in(const pb_object *pb, struct cat_object *obj)
+{
+    obj->n_settings = (uint32_t)pb->n_settings;
+    obj->settings = arena_array(obj->arena, struct cat_setting, pb->n_settings);
+    for (size_t i = 0; i < pb->n_settings; i++)
+        obj->settings[i] = (struct cat_setting){pb->settings[i]->db_oid,
+                                                arena_strdup(obj->arena, pb->settings[i]->name),
+                                                arena_strdup(obj->arena, pb->settings[i]->value)};
+}
+
 void cat_object_encode(const struct cat_object *obj, struct buf *out)
 {
     struct arena scratch;
@@ -444,6 +467,7 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
     pb.parent_oid = obj->parent_oid;
     pb.n_uses = obj->n_uses;
     pb.uses = obj->uses;
+    settings_out(&scratch, obj, &pb);
     pb.comment = text_out(obj->comment);
     pb.n_column_comments = obj->n_column_comments;
     pb.column_comments = (char **)obj->column_comments;
@@ -486,6 +510,7 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     obj->owner = pb->owner;
     obj->signature = text_in(arena, pb->signature);
     obj->parent_oid = pb->parent_oid;
+    settings_in(pb, obj);
     obj->n_uses = (uint32_t)pb->n_uses;
     obj->uses = arena_memdup(arena, pb->uses, pb->n_uses * sizeof *pb->uses);
     obj->comment = text_in(arena, pb->comment);

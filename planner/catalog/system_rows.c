@@ -214,6 +214,7 @@ static const struct {
     {2617, make_pg_operator},
     {2618, make_pg_rewrite},
     {2753, make_pg_opfamily},
+    {2964, make_pg_db_role_setting},
     {3079, make_pg_extension},
     {3350, make_pg_partitioned_table},
     {3456, make_pg_collation},

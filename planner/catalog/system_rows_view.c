@@ -118,6 +118,44 @@ void make_pg_indexes(struct system_rows *rows)
 
 /* ---- roles ---- */
 
+/* "name=value" of those for one database. Returns how many. */
+static uint32_t list_settings(struct system_rows *rows, const struct cat_object *obj,
+                              uint32_t db_oid, const char ***out)
+{
+    uint32_t n = 0;
+    *out = arena_array(rows->arena, const char *, obj->n_settings + 1);
+    for (uint32_t i = 0; i < obj->n_settings; i++)
+        if (obj->settings[i].db_oid == db_oid)
+            (*out)[n++] =
+                arena_printf(rows->arena, "%s=%s", obj->settings[i].name, obj->settings[i].value);
+    return n;
+}
+
+static void add_settings(struct system_rows *rows, const struct cat_object *obj, uint32_t db_oid)
+{
+    const char **list;
+    uint32_t n = list_settings(rows, obj, db_oid, &list);
+    if (!n)
+        return;
+    system_row_begin(rows);
+    system_row_int(rows, "setdatabase", obj->role ? db_oid : obj->oid);
+    system_row_int(rows, "setrole", obj->role ? obj->oid : 0);
+    system_row_texts(rows, "setconfig", list, n);
+}
+
+void make_pg_db_role_setting(struct system_rows *rows)
+{
+    const struct cat_object *role, *database;
+    for (uint64_t at = 0; (database = catalog_view_next(rows->view, CLASS_DATABASE, &at));)
+        add_settings(rows, database, 0);
+    for (uint64_t at = 0; (role = catalog_view_next(rows->view, CLASS_ROLE, &at));) {
+        add_settings(rows, role, 0);
+        for (uint64_t in = 0;
+             role->n_settings && (database = catalog_view_next(rows->view, CLASS_DATABASE, &in));)
+            add_settings(rows, role, database->oid);
+    }
+}
+
 static void add_role(struct system_rows *rows, const struct cat_object *obj, bool authid)
 {
     system_row_begin(rows);
@@ -130,6 +168,10 @@ static void add_role(struct system_rows *rows, const struct cat_object *obj, boo
     system_row_bool(rows, "rolreplication", obj->role->superuser);
     system_row_bool(rows, "rolbypassrls", obj->role->superuser);
     system_row_int(rows, "rolconnlimit", -1);
+    const char **settings;
+    uint32_t n_settings = authid ? 0 : list_settings(rows, obj, 0, &settings);
+    if (n_settings)
+        system_row_texts(rows, "rolconfig", settings, n_settings);
     if (!authid)
         system_row_text(rows, "rolpassword", "********");
     system_row_int(rows, "oid", obj->oid);

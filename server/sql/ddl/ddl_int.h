@@ -16,7 +16,7 @@
  *     ddl_rename.c      RENAME, SET SCHEMA, OWNER; ddl_comment.c: COMMENT ON
  *     ddl_drop.c        DROP, TRUNCATE
  *     ddl_class.c       these for objects that are no relations
- *     ddl_object.c      schemas, databases, roles, views, GRANT
+ *     ddl_object.c      schemas, databases, roles, views, GRANT; ddl_setting.c: their SET
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
  *     ddl_restore.c     objects and rows out of a backup
  */
@@ -162,6 +162,10 @@ int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt,
                     struct err *err) MUST_CHECK;
 int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt,
                    struct err *err) MUST_CHECK;
+int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt,
+                     struct err *err) MUST_CHECK;
+int ddl_set_for_database(struct ddl *d, const struct ast_alter_database_set_stmt *stmt,
+                         struct err *err) MUST_CHECK;
 int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err) MUST_CHECK;
 int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err) MUST_CHECK;
 int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err) MUST_CHECK;

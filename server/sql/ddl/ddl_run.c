@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_matview.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_type.h"
@@ -67,13 +68,10 @@ static int refuse(const struct ast_node *stmt, struct err *err)
         const char *name;
     } names[] = {
         {AST_alter_database_stmt, "ALTER DATABASE"},
-        {AST_alter_database_set_stmt, "ALTER DATABASE ... SET"},
-        {AST_alter_role_set_stmt, "ALTER ROLE ... SET"},
         {AST_grant_role_stmt, "GRANT of a role"},
         {AST_alter_default_privileges_stmt, "ALTER DEFAULT PRIVILEGES"},
         {AST_drop_owned_stmt, "DROP OWNED"},
         {AST_reassign_owned_stmt, "REASSIGN OWNED"},
-        {AST_refresh_stmt, "REFRESH MATERIALIZED VIEW"},
         {AST_cluster_stmt, "CLUSTER"},
         {AST_create_range_stmt, "CREATE TYPE ... AS RANGE"},
     };
@@ -88,6 +86,10 @@ static int refuse(const struct ast_node *stmt, struct err *err)
 static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
     switch (ast_tag_of(stmt)) {
+    case AST_alter_database_set_stmt:
+        return ddl_set_for_database(d, ast_to(alter_database_set_stmt, stmt), err);
+    case AST_alter_role_set_stmt:
+        return ddl_set_for_role(d, ast_to(alter_role_set_stmt, stmt), err);
     case AST_create_enum_stmt:
         return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
     case AST_alter_enum_stmt:
@@ -110,10 +112,12 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
         return ddl_create_table(d, ast_to(create_stmt, stmt), err);
     case AST_create_table_as:
         if (ast_to(create_table_as, stmt)->kind == AST_OBJ_MATVIEW)
-            return session_unsupported(err, "CREATE MATERIALIZED VIEW");
+            return ddl_create_matview(d, ast_to(create_table_as, stmt), err);
         return ddl_create_table_as(d, ast_to(create_table_as, stmt)->query,
                                    ast_to(create_table_as, stmt)->into,
                                    ast_to(create_table_as, stmt)->if_not_exists, err);
+    case AST_refresh_stmt:
+        return ddl_refresh_matview(d, ast_to(refresh_stmt, stmt), err);
     case AST_select_stmt:
         return ddl_create_table_as(d, stmt, ast_to(select_stmt, stmt)->into, false, err);
     case AST_index_stmt:

@@ -81,8 +81,23 @@ static int find_role(struct session *s, const char *name, struct err *err)
     return 0;
 }
 
+/* One that this node no longer takes keeps nobody from logging in. */
+static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
+{
+    const struct cat_object *obj = catalog_find(s->view.catalog, owner_oid);
+    struct err refused;
+    for (uint32_t i = 0; obj && i < obj->n_settings; i++)
+        if (obj->settings[i].db_oid == db_oid &&
+            session_setting_set(s, obj->settings[i].name, obj->settings[i].value, false, &refused))
+            session_notice_err(s, "WARNING", &refused);
+}
+
+/* Each goes over those before it. */
 static int set_options(struct session *s, const struct session_start *start, struct err *err)
 {
+    set_stored(s, s->db_oid, 0);
+    set_stored(s, s->role_oid, 0);
+    set_stored(s, s->role_oid, s->db_oid);
     for (uint32_t i = 0; i + 1 < start->n_options; i += 2) {
         int rc = session_setting_set(s, start->options[i], start->options[i + 1], false, err);
         if (rc)

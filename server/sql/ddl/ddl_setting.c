@@ -1,0 +1,105 @@
+/* ddl_setting.c: ALTER DATABASE ... SET and ALTER ROLE ... SET: what sessions begin with.
+ *
+ * A role's settings for one database lie with the role. */
+#include <string.h>
+#include <strings.h>
+
+#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/session/session_above.h"
+#include "server/sql/session/session_setting.h"
+#include "storage/kv_level.h"
+
+/* Tried on a copy of the session's settings; *name gets its usual spelling. */
+static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
+                      const char **value, struct err *err)
+{
+    struct session_settings *tried = NULL;
+    struct buf text = {0}, now = {0};
+    int rc = 0;
+    *name = set->name;
+    bool known = session_settings_show(d->s->settings, set->name, &now, name);
+    if (set->kind == AST_SET_CURRENT && !known)
+        rc = err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"",
+                     set->name);
+    if (set->kind == AST_SET_VALUE)
+        rc = d->s->above->setting_text(d->s, set, &text, err);
+    *value = set->kind == AST_SET_VALUE     ? arena_strdup(d->arena, buf_text(&text))
+             : set->kind == AST_SET_CURRENT ? arena_strdup(d->arena, buf_text(&now))
+                                            : NULL;
+    *name = arena_strdup(d->arena, *name);
+    buf_done(&text);
+    buf_done(&now);
+    if (!rc && *value && strcasecmp(*name, "role") == 0)
+        return session_unsupported(err, "a role that sessions begin with");
+    if (!rc)
+        rc = session_settings_with(d->s->settings, d->s->settings_start, *name, *value,
+                                   d->s->node->zones, &tried, err);
+    if (!rc)
+        session_settings_unref(tried);
+    return rc;
+}
+
+static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t db_oid,
+                           const struct ast_variable_set_stmt *set, struct err *err)
+{
+    const char *name = NULL, *value = NULL;
+    if (set->kind == AST_SET_MULTI)
+        return session_unsupported(err, "this form of SET for a role or database");
+    int rc = set->kind == AST_SET_RESET_ALL ? 0 : read_value(d, set, &name, &value, err);
+    if (!rc && value)
+        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
+                            "keep settings of roles and databases", err);
+    if (rc)
+        return rc;
+    struct cat_object *copy = cat_object_copy(old);
+    struct cat_setting *list = arena_array(copy->arena, struct cat_setting, copy->n_settings + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < copy->n_settings; i++) {
+        const struct cat_setting *s = &copy->settings[i];
+        bool gone = s->db_oid && !catalog_view_object(d->view, s->db_oid);
+        if (!gone && !(s->db_oid == db_oid && (!name || strcasecmp(s->name, name) == 0)))
+            list[n++] = *s;
+    }
+    if (value)
+        list[n++] = (struct cat_setting){db_oid, arena_strdup(copy->arena, name),
+                                         arena_strdup(copy->arena, value)};
+    copy->settings = list;
+    copy->n_settings = n;
+    return ddl_put(d, old, copy, err);
+}
+
+static int set_for_database(struct ddl *d, const char *name,
+                            const struct ast_variable_set_stmt *set, struct err *err)
+{
+    const struct cat_object *database;
+    int rc = ddl_find_named(d, AST_OBJ_DATABASE, name, KV_SHARE_UPDATE_EXCLUSIVE, &database, err);
+    return rc ? rc : change_settings(d, database, 0, set, err);
+}
+
+int ddl_set_for_database(struct ddl *d, const struct ast_alter_database_set_stmt *stmt,
+                         struct err *err)
+{
+    ddl_tag(d, "ALTER DATABASE");
+    return set_for_database(d, stmt->name, stmt->set, err);
+}
+
+int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt, struct err *err)
+{
+    const struct cat_object *database = NULL;
+    uint32_t oid;
+    ddl_tag(d, "ALTER ROLE");
+    if (!stmt->role)
+        return stmt->database ? set_for_database(d, stmt->database, stmt->set, err)
+                              : session_unsupported(err, "ALTER ROLE ALL without IN DATABASE");
+    int rc = ddl_role(d, stmt->role, &oid, err);
+    if (!rc && stmt->database)
+        rc = ddl_find_named(d, AST_OBJ_DATABASE, stmt->database, KV_ACCESS_SHARE, &database, err);
+    if (!rc)
+        rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    if (rc)
+        return rc;
+    const struct cat_object *role = catalog_view_object(d->view, oid);
+    if (!role)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
+    return change_settings(d, role, database ? database->oid : 0, stmt->set, err);
+}
