@@ -117,6 +117,7 @@ static int make_span(struct scan_op *s, const struct span_programs *p, const str
     for (uint32_t k = 0; rc == 0 && !*empty && k < p->n_eq; k++) {
         bool null = false;
         rc = item && k + 1 == p->each ? key_put(&key, s->key[k], item, err)
+             : !p->eq[k].exec         ? key_put_null(&key, s->key[k])
                                       : put_bound(s, &p->eq[k], s->key[k], &key, &null, err);
         *empty = null;
     }

@@ -153,6 +153,8 @@ static void learn_order(const struct search *s, struct access *a)
     const struct cat_relation *r = s->rel->object->relation;
     uint32_t unique_parts = a->index ? phys_unique_parts(r, a->index) : 1;
     bool unique = !a->index || a->index->primary || a->index->unique, reverse = false;
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        unique &= a->eq[k]->value || a->eq[k]->values;
     a->unique = unique && a->n_eq >= unique_parts;
     a->ordered = a->spans <= 1 && gives_order(s, a, &reverse);
     a->reverse = a->ordered && reverse;
@@ -320,7 +322,7 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
             break;
         while (b < end && b->term < t)
             b++;
-        if (consumed[t] || b == end || b->term != t || !b->column || b->values || b->each ||
+        if (consumed[t] || b == end || b->term != t || !b->column || !b->value || b->each ||
             b->loose || b->may_fail ||
             !type_is_tested(b->column->type, b->column->typmod, b->op != STRATEGY_EQ) ||
             !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id))

@@ -1,6 +1,7 @@
 /* access_int.h: what the files that find the way to one relation's rows share.
  *
  *     access_term.c   conditions read as bounds of columns and expressions
+ *     access_value.c  their values, in the types of those
  *     access.c        spans of the table and of ordered indexes; the choice
  *     access_keys.c   inverted indexes, and OR over several indexes
  *     access_index.c  what an index's definition means for a query; partial indexes
@@ -17,8 +18,8 @@ struct bound {
     const struct expr *subject;      /* a column, or an expression over the relation's */
     const struct rel_column *column; /* NULL: an expression */
     enum opclass_strategy op;
-    struct expr *value;
-    uint32_t n_values; /* IN: values, op EQ */
+    struct expr *value; /* NULL, and no values: IS NULL, op EQ */
+    uint32_t n_values;  /* IN: values, op EQ */
     struct expr **values;
     bool each;     /* = ANY: value is an array */
     bool may_fail; /* to be computed: no row might ever have asked for it */
@@ -46,6 +47,14 @@ bool is_known_before(const struct planner *p, const struct expr *e);
 void read_bounds(struct planner *p, struct search *s);
 /* Those of equality with values that come from the relations `left`. */
 void read_join_bounds(struct planner *p, struct search *s, const struct relset *left);
+
+/* ---- access_value.c; NULL: it cannot be done ---- */
+
+/* equal: it is compared by =. */
+struct expr *fit_exactly(struct planner *p, struct expr *value, const struct expr *subject,
+                         bool equal);
+struct expr *fit_loosely(struct planner *p, struct expr *value, const struct expr *subject,
+                         bool is_high);
 
 /* ---- access_index.c ---- */
 

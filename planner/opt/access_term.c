@@ -1,8 +1,8 @@
 /* access_term.c: conditions read as bounds.
  *
  * A term `subject op value` with a value computable before the scan fixes or bounds a key part when
- * the value has exactly the subject's type, or converts to it without loss of meaning (an integer
- * constant in range). A comparison of rows and a LIKE with a fixed beginning give loose bounds.
+ * the value has the subject's type, or converts to it (access_value.c). A comparison of rows and a
+ * LIKE with a fixed beginning give loose bounds.
  */
 #include <string.h>
 
@@ -10,6 +10,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access_int.h"
 #include "types/type/array.h"
+#include "types/type/user_type.h"
 
 enum {
     ROW_PARTS_MAX = 8,
@@ -26,40 +27,6 @@ bool is_known_before(const struct planner *p, const struct expr *e)
     return !(expr_traits(e) &
              (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
               EXPR_HAS_SUBPLAN | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
-}
-
-static bool is_int_type(uint32_t t)
-{
-    return t == TYPE_INT2 || t == TYPE_INT4 || t == TYPE_INT8;
-}
-
-static bool is_text_type(uint32_t t)
-{
-    return t == TYPE_TEXT || t == TYPE_VARCHAR;
-}
-
-struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
-{
-    /* A numeric constant may have more digits than the column's scale: its key bytes would lie.
-     * Such terms stay filters. */
-    if (type == TYPE_NUMERIC)
-        return NULL;
-    if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
-        return value;
-    if (!is_int_type(value->type) || !is_int_type(type))
-        return NULL;
-    if (value->op == EXPR_CONST && !value->value.null) {
-        struct datum d;
-        return type_resize_integer(value->type, &value->value, type, &d)
-                   ? expr_const(p->arena, type, -1, &d)
-                   : NULL;
-    }
-    bool widens = type == TYPE_INT8 || (type == TYPE_INT4 && value->type == TYPE_INT2);
-    struct expr *out = NULL;
-    struct err ignored;
-    if (!widens || coerce_to(p->b, value, type, -1, COERCE_IMPLICIT, &out, &ignored) != 0)
-        return NULL;
-    return out;
 }
 
 enum opclass_strategy flip_strategy(enum opclass_strategy s)
@@ -107,10 +74,10 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
 {
     if (!is_value(r, e))
         return NULL;
-    /* Without a scale every numeric has its key bytes. */
-    bool fits = e->type == TYPE_NUMERIC && b->subject->type == TYPE_NUMERIC &&
-                type_storage(TYPE_NUMERIC, b->subject->typmod).key_form == TYPE_KEY_OPAQUE;
-    e = fits ? e : fit_value(r->p, e, b->subject->type);
+    /* A look-up has no filter to fall back on when a conversion fails. */
+    bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
+    e = converts ? fit_exactly(r->p, e, b->subject, b->op == STRATEGY_EQ)
+                 : fit_value(r->p, e, b->subject->type);
     b->may_fail |= e && (expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY));
     return e;
 }
@@ -192,6 +159,9 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
         return read_truth(r, term, true, out);
     case EXPR_NOT:
         return read_truth(r, term->args[0], false, out);
+    case EXPR_IS_NULL: /* a row of nulls is one too */
+        return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
+               !type_is_record(out->subject->type);
     case EXPR_ROW_COMPARE:
         op = (enum opclass_strategy)term->sub;
         return read_rows(r, term->args, op, term->args + half, half, out) ||
@@ -204,6 +174,28 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     default:
         return false;
     }
+}
+
+/* A value that only nearly converts; equality is a range around it. */
+static uint32_t read_near(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
+                                   ? oper_strategy(term->oper)
+                                   : STRATEGY_NONE;
+    uint32_t n = 0;
+    for (int side = 0; op != STRATEGY_NONE && side < 2 && n == 0; side++, op = flip_strategy(op)) {
+        struct bound b = {.loose = true, .may_fail = true};
+        struct expr *value = term->args[1 - side];
+        if (!read_subject(r, term->args[side], &b) || !is_value(r, value))
+            continue;
+        for (int high = 0; high < 2; high++) {
+            b.op = high ? STRATEGY_LE : STRATEGY_GE;
+            bool has_side = high ? op <= STRATEGY_EQ : op >= STRATEGY_EQ;
+            if (has_side && (b.value = fit_loosely(r->p, value, b.subject, high)))
+                out[n++] = b;
+        }
+    }
+    return n;
 }
 
 /* ---- beginnings of texts ---- */
@@ -237,7 +229,7 @@ static uint32_t read_beginning(const struct reader *r, const struct expr *term, 
     struct buf text = {0};
     out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
     if (pattern->op != EXPR_CONST || pattern->value.null || !read_subject(r, term->args[0], out) ||
-        !is_text_type(out->subject->type))
+        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
         return 0;
     put_beginning(term, &text);
     text.len = utf8_cut(text.data, text.len, BEGINNING_MAX);
@@ -268,6 +260,8 @@ static void read_terms(struct planner *p, struct search *s, const struct relset 
     for (uint32_t t = 0; t < s->n_terms; t++) {
         struct bound *b = &s->bounds[s->n_bounds];
         uint32_t n = read_bound(&r, s->terms[t], b) ? 1 : read_beginning(&r, s->terms[t], b);
+        if (n == 0 && !left)
+            n = read_near(&r, s->terms[t], b);
         if (left && (b->op != STRATEGY_EQ || b->values || b->each))
             continue;
         for (uint32_t i = 0; i < n; i++)

@@ -300,6 +300,11 @@ static void add_index_condition(struct planner *p, const struct pnode *n, struct
     buf_printf(out, "%sIndex Cond: (", out->len ? "\n" : "");
     for (uint32_t k = 0; k <= s->n_eq; k++) {
         const char *name = k < s->n_eq || s->low || s->high ? name_part(p, n, &parts[k]) : "";
+        if (k < s->n_eq && !s->eq[k]) {
+            buf_printf(out, "%s(%s IS NULL)", and_text, name);
+            and_text = " AND ";
+            continue;
+        }
         if (k < s->n_eq) {
             bool each = k + 1 == s->each;
             buf_printf(out, "%s(%s = %s", and_text, name, each ? "ANY (" : "");

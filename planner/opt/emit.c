@@ -595,8 +595,8 @@ static bool travels(const struct expr *e)
 static bool scan_travels(const struct pnode *n)
 {
     for (uint32_t i = 0; i < n->n_spans; i++) {
-        for (uint32_t k = 0; k < n->spans[i].n_eq; k++)
-            if (!travels(n->spans[i].eq[k]))
+        for (uint32_t k = 0; k < n->spans[i].n_eq; k++) /* older nodes know no span of nulls */
+            if (!n->spans[i].eq[k] || !travels(n->spans[i].eq[k]))
                 return false;
         if ((n->spans[i].low && !travels(n->spans[i].low)) ||
             (n->spans[i].high && !travels(n->spans[i].high)))

@@ -8,7 +8,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "planner/opt/opt.h"
+#include "planner/opt/access_int.h"
 
 enum { ROWS_UNKNOWN = 1000 };
 
@@ -168,17 +168,14 @@ static const struct datum *value_of(struct planner *p, const struct expr *e, uin
         return NULL;
     if (e->value.null || e->type == type)
         return &e->value;
-    if (type == TYPE_DATE && e->type == TYPE_TIMESTAMP) {
-        int64_t day = INT64_C(86400000000), us = e->value.u.i64;
-        int64_t days = us / day - (us % day < 0);
-        if (days <= INT32_MIN || days >= INT32_MAX)
-            return NULL;
-        struct datum *d = arena_new(p->arena, struct datum);
-        *d = (struct datum){.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)days};
-        return d;
-    }
-    struct expr *fitted = fit_value(p, (struct expr *)e, type);
-    return fitted && fitted->op == EXPR_CONST ? &fitted->value : NULL;
+    struct expr subject = {.type = type, .typmod = -1};
+    struct expr *fitted = fit_exactly(p, (struct expr *)e, &subject, false);
+    struct err ignored;
+    if (!fitted)
+        fitted = fit_loosely(p, (struct expr *)e, &subject, false);
+    if (!fitted || expr_fold(p->arena, fitted, p->opt->env, true, &fitted, &ignored))
+        return NULL;
+    return fitted->op == EXPR_CONST ? &fitted->value : NULL;
 }
 
 static bool read_comparison(struct planner *p, const struct expr *e, struct comparison *out)

@@ -320,6 +320,26 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
     return best;
 }
 
+/* a IN (SELECT b ...) the other way round: each b once, and the rows that have it are looked up. */
+static struct pnode *lookup_members(struct planner *p, const struct unit *l, const struct unit *r,
+                                    struct expr **terms, const struct join_terms *t)
+{
+    struct expr **values = arena_array(p->arena, struct expr *, t->n_hash);
+    for (uint32_t i = 0; i < t->n_hash; i++) {
+        if (!type_is_equal_alike(terms[i]->args[0]->type, terms[i]->args[1]->type))
+            return NULL;
+        values[i] = terms[i]->args[reads(terms[i]->args[0], &r->rels) ? 0 : 1];
+    }
+    struct unit members = {.rels = r->rels};
+    members.node = node_new(p, PLAN_OP_DISTINCT, node_project(p, r->node, values, t->n_hash), NULL);
+    members.node->n_order = 0;
+    members.node->rows = exprs_distinct(p, values, t->n_hash, r->node->rows);
+    node_price(p, members.node);
+    struct pnode *n = lookup_join(p, &members, l, terms, t->n_hash, t->rows, PLAN_JOIN_INNER);
+    uint32_t n_left = n ? n->child[0]->n_outs : 0;
+    return n ? node_project(p, n, n->outs + n_left, n->n_outs - n_left) : NULL;
+}
+
 static struct pnode *apply_join(struct planner *p, const struct unit *l, const struct unit *r,
                                 struct expr **terms, uint32_t n_terms, uint8_t type)
 {
@@ -408,6 +428,23 @@ static struct pnode *forget_computed(struct planner *p, struct pnode *join)
     return n < join->n_outs ? node_project(p, join, outs, n) : join;
 }
 
+static struct pnode *cheaper(struct pnode *a, struct pnode *b)
+{
+    return !a || (b && b->cost < a->cost) ? b : a;
+}
+
+static struct pnode *best_lookup(struct planner *p, const struct unit *l, const struct unit *r,
+                                 struct expr **terms, uint32_t n_terms, const struct join_terms *t,
+                                 uint8_t type)
+{
+    struct pnode *best = lookup_join(p, l, r, terms, n_terms, t->rows, type);
+    if (type == PLAN_JOIN_INNER)
+        return cheaper(best, lookup_join(p, r, l, terms, n_terms, t->rows, type));
+    if (type == PLAN_JOIN_SEMI && l->rel && t->n_hash && !t->n_rest)
+        return cheaper(best, lookup_members(p, l, r, terms, t));
+    return best;
+}
+
 /* The cheapest way to join l and r by `terms` (all of which read only the two). */
 static int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                       struct expr **terms, uint32_t n_terms, uint8_t type, bool null_aware,
@@ -450,15 +487,8 @@ static int join_units(struct planner *p, const struct unit *l, const struct unit
         if (other->cost < best->cost)
             best = other;
     }
-    if (!null_aware) {
-        struct pnode *lookup = lookup_join(p, l, r, terms, n_terms, t.rows, type);
-        if (lookup && (!best || lookup->cost < best->cost))
-            best = lookup;
-        if (type == PLAN_JOIN_INNER &&
-            (lookup = lookup_join(p, r, l, terms, n_terms, t.rows, type)) &&
-            (!best || lookup->cost < best->cost))
-            best = lookup;
-    }
+    if (!null_aware)
+        best = cheaper(best, best_lookup(p, l, r, terms, n_terms, &t, type));
     if (!best) {
         /* As PostgreSQL has it; the operator could. */
         if (type == PLAN_JOIN_FULL && reads_relation(terms, n_terms))

@@ -14,7 +14,7 @@
 /* One bound of a key part or one equality value: an expression program without column inputs
  * (constants, parameters, $outer). If it gives null the span is empty. */
 struct plan_span {
-    struct plan_list eq; /* programs for the leading key parts */
+    struct plan_list eq; /* programs for the leading key parts; 0: the part is null */
     plan_off low, high;  /* programs for the next key part; 0 = open */
     bool low_incl, high_incl;
     bool may_fail; /* then the scan does without spans: the filter has its terms too */
