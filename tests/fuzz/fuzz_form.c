@@ -20,7 +20,7 @@ static const struct sample {
     {TYPE_INT4RANGE, "(1,\"5\"]"},
     {TYPE_TSMULTIRANGE, "{(,2020-01-02], empty, [2020-01-01,infinity)}"},
     {TYPE_NUMMULTIRANGE, "{[1.5,2),[2,3e2]}"},
-    {TYPE_VARBIT, "x1f0", "bit_count"},
+    {TYPE_BIT, "x1f0", "bit_count"},
     {TYPE_MONEY, "($1,234.567)", "numeric"},
     {TYPE_PATH, "[(0,1),(2,3e1)]", "length"},
     {TYPE_CIRCLE, "<(0,1),2>", "area"},
