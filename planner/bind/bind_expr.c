@@ -737,6 +737,22 @@ static int bind_name_char(struct binder *b, struct scope *s, const struct ast_a_
     return rc;
 }
 
+/* h['key'] of an hstore, p[0] and p[1] of a point. */
+static int bind_keyed_part(struct binder *b, struct scope *s, const struct ast_a_indices *x,
+                           struct expr **e, struct err *err)
+{
+    struct expr *args[2] = {*e};
+    bool is_point = (*e)->type == TYPE_POINT;
+    int rc = bind_expr(b, s, x->upper, &args[1], err);
+    if (rc == 0)
+        rc = coerce_to(b, args[1], is_point ? TYPE_INT4 : TYPE_TEXT, -1, COERCE_ASSIGNMENT,
+                       &args[1], err);
+    if (rc)
+        return rc;
+    return is_point ? call_named(b, "cairn_point_coordinate", args, 2, NULL, e, err)
+                    : resolve_oper_name(b, "->", args[0], args[1], &x->node, e, err);
+}
+
 /* (t).a is stored as t.a: a row's fields are called as the table's columns are now. */
 static void write_column(struct ast_a_indirection *a, struct ast_node *column)
 {
@@ -772,6 +788,10 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
         const struct ast_a_indices *x = ast_to(a_indices, step);
         if (e->type == TYPE_JSONB) {
             rc = bind_jsonb_part(b, s, x, e, &e, err);
+            continue;
+        }
+        if ((e->type == TYPE_HSTORE || e->type == TYPE_POINT) && !x->is_slice) {
+            rc = bind_keyed_part(b, s, x, &e, err);
             continue;
         }
         if (e->type == TYPE_NAME && !x->is_slice) {

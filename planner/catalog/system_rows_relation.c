@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
@@ -598,9 +599,11 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
 {
     const struct cat_object *used = catalog_view_object(rows->view, use->oid);
     struct dependency d = {obj->class_oid, obj->oid, 0, CLASS_TYPE, use->named, 0, 'n'};
-    if (!used)
+    if (!used && !extension_has(use->oid))
         return;
-    if (use->named == use->oid)
+    if (!used && !type_info(use->named))
+        d.ref_class = CLASS_PROC;
+    if (used && use->named == use->oid)
         d.ref_class = used->class_oid;
     if (use->part == CAT_WHOLE && obj->relation && obj->relation->view_query)
         d.class_oid = CLASS_REWRITE;
@@ -655,6 +658,7 @@ void make_pg_depend(struct system_rows *rows)
     for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)
         add_object_depends(rows, obj);
     visit_relations(rows, false, add_relation_depends);
+    add_extension_members(rows);
 }
 
 /* ---- pg_description, pg_rewrite ---- */

@@ -81,8 +81,9 @@ static int put_plain(const struct type_env *env, uint32_t type, const struct dat
         buf_put_text(out, d->u.b ? "true" : "false");
         return 0;
     }
-    return shape_of(type) == SHAPE_TIME ? put_time(env, type, d, out, err)
-                                        : type_out(env, type, d, out, err);
+    if (shape_of(type) == SHAPE_TIME)
+        return put_time(env, type, d, out, err);
+    return type_out(env, type == TYPE_HSTORE ? TYPE_JSONB : type, d, out, err);
 }
 
 /* NaN and the infinities are no numbers to JSON. */

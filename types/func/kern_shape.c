@@ -184,6 +184,12 @@ ROW_KERNEL(shape_divide)
 
 /* ---- measures -------------------------------------------------------------------------------- */
 
+ROW_KERNEL(point_coordinate)
+{
+    struct shape s = shape_at(r, 0);
+    uint32_t i = (uint32_t)r->arg[1].u.i32;
+    return i < s.n_numbers ? give_f64(r, shape_number(&s, i)) : give_null(r);
+}
 ROW_KERNEL(shape_center)
 {
     struct shape s = shape_at(r, 0);

@@ -1,6 +1,7 @@
 /* ddl_admit.c: what is asked of every object before it is stored. */
 #include <string.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_level.h"
@@ -23,12 +24,13 @@ static int check_level(struct ddl *d, const struct cat_object *obj, struct err *
 static int use_object(struct ddl *d, const struct cat_object *user, const struct cat_use *use,
                       struct err *err)
 {
+    const struct cat_object *extension = catalog_extension(d->view, use->oid);
+    uint32_t oid = extension ? extension->oid : use->oid;
     int rc = type_is_user(use->named) ? check_level(d, user, err) : 0;
     if (!rc)
-        rc = ddl_lock_object(d, use->oid, KV_ACCESS_SHARE, err);
+        rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
     const struct cat_constraint *key;
-    if (!rc && !catalog_view_object(d->view, use->oid) &&
-        !catalog_view_constraint(d->view, use->oid, &key))
+    if (!rc && !catalog_view_object(d->view, oid) && !catalog_view_constraint(d->view, oid, &key))
         rc = err_set(err, ERR_UNDEFINED_OBJECT, "object %u, which \"%s\" uses, was dropped",
                      use->oid, user->name);
     return rc;

@@ -11,9 +11,10 @@ static const struct {
     enum ast_object_kind kind;
     const struct ddl_class *class;
 } classes[] = {
-    {AST_OBJ_TYPE, &ddl_class_type},         {AST_OBJ_DOMAIN, &ddl_class_type},
-    {AST_OBJ_FUNCTION, &ddl_class_function}, {AST_OBJ_PROCEDURE, &ddl_class_function},
-    {AST_OBJ_ROUTINE, &ddl_class_function},  {AST_OBJ_TRIGGER, &ddl_class_trigger},
+    {AST_OBJ_TYPE, &ddl_class_type},           {AST_OBJ_DOMAIN, &ddl_class_type},
+    {AST_OBJ_EXTENSION, &ddl_class_extension}, {AST_OBJ_FUNCTION, &ddl_class_function},
+    {AST_OBJ_PROCEDURE, &ddl_class_function},  {AST_OBJ_ROUTINE, &ddl_class_function},
+    {AST_OBJ_TRIGGER, &ddl_class_trigger},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

@@ -24,6 +24,7 @@ struct ddl_class {
     int (*before_drop)(struct ddl *d, const struct cat_object *obj, struct err *err);
 };
 
+extern const struct ddl_class ddl_class_extension;
 extern const struct ddl_class ddl_class_type;
 
 /* NULL: objects of that kind are relations, or there are none. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/ast_print.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_routine.h"
@@ -152,18 +153,20 @@ static bool needs_whole(struct ddl *d, const struct cat_object *user, uint32_t o
     return false;
 }
 
-static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
+/* used_as: what its dependants call it. */
+static void add_dependants_of(struct ddl *d, struct drop_plan *p, const struct cat_object *obj,
+                              uint32_t used_as)
 {
     uint64_t at = 0;
     const struct cat_object *other;
-    while ((other = catalog_view_next_dependant(d->view, obj->oid, &at))) {
+    while ((other = catalog_view_next_dependant(d->view, used_as, &at))) {
         const struct cat_sequence *sequence = other->relation ? other->relation->sequence : NULL;
         uint32_t parent = sequence ? sequence->owner_table : other->parent_oid;
         bool inside = other->namespace_oid == obj->oid;
         if (parent == obj->oid) {
             add_oid(d, &p->drop, other->oid);
             add_oid(d, &p->asked, other->oid);
-        } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, obj->oid))) {
+        } else if (!has_oid(&p->drop, other->oid) && (inside || needs_whole(d, other, used_as))) {
             if (!inside || !parent || (other->relation && !sequence))
                 note_dependant(d, p, ddl_describe(d, other), obj);
             add_oid(d, &p->drop, other->oid);
@@ -184,12 +187,13 @@ static bool is_lost(const struct drop_plan *p, uint32_t oid, const struct cat_us
 static void note_parts(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
 {
     uint64_t at = 0;
+    uint32_t used_as = cat_extension_number(obj) ? cat_extension_number(obj) : obj->oid;
     const struct cat_object *other;
-    while ((other = catalog_view_next_dependant(d->view, obj->oid, &at))) {
+    while ((other = catalog_view_next_dependant(d->view, used_as, &at))) {
         struct cat_use *uses;
         uint32_t n = has_oid(&p->drop, other->oid) ? 0 : cat_uses_list(other, d->arena, &uses);
         for (uint32_t i = 0; i < n; i++) {
-            if (uses[i].oid != obj->oid || is_lost(p, other->oid, &uses[i]))
+            if (uses[i].oid != used_as || is_lost(p, other->oid, &uses[i]))
                 continue;
             struct lost_part *part = arena_new(d->arena, struct lost_part);
             *part = (struct lost_part){p->parts, other->oid, uses[i]};
@@ -306,7 +310,9 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
     for (uint32_t i = 0; i < p->drop.n; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);
         if (obj)
-            add_dependants_of(d, p, obj);
+            add_dependants_of(d, p, obj, obj->oid);
+        if (obj && cat_extension_number(obj))
+            add_dependants_of(d, p, obj, cat_extension_number(obj));
     }
     for (uint32_t i = 0; i < p->drop.n; i++) {
         const struct cat_object *obj = catalog_view_object(d->view, p->drop.oids[i]);

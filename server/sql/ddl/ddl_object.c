@@ -189,21 +189,6 @@ static int run_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt
     return 0;
 }
 
-/* plpgsql is there from the start, as in every database of PostgreSQL: schema files ask for it. */
-int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *stmt,
-                         struct err *err)
-{
-    ddl_tag(d, "CREATE EXTENSION");
-    if (strcmp(stmt->name, "plpgsql"))
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "extension \"%s\" is not available",
-                       stmt->name);
-    if (!stmt->if_not_exists)
-        return err_set(err, ERR_DUPLICATE_OBJECT, "extension \"plpgsql\" already exists");
-    session_notice(d->s, "NOTICE", ERR_DUPLICATE_OBJECT,
-                   "extension \"plpgsql\" already exists, skipping");
-    return 0;
-}
-
 int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt, struct err *err)
 {
     uint32_t owner = d->s->role_oid, oid;
