@@ -78,16 +78,23 @@ static bool has_room(const struct balance_view *view, const struct balance_group
 
 /* ---- 1, 2 ---- */
 
+/* Who leads the fewest. 0: none of them may lead. */
+static uint32_t find_heir(const struct scales *s, node_set holders)
+{
+    node_set fit = holders & find_leaders(s->view);
+    uint32_t heir = node_set_next(fit, 0);
+    for (uint32_t node = heir; (node = node_set_next(fit, node));)
+        heir = s->of[node].leads < s->of[heir].leads ? node : heir;
+    return heir;
+}
+
 static bool relieve(const struct scales *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     for (uint32_t i = 0; i < v->n_groups; i++) {
-        node_set fit = v->groups[i].holders & find_leaders(v);
-        uint32_t from = v->groups[i].leader, to = node_set_next(fit, 0);
+        uint32_t from = v->groups[i].leader, to = find_heir(s, v->groups[i].holders);
         if (!to || !node_set_has(v->slow, from))
             continue;
-        for (uint32_t node = to; (node = node_set_next(fit, node));)
-            to = s->of[node].leads < s->of[to].leads ? node : to;
         *step = (struct balance_step){BALANCE_RELIEVE, i + 1, from, to};
         snprintf(step->text, sizeof step->text,
                  "the lead of group %u from node %u to %u: the disk of node %u is slow", i + 1,
@@ -122,7 +129,7 @@ static int64_t gain_of(const struct scales *s, uint32_t from, uint32_t to, int64
            (giver - bytes > taker + bytes ? giver - bytes : taker + bytes);
 }
 
-/* From who has the most. Rather not a copy that leads: its transactions would have to end first. */
+/* From who has the most. Rather not a copy that leads: that takes a step more. */
 static bool find_copy(const struct scales *s, uint32_t to, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
@@ -199,6 +206,20 @@ static bool even_bytes(const struct scales *s, struct balance_step *step)
     snprintf(step->text, sizeof step->text,
              "a copy of group %u from node %u to %u%s: node %u holds %.2f times the mean of bytes",
              step->group, from, step->to, back, from, balance_skew(v));
+    return true;
+}
+
+/* A leader whose copy has to go would end the transactions there in the end; advice never does. */
+static bool lead_goes_first(const struct scales *s, uint32_t group, uint32_t from,
+                            struct balance_step *step)
+{
+    const struct balance_group *g = &s->view->groups[group - 1];
+    uint32_t to = find_heir(s, g->holders & ~node_set_of(from));
+    if (g->leader != from || !to)
+        return false;
+    *step = (struct balance_step){BALANCE_LEAD, group, from, to};
+    snprintf(step->text, sizeof step->text,
+             "the lead of group %u from node %u to %u: its copy there is to move", group, from, to);
     return true;
 }
 
@@ -285,6 +306,9 @@ void balance_next(const struct balance_view *view, struct balance_step *step)
     if (!add_group(&s, step) && !even_copies(&s, step) && !even_bytes(&s, step) &&
         !even_leads(&s, step))
         say_why_not(&s, step);
+    if (step->kind == BALANCE_COPY && !lead_goes_first(&s, step->group, step->from, step) &&
+        step->back)
+        lead_goes_first(&s, step->back, step->to, step);
 }
 
 static void move_copy(struct balance_view *view, struct balance_group *g, uint32_t from,

@@ -9,6 +9,8 @@
  *     4  a copy, or two in exchange, where a node holds over 1.1 times the mean of bytes
  *     5  the lead of a data group, until no node could lead two fewer than another
  *
+ * A copy that leads gives that up first, as a step of its own.
+ *
  * With as many groups as nodes, 3 leaves each node with three copies; then there is a way to let
  * each lead one (Hall's theorem), and 5 finds it, through other nodes if need be. Group 1 is small
  * and stays where it is.
@@ -17,6 +19,7 @@
  * 1. It never oscillates: by an unchanged view each step lowers the first of these that it changes,
  *    and none before: leads on slow nodes, groups missing, the sums of squares of copies, of bytes,
  *    of leads, the length of the shortest way that lowers the last.
+ *    A lead given up for a copy is followed by a copy.
  * 2. Bytes move only for a twentieth of the mean and BALANCE_GAIN_BYTES_MIN, which noise is not.
  * 3. Every group keeps three copies, on nodes that share; none goes to a disk that has not twice
  *    its bytes free.

@@ -62,6 +62,8 @@ static uint32_t settle(void)
         assert_false(step.back && node_set_has(view.full, step.from));
         if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
             assert_true(g->leader == step.from && node_set_has(g->holders & ~view.slow, step.to));
+        if (step.kind == BALANCE_COPY && !view.slow && !view.full)
+            assert_int_not_equal(g->leader, step.from);
         moved += step.kind == BALANCE_COPY && g->bytes;
         if (step.kind == BALANCE_COPY)
             note_move(step.group, step.from, step.to);
