@@ -123,7 +123,9 @@ bool store_route(const struct store *store, uint32_t group_id, struct store_rout
 void store_leader_hint(struct store *store, uint32_t group_id, uint32_t node)
 {
     struct store_route_entry *entry = store_find(store, group_id);
-    if (entry && node <= store->n_nodes)
+    /* Every answer comes here: it is not written for nothing, since all cores read it. */
+    if (entry && node <= store->n_nodes &&
+        atomic_load_explicit(&entry->leader_hint, memory_order_relaxed) != node)
         atomic_store_explicit(&entry->leader_hint, node, memory_order_relaxed);
 }
 

@@ -42,6 +42,8 @@ set_everywhere 'tablet_size_max = 1024'
 eventually lies_in wide '2 3 4 5 6'
 eventually lies_in plain '2 3 4 5 6'
 check 'every node leads a part' '1 2 3 4 5' "$(of_tablets wide 5)"
+scans_everywhere() { sql "$(node_url "$1")" -c 'EXPLAIN ANALYZE SELECT count(*) FROM wide' | grep 'Seq Scan.* loops=5'; }
+for n in 1 2 3 4 5; do eventually scans_everywhere $n; done
 check 'its rows' '5000 12502500' "$(sql "$(node_url 5)" -F ' ' -c 'SELECT count(*), sum(id) FROM wide')"
 stop_load
 check_load
