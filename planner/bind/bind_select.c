@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/relkind.h"
 #include "storage/kv.h"
 #include "types/type/user_type.h"
 
@@ -382,6 +383,9 @@ static int lock_rel(struct binder *b, struct rel *rel, const struct ast_locking_
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot lock rows in relation \"%s\"",
                        rel->object->name);
     bind_use(b, rel->object->oid, KV_ROW_SHARE);
+    if (cat_relkind(rel->object->relation) == 'm')
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot lock rows in materialized view \"%s\"",
+                       rel->object->name);
     if (modes[l->strength] > rel->lock)
         rel->lock = modes[l->strength];
     rel->wait = waits[l->wait] > rel->wait ? waits[l->wait] : rel->wait;

@@ -220,6 +220,15 @@ uint32_t catalog_type_holders(const struct catalog_view *v, const struct cat_obj
     return n;
 }
 
+bool catalog_column_holds(const struct cat_column *c, const struct cat_object *const *holders,
+                          uint32_t n)
+{
+    for (uint32_t i = 0; i < n && !c->dropped; i++)
+        if (holders[i]->oid == user_type_object(cat_column_declared(c)))
+            return true;
+    return false;
+}
+
 /* ---- for text forms ---- */
 
 static const struct user_labels *labels_of(void *ctx, uint32_t type, bool committed)

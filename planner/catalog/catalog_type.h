@@ -61,6 +61,8 @@ const struct cat_object *catalog_domain_constraint(const struct catalog_view *v,
  * object first, each once. Returns how many. */
 uint32_t catalog_type_holders(const struct catalog_view *v, const struct cat_object *obj,
                               struct arena *arena, const struct cat_object ***out);
+bool catalog_column_holds(const struct cat_column *c, const struct cat_object *const *holders,
+                          uint32_t n);
 
 /* For type_env.names, where names_ctx is a catalog_view: it checks no domains. */
 extern const struct type_names catalog_type_names;

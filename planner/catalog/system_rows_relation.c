@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/partition.h"
+#include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_int.h"
@@ -91,7 +92,7 @@ static char kind_of(const struct cat_object *obj)
 {
     if (is_partitioned(obj))
         return 'p';
-    return obj->relation->system && obj->oid >= VIEW_OID_FIRST ? 'v' : obj->relation->kind;
+    return obj->relation->system && obj->oid >= VIEW_OID_FIRST ? 'v' : cat_relkind(obj->relation);
 }
 
 static bool is_shared(uint32_t oid)
@@ -139,7 +140,7 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_int(rows, "relnamespace", obj->namespace_oid);
     system_row_int(rows, "reltype", cat_object_type(obj));
     system_row_int(rows, "relowner", obj->owner);
-    system_row_int(rows, "relam", kind == 'r' ? AM_HEAP : 0);
+    system_row_int(rows, "relam", kind == 'r' || kind == 'm' ? AM_HEAP : 0);
     system_row_int(rows, "relfilenode", kind == 'v' || kind == 'c' || kind == 'p' ? 0 : obj->oid);
     add_size(rows, r->schema, kind == 'r' && r->system);
     system_row_bool(rows, "relhasindex", r->n_indexes > 0);
@@ -148,12 +149,12 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_char(rows, "relkind", kind);
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);
     system_row_int(rows, "relchecks", count_checks(r));
-    system_row_bool(rows, "relhasrules", kind == 'v');
+    system_row_bool(rows, "relhasrules", kind == 'v' || kind == 'm');
     const struct cat_object **triggers;
     system_row_bool(rows, "relhastriggers",
                     has_foreign_keys(r) ||
                         cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
-    system_row_bool(rows, "relispopulated", true);
+    system_row_bool(rows, "relispopulated", !r->unpopulated);
     system_row_char(rows, "relreplident", r->kind == 'r' && !r->system ? 'd' : 'n');
     add_partitioning(rows, obj);
     if (r->n_options)
@@ -599,9 +600,12 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
 {
     const struct cat_object *used = catalog_view_object(rows->view, use->oid);
     struct dependency d = {obj->class_oid, obj->oid, 0, CLASS_TYPE, use->named, 0, 'n'};
-    if (!used && !extension_has(use->oid))
+    const struct cat_constraint *key; /* that a view groups by */
+    if (!used && catalog_view_constraint(rows->view, use->oid, &key))
+        d.ref_class = CLASS_CONSTRAINT;
+    else if (!used && !extension_has(use->oid))
         return;
-    if (!used && !type_info(use->named))
+    else if (!used && !type_info(use->named))
         d.ref_class = CLASS_PROC;
     if (used && use->named == use->oid)
         d.ref_class = used->class_oid;
@@ -721,7 +725,7 @@ void make_pg_shdescription(struct system_rows *rows)
 
 static void add_rewrite(struct system_rows *rows, const struct cat_object *obj)
 {
-    if (obj->relation->kind != 'v')
+    if (!obj->relation->view_query)
         return;
     system_row_begin(rows);
     system_row_int(rows, "oid", obj->oid);

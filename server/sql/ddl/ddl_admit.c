@@ -62,21 +62,45 @@ static const struct cat_column *find_holding(const struct cat_relation *r,
                                              const struct cat_object *const *holders, uint32_t n)
 {
     for (uint32_t i = 0; i < r->n_columns; i++)
-        for (uint32_t k = 0; k < n && !r->columns[i].dropped; k++)
-            if (user_type_object(cat_column_declared(&r->columns[i])) == holders[k]->oid)
-                return &r->columns[i];
+        if (catalog_column_holds(&r->columns[i], holders, n))
+            return &r->columns[i];
     return NULL;
 }
 
-/* Stored rows spell out their fields: a row type stays as it is while a table holds its values. */
-static int check_row_change(struct ddl *d, const struct cat_object *new, struct err *err)
+/* Can the fields of stored rows stay as they are, and new ones be null? */
+static bool keeps_values(const struct cat_relation *old, const struct cat_relation *new)
+{
+    for (uint32_t i = 0; i < new->n_columns; i++) {
+        const struct cat_column *c = &new->columns[i];
+        const struct cat_column *was = i < old->n_columns ? &old->columns[i] : NULL;
+        if (was ? cat_column_declared(was) != cat_column_declared(c) || was->typmod != c->typmod
+                : c->default_expr || c->identity || c->generated_expr)
+            return false;
+    }
+    return true;
+}
+
+static void note_reshaped(struct ddl *d, const struct cat_object *old)
+{
+    struct ddl_reshaped **at = &d->reshaped;
+    for (; *at; at = &(*at)->next)
+        if ((*at)->old->oid == old->oid)
+            return;
+    *at = arena_new(d->arena, struct ddl_reshaped);
+    (*at)->old = old;
+}
+
+static int check_row_change(struct ddl *d, const struct cat_object *old,
+                            const struct cat_object *new, struct err *err)
 {
     const struct cat_object **holders;
     uint32_t n = catalog_type_holders(d->view, new, d->arena, &holders);
     if (find_holding(new->relation, holders, n))
         return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                        "composite type %s cannot be made a member of itself", new->name);
-    for (uint32_t i = 1; i < n; i++) {
+    if (n > 1 || new->relation->kind == 'c')
+        note_reshaped(d, old);
+    for (uint32_t i = keeps_values(old->relation, new->relation) ? n : 1; i < n; i++) {
         const struct cat_relation *r = holders[i]->relation;
         const struct cat_column *c = r && r->schema ? find_holding(r, holders, n) : NULL;
         if (c)
@@ -96,7 +120,8 @@ static int check_row_type(struct ddl *d, const struct cat_object *old, const str
     bool named = !old || old->namespace_oid != new->namespace_oid || strcmp(old->name, new->name);
     if (named && check_type_name(d, new, err))
         return err->code;
-    return !old || has_same_row(old->relation, new->relation) ? 0 : check_row_change(d, new, err);
+    return !old || has_same_row(old->relation, new->relation) ? 0
+                                                              : check_row_change(d, old, new, err);
 }
 
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,

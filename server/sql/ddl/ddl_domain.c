@@ -232,14 +232,6 @@ static bool is_over(struct ddl *d, uint32_t declared, uint32_t domain_oid)
     return declared == domain_oid;
 }
 
-static bool is_among(const struct cat_object *const *holders, uint32_t n, uint32_t declared)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (holders[i]->oid == user_type_object(declared))
-            return true;
-    return false;
-}
-
 static int oblige_table(struct ddl *d, const struct demand *demand, uint32_t oid,
                         const struct cat_object *const *holders, uint32_t n, struct err *err)
 {
@@ -249,7 +241,7 @@ static int oblige_table(struct ddl *d, const struct demand *demand, uint32_t oid
         return rc;
     for (uint32_t i = 0; demand->validates && i < table->relation->n_columns && !rc; i++) {
         const struct cat_column *c = &table->relation->columns[i];
-        if (c->dropped || !is_among(holders, n, cat_column_declared(c)))
+        if (!catalog_column_holds(c, holders, n))
             continue;
         rc = is_over(d, c->domain_oid, demand->domain->oid)
                  ? validate_column(d, demand, table, c, err)

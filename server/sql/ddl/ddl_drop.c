@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/relkind.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/host/sequence.h"
@@ -412,11 +413,11 @@ int ddl_drop_cascading(struct ddl *d, uint32_t oid, struct err *err)
 /* The command that removes what the one given does not. */
 static int hint_at_kind(const struct cat_object *obj, struct err *err)
 {
-    const char *is = ddl_kind_name(obj->relation->kind);
-    char upper[16];
+    const char *is = ddl_kind_name(cat_relkind(obj->relation));
+    char upper[24];
     snprintf(upper, sizeof upper, "%s", is);
     for (char *c = upper; *c; c++)
-        *c = (char)(*c - 32);
+        *c = *c == ' ' ? *c : (char)(*c - 32);
     return err_hint(err, "Use DROP %s to remove a %s.", upper, is);
 }
 
@@ -510,7 +511,7 @@ static int find_relation(struct ddl *d, const struct ast_range_var *rv, char kin
     if (obj->relation->system)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "permission denied: \"%s\" is a system catalog", obj->name);
-    if (obj->relation->kind != kind) {
+    if (cat_relkind(obj->relation) != kind) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", rv->name, word);
         return hint_at_kind(obj, err);
     }
@@ -594,6 +595,9 @@ int ddl_drop(struct ddl *d, const struct ast_drop_stmt *stmt, struct err *err)
             break;
         case AST_OBJ_VIEW:
             rc = plan_relation(d, &p, rv, 'v', stmt->missing_ok, err);
+            break;
+        case AST_OBJ_MATVIEW:
+            rc = plan_relation(d, &p, rv, 'm', stmt->missing_ok, err);
             break;
         case AST_OBJ_SEQUENCE:
             rc = plan_relation(d, &p, rv, 'S', stmt->missing_ok, err);

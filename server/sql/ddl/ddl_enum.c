@@ -3,6 +3,8 @@
  * Rows hold the places of labels, so that none of these touches a table or waits for its users. */
 #include <string.h>
 
+#include "planner/bind/bind_partition.h"
+#include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_type.h"
 
 /* Labels in a row lie PLACE_STEP apart. One that goes between two takes at most PLACE_NEAR from the
@@ -113,6 +115,68 @@ static int add_value(struct ddl *d, struct cat_object *obj, const struct ast_alt
     return insert_label(d, obj, at + (stmt->neighbor && stmt->after), stmt->new_value, err);
 }
 
+/* ---- the bounds of partitions spell labels out ---- */
+
+struct renaming {
+    const struct cat_object *type;
+    const char *from, *to; /* as bounds have them */
+};
+
+static int rename_in_bound(struct ddl *d, const struct renaming *r, uint32_t oid,
+                           const uint32_t *types, uint32_t n_parts, struct err *err)
+{
+    int rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    const struct cat_object *old = rc ? NULL : catalog_view_object(d->view, oid);
+    if (!old)
+        return rc;
+    struct cat_object *copy = cat_object_copy(old);
+    struct cat_texts *bound = &copy->relation->partition_bound;
+    for (uint32_t i = 1; i < bound->n; i++)
+        if (types[(i - 1) % n_parts] == r->type->oid && strcmp(bound->items[i], r->from) == 0)
+            bound->items[i] = arena_strdup(copy->arena, r->to);
+    return ddl_put(d, old, copy, err);
+}
+
+static int rename_in_partitions(struct ddl *d, const struct renaming *r,
+                                const struct cat_object *table, struct err *err)
+{
+    const struct cat_object **holders, *partition;
+    struct expr *key[PARTITION_KEYS_MAX];
+    uint32_t types[PARTITION_KEYS_MAX], n = partition_count(&table->relation->partition_key);
+    uint32_t n_holders = catalog_type_holders(d->view, r->type, d->arena, &holders);
+    bool uses = false;
+    int rc = bind_partition_types(&d->po, table, d->arena, key, err);
+    for (uint32_t i = 0; i < n && !rc; i++) {
+        types[i] = key[i]->type;
+        uses |= types[i] == r->type->oid;
+        if (types[i] != r->type->oid &&
+            catalog_column_holds(&(struct cat_column){.type_oid = types[i]}, holders, n_holders))
+            rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                         "cannot rename a label within the partition key of \"%s\"", table->name);
+    }
+    if (!rc && uses)
+        rc = ddl_lock_object(d, table->oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    for (uint64_t at = 0; !rc && uses && (partition = partition_next(d->view, table, &at));)
+        rc = rename_in_bound(d, r, partition->oid, types, n, err);
+    return rc;
+}
+
+static int rename_in_bounds(struct ddl *d, const struct cat_object *type,
+                            const struct ast_alter_enum_stmt *stmt, struct err *err)
+{
+    struct renaming r = {type, arena_printf(d->arena, "%c%s", PARTITION_QUOTED, stmt->old_value),
+                         arena_printf(d->arena, "%c%s", PARTITION_QUOTED, stmt->new_value)};
+    const struct cat_object *table;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (table = catalog_view_next(d->view, CLASS_RELATION, &at));) {
+        task_tick(d->task, 2);
+        if (is_partitioned(table) &&
+            partition_kind(&table->relation->partition_key) != PARTITION_HASH)
+            rc = rename_in_partitions(d, &r, table, err);
+    }
+    return rc;
+}
+
 int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
@@ -140,7 +204,6 @@ int ddl_alter_enum(struct ddl *d, const struct ast_alter_enum_stmt *stmt, struct
     struct cat_object *copy = cat_object_copy(old);
     if (stmt->old_value)
         copy->type->labels.items[at].name = arena_strdup(copy->arena, stmt->new_value);
-    else
-        rc = add_value(d, copy, stmt, err);
+    rc = stmt->old_value ? rename_in_bounds(d, old, stmt, err) : add_value(d, copy, stmt, err);
     return ddl_put_unless(rc, d, old, copy, err);
 }

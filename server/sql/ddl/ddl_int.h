@@ -28,6 +28,11 @@
 #include "server/sql/host/host.h"
 #include "server/sql/lock/object_lock.h"
 
+struct ddl_reshaped {
+    struct ddl_reshaped *next;
+    const struct cat_object *old; /* as the statement found it */
+};
+
 struct ddl {
     struct task *task;
     struct session *s;
@@ -42,6 +47,7 @@ struct ddl {
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
     bool quiet; /* what CASCADE takes along is not told */
+    struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
     bool restores_all; /* objects come in any order, before those they use too */
     struct command_result *result;
 };

@@ -496,7 +496,7 @@ int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err)
         const struct cat_object *obj;
         if (!ast_is(range_var, stmt->objects->items[i]))
             continue;
-        int rc = ddl_find(d, ast_to(range_var, stmt->objects->items[i]), "rvS", KV_ACCESS_SHARE,
+        int rc = ddl_find(d, ast_to(range_var, stmt->objects->items[i]), "rvSm", KV_ACCESS_SHARE,
                           false, &obj, err);
         if (rc)
             return rc;

@@ -225,6 +225,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
      * another run. */
     if (!rc)
         rc = ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
+    if (!rc)
+        rc = ddl_reshape(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
     ddl_done(&d);

@@ -2,6 +2,7 @@
  *
  *     ddl_type.c       their names
  *     ddl_enum.c, ddl_domain.c, ddl_composite.c
+ *     ddl_reshape.c    stored rows follow their type
  *
  * How they are kept: planner/catalog/catalog_type.h. The rest of their statements: ddl_class.h.
  */
@@ -44,6 +45,8 @@ int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *st
                          struct err *err) MUST_CHECK;
 int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                         struct err *err) MUST_CHECK;
+/* At the end of a statement: values follow the row types that it has changed. */
+int ddl_reshape(struct ddl *d, struct err *err) MUST_CHECK;
 /* Of a composite type that is locked. */
 int ddl_drop_attribute(struct ddl *d, const struct cat_object *composite, int32_t attnum,
                        struct err *err) MUST_CHECK;

@@ -1,0 +1,67 @@
+#include "planner/bind/bind_verify.h"
+
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/coerce_user.h"
+
+static int verify_query(struct binder *b, const struct cat_relation *r, struct err *err)
+{
+    struct parse_result parsed;
+    struct query *q;
+    b->records_refs = true; /* it is not run */
+    b->view_depth = 1;
+    int rc = parse_sql(r->view_query, strlen(r->view_query), b->arena, NULL, &parsed, err);
+    if (!rc)
+        rc = bind_query(b, NULL, parsed.statements[0].node, false, &q, err);
+    for (uint32_t i = 0; !rc && i < r->n_columns; i++) {
+        const struct target *t = i < q->n_targets && !q->targets[i].junk ? &q->targets[i] : NULL;
+        if (!t || (t->expr->type != r->columns[i].type_oid && t->expr->type != TYPE_UNKNOWN))
+            rc = err_set(err, ERR_DATATYPE_MISMATCH, "column \"%s\" would change",
+                         r->columns[i].name);
+    }
+    return rc;
+}
+
+static int verify_table(struct binder *b, const struct cat_object *table, struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    uint32_t rel = bind_object_rel(b, table)->number;
+    struct expr *e;
+    int rc = 0;
+    for (const struct cat_column *c = r->columns; !rc && c < r->columns + r->n_columns; c++) {
+        if (c->default_expr)
+            rc = bind_default_of(b, table, c, &e, err);
+        if (!rc && c->generated_expr)
+            rc = bind_stored(b, table, rel, c->generated_expr, &e, err);
+    }
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++)
+        if (r->constraints[i].check_expr)
+            rc = bind_stored(b, table, rel, r->constraints[i].check_expr, &e, err);
+    for (uint32_t i = 0; !rc && i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (x->predicate)
+            rc = bind_stored(b, table, rel, x->predicate, &e, err);
+        for (uint32_t k = 0; !rc && k < x->n_keys; k++)
+            if (x->keys[k].expr)
+                rc = bind_stored(b, table, rel, x->keys[k].expr, &e, err);
+    }
+    return rc;
+}
+
+int bind_verify(const struct planner_options *options, const struct cat_object *obj,
+                struct arena *arena, struct err *err)
+{
+    struct binder b;
+    struct cat_column of_domain = {.name = obj->name};
+    struct expr *e;
+    bind_init(&b, options, arena);
+    if (obj->type && obj->type->kind == 'd') {
+        catalog_type_declare(b.view, obj->oid, -1, &of_domain);
+        return bind_type_default(&b, &of_domain, &e, err);
+    }
+    int rc = obj->relation && obj->relation->schema ? verify_table(&b, obj, err) : 0;
+    return rc || !obj->relation || !obj->relation->view_query
+               ? rc
+               : verify_query(&b, obj->relation, err);
+}

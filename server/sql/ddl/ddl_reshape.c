@@ -1,0 +1,99 @@
+/* ddl_reshape.c: a row type has got other fields: the tables that hold its values are written anew.
+ *
+ * ddl_admit notes such types while a statement runs; this is done at its end, once for each. */
+#include <string.h>
+
+#include "parser/ast_print.h"
+#include "planner/bind/bind_verify.h"
+#include "server/sql/ddl/ddl_type.h"
+
+static int verify(struct ddl *d, const struct cat_object *changed, const struct cat_object *user,
+                  struct err *err)
+{
+    struct err why;
+    int rc = bind_verify(&d->po, user, d->arena, &why);
+    if (rc && strncmp(err_sqlstate(rc), "42", 2) != 0 && strncmp(err_sqlstate(rc), "22", 2) != 0)
+        *err = why;
+    else if (rc) {
+        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                "cannot alter %s because %s depends on its fields", ddl_describe(d, changed),
+                ddl_describe(d, user));
+        rc = err_detail(err, "%s", why.message);
+    }
+    return rc;
+}
+
+static int verify_users(struct ddl *d, const struct cat_object *changed, uint32_t holder,
+                        struct err *err)
+{
+    const struct cat_object *user;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (user = catalog_view_next_dependant(d->view, holder, &at));)
+        rc = verify(d, changed, user, err);
+    return rc;
+}
+
+/* "{0,2,-1}": where each field stood in the old row. */
+static const char *list_sources(struct ddl *d, const struct cat_relation *old,
+                                const struct cat_relation *now)
+{
+    struct buf list = {0};
+    for (uint32_t i = 0, place = 0; i < now->n_columns; i++) {
+        bool was = i < old->n_columns && !old->columns[i].dropped;
+        if (!now->columns[i].dropped)
+            buf_printf(&list, "%s%d", list.len ? "," : "", was ? (int)place : -1);
+        place += was;
+    }
+    const char *text = arena_printf(d->arena, "{%s}", buf_text(&list));
+    buf_done(&list);
+    return text;
+}
+
+static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_t type,
+                          const char *sources, const struct cat_object *const *holders,
+                          uint32_t n_holders, struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    struct ddl_value *values = arena_array(d->arena, struct ddl_value, r->n_columns + 1);
+    uint32_t n = 0;
+    for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
+        if (catalog_column_holds(c, holders, n_holders))
+            values[n++] = (struct ddl_value){
+                .attnum = c->attnum,
+                .retyped = true,
+                .sql = arena_printf(d->arena, "pg_catalog.cairn_row_reshape(%s, '%u', '%s')",
+                                    ast_print_name(d->arena, c->name), type, sources)};
+    return n ? ddl_rewrite(d, table, cat_object_copy(table), values, n, err) : 0;
+}
+
+static int reshape_type(struct ddl *d, const struct cat_object *old, struct err *err)
+{
+    const struct cat_object **holders, *now = catalog_view_object(d->view, old->oid);
+    uint32_t n = 0, n_locks;
+    int rc = 0;
+    if (!now)
+        return 0;
+    do { /* until no more have come while a lock was waited for */
+        n_locks = object_lock_count(d->s);
+        n = catalog_type_holders(d->view, now, d->arena, &holders);
+        for (uint32_t i = 0; i < n && !rc; i++)
+            rc = ddl_lock_object(d, holders[i]->oid, KV_ACCESS_EXCLUSIVE, err);
+    } while (!rc && n_locks != object_lock_count(d->s));
+    for (uint32_t i = 0; i < n && !rc; i++)
+        rc = verify_users(d, now, holders[i]->oid, err);
+    const char *sources = list_sources(d, old->relation, now->relation);
+    for (uint32_t i = 1; i < n && !rc; i++) {
+        const struct cat_object *table = catalog_view_object(d->view, holders[i]->oid);
+        if (table && table->relation && table->relation->schema)
+            rc = rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
+    }
+    return rc;
+}
+
+int ddl_reshape(struct ddl *d, struct err *err)
+{
+    int rc = 0;
+    for (const struct ddl_reshaped *r = d->reshaped; r && !rc; r = r->next)
+        rc = reshape_type(d, r->old, err);
+    return rc;
+}
