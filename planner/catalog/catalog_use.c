@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/index_kind.h"
 #include "types/type/extension.h"
 
 struct walk {
@@ -59,8 +60,10 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
     for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
         enum cat_part part = x->constraint_oid ? CAT_CONSTRAINT : CAT_INDEX;
         uint32_t number = x->constraint_oid ? x->constraint_oid : x->oid;
-        for (uint32_t k = 0; k < x->n_keys; k++)
+        for (uint32_t k = 0; k < x->n_keys; k++) {
             visit_text(w, part, number, x->keys[k].expr);
+            visit_oid(w, part, number, index_extension(x, k));
+        }
         visit_text(w, part, number, x->predicate);
     }
 }

@@ -7,6 +7,7 @@
 #include "parser/output_name.h"
 #include "parser/parser.h"
 #include "types/func/func.h"
+#include "types/type/extension.h"
 
 uint32_t index_item_class(const struct cat_index *x, uint32_t k)
 {
@@ -33,6 +34,14 @@ const char *index_class_name(const struct cat_index *x, uint32_t k)
     return item_class_by_oid(oid) ? item_class_by_oid(oid)->name
            : opclass_by_oid(oid)  ? opclass_by_oid(oid)->name
                                   : "";
+}
+
+uint32_t index_extension(const struct cat_index *x, uint32_t k)
+{
+    if ((x->method == INDEX_GIN || x->method == INDEX_GIST) && !index_item_class(x, k))
+        return x->method == INDEX_GIN ? EXTENSION_BTREE_GIN : EXTENSION_BTREE_GIST;
+    uint32_t class = x->keys[k].opclass;
+    return extension_has(class) ? extension_of(class)->number : 0;
 }
 
 bool index_has_expressions(const struct cat_index *x)

@@ -15,6 +15,8 @@ uint32_t index_class_oid(const struct cat_index *x, uint32_t k);
 const char *index_class_name(const struct cat_index *x, uint32_t k);
 /* OID of its class among those of item_class_table; 0: it is a scalar. */
 uint32_t index_item_class(const struct cat_index *x, uint32_t k);
+/* The number of the extension that its class needs; 0 = none. */
+uint32_t index_extension(const struct cat_index *x, uint32_t k);
 
 bool index_has_expressions(const struct cat_index *x);
 /* Unique over all rows, by columns alone: what a foreign key may point at. */

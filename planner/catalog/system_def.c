@@ -5,6 +5,7 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/index_kind.h"
 #include "types/func/func.h"
 
@@ -115,8 +116,8 @@ static void put_option(const char *option, struct buf *out)
     buf_printf(out, word ? "%.*s=%s" : "%.*s='%s'", len, option, value ? value + 1 : "");
 }
 
-static void put_key_options(const struct cat_object *table, const struct cat_index *index,
-                            uint32_t k, struct buf *out)
+static void put_key_options(const struct catalog_view *view, const struct cat_object *table,
+                            const struct cat_index *index, uint32_t k, struct buf *out)
 {
     const struct cat_key_part *key = &index->keys[k];
     const struct cat_column *column = cat_column_at(table->relation, key->attnum);
@@ -126,8 +127,13 @@ static void put_key_options(const struct cat_object *table, const struct cat_ind
         buf_put_text(out, key->collation == 100   ? " COLLATE \"default\""
                           : key->collation == 951 ? " COLLATE \"POSIX\""
                                                   : " COLLATE \"C\"");
-    if (key->opclass || key->options)
-        buf_printf(out, " %s", index_class_name(index, k));
+    if (key->opclass || key->options) {
+        const char *schema = catalog_builtin_qualifier(view, index_class_oid(index, k));
+        buf_put_text(out, " ");
+        if (schema)
+            system_def_name(out, schema);
+        buf_printf(out, "%s%s", schema ? "." : "", index_class_name(index, k));
+    }
     if (key->options) {
         buf_put_text(out, " (");
         put_option(key->options, out);
@@ -154,7 +160,7 @@ static int put_index_body(const struct catalog_view *view, const struct cat_obje
             put_column(table, key->attnum, out);
         else
             rc = put_key_expr(view, table, key, false, out, err);
-        put_key_options(table, index, i, out);
+        put_key_options(view, table, index, i, out);
         if (constraint && oper_info(key->oper))
             buf_printf(out, " WITH %s", oper_info(key->oper)->name);
     }

@@ -2,6 +2,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/func.h"
+#include "types/index/index_class.h"
 #include "types/search/dictionary.h"
 
 static const struct extension plpgsql = {0, "plpgsql", "1.0", "PL/pgSQL procedural language"};
@@ -94,6 +95,11 @@ void add_extension_members(struct system_rows *rows)
     for (uint32_t i = 0; i < n; i++) {
         add_member(rows, CLASS_OPCLASS, classes[i].oid);
         add_member(rows, CLASS_FAMILY, classes[i].family);
+    }
+    const struct item_class *items = item_class_table(&n);
+    for (uint32_t i = 0; i < n; i++) {
+        add_member(rows, CLASS_OPCLASS, items[i].oid);
+        add_member(rows, CLASS_FAMILY, items[i].family);
     }
 }
 

@@ -61,6 +61,16 @@ static bool fit_operand(struct planner *p, struct psearch *s)
     return s->operand && !finds_all(p, way, s);
 }
 
+/* A citext has the trigrams of its text. */
+static bool is_key(const struct psearch *s, const struct expr *e)
+{
+    const struct expr *key = expr_bare(s->subject);
+    e = expr_bare(e);
+    return expr_equal(e, key) ||
+           (e->op == EXPR_RELABEL && key->type == TYPE_CITEXT &&
+            index_item_class(s->index, s->key) && expr_equal(e->args[0], key));
+}
+
 static struct psearch *search_key(struct finder *f, struct expr *term, const struct cat_index *x,
                                   uint32_t k)
 {
@@ -73,8 +83,8 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
     for (int side = 0; side < (s.each ? 1 : 2); side++) {
         s.operand = term->args[1 - side];
         s.oper = name_operator(term, side);
-        if (!s.oper || !expr_equal(expr_bare(term->args[side]), expr_bare(s.subject)) ||
-            !is_known_before(p, s.operand) || !fit_operand(p, &s))
+        if (!s.oper || !is_key(&s, term->args[side]) || !is_known_before(p, s.operand) ||
+            !fit_operand(p, &s))
             continue;
         s.share = term_selectivity(p, term);
         if (index_item_class(x, k) && (s.share < 0.3 || !rel_known(p, f->s->rel)->stats ||

@@ -14,10 +14,18 @@
 /* Is `claim`, which is immutable, true of every row for which all terms are true? */
 bool expr_implies(struct expr *const *terms, uint32_t n_terms, const struct expr *claim);
 
-/* Without casts that change nothing. */
+/* Types that keep a text's bytes and compare them in a way of their own. */
+static inline bool expr_compares_apart(uint32_t type)
+{
+    return type == TYPE_CITEXT || type == TYPE_BPCHAR;
+}
+
+/* Without casts that change neither the value nor what it equals. */
 static inline const struct expr *expr_bare(const struct expr *e)
 {
-    while (e->op == EXPR_RELABEL)
+    while (e->op == EXPR_RELABEL &&
+           (e->type == e->args[0]->type ||
+            (!expr_compares_apart(e->type) && !expr_compares_apart(e->args[0]->type))))
         e = e->args[0];
     return e;
 }

@@ -15,18 +15,31 @@ static const struct index_method_info methods[] = {
     {INDEX_SPGIST, 334, "spgist", false, false, false, true, true},
 };
 
-/* Their OIDs are stored. */
+/* Their OIDs are stored. Those below 10000 are of extensions (types/type/extension.def). */
 static const struct item_class classes[] = {
-    {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, NULL, &item_way_inet},
-    {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, NULL, &item_way_inet},
-    {10064, 2745, "array_ops", INDEX_GIN, TYPE_ANYARRAY, true, NULL, &item_way_array},
-    {10072, 3655, "tsvector_ops", INDEX_GIST, TYPE_TSVECTOR, true, NULL, &item_way_tsvector},
-    {10073, 3659, "tsvector_ops", INDEX_GIN, TYPE_TSVECTOR, true, NULL, &item_way_tsvector},
-    {10078, 3919, "range_ops", INDEX_GIST, TYPE_ANYRANGE, true, NULL, &item_way_range},
-    {10079, 3474, "range_ops", INDEX_SPGIST, TYPE_ANYRANGE, true, NULL, &item_way_range},
-    {10082, 6158, "multirange_ops", INDEX_GIST, TYPE_ANYMULTIRANGE, true, NULL, &item_way_range},
-    {10090, 4036, "jsonb_ops", INDEX_GIN, TYPE_JSONB, true, NULL, &item_way_jsonb},
-    {10091, 4037, "jsonb_path_ops", INDEX_GIN, TYPE_JSONB, false, NULL, &item_way_jsonb_path},
+    {8170, 8172, "gin_trgm_ops", INDEX_GIN, TYPE_TEXT, false, &item_way_trigram},
+    {8171, 8173, "gist_trgm_ops", INDEX_GIST, TYPE_TEXT, false, &item_way_trigram},
+    {8490, 8492, "gin_hstore_ops", INDEX_GIN, TYPE_HSTORE, true, &item_way_jsonb},
+    {8491, 8493, "gist_hstore_ops", INDEX_GIST, TYPE_HSTORE, true, &item_way_jsonb},
+    {8690, 8691, "gist_ltree_ops", INDEX_GIST, TYPE_LTREE, true, &item_way_ltree},
+    {10017, 3550, "inet_ops", INDEX_GIST, TYPE_INET, false, &item_way_inet},
+    {10018, 3794, "inet_ops", INDEX_SPGIST, TYPE_INET, true, &item_way_inet},
+    {10060, 2593, "box_ops", INDEX_GIST, TYPE_BOX, true, &item_way_shape},
+    {10061, 1029, "point_ops", INDEX_GIST, TYPE_POINT, true, &item_way_shape},
+    {10062, 2594, "poly_ops", INDEX_GIST, TYPE_POLYGON, true, &item_way_shape},
+    {10063, 2595, "circle_ops", INDEX_GIST, TYPE_CIRCLE, true, &item_way_shape},
+    {10064, 2745, "array_ops", INDEX_GIN, TYPE_ANYARRAY, true, &item_way_array},
+    {10072, 3655, "tsvector_ops", INDEX_GIST, TYPE_TSVECTOR, true, &item_way_tsvector},
+    {10073, 3659, "tsvector_ops", INDEX_GIN, TYPE_TSVECTOR, true, &item_way_tsvector},
+    {10078, 3919, "range_ops", INDEX_GIST, TYPE_ANYRANGE, true, &item_way_range},
+    {10079, 3474, "range_ops", INDEX_SPGIST, TYPE_ANYRANGE, true, &item_way_range},
+    {10082, 6158, "multirange_ops", INDEX_GIST, TYPE_ANYMULTIRANGE, true, &item_way_range},
+    {10083, 5000, "box_ops", INDEX_SPGIST, TYPE_BOX, true, &item_way_shape},
+    {10084, 4015, "quad_point_ops", INDEX_SPGIST, TYPE_POINT, true, &item_way_shape},
+    {10085, 4016, "kd_point_ops", INDEX_SPGIST, TYPE_POINT, false, &item_way_shape},
+    {10087, 5008, "poly_ops", INDEX_SPGIST, TYPE_POLYGON, true, &item_way_shape},
+    {10090, 4036, "jsonb_ops", INDEX_GIN, TYPE_JSONB, true, &item_way_jsonb},
+    {10091, 4037, "jsonb_path_ops", INDEX_GIN, TYPE_JSONB, false, &item_way_jsonb_path},
 };
 
 enum {
@@ -79,7 +92,8 @@ bool item_class_accepts(const struct item_class *class, uint32_t type)
     const struct range_type *range = range_type_of(type);
     if (class->type == TYPE_ANYRANGE || class->type == TYPE_ANYMULTIRANGE)
         return range && type == (class->type == TYPE_ANYRANGE ? range->range : range->multirange);
-    return class->type == type || (class->type == TYPE_TEXT && type == TYPE_VARCHAR) ||
+    return class->type == type ||
+           (class->type == TYPE_TEXT && (type == TYPE_VARCHAR || type == TYPE_CITEXT)) ||
            (class->type == TYPE_INET && type == TYPE_CIDR);
 }
 

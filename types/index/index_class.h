@@ -31,7 +31,6 @@ struct item_class {
     const char *name;
     uint32_t method, type;
     bool is_default;
-    const char *extension; /* that brings it; NULL = none */
     const struct item_way *way;
 };
 const struct item_class *item_class_table(uint32_t *count);
@@ -42,7 +41,8 @@ const struct item_class *item_class_default(uint32_t method, uint32_t type); /* 
 const struct item_way *item_way_of(uint32_t class_oid);
 
 extern const struct item_way item_way_scalar, item_way_array, item_way_jsonb, item_way_jsonb_path;
-extern const struct item_way item_way_range, item_way_inet, item_way_tsvector;
+extern const struct item_way item_way_range, item_way_inet, item_way_tsvector, item_way_trigram;
+extern const struct item_way item_way_ltree, item_way_shape;
 
 /* Numbers for the first and the last value of a range: ranges that overlap have one between them in
  * common, and those that only touch seldom. False: it is empty. */

@@ -8,7 +8,7 @@
  * 1. A search finds every row for which the condition is true. Unless it is exact it may find more,
  * and the condition is asked again of each row.
  * 2. Items are stored, and computed again to remove them: those of a value never change from one
- * release to the next.
+ * release to the next (tests/unit/types/test_item.c).
  * 3. A null has no items, and no operator is true of it.
  */
 #ifndef CAIRN_TYPES_INDEX_ITEM_H

@@ -3,6 +3,7 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/catalog_extension.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "types/func/func.h"
 
@@ -40,7 +41,9 @@ int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct c
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "operator class \"%s\" does not accept data type %s",
                        items ? items->name : class->name, type_name(type, d->arena));
-    if (items || item_class_default(method, type) || find_scalar_class(method, type))
+    uint32_t extension = index_extension(x, (uint32_t)(key - x->keys));
+    if (items || item_class_default(method, type) ||
+        (find_scalar_class(method, type) && (!extension || catalog_extension(d->view, extension))))
         return 0;
     err_set(err, ERR_UNDEFINED_OBJECT,
             "data type %s has no default operator class for access method \"%s\"",
@@ -63,20 +66,24 @@ static bool is_scalar_class(struct ddl *d, uint32_t method, uint32_t type, const
 
 /* Texts lie in the order of their bytes, so a class that orders by something else than the default
  * one has nothing to change: its name is kept. */
-static int find_class(struct ddl *d, uint32_t method, const char *name, struct cat_key_part *key,
-                      struct err *err)
+static int find_class(struct ddl *d, uint32_t method, const struct ast_list *names,
+                      struct cat_key_part *key, struct err *err)
 {
-    uint32_t n;
+    uint32_t n = ast_count(names);
+    const char *name = ast_string_at(names, n - 1),
+               *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
     const struct opclass_info *classes = opclass_table(&n);
     for (uint32_t i = 0; i < n; i++) {
-        if (classes[i].method != method || strcmp(classes[i].name, name) != 0)
+        if (classes[i].method != method || strcmp(classes[i].name, name) != 0 ||
+            !catalog_builtin_is_in(d->view, classes[i].oid, schema))
             continue;
         key->opclass = &classes[i] == opclass_default(method, key->type_oid) ? 0 : classes[i].oid;
         return 0;
     }
     const struct item_class *items = item_class_table(&n);
     for (uint32_t i = 0; i < n; i++) {
-        if (items[i].method != method || strcmp(items[i].name, name) != 0)
+        if (items[i].method != method || strcmp(items[i].name, name) != 0 ||
+            !catalog_builtin_is_in(d->view, items[i].oid, schema))
             continue;
         key->opclass = &items[i] == item_class_default(method, key->type_oid) ? 0 : items[i].oid;
         return 0;
@@ -190,8 +197,7 @@ int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index 
     if (!rc && ast_count(e->collation))
         rc = ddl_collation(d, e->collation, key->type_oid, &key->collation, err);
     if (!rc && ast_count(e->opclass))
-        rc = find_class(d, index_method(x), ast_string_at(e->opclass, ast_count(e->opclass) - 1),
-                        key, err);
+        rc = find_class(d, index_method(x), e->opclass, key, err);
     if (!rc)
         rc = ddl_index_check_key(d, x, key, err);
     if (!rc)

@@ -1,0 +1,85 @@
+/* Items are stored, and computed again to remove them: they must stay what they are. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/hash.h"
+#include "types/index/index_class.h"
+
+static const struct pinned {
+    const struct item_way *way;
+    uint32_t type;
+    const char *value;
+    uint32_t n_items;
+    uint64_t sum;
+} pinned[] = {
+    {&item_way_scalar, TYPE_NUMERIC, "-12.50", 1, 0x222f1fac4bb2ac7e},
+    {&item_way_array, TYPE_INT4_ARRAY, "{{1,-2},{1,NULL}}", 2, 0x41e2467009d2c932},
+    {&item_way_array, TYPE_TEXT_ARRAY,
+     "{\"\",0123456789012345678901234567890123456789012345678901234567890123456789}", 2,
+     0xf94ddb5a339ab653},
+    {&item_way_array, TYPE_TEXT_ARRAY, "{}", 1, 0xb6e238e31c1a15d7},
+    {&item_way_jsonb, TYPE_JSONB, "{\"a\": [1, 1.0, {\"b\": null}], \"c\": \"d\", \"e\": {}}", 6,
+     0xc2d13be6fd543d26},
+    {&item_way_jsonb_path, TYPE_JSONB, "[true, \"x\", {\"k\": \"x\"}]", 3, 0xfe0393307a1c1f1a},
+    {&item_way_range, TYPE_TSRANGE, "[2024-01-01 10:00,2024-01-01 11:00)", 1, 0x1be7bd811c1225f3},
+    {&item_way_range, TYPE_NUMRANGE, "(1.5,1.6]", 1, 0x132facac22412692},
+    {&item_way_inet, TYPE_INET, "10.1.2.3/21", 1, 0xd16abc9dfaae53d1},
+    {&item_way_tsvector, TYPE_TSVECTOR, "cat:1A fat:2,3", 2, 0x2056d74d08e03b4e},
+    {&item_way_trigram, TYPE_TEXT, "Größe 12", 9, 0x779b0f5339ec437b},
+    {&item_way_ltree, TYPE_LTREE, "top.science", 1, 0x884dac721f339119},
+    {&item_way_shape, TYPE_CIRCLE, "<(-10.5,20.5),0.25>", 1, 0x15fb8c90737dbfc2},
+};
+
+static void test_items_stay(void **state)
+{
+    uint32_t changed = 0;
+    for (const struct pinned *p = pinned; p < pinned + sizeof pinned / sizeof *pinned; p++) {
+        struct arena arena;
+        struct datum value;
+        struct err err = {0};
+        uint64_t sum = 0;
+        arena_init(&arena, NULL);
+        struct item_list list = {.arena = &arena};
+        assert_int_equal(type_in(&type_env_default, p->type, -1, p->value, strlen(p->value), &arena,
+                                 &value, &err),
+                         0);
+        assert_int_equal(p->way->items(p->type, &value, &list, &err), 0);
+        item_list_sort(&list);
+        assert_int_equal(list.n, p->n_items);
+        for (uint32_t i = 0; i < list.n; i++)
+            sum = hash_bytes(view_data(&list.items[i]), list.items[i].len, sum);
+        if (sum != p->sum)
+            fprintf(stderr, "0x%016llx: %s\n", (unsigned long long)sum, p->value);
+        changed += sum != p->sum;
+        arena_done(&arena);
+    }
+    assert_int_equal(changed, 0);
+}
+
+/* A part that the index cannot tell about widens an OR to all rows, and makes an AND inexact. */
+static void test_unknown_parts(void **state)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    for (int kind = ITEM_AND; kind <= ITEM_OR; kind++) {
+        struct item_search *parts[] = {item_search_one(&arena, 'a', "b", 1),
+                                       item_search_every(&arena)};
+        assert_true(parts[0]->exact);
+        struct item_search *s = item_search_join(&arena, (enum item_search_kind)kind, parts, 2);
+        assert_int_equal(s->kind, kind == ITEM_AND ? ITEM_ONE : ITEM_EVERY);
+        assert_false(s->exact);
+    }
+    arena_done(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_items_stay),
+        cmocka_unit_test(test_unknown_parts),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,106 @@
+/* item_shape.c: the item of a geometric value: the smallest cell of a quadtree that holds its box.
+ *
+ * A coordinate becomes a place, the first 32 bits of its ordered form. A cell is written as one
+ * digit a level, which holds a bit of x and one of y.
+ */
+#include <math.h>
+
+#include "base/compute.h"
+#include "types/index/index_class.h"
+#include "types/type/shape.h"
+
+enum { TAG_CELL = 'q', LEVELS = 32, CELLS_MAX = 16 /* of one level that a search asks for */ };
+
+struct area {
+    uint32_t low[2], high[2];
+};
+
+static uint32_t place_of(double number)
+{
+    uint64_t bits;
+    number += 0.0; /* -0 is 0 */
+    memcpy(&bits, &number, sizeof bits);
+    return (uint32_t)((bits >> 63 ? ~bits : bits | UINT64_C(1) << 63) >> 32);
+}
+
+/* What has a NaN may be anywhere. */
+static struct area area_of(uint32_t type, const struct datum *value, double margin)
+{
+    struct shape s = shape_of(type, &value->u.bytes);
+    struct area a = {{UINT32_MAX, UINT32_MAX}, {0, 0}};
+    margin += type == TYPE_CIRCLE ? shape_last(&s) : 0;
+    for (size_t i = 0; i < 2 * shape_points(&s); i++) {
+        double low = shape_number(&s, i) - margin, high = shape_number(&s, i) + margin;
+        if (isnan(low) || isnan(high))
+            return (struct area){{0, 0}, {UINT32_MAX, UINT32_MAX}};
+        a.low[i % 2] = place_of(low) < a.low[i % 2] ? place_of(low) : a.low[i % 2];
+        a.high[i % 2] = place_of(high) > a.high[i % 2] ? place_of(high) : a.high[i % 2];
+        compute_tick(i % 8 == 0);
+    }
+    return a;
+}
+
+static uint64_t cell_at(uint32_t place, uint32_t level)
+{
+    return (uint64_t)place >> (LEVELS - level);
+}
+
+static uint64_t count_cells(const struct area *a, uint32_t level)
+{
+    return (cell_at(a->high[0], level) - cell_at(a->low[0], level) + 1) *
+           (cell_at(a->high[1], level) - cell_at(a->low[1], level) + 1);
+}
+
+/* The last level at which the area touches no more than so many cells. */
+static uint32_t find_level(const struct area *a, uint32_t cells)
+{
+    uint32_t level = 0;
+    while (level < LEVELS && count_cells(a, level + 1) <= cells)
+        level++;
+    return level;
+}
+
+static void put_digits(uint64_t x, uint64_t y, uint32_t level, uint8_t digits[LEVELS])
+{
+    for (uint32_t i = 0; i < level; i++)
+        digits[i] = (uint8_t)((x >> (level - 1 - i) & 1) << 1 | (y >> (level - 1 - i) & 1));
+}
+
+static int add_cell(uint32_t type, const struct datum *value, struct item_list *out,
+                    struct err *err)
+{
+    struct area a = area_of(type, value, 0);
+    uint32_t level = find_level(&a, 1);
+    uint8_t digits[LEVELS] = {0};
+    put_digits(cell_at(a.low[0], level), cell_at(a.low[1], level), level, digits);
+    item_add(out, TAG_CELL, digits, level);
+    return 0;
+}
+
+/* The cells that the operand's box touches, and from some level on all that lies within them. */
+static int search_area(const struct item_condition *c, struct item_search **out, struct err *err)
+{
+    if (c->type != TYPE_POINT && c->type != TYPE_BOX && c->type != TYPE_CIRCLE &&
+        c->type != TYPE_POLYGON) {
+        *out = item_search_every(c->arena);
+        return 0;
+    }
+    struct area a = area_of(c->type, &c->operand, 10 * SHAPE_EPSILON);
+    uint32_t last = find_level(&a, CELLS_MAX), n = 0;
+    struct item_search **parts =
+        arena_array(c->arena, struct item_search *, (last + 1) * CELLS_MAX);
+    uint8_t digits[LEVELS] = {0};
+    for (uint32_t level = 0; level <= last; level++)
+        for (uint64_t x = cell_at(a.low[0], level); x <= cell_at(a.high[0], level); x++)
+            for (uint64_t y = cell_at(a.low[1], level); y <= cell_at(a.high[1], level); y++) {
+                put_digits(x, y, level, digits);
+                struct bytes_view cell = view_of(digits, level);
+                parts[n++] = level < last ? item_search_one(c->arena, TAG_CELL, digits, level)
+                                          : item_search_span(c->arena, TAG_CELL, cell, cell);
+            }
+    *out = item_search_join(c->arena, ITEM_OR, parts, n);
+    (*out)->exact = false;
+    return 0;
+}
+
+const struct item_way item_way_shape = {" && @> <@ ~= ", add_cell, search_area};
