@@ -208,7 +208,7 @@ void type_format(uint32_t oid, int32_t typmod, struct buf *out)
         buf_put_text(out, "-");
         return;
     }
-    if (oid >= USER_TYPE_FIRST) {
+    if (oid >= USER_TYPE_FIRST && (t || !(oid & (USER_TYPE_ENUM | USER_TYPE_ROW)))) {
         buf_printf(out, "\"\x01%u\"%s", oid & ~(uint32_t)USER_TYPE_ARRAY,
                    oid & USER_TYPE_ARRAY ? "[]" : "");
         return;

@@ -97,7 +97,8 @@ static void check_users(const struct catalog_view *v, const struct model *m, uin
     uint64_t at = 0;
     for (int i = 0; i < SLOTS; i++) {
         const struct cat_object *obj = m->objects[i];
-        if (obj && obj->relation->n_depends && obj->relation->depends[0] == used)
+        if (obj && obj->relation->n_depends && obj->relation->depends[0] == used &&
+            obj->oid != used)
             assert_ptr_equal(catalog_view_next_user(v, used, &at), obj);
     }
     assert_null(catalog_view_next_user(v, used, &at));
