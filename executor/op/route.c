@@ -68,6 +68,11 @@ static int write_rows(struct route_op *r, uint32_t oid, const struct batch *rows
         return err->code;
     if (!way->writer)
         return refuse_row(x, way, rows, err);
+    if (way->holds_back) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "moving a row out of a partition with a BEFORE UPDATE trigger is not supported");
+        return err_hint(err, "Delete the row and insert it.");
+    }
     struct op **writer = &r->writers[way - r->ways];
     struct spool *spool = exec_spool(x, r->plan->slot);
     if (*writer)

@@ -31,7 +31,6 @@ enum {
     SRF_TIMESTAMPTZ = 939,
     SRF_UNNEST = 2331,
     SRF_SUBSCRIPTS = 1192,
-    SRF_PARTITION_ANCESTORS = 3425,
     SRF_OPTIONS = 2289,
 };
 
@@ -202,8 +201,6 @@ static int start_generator(struct exec *x, struct generator *g, uint32_t func,
     case SRF_TIMESTAMP:
     case SRF_TIMESTAMPTZ:
         return start_times(g, args, err);
-    case SRF_PARTITION_ANCESTORS:
-        return 0; /* no table is a partition: no rows, as PostgreSQL has it */
     default:
         g->from_kernel = func_rows_is(func);
         if (g->from_kernel) {
@@ -394,7 +391,6 @@ static int check_known(uint32_t func, struct err *err)
                                      SRF_TIMESTAMPTZ,
                                      SRF_UNNEST,
                                      SRF_SUBSCRIPTS,
-                                     SRF_PARTITION_ANCESTORS,
                                      SRF_OPTIONS};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (known[i] == func || json_rows_is(func) || regex_rows_is(func) || func_rows_is(func))

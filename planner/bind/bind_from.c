@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_sample.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_table.h"
@@ -758,6 +759,20 @@ static int bind_join(struct binder *b, struct scope *s, const struct ast_join_ex
     return 0;
 }
 
+static int bind_sample(struct binder *b, struct scope *s,
+                       const struct ast_range_table_sample *sample, struct join_node **out,
+                       struct err *err)
+{
+    const struct ast_range_var *rv = ast_to(range_var, sample->relation);
+    struct ast_range_subselect *sub;
+    struct sample bound = {.node = sample, .is_cte = !rv->schema && find_cte(s, rv->name)};
+    if (bind_expr(b, s, sample->args->items[0], &bound.percent, err) ||
+        (sample->repeatable && bind_expr(b, s, sample->repeatable, &bound.seed, err)) ||
+        sample_as_subquery(b, &bound, &sub, err))
+        return err->code;
+    return bind_subselect(b, s, sub, out, err);
+}
+
 struct join_args {
     struct binder *b;
     struct scope *s;
@@ -794,8 +809,7 @@ int bind_from_item(struct binder *b, struct scope *s, const struct ast_node *ite
     case AST_range_function:
         return bind_function(b, s, ast_to(range_function, item), out, err);
     case AST_range_table_sample:
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "TABLESAMPLE is not supported");
-        break;
+        return bind_sample(b, s, ast_to(range_table_sample, item), out, err);
     default:
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s in FROM is not supported",
                 ast_info((enum ast_tag)item->tag)->name);

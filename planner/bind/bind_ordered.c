@@ -1,5 +1,6 @@
 /* bind_ordered.c: percentile_cont, percentile_disc and mode: what is asked of a group's values in
- * their order. Each becomes an expression over one array_agg, which equal calls share. */
+ * their order. Each becomes an expression over one array_agg, which equal calls share.
+ * rank and its kin, which ask where a row would stand among them, become counts. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,9 +9,20 @@
 #include "planner/bind/binder.h"
 #include "types/type/array.h"
 
-enum ordered { ORDERED_CONT, ORDERED_DISC, ORDERED_MODE, ORDERED_COUNT };
+enum ordered {
+    ORDERED_CONT,
+    ORDERED_DISC,
+    ORDERED_MODE,
+    ORDERED_RANK, /* from here on: hypothetical */
+    ORDERED_DENSE_RANK,
+    ORDERED_PERCENT_RANK,
+    ORDERED_CUME_DIST,
+    ORDERED_COUNT
+};
 
-static const char *const names[ORDERED_COUNT] = {"percentile_cont", "percentile_disc", "mode"};
+static const char *const names[ORDERED_COUNT] = {
+    "percentile_cont", "percentile_disc", "mode",     "rank",
+    "dense_rank",      "percent_rank",    "cume_dist"};
 
 static enum ordered find_name(const struct ast_func_call *call)
 {
@@ -159,6 +171,81 @@ static int put_values(struct binder *b, const struct ast_func_call *call, enum o
     return 0;
 }
 
+/* ---- a hypothetical row: $1.. are the n keys, then come its n values, then the filter ---- */
+
+/* Does a row come before it? With `ties` also when they are peers. */
+static void put_before(const struct ast_func_call *call, bool ties, struct buf *sql)
+{
+    uint32_t n = ast_count(call->order_by);
+    if (call->filter)
+        buf_printf(sql, "($%u) AND ", 2 * n + 1);
+    buf_put_text(sql, "CASE");
+    for (uint32_t key = 1; key <= n; key++) {
+        const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[key - 1]);
+        bool desc = by->dir == AST_SORT_DESC;
+        bool nulls_first = by->nulls == AST_NULLS_DEFAULT ? desc : by->nulls == AST_NULLS_FIRST;
+        buf_printf(
+            sql, " WHEN ($%u) IS DISTINCT FROM ($%u) THEN coalesce(($%u) %c ($%u), ($%u) IS %s)",
+            key, n + key, key, desc ? '>' : '<', n + key, key, nulls_first ? "NULL" : "NOT NULL");
+    }
+    buf_printf(sql, " ELSE %s END", ties ? "true" : "false");
+}
+
+static void put_hypothetical(const struct ast_func_call *call, enum ordered which, struct buf *sql)
+{
+    uint32_t n = ast_count(call->order_by);
+    buf_printf(sql, "(%d + pg_catalog.count(%s", which != ORDERED_PERCENT_RANK,
+               which == ORDERED_DENSE_RANK ? "DISTINCT ROW(0" : "*");
+    for (uint32_t key = 1; which == ORDERED_DENSE_RANK && key <= n; key++)
+        buf_printf(sql, ", $%u%s", key, key == n ? ")" : "");
+    buf_put_text(sql, ") FILTER (WHERE ");
+    put_before(call, which == ORDERED_CUME_DIST, sql);
+    buf_put_text(sql, "))");
+    if (which != ORDERED_PERCENT_RANK && which != ORDERED_CUME_DIST)
+        return;
+    buf_printf(sql, "::pg_catalog.float8 / greatest(1, %d + pg_catalog.count(*)",
+               which == ORDERED_CUME_DIST);
+    if (call->filter)
+        buf_printf(sql, " FILTER (WHERE $%u)", 2 * n + 1);
+    buf_put_text(sql, ")");
+}
+
+static int find_column(struct ast_node *node, void *found)
+{
+    *(bool *)found |= ast_is(column_ref, node);
+    return 0;
+}
+
+static int hypothetical_tree(struct binder *b, const struct ast_func_call *call, enum ordered which,
+                             struct ast_node **out, struct err *err)
+{
+    uint32_t n = ast_count(call->order_by);
+    struct ast_node **parts = arena_array(b->arena, struct ast_node *, 2 * n + 1);
+    struct buf sql = {0};
+    for (uint32_t i = 0; i < n; i++) {
+        const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[i]);
+        bool varies = false;
+        parts[i] = by->expr;
+        parts[n + i] = call->args->items[i];
+        (void)ast_walk(parts[n + i], b->arena, find_column, &varies);
+        if (!varies && !ast_count(by->using_op))
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s %s is not supported", names[which],
+                varies ? "of what is no constant" : "with ORDER BY ... USING");
+        return bind_error(b, parts[n + i], err);
+    }
+    parts[(size_t)2 * n] = call->filter;
+    put_hypothetical(call, which, &sql);
+    const char *text = arena_strdup(b->arena, buf_text(&sql));
+    buf_done(&sql);
+    int rc = parse_expression(text, strlen(text), b->arena, out, err);
+    if (rc == 0)
+        *out = ast_fill(b->arena, *out, parts);
+    return rc;
+}
+
+/* ---- both kinds ---- */
+
 int ordered_argument(struct binder *b, const struct ast_func_call *call,
                      const struct ast_node **out, struct err *err)
 {
@@ -170,6 +257,11 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
     if (call->over)
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "OVER is not supported for ordered-set aggregate %s", names[which]);
+    else if (which >= ORDERED_RANK && ast_count(call->args) == ast_count(call->order_by))
+        *out = ast_to(sort_by, call->order_by->items[0])->expr;
+    else if (which >= ORDERED_RANK)
+        err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes as many arguments as it is ordered by",
+                names[which]);
     else if (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
              ast_count(ast_to(sort_by, call->order_by->items[0])->using_op))
         err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes %u argument%s and is ordered by one",
@@ -183,6 +275,8 @@ int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t ty
                  struct expr *share, struct ast_node **out, struct err *err)
 {
     enum ordered which = find_name(call);
+    if (which >= ORDERED_RANK)
+        return hypothetical_tree(b, call, which, out, err);
     struct buf values = {0}, sql = {0};
     int rc = put_values(b, call, which, type, &values, err);
     if (rc == 0 && which == ORDERED_MODE)

@@ -59,6 +59,7 @@ int emit_route(struct planner *p, struct pnode *n, plan_off child, plan_off *out
     for (uint32_t i = 0; !rc && i < route->n_ways; i++) {
         struct route_way *way = &route->ways[i];
         ways[i].oid = way->table->oid;
+        ways[i].holds_back = way->holds_back;
         rc = way->writer ? emit_writer(p, way, &ways[i].writer, err)
                          : emit_dead_end(p, n, way->table, &ways[i], err);
     }

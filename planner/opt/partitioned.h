@@ -36,6 +36,7 @@ static inline void stand_in_swap(struct planner *p, struct stand_in *s)
 struct route_way {
     const struct cat_object *table;
     struct pnode *writer; /* NULL: the table is partitioned, and has no partition for them */
+    bool holds_back;      /* as in plan_route_way */
     struct stand_in target, excluded;
 };
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
 
 struct columns {
@@ -386,6 +387,16 @@ static struct pnode *read_some(struct planner *p, uint32_t slot, const struct pn
     return node_filter(p, rows, arena_memdup(p->arena, &term, sizeof term), 1);
 }
 
+static bool is_watched(struct planner *p, const struct cat_object *table)
+{
+    enum { WATCHES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
+    const struct cat_object **all;
+    for (uint32_t n = cat_triggers_of(p->b->view, table->oid, p->arena, &all); n > 0; n--)
+        if ((all[n - 1]->trigger->type & WATCHES) == WATCHES && all[n - 1]->trigger->enabled != 'D')
+            return true;
+    return false;
+}
+
 static struct pnode *update_or_move(struct writing *w, struct query *q, struct pnode *source,
                                     const struct partition_node *tables)
 {
@@ -417,6 +428,10 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     struct pnode *kept = make_route(w, &parts[0], read_some(p, slot, all, stays), w->rel->read);
     struct pnode *gone =
         make_route(w, &parts[1], read_some(p, slot, all, expr_not(p->arena, stays)), w->rel->read);
+    for (uint32_t i = 0; i < gone->route->n_ways; i++) {
+        struct route_way *way = &gone->route->ways[i];
+        way->holds_back = is_watched(p, way->table);
+    }
     struct pnode *both = node_new(p, PLAN_OP_APPEND, kept, insert_rows(w, &parts[2], gone, row));
     node_price(p, both);
     return plan_spool(p, slot, all, NULL, both);

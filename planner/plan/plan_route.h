@@ -13,6 +13,7 @@
 struct plan_route_way {
     uint32_t oid;
     plan_off writer; /* 0: a row that comes here has no partition */
+    bool holds_back; /* its rows may not leave: a trigger would miss their UPDATE */
     /* For that error: the table, its key's parts as text, as programs over the child, their
      * types. */
     plan_off table_name, key_text;

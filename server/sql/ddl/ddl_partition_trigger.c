@@ -117,8 +117,6 @@ bool ddl_partition_trigger_table(const struct ast_node *stmt, struct ast_range_v
     const struct ast_range_var *rv = NULL;
     if (ast_is(create_trigger_stmt, stmt))
         rv = ast_to(create_trigger_stmt, stmt)->relation;
-    if (ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_TRIGGER)
-        rv = ast_to(rename_stmt, stmt)->relation;
     const struct ast_list *cmds =
         ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
     for (uint32_t i = 0; i < ast_count(cmds); i++) {
@@ -128,10 +126,14 @@ bool ddl_partition_trigger_table(const struct ast_node *stmt, struct ast_range_v
     }
     if (rv)
         *table = *rv;
-    if (!ast_is(drop_stmt, stmt) || ast_to(drop_stmt, stmt)->kind != AST_OBJ_TRIGGER)
+    const struct ast_node *name = NULL;
+    if (ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_TRIGGER)
+        name = ast_to(rename_stmt, stmt)->object;
+    if (ast_is(drop_stmt, stmt) && ast_to(drop_stmt, stmt)->kind == AST_OBJ_TRIGGER)
+        name = ast_to(drop_stmt, stmt)->objects->items[0];
+    if (!name)
         return rv != NULL;
-    const struct ast_list *names =
-        ast_to(node_list, ast_to(drop_stmt, stmt)->objects->items[0])->items;
+    const struct ast_list *names = ast_to(node_list, name)->items;
     uint32_t n = names->count; /* the last is the trigger's */
     *table = (struct ast_range_var){.node = *stmt, .name = ast_string_at(names, n - 2)};
     table->schema = n > 2 ? ast_string_at(names, n - 3) : NULL;

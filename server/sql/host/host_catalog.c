@@ -346,6 +346,9 @@ static int definition_call(struct host_answer *a, enum host_func func, bool *han
         return answer_serial(a, err);
     case HOST_PG_GET_PARTKEYDEF:
     case HOST_PG_GET_PARTITION_CONSTRAINTDEF:
+    case HOST_PG_PARTITION_ANCESTORS:
+    case HOST_PG_PARTITION_ROOT:
+    case HOST_PG_PARTITION_TREE:
         return host_partition_call(a, func, err);
     case HOST_PG_GET_RULEDEF:
     case HOST_PG_GET_RULEDEF_EXT:

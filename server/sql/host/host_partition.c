@@ -3,6 +3,100 @@
 
 #include "planner/catalog/partition.h"
 #include "planner/catalog/system_def.h"
+#include "types/type/array.h"
+#include "types/type/record.h"
+
+/* A table, or an index of it. */
+struct member {
+    const struct cat_object *table;
+    const struct cat_index *index;
+};
+
+static struct datum oid_datum(struct member m)
+{
+    if (!m.table)
+        return datum_null(PHYS_INT64);
+    uint32_t oid = m.index ? m.index->oid : m.table->oid;
+    return (struct datum){.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = oid};
+}
+
+/* What stands for `m` in a table above or below its own; none has no table. */
+static struct member member_in(struct member m, const struct cat_object *table)
+{
+    const struct cat_index *index =
+        m.index && table ? partition_match_index(m.table, m.index, table) : NULL;
+    return (struct member){m.index && !index ? NULL : table, index};
+}
+
+static struct member parent_of(const struct host_answer *a, struct member m)
+{
+    return member_in(m, partition_parent(a->view, m.table));
+}
+
+static struct member member_named(const struct host_answer *a)
+{
+    uint32_t oid = arg_oid(a, 0), at;
+    struct member m = {catalog_view_object(a->view, oid), NULL};
+    if (!m.table && (m.table = catalog_view_index_by_oid(a->view, oid, &at)))
+        m.index = &m.table->relation->indexes[at];
+    return is_partitioned(m.table) || parent_of(a, m).table ? m : (struct member){0};
+}
+
+static void answer_ancestors(struct host_answer *a)
+{
+    struct array_builder rows;
+    array_begin(&rows, TYPE_REGCLASS);
+    for (struct member m = member_named(a); m.table; m = parent_of(a, m)) {
+        struct datum oid = oid_datum(m);
+        array_add(&rows, &oid);
+    }
+    *a->out = array_end(&rows, a->arena);
+}
+
+static void answer_root(struct host_answer *a)
+{
+    struct member m = member_named(a);
+    while (parent_of(a, m).table)
+        m = parent_of(a, m);
+    *a->out = oid_datum(m);
+}
+
+/* Those that lie `depth` below `m`; false: there are none. */
+static bool add_level(struct host_answer *a, struct member m, int32_t depth, int32_t level,
+                      struct array_builder *rows)
+{
+    static const uint32_t types[] = {TYPE_REGCLASS, TYPE_REGCLASS, TYPE_BOOL, TYPE_INT4};
+    enum { WIDTH = sizeof types / sizeof *types };
+    const struct cat_object *below;
+    bool any = false;
+    for (uint64_t at = 0; m.table && depth && (below = partition_next(a->view, m.table, &at));)
+        any |= add_level(a, member_in(m, below), depth - 1, level, rows);
+    if (depth || !m.table)
+        return any;
+    const struct datum values[WIDTH] = {
+        oid_datum(m),
+        oid_datum(parent_of(a, m)),
+        {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = !is_partitioned(m.table)},
+        {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = level}};
+    struct buf record = {0};
+    record_begin(&record, WIDTH);
+    for (uint32_t i = 0; i < WIDTH; i++)
+        record_add(&record, types[i], "", 0, &values[i]);
+    struct datum row = datum_bytes(record.data, (uint32_t)record.len);
+    array_add(rows, &row);
+    buf_done(&record);
+    return true;
+}
+
+static void answer_tree(struct host_answer *a)
+{
+    struct array_builder rows;
+    array_begin(&rows, TYPE_RECORD);
+    for (int32_t level = 0; add_level(a, member_named(a), level, level, &rows);)
+        level++;
+    *a->out = array_end(&rows, a->arena);
+}
+
 /* A table's key; or what the rows of a partition fulfil. */
 static int answer_definition(struct host_answer *a, bool key, struct err *err)
 {
@@ -23,5 +117,13 @@ static int answer_definition(struct host_answer *a, bool key, struct err *err)
 
 int host_partition_call(struct host_answer *a, enum host_func func, struct err *err)
 {
-    return answer_definition(a, func == HOST_PG_GET_PARTKEYDEF, err);
+    if (func == HOST_PG_PARTITION_ANCESTORS)
+        answer_ancestors(a);
+    else if (func == HOST_PG_PARTITION_ROOT)
+        answer_root(a);
+    else if (func == HOST_PG_PARTITION_TREE)
+        answer_tree(a);
+    else
+        return answer_definition(a, func == HOST_PG_GET_PARTKEYDEF, err);
+    return 0;
 }
