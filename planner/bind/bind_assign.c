@@ -203,7 +203,7 @@ static int assign_items(struct binder *b, const struct assignment *a, const stru
     struct expr *item =
         expr_new(b->arena, EXPR_SUBSCRIPT, step->part.type_oid, -1, upper->n_args + 1);
     item->args[0] = old;
-    memcpy(item->args + 1, upper->args, upper->n_args * sizeof *item->args);
+    memcpy(item->args + 1, upper->args, upper->n_args * sizeof(struct expr *));
     rc = make_part(b, a, step, item, &args[1], err);
     if (!rc)
         *out = expr_call(b->arena, step->is_slice ? FUNC_ARRAY_ASSIGN_SLICE : FUNC_ARRAY_ASSIGN,

@@ -47,7 +47,7 @@ struct tests {
 
 static void add_test(struct binder *b, struct tests *t, struct expr *test)
 {
-    t->items = bind_grow(b, t->items, t->n, &t->capacity, sizeof *t->items);
+    t->items = bind_grow(b, t->items, t->n, &t->capacity, sizeof(struct expr *));
     t->items[t->n++] = test;
 }
 

@@ -43,6 +43,6 @@ struct expr *bind_is_null(struct binder *b, struct expr *e, bool negated);
 /* Is it made of its fields here, by ROW or as the row of a relation? (bind_record.c) */
 bool bind_is_row_made(const struct expr *e);
 /* The fields of a value of a named row type. Returns how many. */
-uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **fields);
+uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **out);
 
 #endif

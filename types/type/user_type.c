@@ -90,7 +90,7 @@ const struct user_label *user_label_named(const struct user_labels *labels, cons
     compute_tick(labels->n / 16);
     for (uint32_t i = 0; i < labels->n; i++) {
         const char *own = labels->items[i].name;
-        if (strlen(own) == len && (len == 0 || memcmp(own, name, len) == 0))
+        if ((len == 0 || strncmp(own, name, len) == 0) && strlen(own) == len)
             return &labels->items[i];
     }
     return NULL;
