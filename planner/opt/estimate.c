@@ -261,7 +261,7 @@ static bool same_column(const struct expr *e, void *arg, bool *stop)
 }
 
 /* Share of the rows for which the term is true, by its column's statistics; < 0 = cannot tell. */
-static double probe_share(struct planner *p, struct expr *e)
+static double try_values(struct planner *p, struct expr *e)
 {
     enum {
         CANNOT = EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_PARAM | EXPR_HAS_OUTER |
@@ -290,6 +290,17 @@ static double probe_share(struct planner *p, struct expr *e)
     if (s->n_bounds && rest > 0)
         share += rest * (hits > 0 ? hits : 0.25) / s->n_bounds;
     return share;
+}
+
+static double probe_share(struct planner *p, struct expr *e)
+{
+    enum { KEPT = sizeof p->probed / sizeof *p->probed };
+    for (uint32_t i = 0; i < KEPT; i++)
+        if (p->probed[i].term == e)
+            return p->probed[i].share;
+    uint32_t at = p->n_probed++ % KEPT;
+    p->probed[at].term = e;
+    return p->probed[at].share = try_values(p, e);
 }
 
 /* ---- terms ---- */

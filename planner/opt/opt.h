@@ -124,6 +124,12 @@ struct planner {
     uint64_t **used;             /* per relation: bitmap of columns read anywhere */
     struct known *known;         /* per relation */
     struct expr *limit, *offset; /* of the query being planned, while they bound a scan */
+    /* Terms that were last tried on a column's values: each way to the rows asks again. */
+    struct {
+        const struct expr *term;
+        double share;
+    } probed[4];
+    uint32_t n_probed;
     /* emission */
     struct plan_builder pb;
     struct buf code;

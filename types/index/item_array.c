@@ -29,13 +29,16 @@ static int search_value(const struct item_condition *c, struct item_search **out
 
 const struct item_way item_way_scalar = {" = < <= > >= ", add_value, search_value};
 
-static int add_elements(const struct datum *value, struct item_list *out, struct err *err)
+static int add_elements(const struct datum *value, struct item_list *out, bool *has_null,
+                        struct err *err)
 {
     struct array a;
     struct datum element;
     int rc = bug_if(!array_open(&value->u.bytes, &a), err) ? err->code : 0;
-    while (!rc && array_next(&a, &element))
+    while (!rc && array_next(&a, &element)) {
+        *has_null |= element.null;
         rc = element.null ? compute_check(1, err) : add_value(a.elem, &element, out, err);
+    }
     return rc;
 }
 
@@ -44,7 +47,8 @@ static int add_array(uint32_t type, const struct datum *value, struct item_list 
                      struct err *err)
 {
     uint32_t before = out->n;
-    int rc = add_elements(value, out, err);
+    bool has_null = false;
+    int rc = add_elements(value, out, &has_null, err);
     if (!rc && out->n == before)
         item_add(out, TAG_NOTHING, "", 0);
     return rc;
@@ -54,13 +58,14 @@ static int search_array(const struct item_condition *c, struct item_search **out
 {
     struct item_list list = {.arena = c->arena};
     bool equal = strcmp(c->oper, "=") == 0, within = strcmp(c->oper, "<@") == 0;
-    int rc = add_elements(&c->operand, &list, err);
+    bool contains = strcmp(c->oper, "@>") == 0, has_null = false;
+    int rc = add_elements(&c->operand, &list, &has_null, err);
     if (rc)
         return rc;
     if (within || (equal && list.n == 0))
         item_add(&list, TAG_NOTHING, "", 0);
-    *out = item_search_list(equal || strcmp(c->oper, "@>") == 0 ? ITEM_AND : ITEM_OR, &list);
-    (*out)->exact &= strcmp(c->oper, "&&") == 0;
+    *out = item_search_list(equal || contains ? ITEM_AND : ITEM_OR, &list);
+    (*out)->exact &= contains ? !has_null : !equal && !within;
     return 0;
 }
 

@@ -755,6 +755,8 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_OWNER:
         return set_owner(d, old, cmd, err);
     case AST_AT_SET_STATISTICS:
+    case AST_AT_SET_COLUMN_OPTIONS: /* n_distinct: statistics here come from their own sample */
+    case AST_AT_RESET_COLUMN_OPTIONS:
     case AST_AT_SET_STORAGE:
     case AST_AT_SET_COMPRESSION:
     case AST_AT_SET_LOGGED:

@@ -9,7 +9,7 @@
  *     ddl_node.c        locking, publishing, OIDs
  *     ddl_table.c       CREATE TABLE, AS; ddl_like.c: LIKE
  *     ddl_constraint.c  keys, checks, foreign keys
- *     ddl_index.c       CREATE INDEX; ddl_concurrent.c: the rest of CREATE INDEX CONCURRENTLY
+ *     ddl_index.c       CREATE INDEX (ddl_index.h); ddl_concurrent.c: the rest of CONCURRENTLY
  *     ddl_reindex.c     REINDEX, tablets that do not fit
  *     ddl_rows.c        storages; ddl_fill.c: rows into new ones; ddl_retype.c: with other types
  *     ddl_alter.c       ALTER TABLE
