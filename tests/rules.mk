@@ -247,10 +247,12 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
-# What a client may send: a node in the same process answers.
-$(B)/obj/tests/fuzz/fuzz_pgwire.o: CFLAGS_ALL += -DFUZZ_STANDALONE
-$(B)/obj/tests/fuzz/fuzz_pgwire.o: | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
-$(B)/tests/fuzz/fuzz_pgwire: $(B)/obj/tests/fuzz/fuzz_pgwire.o $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
+# What a client may send: a node in the same process answers. Notifications from another node.
+FUZZ_SERVER := pgwire notes
+$(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
+$(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
+$(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \
+		$(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -Wl,--start-group $(call libs_of,server) -Wl,--end-group -lcmocka $(LIBS_SYS)
