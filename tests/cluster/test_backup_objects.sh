@@ -20,7 +20,7 @@ new_cluster() {
 
 sql "$(node_url 1)" -f "$HERE/objects.sql" >/dev/null || exit 1
 look >"$DIR/before"
-check 'what is looked at' '23505 23514 2BP01 23P01 23505 23514 2BP01 44000' "$(sed -n 's/.*ERROR:  //p' "$DIR/before" | xargs)"
+check 'what is looked at' '23505 23514 2BP01 23P01 23505 23514 2BP01 44000 55000' "$(sed -n 's/.*ERROR:  //p' "$DIR/before" | xargs)"
 check 'and dumped' 1 "$(grep -c '^CREATE TRIGGER noted' "$DIR/before")"
 
 # Temporary tables come and go under an archive, and one stays.
@@ -47,7 +47,7 @@ check 'none of their rows' 0 "$(grep -c '"rows":1[0-9][0-9][0-9]' "$DIR/rounds")
 
 q "ALTER TYPE hue ADD VALUE 'black' BEFORE 'red'"
 ends 0 'restored public.paint2' restore "$BAK" --table paint --as paint2
-check 'one table' 20 "$(q 'SELECT count(*) FROM paint p JOIN paint2 r USING (id) WHERE p::text = r::text')"
+check 'one table' 19 "$(q 'SELECT count(*) FROM paint p JOIN paint2 r USING (id) WHERE p::text = r::text')"
 check 'its index on an expression' 1 "$(q "INSERT INTO paint2 (id, name, hue) VALUES (21, 'PAINT 4', 'blue')" | grep -c 'duplicate key')"
 ends 0 'restored public.booking2' restore "$BAK" --table booking --as booking2
 check 'without triggers and checks' 1 "$(q 'INSERT INTO booking2 (id) VALUES (50); SELECT count(*) FROM audit')"
@@ -55,12 +55,15 @@ check 'with its exclusion' 1 "$(q "INSERT INTO booking2 (id, during) VALUES (20,
 check 'and its deferrable key' 1 "$(q "INSERT INTO booking2 (id, seat) VALUES (20, 1)" | grep -c 'ERROR.*"booking2_seat_key"')"
 ends 0 ': 9 rows' restore "$BAK" --table reading_early --as early2
 ends 5 'are in its partitions' restore "$BAK" --table reading --as reading2
+ends 0 ': 3 rows' restore "$BAK" --table per_hue --as per_hue2
+check 'a materialized view as a table' 'r' "$(q "DELETE FROM per_hue2; SELECT relkind FROM pg_class WHERE relname = 'per_hue2'")"
 q "ALTER TYPE hue RENAME VALUE 'red' TO 'white'"
 ends 5 'it uses "hue"' restore "$BAK" --table paint --as paint3
 
 new_cluster 1
 q "CREATE TABLE paint (id int PRIMARY KEY); CREATE TYPE hue AS ENUM ('other')"
 ends 5 'is not here as it was' restore "$BAK" --table paint --as paint2
+ends 5 'it uses "citext"' restore "$BAK" --table booking
 
 new_cluster 3
 ends 0 'restored as of' restore "$BAK"

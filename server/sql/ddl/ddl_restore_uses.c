@@ -1,5 +1,6 @@
 #include "server/sql/ddl/ddl_restore_uses.h"
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
 
@@ -35,11 +36,11 @@ static bool is_same(const struct cat_object *here, const struct cat_object *then
     return !here->relation || !then->relation || has_fields(here->relation, then->relation);
 }
 
-static int refuse(const struct cat_object *table, const struct cat_object *used, struct err *err)
+static int refuse(const struct cat_object *table, const char *used, struct err *err)
 {
     err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
             "cannot restore table \"%s\" alone: it uses \"%s\", which is not here as it was then",
-            table->name, used ? used->name : "?");
+            table->name, used);
     return err_hint(err,
                     "Restore the whole backup into a new cluster, and copy the table from there.");
 }
@@ -58,8 +59,12 @@ int ddl_restore_check_uses(struct ddl *d, const struct intmap *backup,
         for (uint32_t i = 0; !rc && i < n; i++) {
             const struct cat_object *then = intmap_get(backup, uses[i].oid);
             const struct cat_object *here = catalog_view_object(d->view, uses[i].oid);
-            if (!then || !here || here->db_oid != d->s->db_oid || !is_same(here, then))
-                rc = refuse(table, then, err);
+            const struct extension *extension = extension_of(uses[i].oid);
+            if (extension)
+                rc = catalog_extension(d->view, uses[i].oid) ? 0
+                                                             : refuse(table, extension->name, err);
+            else if (!then || !here || here->db_oid != d->s->db_oid || !is_same(here, then))
+                rc = refuse(table, then ? then->name : "?", err);
             else if (then->type || then->relation)
                 intmap_put(&seen, then->oid, (void *)then);
         }

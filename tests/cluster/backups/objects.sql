@@ -11,7 +11,10 @@ CREATE UNIQUE INDEX ON paint (lower(name)) WHERE hue <> 'red';
 CREATE INDEX ON paint (hue) INCLUDE (size);
 CREATE INDEX ON paint USING gin (tags);
 CREATE INDEX ON paint USING gin (doc);
-CREATE TABLE booking (id int PRIMARY KEY, who text UNIQUE, during int4range, words tsvector, seat int UNIQUE DEFERRABLE,
+CREATE EXTENSION citext;
+CREATE EXTENSION pg_trgm;
+CREATE INDEX ON paint USING gin (name gin_trgm_ops);
+CREATE TABLE booking (id int PRIMARY KEY, who citext UNIQUE, during int4range, words tsvector, seat int UNIQUE DEFERRABLE,
     EXCLUDE USING gist (during WITH &&));
 INSERT INTO booking SELECT i, 'Guest' || i, int4range(10 * i, 10 * i + 5), to_tsvector('simple', 'room r' || i), i FROM generate_series(1, 9) i;
 CREATE INDEX ON booking USING gin (words);
@@ -30,3 +33,8 @@ CREATE TABLE reading_rest PARTITION OF reading DEFAULT;
 CREATE INDEX ON reading (value);
 INSERT INTO reading SELECT i, i * i FROM generate_series(1, 15) i;
 CREATE VIEW high AS SELECT * FROM reading WHERE value > 100 WITH CHECK OPTION;
+CREATE MATERIALIZED VIEW per_hue AS SELECT hue, count(*) AS n FROM paint GROUP BY hue;
+CREATE UNIQUE INDEX ON per_hue (hue);
+CREATE MATERIALIZED VIEW later AS SELECT id FROM paint WITH NO DATA;
+DELETE FROM paint WHERE id = 20;
+ALTER DATABASE cairn SET work_mem = '7MB';
