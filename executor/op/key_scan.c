@@ -214,7 +214,7 @@ int op_plan_key_scan(struct exec *x, const struct plan_key_scan *plan, struct op
     k->plan = plan;
     key_streams_init(&k->streams, x, &x->read, &k->op.actual);
     arena_init(&k->arena, x->env.account);
-    k->key = op_alloc(x, sizeof *k->key * (plan->key.n + 1));
+    k->key = arena_array(&x->arena, const struct plan_key_part *, plan->key.n + 1);
     for (uint32_t i = 0; i < plan->key.n; i++)
         k->key[i] = plan_at(bytes, plan_list_get(bytes, plan->key, i), struct plan_key_part);
     k->spec = (struct kv_scan_spec){

@@ -110,7 +110,8 @@ struct expr *index_guard(struct planner *p, const struct search *s, const struct
 static struct pnode *only_if(struct planner *p, struct expr *condition, struct pnode *n,
                              const struct pnode *like)
 {
-    struct expr **terms = arena_memdup(p->arena, &condition, sizeof condition);
+    struct expr **terms = arena_new(p->arena, struct expr *);
+    *terms = condition;
     return node_filter(p, node_project(p, n, like->outs, like->n_outs), terms, 1);
 }
 

@@ -3,8 +3,6 @@
  * A query whose aggregates are all of that kind needs only one row for each of them: the first in
  * its order that has a value. The aggregation stays as it is, and gets those rows instead of all.
  */
-#include <string.h>
-
 #include "planner/opt/opt.h"
 
 enum { CALLS_MAX = 8 };
@@ -92,8 +90,8 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
     p->offset = NULL;
     for (uint32_t i = 0; i < n && possible; i++) {
         struct expr **terms = arena_array(p->arena, struct expr *, n_where + 1);
-        if (n_where)
-            memcpy(terms, where, n_where * sizeof *terms);
+        for (uint32_t t = 0; t < n_where; t++)
+            terms[t] = where[t];
         rc = plan_first(p, rel, calls[i], terms, n_where, &first, err);
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;

@@ -53,15 +53,19 @@ longest() {
 
 # Each index read in its order, and the table's columns read as they come: the same rows.
 check_indexes() {
-    sql "$(node_url 1)" -F '|' -c "SELECT schemaname || '.' || tablename, indexname, indexdef FROM pg_indexes
-        WHERE schemaname IN ('public', 'quiet')" >"$DIR/indexes" || return 1
+    sql "$(node_url 1)" -F '|' -c "SELECT indrelid::regclass, indexrelid::regclass, pg_get_indexdef(indexrelid) LIKE '% USING gin %',
+            string_agg(pg_get_indexdef(indexrelid, k, true), ', ' ORDER BY k),
+            string_agg(pg_get_indexdef(indexrelid, k, true) || repeat(' DESC', indoption[k - 1] % 2), ', ' ORDER BY k),
+            coalesce(min(pg_get_expr(indpred, indrelid)), 'true')
+        FROM pg_index, generate_series(1, indnkeyatts) k GROUP BY indrelid, indexrelid" >"$DIR/indexes" || return 1
     bad=0
-    while IFS='|' read -r table name def; do
-        keys=${def#*(}
-        keys=${keys%%)*}
-        columns=$(echo "$keys" | sed 's/ DESC//g')
-        whole=$(sql "$(node_url 2)" -c "SELECT $columns FROM $table" | LC_ALL=C sort | md5sum)
-        through=$(sql "$(node_url 3)" -c "SELECT $columns FROM $table ORDER BY $keys" | LC_ALL=C sort | md5sum)
+    while IFS='|' read -r table name inverted columns keys predicate; do
+        way="ORDER BY $keys"
+        [ "$inverted" = f ] || way="AND $columns && ARRAY(SELECT DISTINCT unnest($columns) FROM $table)"
+        sql "$(node_url 2)" -c "SELECT $columns FROM $table WHERE coalesce($predicate, false)" >"$DIR/whole" || bad=1
+        sql "$(node_url 3)" -c "SELECT $columns FROM $table WHERE $predicate $way" >"$DIR/through" || bad=1
+        whole=$(LC_ALL=C sort "$DIR/whole" | md5sum)
+        through=$(LC_ALL=C sort "$DIR/through" | md5sum)
         [ "$whole" = "$through" ] || { bad=1; echo "index $name differs from its table"; }
     done <"$DIR/indexes"
     return $bad

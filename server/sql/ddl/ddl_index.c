@@ -23,7 +23,6 @@ struct cat_index *ddl_append_index(struct cat_object *table, bool first)
     return x;
 }
 
-
 static int take_method(struct cat_index *x, const struct ast_index_stmt *stmt, struct err *err)
 {
     const char *name = stmt->access_method ? stmt->access_method : "btree";
