@@ -221,6 +221,8 @@ static int bind_insert_values(struct binder *b, struct scope *s, const struct as
                               const struct cat_column **columns, uint32_t n_columns,
                               struct rel **out, struct err *err)
 {
+    if (bind_spread_values(b, s, &values, err))
+        return err->code;
     uint32_t n_rows = ast_count(values->values);
     uint32_t given = ast_count(ast_to(node_list, values->values->items[0])->items);
     struct rel *rel = bind_new_rel(b, REL_VALUES, "*VALUES*");

@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
 #include "storage/kv.h"
 #include "types/type/user_type.h"
@@ -184,8 +185,7 @@ int bind_output_position(struct binder *b, const struct query *q, const struct a
 int bind_check_sortable(struct binder *b, const struct expr *e, const struct ast_node *at,
                         struct err *err)
 {
-    const struct type_info *t = type_info(e->type);
-    if (t && (t->flags & TYPE_ORDERED))
+    if (catalog_type_is_ordered(b->view, e->type))
         return 0;
     err_set(err, ERR_UNDEFINED_FUNCTION, "could not identify an ordering operator for type %s",
             type_name(e->type, b->arena));

@@ -187,6 +187,28 @@ const struct cat_object *catalog_domain_constraint(const struct catalog_view *v,
 
 /* ---- who holds a value ---- */
 
+bool catalog_type_is_ordered(const struct catalog_view *v, uint32_t type)
+{
+    if (!(type & USER_TYPE_ROW))
+        return type_info(type) && (type_info(type)->flags & TYPE_ORDERED);
+    struct intmap rows;
+    bool ordered = true;
+    intmap_init(&rows);
+    intmap_put(&rows, user_type_object(type), &rows);
+    for (size_t i = 0; ordered && i < rows.entry_count; i++) {
+        const struct cat_object *obj = catalog_view_object(v, (uint32_t)rows.entries[i].key);
+        for (uint32_t k = 0; obj && obj->relation && k < obj->relation->n_columns; k++) {
+            const struct cat_column *c = &obj->relation->columns[k];
+            const struct type_info *info = c->dropped ? NULL : type_info(c->type_oid);
+            ordered &= !info || (info->flags & TYPE_ORDERED);
+            if (info && (c->type_oid & USER_TYPE_ROW))
+                intmap_put(&rows, user_type_object(c->type_oid), &rows);
+        }
+    }
+    intmap_done(&rows);
+    return ordered;
+}
+
 static bool holds(const struct cat_object *holder, uint32_t oid)
 {
     if (holder->type)

@@ -57,6 +57,8 @@ void catalog_type_declare(const struct catalog_view *v, uint32_t declared, int32
 const struct cat_object *catalog_domain_constraint(const struct catalog_view *v, uint32_t oid,
                                                    const struct cat_constraint **out);
 
+/* Can its values be compared? Not rows with a field, however deep within, that cannot. */
+bool catalog_type_is_ordered(const struct catalog_view *v, uint32_t type);
 /* The domains and relations whose values hold one of the object's type, however deep within: the
  * object first, each once. Returns how many. */
 uint32_t catalog_type_holders(const struct catalog_view *v, const struct cat_object *obj,

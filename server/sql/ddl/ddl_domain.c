@@ -102,6 +102,14 @@ static int add_check(struct ddl *d, struct cat_object *domain, const struct ast_
     return 0;
 }
 
+/* A sequence stands in bound text as a constant, which tells nobody that it is used. */
+static bool use_relation(const struct expr *e, void *domain, bool *stop)
+{
+    if (e->op == EXPR_CONST && e->type == TYPE_REGCLASS && !e->value.null)
+        cat_uses_add(domain, (uint32_t)e->value.u.i64);
+    return true;
+}
+
 static int set_default(struct ddl *d, struct cat_object *domain, const struct ast_node *expr,
                        struct err *err)
 {
@@ -111,6 +119,9 @@ static int set_default(struct ddl *d, struct cat_object *domain, const struct as
     named.name = domain->name;
     int rc = expr ? bind_default(&d->po, expr, &named, d->arena, &bound, &tree, err) : 0;
     base->has_default = !rc && expr && !ddl_is_null(tree);
+    domain->n_uses = 0;
+    if (base->has_default)
+        expr_walk(tree, use_relation, domain);
     base->default_expr = base->has_default ? arena_strdup(domain->arena, bound) : NULL;
     return rc;
 }

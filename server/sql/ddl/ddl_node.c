@@ -21,6 +21,7 @@
 #include "server/sql/host/sequence.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
+#include "types/type/user_type.h"
 
 enum { METHOD_OLD_LOCK = 160, METHOD_PUBLISH = 161, METHOD_OLD_UNLOCK = 162, OLD_OWNER_BYTES = 16 };
 
@@ -291,6 +292,11 @@ static int take_oid_range(struct task *task, struct sql_node *node, uint32_t *fi
             return rc;
         int64_t next = found ? value.u.i64 : CATALOG_OID_FIRST + 16;
         struct datum after = datum_i64(next + OID_RANGE);
+        if (after.u.i64 > USER_TYPE_ENUM) { /* the bits above tell types apart */
+            row_update_cancel(task, &u);
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the cluster has used up its %d OIDs",
+                           USER_TYPE_ENUM);
+        }
         bool again;
         rc = row_update_end(task, &u, &after, &again, err);
         if (rc)
@@ -313,7 +319,7 @@ int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
         lock_give(&dn->oid_lock);
         if (have)
             return 0;
-        uint32_t first;
+        uint32_t first = 0;
         int rc = take_oid_range(d->task, d->s->node, &first, err);
         if (rc)
             return rc;
