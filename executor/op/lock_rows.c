@@ -175,7 +175,7 @@ int op_plan_lock_rows(struct exec *x, const struct plan_lock_rows *plan, struct 
     l->op.pure = false;
     l->n_rels = plan->rels.n;
     l->rels = op_alloc(x, sizeof *l->rels * (l->n_rels + 1));
-    l->plans = op_alloc(x, sizeof *l->plans * (l->n_rels + 1));
+    l->plans = op_alloc(x, sizeof(struct plan_lock_rel *) * (l->n_rels + 1));
     for (uint32_t i = 0; i < l->n_rels; i++) {
         const struct plan_lock_rel *r = l->plans[i] =
             plan_at(bytes, plan_list_get(bytes, plan->rels, i), struct plan_lock_rel);

@@ -64,8 +64,8 @@ static int write_rows(struct route_op *r, uint32_t oid, const struct batch *rows
     struct exec *x = r->op.x;
     const struct plan_route_way *way =
         bsearch(&oid, r->ways, r->plan->n_ways, sizeof *r->ways, compare_way);
-    if (bug_if(!way, err))
-        return err->code;
+    if (!way)
+        return err_set(err, ERR_INTERNAL_ERROR, "a row is routed to unknown table %u", oid);
     if (!way->writer)
         return refuse_row(x, way, rows, err);
     if (way->holds_back) {
@@ -160,7 +160,7 @@ int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out
     r->plan = plan;
     r->op.pure = false;
     r->ways = plan_at(&x->plan->plan, plan->ways, struct plan_route_way);
-    r->writers = op_alloc(x, sizeof *r->writers * plan->n_ways);
+    r->writers = op_alloc(x, sizeof(struct op *) * plan->n_ways);
     if (x->env.before) /* its writers have settled every batch */
         x->affected = x->env.before->affected;
     x->env.before = NULL;

@@ -100,7 +100,7 @@ static int scan_partition(struct scan *s, const struct partition_node *node, str
         return rc;
     *out = complete_rows(s, part, take_first(s, *out));
     if (node->when)
-        *out = node_filter(p, *out, arena_memdup(p->arena, &node->when, sizeof node->when), 1);
+        *out = node_filter(p, *out, arena_memdup(p->arena, &node->when, sizeof(struct expr *)), 1);
     return 0;
 }
 

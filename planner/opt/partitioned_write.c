@@ -25,7 +25,7 @@ static void add_column(struct columns *c, struct expr *e)
     for (uint32_t i = 0; i < c->n; i++)
         if (expr_equal(c->items[i], e))
             return;
-    c->items = bind_grow(c->p->b, c->items, c->n, &c->cap, sizeof *c->items);
+    c->items = bind_grow(c->p->b, c->items, c->n, &c->cap, sizeof(struct expr *));
     c->items[c->n++] = e;
 }
 
@@ -278,14 +278,14 @@ static struct expr *make_choice(struct writing *w, const struct partition_node *
         if (!w->rc)
             w->rc = bind_partition_condition(p->b, w->rel, partition, &pair[0], w->err);
         for (int i = 0; i < 2; i++) {
-            args.items = bind_grow(p->b, args.items, args.n, &args.cap, sizeof *args.items);
+            args.items = bind_grow(p->b, args.items, args.n, &args.cap, sizeof(struct expr *));
             args.items[args.n++] = pair[i];
         }
     }
     if (!args.n || w->rc)
         return otherwise;
     struct expr *choice = expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, args.n + 1);
-    memcpy(choice->args, args.items, args.n * sizeof *args.items);
+    memcpy(choice->args, args.items, args.n * sizeof(struct expr *));
     choice->args[args.n] = otherwise;
     return choice;
 }
@@ -384,7 +384,7 @@ static struct pnode *read_some(struct planner *p, uint32_t slot, const struct pn
     rows->rows = spooled->rows;
     node_outs(p, rows, spooled->outs, spooled->n_outs);
     node_price(p, rows);
-    return node_filter(p, rows, arena_memdup(p->arena, &term, sizeof term), 1);
+    return node_filter(p, rows, arena_memdup(p->arena, &term, sizeof(struct expr *)), 1);
 }
 
 static bool is_watched(struct planner *p, const struct cat_object *table)

@@ -54,7 +54,7 @@ static void add_choice(const struct level *l, struct choices *c, struct expr *e)
     c->certain |= is_truth(e, true);
     if (e->op == EXPR_CONST)
         return;
-    c->terms = bind_grow(l->p->b, c->terms, c->n, &c->cap, sizeof *c->terms);
+    c->terms = bind_grow(l->p->b, c->terms, c->n, &c->cap, sizeof(struct expr *));
     c->terms[c->n++] = e;
 }
 
@@ -249,7 +249,7 @@ static int may_hash_so(const struct level *l, const struct cat_object *partition
     int rc = bind_partition_condition(l->p->b, l->rel, partition, &call, err);
     if (rc || bug_if(call->op != EXPR_FUNC || call->n_args < l->n_parts, err))
         return err->code;
-    memcpy(call->args + call->n_args - l->n_parts, values, l->n_parts * sizeof *values);
+    memcpy(call->args + call->n_args - l->n_parts, values, l->n_parts * sizeof(struct expr *));
     return expr_fold(l->p->arena, call, l->p->opt->env, false, out, err);
 }
 

@@ -155,6 +155,21 @@ static bool may_go_alone(const struct ast_node *stmt)
     return true;
 }
 
+/* A primary key makes its columns NOT NULL, which must hold below already. */
+static bool is_not_null_below(const struct ddl *d, const struct cat_object *table)
+{
+    const struct cat_object *below;
+    for (uint64_t at = 0; (below = partition_next(d->view, table, &at));) {
+        for (uint32_t i = 0; i < table->relation->n_columns; i++) {
+            const struct cat_column *c = &table->relation->columns[i],
+                                    *own = cat_column_named(below->relation, c->name);
+            if (!c->dropped && c->not_null && own && !own->not_null)
+                return false;
+        }
+    }
+    return true;
+}
+
 /* After `stmt`, of a table that was `old`. Was that still so when the statement had its lock? */
 static int settle(struct ddl *d, ddl_command *command, const struct cat_object *old, bool only,
                   const struct ast_node *stmt, struct err *err)
@@ -163,7 +178,8 @@ static int settle(struct ddl *d, ddl_command *command, const struct cat_object *
     uint64_t at = 0;
     if (locked && locked->version > old->version)
         return ddl_again(d, old->name, err);
-    if (only && partition_next(d->view, old, &at) && !may_go_alone(stmt)) {
+    if (only && partition_next(d->view, old, &at) &&
+        (!may_go_alone(stmt) || !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION, "the partitions of \"%s\" must be changed too",
                 old->name);
         return err_hint(err, "Do not specify the ONLY keyword.");
