@@ -69,4 +69,8 @@ new_cluster 3
 ends 0 'restored as of' restore "$BAK"
 eventually has_temporary 0
 check 'all of it' '' "$(look | diff "$DIR/before" -)"
+
+new_cluster 1
+ends 0 'restored as of' restore "$HERE/level-7"
+check 'a backup of level 7' '' "$(sql "$(node_url 1)" <"$HERE/objects_look.sql" 2>&1 | diff "$HERE/objects.out" -)"
 end_rounds

@@ -68,4 +68,12 @@ NODES=1 start_cluster "$1"
 check 'rows of level 7' '201|20301' "$(sql "$URLS" -c "INSERT INTO moved VALUES (201, 'new')" -c 'SELECT count(*), sum(id) FROM moved')"
 check 'its index' 150 "$(sql "$URLS" -c "SELECT id FROM moved WHERE name = 'row 150'")"
 check 'its groups' '2 3 4 5' "$(status tablet ls moved --plain | cut -f 4 | sort -u | paste -sd ' ')"
+stop_cluster
+
+# Format 3: finalised, with types, routines, triggers and indexes of every kind.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format3.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'format 3' '' "$(sql "$URLS" <"$stores/../backups/objects_look.sql" 2>&1 | diff "$stores/../backups/objects.out" -)"
 end_rounds

@@ -35,18 +35,25 @@ static bool is_recent_type(const char *name)
     return type && type_is_recent(type->oid);
 }
 
-static int find_recent(struct ast_node *node, void *found)
+/* NULL: level 5 knows this node. */
+static const char *name_if_recent(const struct ast_node *node)
 {
     bool is_call = ast_is(func_call, node);
+    if (ast_is(range_table_sample, node))
+        return "TABLESAMPLE";
+    if (ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_BIT)
+        return "a bit string";
     if (!is_call && !ast_is(type_name, node))
-        return 0;
+        return NULL;
     const struct ast_list *names =
         is_call ? ast_to(func_call, node)->name : ast_to(type_name, node)->names;
     const char *name = ast_string_at(names, ast_count(names) - 1);
-    if (is_call ? !is_recent_function(name) : !is_recent_type(name))
-        return 0;
-    *(const char **)found = name;
-    return -1;
+    return (is_call ? is_recent_function(name) : is_recent_type(name)) ? name : NULL;
+}
+
+static int find_recent(struct ast_node *node, void *found)
+{
+    return (*(const char **)found = name_if_recent(node)) ? -1 : 0;
 }
 
 static int check_text(struct ddl *d, const char *bound, bool is_query, struct err *err)

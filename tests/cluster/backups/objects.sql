@@ -1,4 +1,5 @@
--- Objects of level 6, some used by older ones than themselves.
+-- Objects of level 6, some used by older ones than themselves. level-7/ and ../stores/format3.tar.gz were made of this file:
+-- it stays as it is.
 CREATE TABLE paint (id int PRIMARY KEY, name text, tags text[], doc jsonb, net inet, span int4range);
 CREATE TYPE hue AS ENUM ('red', 'blue');
 ALTER TYPE hue ADD VALUE 'green' BEFORE 'blue';
