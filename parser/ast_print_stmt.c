@@ -435,6 +435,15 @@ static bool is_part_of_relation(enum ast_object_kind kind)
            kind == AST_OBJ_TABCONSTRAINT || kind == AST_OBJ_DOMCONSTRAINT;
 }
 
+static void print_operator_name(struct printer *p, const struct ast_list *name)
+{
+    for (uint32_t i = 0; i + 1 < name->count; i++) {
+        print_name(p, ast_string_at(name, i));
+        print_text(p, ".");
+    }
+    print_text(p, ast_string_at(name, name->count - 1));
+}
+
 void print_object(struct printer *p, enum ast_object_kind kind, const struct ast_node *object)
 {
     if (ast_is(node_list, object) && is_part_of_relation(kind)) {
@@ -444,6 +453,12 @@ void print_object(struct printer *p, enum ast_object_kind kind, const struct ast
         print_dotted(p, ast_to(node_list, object)->items);
     } else if (ast_is(string, object)) {
         print_name(p, ast_to(string, object)->text);
+    } else if (ast_is(object_with_args, object) && kind == AST_OBJ_OPERATOR) {
+        const struct ast_object_with_args *o = ast_to(object_with_args, object);
+        print_operator_name(p, o->name);
+        print_text(p, o->args->count == 1 ? " (NONE, " : " (");
+        print_list(p, o->args, ", ");
+        print_text(p, ")");
     } else if (ast_is(object_with_args, object) && kind == AST_OBJ_AGGREGATE &&
                !ast_to(object_with_args, object)->args) {
         print_dotted(p, ast_to(object_with_args, object)->name);
@@ -706,12 +721,29 @@ static void print_params(struct printer *p, const struct ast_list *params, bool 
     }
 }
 
+static void print_defined(struct printer *p, const struct ast_create_function_stmt *s)
+{
+    print_text(p, s->is_operator ? "OPERATOR " : "AGGREGATE ");
+    (s->is_operator ? print_operator_name : print_dotted)(p, s->name);
+    if (s->is_aggregate) {
+        print_text(p, s->params ? "(" : "(*");
+        print_params(p, s->params, false);
+        print_text(p, ")");
+    }
+    print_text(p, " ");
+    print_reloptions(p, s->options);
+}
+
 static void print_create_function_stmt(struct printer *p, const void *node)
 {
     const struct ast_create_function_stmt *s = node;
     uint32_t n = ast_count(s->params);
     bool table = n && is_table_param(s->params->items[n - 1]);
     print_text(p, s->replace ? "CREATE OR REPLACE " : "CREATE ");
+    if (s->is_aggregate || s->is_operator) {
+        print_defined(p, s);
+        return;
+    }
     print_text(p, s->is_procedure ? "PROCEDURE " : "FUNCTION ");
     print_dotted(p, s->name);
     print_text(p, "(");

@@ -2491,6 +2491,49 @@ aggregate_with_argtypes(A) ::= func_name(N) aggr_args(L). {
 %type aggregate_with_argtypes_list {struct ast_list *}
 aggregate_with_argtypes_list(A) ::= aggregate_with_argtypes(B). { A = LIST1(B); }
 aggregate_with_argtypes_list(A) ::= aggregate_with_argtypes_list(B) COMMA aggregate_with_argtypes(C). { A = ADD(B, C); }
+%type operator_with_argtypes {struct ast_object_with_args *}
+operator_with_argtypes(A) ::= any_operator(N) LPAREN oper_arg(L) COMMA oper_arg(R) RPAREN. {
+    A = NEW(object_with_args, N->items[0]); A->name = N; A->args = LIST2(L, R); }
+operator_with_argtypes(A) ::= any_operator(N) LPAREN NONE COMMA oper_arg(R) RPAREN. {
+    A = NEW(object_with_args, N->items[0]); A->name = N; A->args = LIST1(R); }
+%type oper_arg {struct ast_node *}
+oper_arg(A) ::= type_name(T). { A = (struct ast_node *)build_param(ps, T->node.start, 0, NULL, T); }
+%type operator_with_argtypes_list {struct ast_list *}
+operator_with_argtypes_list(A) ::= operator_with_argtypes(B). { A = LIST1(B); }
+operator_with_argtypes_list(A) ::= operator_with_argtypes_list(B) COMMA operator_with_argtypes(C). { A = ADD(B, C); }
+drop_stmt(A) ::= DROP(S) OPERATOR opt_if_exists(X) operator_with_argtypes_list(L) opt_drop_behavior(B). {
+    A = build_drop(ps, S.start, AST_OBJ_OPERATOR, L, B.value, X.value, 0); }
+alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes(F) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_OPERATOR, &F->node, R); }
+alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes SET definition. {
+    A = build_unsupported_stmt(ps, S.start, "ALTER OPERATOR ... SET"); }
+alter_owner_stmt(A) ::= ALTER(S) OPERATOR operator_with_argtypes SET SCHEMA name. {
+    A = build_unsupported_stmt(ps, S.start, "ALTER OPERATOR ... SET"); }
+alter_owner_stmt(A) ::= ALTER(S) AGGREGATE aggregate_with_argtypes(F) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_AGGREGATE, &F->node, R); }
+rename_stmt(A) ::= ALTER(S) AGGREGATE aggregate_with_argtypes(F) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_AGGREGATE, 0, NULL, &F->node, NULL, N.text, 0); }
+alter_object_schema_stmt(A) ::= ALTER(S) AGGREGATE aggregate_with_argtypes(F) SET SCHEMA name(N). {
+    A = build_set_schema(ps, S.start, AST_OBJ_AGGREGATE, NULL, &F->node, N.text, 0); }
+stmt(A) ::= CREATE(S) OPERATOR any_operator(N) definition(D). {
+    struct ast_create_function_stmt *n = NEW(create_function_stmt, S);
+    n->is_operator = true; n->name = N; n->options = D; A = &n->node; }
+stmt(A) ::= CREATE(S) opt_or_replace(X) AGGREGATE func_name(N) aggr_params(P) definition(D). {
+    struct ast_create_function_stmt *n = NEW(create_function_stmt, S);
+    n->is_aggregate = true; n->replace = X.value; n->name = N; n->params = P; n->options = D; A = &n->node; }
+stmt(A) ::= CREATE(S) opt_or_replace(X) AGGREGATE func_name(N) LPAREN old_aggr_list(D) RPAREN. {
+    struct ast_create_function_stmt *n = NEW(create_function_stmt, S);
+    n->is_aggregate = true; n->replace = X.value; n->name = N; n->options = D; A = &n->node; }
+stmt(A) ::= CREATE(S) opt_or_replace AGGREGATE func_name LPAREN ordered_params RPAREN definition. {
+    A = build_unsupported_stmt(ps, S.start, "CREATE AGGREGATE with ORDER BY"); }
+ordered_params ::= ORDER BY func_args_list.
+ordered_params ::= func_args_list ORDER BY func_args_list.
+%type aggr_params {struct ast_list *}
+aggr_params(A) ::= LPAREN STAR RPAREN. { A = NULL; }
+aggr_params(A) ::= LPAREN func_args_list(B) RPAREN. { A = B; }
+%type old_aggr_list {struct ast_list *}
+old_aggr_list(A) ::= IDENT(B) EQ def_arg(C). { A = LIST1(build_def(ps, B.start, B.text, C)); }
+old_aggr_list(A) ::= old_aggr_list(L) COMMA def_elem(C). { A = ADD(L, C); }
 %type aggr_args {struct ast_list *}
 aggr_args(A) ::= LPAREN STAR RPAREN. { A = NULL; }
 aggr_args(A) ::= LPAREN func_args_list(B) RPAREN. { A = B; }
@@ -2863,8 +2906,8 @@ comment_stmt(A) ::= COMMENT(S) ON CONSTRAINT name(N) ON DOMAIN any_name(R) IS co
     A = build_comment(ps, S.start, AST_OBJ_DOMCONSTRAINT, build_name_node(ps, ADD(R, STRING(N))), T.text); }
 comment_stmt(A) ::= COMMENT(S) ON object_type_name_on_any_name(K) name(N) ON any_name(R) IS comment_text(T). {
     A = build_comment(ps, S.start, K.value, build_name_node(ps, ADD(R, STRING(N))), T.text); }
-comment_stmt(A) ::= COMMENT(S) ON OPERATOR any_operator LPAREN comment_oper_arg COMMA comment_oper_arg RPAREN IS comment_text. {
-    A = build_unsupported_stmt(ps, S.start, "COMMENT ON OPERATOR"); }
+comment_stmt(A) ::= COMMENT(S) ON OPERATOR operator_with_argtypes(N) IS comment_text(T). {
+    A = build_comment(ps, S.start, AST_OBJ_OPERATOR, &N->node, T.text); }
 comment_stmt(A) ::= COMMENT(S) ON OPERATOR comment_opclass any_name USING name IS comment_text. {
     A = build_unsupported_stmt(ps, S.start, "COMMENT ON OPERATOR CLASS"); }
 comment_stmt(A) ::= COMMENT(S) ON CAST LPAREN type_name AS type_name RPAREN IS comment_text. {
@@ -2873,8 +2916,6 @@ comment_stmt(A) ::= COMMENT(S) ON TRANSFORM FOR type_name LANGUAGE name IS comme
     A = build_unsupported_stmt(ps, S.start, "COMMENT ON TRANSFORM"); }
 comment_stmt(A) ::= COMMENT(S) ON LARGE OBJECT numeric_only IS comment_text. {
     A = build_unsupported_stmt(ps, S.start, "COMMENT ON LARGE OBJECT"); }
-comment_oper_arg ::= type_name.
-comment_oper_arg ::= NONE.
 comment_opclass ::= CLASS.
 comment_opclass ::= FAMILY.
 object_type_name(A) ::= drop_type_name(B). { A = B; }

@@ -47,4 +47,14 @@ int bind_trigger_when(const struct planner_options *options, struct ast_node *wh
                       const struct cat_object *table, uint32_t type, struct arena *arena,
                       const char **bound, struct err *err) MUST_CHECK;
 
+struct function_found {
+    uint32_t oid, result;
+    bool strict;
+};
+
+/* The plain function that a call with arguments of these types would mean. */
+int bind_function_of_types(const struct planner_options *options, const struct ast_list *name,
+                           const uint32_t *types, uint32_t n, struct arena *arena,
+                           struct function_found *out, struct err *err) MUST_CHECK;
+
 #endif

@@ -758,6 +758,23 @@ static int mark_spread(struct binder *b, const struct ast_func_call *call, struc
     return 0;
 }
 
+static int bind_stored_aggregate(struct binder *b, struct scope *s, const struct resolved *r,
+                                 const uint32_t *params, struct expr **out, struct err *err)
+{
+    struct resolved rows = {r->call, NULL, array_type_of(TYPE_RECORD), 1,
+                            arena_array(b->arena, struct expr *, 1)};
+    if (r->call->distinct && r->call->order_by)
+        return refuse_call(b, r->call, ERR_FEATURE_NOT_SUPPORTED,
+                           "DISTINCT with ORDER BY is not supported for aggregate %s",
+                           call_name(r->call), err);
+    rows.func = bind_gathering(b, r->args, r->n, rows.args);
+    int rc = r->call->over ? bind_window_call(b, s, &rows, out, err)
+                           : bind_aggregate(b, s, &rows, params, out, err);
+    if (rc || ((*out)->op != EXPR_AGG && (*out)->op != EXPR_WINDOW)) /* an outer query's */
+        return rc;
+    return bind_fold(b, bind_stored_func(r->func), r->call, r->args, out, err);
+}
+
 int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *call,
               struct expr **out, struct err *err)
 {
@@ -781,7 +798,9 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
     s->in_agg = before;
     if (rc)
         return rc;
-    if (call->star && args.n == 0 && strcmp(call_name(call), "count") != 0)
+    if (call->star && args.n == 0 && strcmp(call_name(call), "count") != 0 &&
+        !bind_find_routines(b, ast_count(call->name) > 1 ? ast_string_at(call->name, 0) : NULL,
+                            call_name(call)))
         return check_plain(b, call, err);
     const struct func_info *func;
     rc = resolve_func(b, call->name, &args, &call->node, &func, &result, err);
@@ -795,14 +814,15 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
         return bind_error(b, &call->node, err);
     }
     const struct resolved found = {call, func, result, args.n, args.items};
+    if (func->kind == 'a' && nested && !call->over)
+        return refuse_call(b, call, ERR_GROUPING_ERROR,
+                           "aggregate function calls cannot be nested%s", "", err);
+    if (func->kind == 'a' && bind_stored_func(func))
+        return bind_stored_aggregate(b, s, &found, params, out, err);
     if (call->over)
         return bind_window_call(b, s, &found, out, err);
-    if (func->kind == 'a') {
-        if (nested)
-            return refuse_call(b, call, ERR_GROUPING_ERROR,
-                               "aggregate function calls cannot be nested%s", "", err);
+    if (func->kind == 'a')
         return bind_aggregate(b, s, &found, params, out, err);
-    }
     rc = bind_plain(b, s, &found, out, err);
     if (rc == 0)
         *out = bind_domain_typeof(b, *out);

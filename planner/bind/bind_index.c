@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "planner/bind/resolve_int.h"
 #include "planner/catalog/index_kind.h"
 #include "types/expr/imply.h"
 
@@ -46,7 +47,7 @@ int bind_key_operator(const struct planner_options *options, const struct ast_li
     struct binder b;
     struct expr *call, *value = expr_column(arena, 0, 0, type, -1);
     bind_init(&b, options, arena);
-    int rc = resolve_oper(&b, name, value, value, NULL, &call, err);
+    int rc = resolve_compiled_oper(&b, name, value, value, NULL, &call, err);
     if (rc)
         return rc;
     *out = oper_info(call->oper);

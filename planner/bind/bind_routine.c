@@ -46,7 +46,7 @@ static struct stored_func *describe(struct binder *b, const struct cat_object *o
 struct stored_func *bind_find_routines(struct binder *b, const char *schema, const char *name)
 {
     const struct cat_object *obj;
-    if (schema && schema[0] == 1) { /* bound text: see pin_name */
+    if (schema && schema[0] == 1) { /* bound text: see bind_pin_routine */
         obj = catalog_view_object(b->view, (uint32_t)strtoul(schema + 1, NULL, 10));
         return obj && obj->function ? describe(b, obj) : NULL;
     }
@@ -67,8 +67,8 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
 
 /* What is stored names the routine by its OID. Its name stays behind that, for it is the column's
  * too. */
-static void pin_name(struct binder *b, const struct stored_func *func,
-                     const struct ast_func_call *written)
+void bind_pin_routine(struct binder *b, const struct stored_func *func,
+                      const struct ast_func_call *written)
 {
     const char *name = ast_string_at(written->name, ast_count(written->name) - 1);
     ((struct ast_func_call *)written)->name =
@@ -100,7 +100,7 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
         return bind_error(b, &written->node, err);
     }
     if (bind_stores(b))
-        pin_name(b, func, written);
+        bind_pin_routine(b, func, written);
     struct datum bytes = routine_call_encode(&call, b->arena);
     uint32_t result = catalog_type_base(b->view, call.result, NULL);
     struct expr *e = expr_new(b->arena, EXPR_FUNC, call.returns_set ? TYPE_BYTEA : result, -1,

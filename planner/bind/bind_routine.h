@@ -45,6 +45,20 @@ const char *bind_value_name(struct binder *b, const struct expr *e, const char *
 int bind_routine_columns(struct binder *b, struct expr *e, const struct ast_list *column_defs,
                          struct err *err) MUST_CHECK;
 
+/* In a tree that is stored, the call names the routine by its OID from now on. */
+void bind_pin_routine(struct binder *b, const struct stored_func *func,
+                      const struct ast_func_call *written);
+
+/* ---- aggregates and operators (bind_defined.c) ---- */
+
+/* The aggregate that gathers the arguments for one that a user has defined; *row: what it takes. */
+const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,
+                                       struct expr **row);
+/* *out: what was gathered; then the aggregate's result. */
+int bind_fold(struct binder *b, const struct stored_func *aggregate,
+              const struct ast_func_call *written, struct expr *const *args, struct expr **out,
+              struct err *err) MUST_CHECK;
+
 /* ---- triggers (bind_trigger.c) ---- */
 
 /* A stored WHEN; rows: the relations that it reads as OLD and NEW. */

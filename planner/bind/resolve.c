@@ -359,8 +359,9 @@ static bool has_operator(struct binder *b, const char *schema, const char *name)
     return false;
 }
 
-int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
-                 struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
+int resolve_compiled_oper(struct binder *b, const struct ast_list *name, struct expr *left,
+                          struct expr *right, const struct ast_node *at, struct expr **out,
+                          struct err *err)
 {
     if (ast_count(name) > 1 && !has_operator(b, ast_string_at(name, 0), last_name(name))) {
         err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s.%s",

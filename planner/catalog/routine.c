@@ -70,6 +70,14 @@ static int compare_names(const void *a, const void *b)
                   (*(const struct cat_object *const *)b)->name);
 }
 
+const char *routine_kind_name(char kind)
+{
+    return kind == 'p'   ? "procedure"
+           : kind == 'a' ? "aggregate"
+           : kind == 'o' ? "operator"
+                         : "function";
+}
+
 static const struct {
     uint32_t oid;
     const char *name;

@@ -2,7 +2,8 @@
  *
  * A routine is an object of CLASS_PROC whose signature is the types of its inputs. Its body is kept
  * as it was written and read when it runs (server/sql/routine). A trigger is an object of
- * CLASS_TRIGGER whose parent and namespace are its table.
+ * CLASS_TRIGGER whose parent and namespace are its table. Aggregates and operators are routines
+ * without a body. An aggregate runs as array_agg of its arguments' rows and a call that folds them.
  *
  * A plan calls a routine through one of the compiled-in callers, which tell the planner and the
  * interpreter all they need to know: its volatility, and whether it is strict. The first argument
@@ -31,7 +32,7 @@ struct cat_param {
 };
 
 struct cat_function {
-    char kind;       /* prokind: 'f' 'p' */
+    char kind;       /* prokind: 'f' 'p' 'a'; 'o': an operator, which pg_proc does not show */
     char volatility; /* 'i' 's' 'v' */
     char parallel;   /* 's' 'r' 'u': shown only, for every routine runs at the gateway */
     bool strict, returns_set, security_definer, leakproof;
@@ -44,7 +45,13 @@ struct cat_function {
     const char *source;
     uint32_t n_settings;
     const char **settings; /* "name=value" */
+    uint32_t calls; /* the function of an operator; the transition function of an aggregate */
+    uint32_t final, state_type; /* of an aggregate; final 0: the state is its result */
+    const char *initial;        /* its first state; NULL = null */
 };
+
+/* "function", "procedure", "aggregate" or "operator". */
+const char *routine_kind_name(char kind);
 
 /* The bits of pg_trigger.tgtype. */
 enum cat_trigger_type {

@@ -40,6 +40,11 @@ static Cairn__CatFunction *function_out(const struct cat_function *f, struct are
     out->source = text_out(f->source);
     out->n_settings = f->n_settings;
     out->settings = (char **)f->settings;
+    out->calls = f->calls;
+    out->final = f->final;
+    out->state_type = f->state_type;
+    out->has_initial_state = f->initial != NULL;
+    out->initial = text_out(f->initial);
     out->n_params = f->n_params;
     out->params = arena_array(arena, Cairn__CatParam *, f->n_params + 1);
     for (uint32_t i = 0; i < f->n_params; i++) {
@@ -73,6 +78,10 @@ static struct cat_function *function_in(const Cairn__CatFunction *f, struct aren
                                  .source = arena_strdup(arena, f->source),
                                  .n_settings = (uint32_t)f->n_settings,
                                  .settings = texts_in(arena, f->settings, f->n_settings)};
+    out->calls = f->calls;
+    out->final = f->final;
+    out->state_type = f->state_type;
+    out->initial = f->has_initial_state ? arena_strdup(arena, f->initial) : NULL;
     for (size_t i = 0; i < f->n_params; i++)
         out->params[i] =
             (struct cat_param){.name = text_in(arena, f->params[i]->name),

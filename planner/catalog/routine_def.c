@@ -207,6 +207,9 @@ int routine_def(const struct catalog_view *view, const struct cat_object *routin
                 struct err *err)
 {
     const struct cat_function *f = routine->function;
+    if (f->kind == 'a' || f->kind == 'o')
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is an %s function", routine->name,
+                       routine_kind_name(f->kind));
     buf_printf(out, "CREATE OR REPLACE %s ", f->kind == 'p' ? "PROCEDURE" : "FUNCTION");
     routine_put_name(view, routine, true, out);
     buf_put_text(out, "(");

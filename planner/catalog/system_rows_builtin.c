@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_rows_int.h"
+#include "planner/catalog/system_rows_routine.h"
 #include "types/func/agg.h"
 #include "types/func/func.h"
 #include "types/index/index_class.h"
@@ -57,6 +58,7 @@ void make_pg_operator(struct system_rows *rows)
 {
     uint32_t n;
     const struct oper_info *o = oper_table(&n);
+    add_stored_operators(rows);
     for (uint32_t i = 0; i < n; i++, o++) {
         if (!catalog_builtin_schema(rows->view, o->oid))
             continue;
@@ -247,6 +249,7 @@ void make_pg_aggregate(struct system_rows *rows)
 {
     uint32_t n;
     const struct agg_info *a = agg_table(&n);
+    add_stored_aggregates(rows);
     for (uint32_t i = 0; i < n; i++) {
         if (!catalog_builtin_schema(rows->view, a[i].oid))
             continue;

@@ -1,4 +1,6 @@
 /* system_rows_routine.c: the rows of pg_proc that users have made, and pg_trigger. */
+#include "planner/catalog/system_rows_routine.h"
+
 #include <string.h>
 
 #include "planner/catalog/partition.h"
@@ -58,6 +60,8 @@ void add_stored_procs(struct system_rows *rows)
     const struct cat_object *obj;
     for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
         const struct cat_function *f = obj->function;
+        if (f->kind == 'o')
+            continue;
         system_row_begin(rows);
         system_row_int(rows, "oid", obj->oid);
         system_row_text(rows, "proname", obj->name);
@@ -79,6 +83,45 @@ void add_stored_procs(struct system_rows *rows)
         system_row_text(rows, "prosqlbody", f->sql_body ? f->source : NULL);
         if (f->n_settings)
             system_row_texts(rows, "proconfig", f->settings, f->n_settings);
+    }
+}
+
+void add_stored_aggregates(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
+        const struct cat_function *f = obj->function;
+        if (f->kind != 'a')
+            continue;
+        system_row_begin(rows);
+        system_row_int(rows, "aggfnoid", obj->oid);
+        system_row_char(rows, "aggkind", 'n');
+        system_row_int(rows, "aggtransfn", f->calls);
+        system_row_int(rows, "aggfinalfn", f->final);
+        system_row_char(rows, "aggfinalmodify", 'r');
+        system_row_char(rows, "aggmfinalmodify", 'r');
+        system_row_int(rows, "aggtranstype", f->state_type);
+        system_row_text(rows, "agginitval", f->initial);
+    }
+}
+
+void add_stored_operators(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_PROC, &at));) {
+        const struct cat_function *f = obj->function;
+        if (f->kind != 'o' || !f->n_params)
+            continue;
+        system_row_begin(rows);
+        system_row_int(rows, "oid", obj->oid);
+        system_row_text(rows, "oprname", obj->name);
+        system_row_int(rows, "oprnamespace", obj->namespace_oid);
+        system_row_int(rows, "oprowner", obj->owner);
+        system_row_char(rows, "oprkind", f->n_params > 1 ? 'b' : 'l');
+        system_row_int(rows, "oprleft", f->n_params > 1 ? f->params[0].type : 0);
+        system_row_int(rows, "oprright", f->params[f->n_params - 1].type);
+        system_row_int(rows, "oprresult", f->result);
+        system_row_int(rows, "oprcode", f->calls);
     }
 }
 

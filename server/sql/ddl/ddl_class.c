@@ -14,7 +14,8 @@ static const struct {
     {AST_OBJ_TYPE, &ddl_class_type},           {AST_OBJ_DOMAIN, &ddl_class_type},
     {AST_OBJ_EXTENSION, &ddl_class_extension}, {AST_OBJ_FUNCTION, &ddl_class_function},
     {AST_OBJ_PROCEDURE, &ddl_class_function},  {AST_OBJ_ROUTINE, &ddl_class_function},
-    {AST_OBJ_TRIGGER, &ddl_class_trigger},
+    {AST_OBJ_TRIGGER, &ddl_class_trigger},     {AST_OBJ_AGGREGATE, &ddl_class_function},
+    {AST_OBJ_OPERATOR, &ddl_class_function},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

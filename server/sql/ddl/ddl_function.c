@@ -343,7 +343,8 @@ static int check_replaces(struct ddl *d, const struct cat_object *old, const str
     bool procedure = old->function->kind == 'p';
     if (old->function->kind != new->function->kind) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change routine kind");
-        return err_detail(err, "\"%s\" is a %s.", old->name, procedure ? "procedure" : "function");
+        return err_detail(err, "\"%s\" is a %s.", old->name,
+                          routine_kind_name(old->function->kind));
     }
     const char *change = find_change(d, old->function, new->function);
     if (!change)
@@ -373,6 +374,34 @@ static int find_replaced(struct ddl *d, const struct cat_object *new, bool repla
 
 /* ---- CREATE ---- */
 
+static int read_all(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                    struct cat_object *routine, struct err *err)
+{
+    struct cat_function *f = routine->function;
+    struct ast_list *params;
+    if (stmt->is_aggregate || stmt->is_operator) {
+        f->kind = stmt->is_aggregate ? 'a' : 'o';
+        f->language = LANGUAGE_SQL;
+        if (ddl_defined_params(d, stmt, &params, err) || read_params(d, params, routine, err) ||
+            ddl_defined_body(d, stmt, routine, err))
+            return err->code;
+        return check_deducible(d, f, f->state_type, err);
+    }
+    if (read_language(d, stmt, f, err) || read_params(d, stmt->params, routine, err) ||
+        read_result(d, stmt->returns, routine, err) ||
+        ddl_function_options(d, stmt->options, routine, err))
+        return err->code;
+    return read_body(d, stmt, routine, err);
+}
+
+const char *ddl_function_tag(const struct ast_create_function_stmt *stmt)
+{
+    return stmt->is_procedure   ? "CREATE PROCEDURE"
+           : stmt->is_aggregate ? "CREATE AGGREGATE"
+           : stmt->is_operator  ? "CREATE OPERATOR"
+                                : "CREATE FUNCTION";
+}
+
 static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
                   struct cat_object *routine, const struct cat_object **old, struct err *err)
 {
@@ -386,10 +415,7 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
                                .cost = ROUTINE_COST};
     routine->owner = d->s->role_oid;
     if (ddl_namespace_for(d, &place, &routine->namespace_oid, err) ||
-        read_language(d, stmt, f, err) || read_params(d, stmt->params, routine, err) ||
-        read_result(d, stmt->returns, routine, err) ||
-        ddl_function_options(d, stmt->options, routine, err) || read_body(d, stmt, routine, err) ||
-        find_replaced(d, routine, stmt->replace, old, err))
+        read_all(d, stmt, routine, err) || find_replaced(d, routine, stmt->replace, old, err))
         return err->code;
     if (!*old)
         return ddl_oid(d, &routine->oid, err);
@@ -406,7 +432,7 @@ static int create_function(struct ddl *d, const struct ast_create_function_stmt 
     struct cat_object *routine = cat_object_create(CLASS_PROC, 0, d->s->db_oid, name);
     const struct cat_object *old = NULL;
     char checks[8];
-    ddl_tag(d, stmt->is_procedure ? "CREATE PROCEDURE" : "CREATE FUNCTION");
+    ddl_tag(d, ddl_function_tag(stmt));
     if (define(d, stmt, routine, &old, err)) {
         cat_object_unref(routine);
         return err->code;
@@ -414,6 +440,8 @@ static int create_function(struct ddl *d, const struct ast_create_function_stmt 
     uint32_t oid = routine->oid;
     if (ddl_put(d, old, routine, err))
         return err->code;
+    if (stmt->is_aggregate || stmt->is_operator)
+        return 0;
     if (session_settings_plain(d->s->settings, "check_function_bodies", checks, sizeof checks) &&
         strcmp(checks, "off") == 0)
         return 0;
@@ -435,7 +463,8 @@ int ddl_routine_run(struct ddl *d, const struct ast_node *stmt, struct err *err)
 
 static const char *describe(struct ddl *d, const struct cat_object *obj)
 {
-    return arena_printf(d->arena, "function %s", routine_identity(d->view, obj, d->arena));
+    return arena_printf(d->arena, "%s %s", obj->function->kind == 'o' ? "operator" : "function",
+                        routine_identity(d->view, obj, d->arena));
 }
 
 /* Of a procedure all arguments may be listed without their modes, outputs too. */
@@ -497,7 +526,10 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
     const struct ast_object_with_args *named = ast_to(object_with_args, name);
-    struct wanted w = {kind == AST_OBJ_PROCEDURE ? "procedure" : "function"};
+    struct wanted w = {kind == AST_OBJ_PROCEDURE   ? "procedure"
+                       : kind == AST_OBJ_AGGREGATE ? "aggregate"
+                       : kind == AST_OBJ_OPERATOR  ? "operator"
+                                                   : "function"};
     int rc = look_up(d, named, &w, out, err);
     if (!rc && w.n_found > 1) {
         err_set(err, ERR_AMBIGUOUS_FUNCTION, "%s name \"%s\" is not unique",

@@ -23,6 +23,13 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
 int ddl_function_options(struct ddl *d, const struct ast_list *options, struct cat_object *routine,
                          struct err *err) MUST_CHECK;
 
+/* Of an aggregate or operator (ddl_defined.c): its parameters, and when those are read the rest. */
+int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                       struct ast_list **out, struct err *err) MUST_CHECK;
+int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                     struct cat_object *obj, struct err *err) MUST_CHECK;
+const char *ddl_function_tag(const struct ast_create_function_stmt *stmt);
+
 int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
                        struct err *err) MUST_CHECK;
 /* ALTER TABLE ... ENABLE and DISABLE TRIGGER. */

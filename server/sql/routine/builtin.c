@@ -1,5 +1,6 @@
 /* builtin.c: the trigger functions that PostgreSQL comes with, written in PL/pgSQL for the
- * arguments of one trigger. */
+ * arguments of one trigger, and the step of an aggregate. */
+#include "planner/catalog/routine_def.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/routine/routine_int.h"
 
@@ -62,6 +63,34 @@ struct cat_object *builtin_trigger_function(const struct cat_object *trigger)
                                            .source = arena_strdup(obj->arena, buf_text(&body)),
                                            .n_settings = suppresses,
                                            .settings = exact_floats};
+    buf_done(&body);
+    return obj;
+}
+
+struct cat_object *builtin_aggregate_step(const struct catalog_view *view,
+                                          const struct cat_object *aggregate)
+{
+    const struct cat_function *a = aggregate->function;
+    const struct func_info *compiled = func_info(a->calls);
+    const struct cat_object *stored = compiled ? NULL : catalog_view_object(view, a->calls);
+    if (!compiled && !stored)
+        return NULL;
+    struct cat_object *obj = cat_object_copy(aggregate);
+    struct cat_function *f = obj->function;
+    struct buf body = {0};
+    buf_put_text(&body, compiled ? "SELECT pg_catalog." : "SELECT ");
+    if (compiled)
+        system_def_name(&body, compiled->name);
+    else
+        routine_put_name(view, stored, true, &body);
+    f->params = arena_array(obj->arena, struct cat_param, ++f->n_params);
+    for (uint32_t i = 0; i < f->n_params; i++) {
+        f->params[i] = (struct cat_param){NULL, 'i', i ? a->params[i - 1].type : a->state_type};
+        buf_printf(&body, "%s$%u", i ? ", " : "(", i + 1);
+    }
+    f->result = a->state_type;
+    f->strict = compiled ? compiled->flags & FUNC_STRICT : stored->function->strict;
+    f->source = arena_printf(obj->arena, "%s)", buf_text(&body));
     buf_done(&body);
     return obj;
 }

@@ -5,6 +5,7 @@
 #include "base/compute.h"
 #include "planner/catalog/routine_def.h"
 #include "server/sql/routine/routine_int.h"
+#include "types/type/array.h"
 #include "types/type/record.h"
 
 /* One run. */
@@ -72,16 +73,62 @@ static void put_result(struct func_call *call, uint32_t row, struct datum *value
            phys_width[call->out->kind]);
 }
 
+/* The fields of a row into args[1...]; false: a strict step leaves it out. */
+static bool take_fields(const struct routine *r, const struct datum *row, struct datum *args)
+{
+    struct record fields;
+    struct record_field field;
+    bool whole = record_open(&row->u.bytes, &fields);
+    for (uint32_t i = 1; whole && i < r->call.n_params; i++) {
+        whole = record_next(&fields, &field) && !(field.value.null && r->object->function->strict);
+        args[i] = field.value;
+    }
+    return whole;
+}
+
+/* An aggregate. It is passed the array of its arguments' rows, and its first state. */
+static int fold_rows(const struct invocation *call, struct datum *out, struct err *err)
+{
+    const struct routine *r = call->routine;
+    struct datum row, *args = arena_array(call->arena, struct datum, r->call.n_params + 1);
+    struct invocation step = *call;
+    struct arena turns[2];
+    struct array rows;
+    bool strict = r->object->function->strict, unset = call->args[1].null;
+    bool any = !call->args[0].null && array_open(&call->args[0].u.bytes, &rows);
+    int rc = 0;
+    arena_init(&turns[0], call->arena->account);
+    arena_init(&turns[1], call->arena->account);
+    args[0] = call->args[1];
+    step.args = args;
+    for (uint32_t turn = 0; any && !rc && array_next(&rows, &row);) {
+        task_tick(call->task, 1);
+        if (row.null || !take_fields(r, &row, args) || (strict && !unset && args[0].null))
+            continue;
+        struct datum next = args[1];
+        step.arena = &turns[turn++ % 2];
+        arena_reset(step.arena);
+        if (!strict || !unset)
+            rc = invoke(&step, &next, err);
+        args[0] = next;
+        unset = false;
+    }
+    *out = rc ? *out : datum_copy(&args[0], call->arena);
+    arena_done(&turns[0]);
+    arena_done(&turns[1]);
+    return rc;
+}
+
 static int call_rows(struct func_call *call, struct invocation *run, struct err *err)
 {
     struct datum *args = arena_array(call->arena, struct datum, call->n_args);
     run->args = args;
     for (call->failed = 0; call->failed < call->n; call->failed++) {
         uint32_t row = call_row(call, call->failed);
-        struct datum result;
+        struct datum result = {0};
         for (uint32_t k = 1; k < call->n_args; k++)
             args[k - 1] = vec_datum(&call->args[k], arg_at(&call->args[k], row));
-        if (invoke(run, &result, err))
+        if ((run->routine->object->function->kind == 'a' ? fold_rows : invoke)(run, &result, err))
             return err->code;
         put_result(call, row, &result);
     }

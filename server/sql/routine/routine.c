@@ -154,6 +154,8 @@ static const struct cat_object *function_called(struct session *s, const struct 
                                                 ? call.columns[0].type
                                                 : call.oid);
     arena_done(&arena);
+    if (obj && obj->function && obj->function->kind == 'a')
+        return builtin_aggregate_step(&s->view, obj);
     if (obj && obj->trigger)
         return builtin_trigger_function(obj);
     return obj && obj->function ? cat_object_ref(obj) : NULL;

@@ -315,5 +315,8 @@ int run_call(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_
 
 /* builtin.c: the function, with a reference, of a trigger that calls one of PostgreSQL's own. */
 struct cat_object *builtin_trigger_function(const struct cat_object *trigger);
+/* Likewise a function in SQL, of kind 'a', that takes an aggregate from one state to the next. */
+struct cat_object *builtin_aggregate_step(const struct catalog_view *view,
+                                          const struct cat_object *aggregate);
 
 #endif

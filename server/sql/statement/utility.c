@@ -9,6 +9,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/copy/copy.h"
 #include "server/sql/ddl/ddl.h"
+#include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
@@ -87,8 +88,7 @@ const char *statement_tag(const struct ast_node *node)
     if (ast_is(create_table_as, node) && ast_to(create_table_as, node)->kind == AST_OBJ_MATVIEW)
         return "CREATE MATERIALIZED VIEW";
     if (ast_is(create_function_stmt, node))
-        return ast_to(create_function_stmt, node)->is_procedure ? "CREATE PROCEDURE"
-                                                                : "CREATE FUNCTION";
+        return ddl_function_tag(ast_to(create_function_stmt, node));
     if (ast_is(unsupported_stmt, node))
         return ast_to(unsupported_stmt, node)->name;
     for (size_t i = 0; i < sizeof tag_names / sizeof *tag_names; i++)
