@@ -78,6 +78,7 @@ struct exec {
     uint32_t n_spools;
     struct exec_subplan *subplans;
     struct program *programs;
+    bool sees_writes; /* one of them has EXPR_SEES_WRITES: rows are written one at a time */
     struct writers *writers; /* writers.h; NULL until they share something */
     uint64_t affected;
     bool wrote;

@@ -20,6 +20,7 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
     if (rc)
         return rc;
     out->traits = info.traits;
+    x->sees_writes |= (info.traits & EXPR_SEES_WRITES) != 0;
     if (info.traits & EXPR_HAS_OUTER)
         expr_exec_outer(out->exec, x->outer, x->n_outer);
     struct program *link = op_alloc(x, sizeof *link);

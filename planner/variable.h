@@ -39,8 +39,9 @@ int plan_expression(const struct ast_node *select, const struct planner_options 
 int plan_cast(uint32_t from, uint32_t to, int32_t typmod, const struct planner_options *options,
               struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
 bool plan_is_assignable(const struct planner_options *options, uint32_t from, uint32_t to);
-/* CALL: the procedure's caller with its arguments, one for each parameter. */
-int plan_call(const struct ast_func_call *call, const struct planner_options *options,
+/* CALL: the procedure's caller with its arguments, one for each parameter. The parameter types of
+ * the options become those inferred. */
+int plan_call(const struct ast_func_call *call, struct planner_options *options,
               struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
 /* The WHEN of a trigger of this type (enum cat_trigger_type) as bound text. Marks the tree. */
 int bind_trigger_when(const struct planner_options *options, struct ast_node *when,

@@ -424,8 +424,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
     bool looks = false; /* a trigger may look for the rows before its own */
     if (ins->target.triggers && triggers_begin(&ins->target, &looks, err))
         return err->code;
-    ins->bulk &= !ins->target.triggers;
-    looks |= has_excluding_arbiter(ins);
+    ins->bulk &= !ins->target.triggers && !x->sees_writes;
+    looks |= x->sees_writes || has_excluding_arbiter(ins);
     while (!ins->op.by_row || ins->at == ins->out.n) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows: they are taken one by one. */

@@ -250,6 +250,7 @@ static int read_input(struct modify_op *m, struct err *err)
 {
     target_watch(&m->target);
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
+    m->writes_each |= m->op.x->sees_writes;
     return rc ? rc : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
 }
 

@@ -1,6 +1,7 @@
 /* bind_alone.c: what routines compute without a plan: expressions, casts, the arguments of CALL. */
 #include "planner/bind/bind_routine.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine_def.h"
 
 /* ---- expressions ---- */
 
@@ -81,7 +82,7 @@ static int bind_argument(struct binder *b, const struct ast_node *arg, struct ca
     return bind_error(b, arg, err);
 }
 
-int plan_call(const struct ast_func_call *call, const struct planner_options *options,
+int plan_call(const struct ast_func_call *call, struct planner_options *options,
               struct arena *arena, struct expr **out, struct err *err)
 {
     struct binder b;
@@ -93,6 +94,8 @@ int plan_call(const struct ast_func_call *call, const struct planner_options *op
                              .of_procedure = true};
     bool named = false;
     bind_init(&b, options, arena);
+    for (uint32_t i = 0; options->params_extend && i < b.n_params; i++) /* JDBC's for an output */
+        b.param_types[i] = b.param_types[i] == TYPE_VOID ? 0 : b.param_types[i];
     for (uint32_t i = 0; i < n; i++) {
         named |= ast_is(named_arg, call->args->items[i]);
         if (bind_argument(&b, call->args->items[i], &args, err))
@@ -103,5 +106,43 @@ int plan_call(const struct ast_func_call *call, const struct planner_options *op
         return err->code;
     if (bug_if(!func || !bind_stored_func(func), err))
         return err->code;
+    options->n_param_types = b.n_params;
+    options->param_types = b.param_types;
     return bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
+}
+
+/* ---- what an aggregate or operator stands on ---- */
+
+/* The types of the anycompatible family are coerced to a common one, which must be a real type. */
+static uint32_t example_of(const struct catalog_view *view, uint32_t type)
+{
+    enum { ANYCOMPATIBLE = 5077, ANYCOMPATIBLE_ARRAY = 5078, ANYCOMPATIBLE_NONARRAY = 5079 };
+    if (type == ANYCOMPATIBLE || type == ANYCOMPATIBLE_NONARRAY)
+        return TYPE_TEXT;
+    return type == ANYCOMPATIBLE_ARRAY ? TYPE_TEXT_ARRAY : catalog_type_base(view, type, NULL);
+}
+
+int bind_function_of_types(const struct planner_options *options, const struct ast_list *name,
+                           const uint32_t *types, uint32_t n, struct arena *arena,
+                           struct function_found *out, struct err *err)
+{
+    struct binder b;
+    struct call_args args = {.items = arena_array(arena, struct expr *, n + 1), .n = n};
+    const struct func_info *func;
+    bind_init(&b, options, arena);
+    bool open = false;
+    for (uint32_t i = 0; i < n; i++) {
+        open |= routine_type_is_polymorphic(types[i]);
+        args.items[i] = expr_const_null(arena, example_of(b.view, types[i]), -1);
+    }
+    if (resolve_func(&b, name, &args, NULL, &func, &out->result, err))
+        return err->code;
+    const struct stored_func *stored = func ? bind_stored_func(func) : NULL;
+    if (!func || func->kind != 'f' || (func->flags & FUNC_RETSET) || (!stored && !func->kernel))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported here",
+                       ast_string_at(name, ast_count(name) - 1));
+    out->oid = func->oid;
+    out->result = open && routine_type_is_polymorphic(func->result) ? func->result : out->result;
+    out->strict = stored ? stored->object->function->strict : func->flags & FUNC_STRICT;
+    return 0;
 }

@@ -772,7 +772,20 @@ static int bind_stored_aggregate(struct binder *b, struct scope *s, const struct
                            : bind_aggregate(b, s, &rows, params, out, err);
     if (rc || ((*out)->op != EXPR_AGG && (*out)->op != EXPR_WINDOW)) /* an outer query's */
         return rc;
-    return bind_fold(b, bind_stored_func(r->func), r->call, r->args, out, err);
+    uint32_t final = bind_stored_func(r->func)->object->function->final;
+    rc = bind_fold(b, bind_stored_func(r->func), r->call, r->args, out, err);
+    struct call_args state = {.items = arena_memdup(b->arena, out, sizeof(struct expr *)), .n = 1};
+    return rc || !final ? rc : bind_function_by_oid(b, final, &state, &r->call->node, out, err);
+}
+
+/* JDBC has a parameter of type void in the place of each output. */
+static void drop_outputs(struct call_args *args)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < args->n; i++)
+        if (args->names || args->items[i]->op != EXPR_PARAM || args->items[i]->type != TYPE_VOID)
+            args->items[n++] = args->items[i];
+    args->n = n;
 }
 
 int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *call,
@@ -803,6 +816,7 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
                             call_name(call)))
         return check_plain(b, call, err);
     const struct func_info *func;
+    drop_outputs(&args);
     rc = resolve_func(b, call->name, &args, &call->node, &func, &result, err);
     if (rc)
         return rc;

@@ -45,16 +45,19 @@ const char *bind_value_name(struct binder *b, const struct expr *e, const char *
 int bind_routine_columns(struct binder *b, struct expr *e, const struct ast_list *column_defs,
                          struct err *err) MUST_CHECK;
 
+/* A call of the function that an aggregate or operator names, with arguments that fit it. */
+int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
+                         const struct ast_node *at, struct expr **out, struct err *err) MUST_CHECK;
 /* In a tree that is stored, the call names the routine by its OID from now on. */
 void bind_pin_routine(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written);
 
-/* ---- aggregates and operators (bind_defined.c) ---- */
+/* ---- aggregates (bind_defined.c) ---- */
 
 /* The aggregate that gathers the arguments for one that a user has defined; *row: what it takes. */
 const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,
                                        struct expr **row);
-/* *out: what was gathered; then the aggregate's result. */
+/* *out: what was gathered; then the aggregate's last state. */
 int bind_fold(struct binder *b, const struct stored_func *aggregate,
               const struct ast_func_call *written, struct expr *const *args, struct expr **out,
               struct err *err) MUST_CHECK;

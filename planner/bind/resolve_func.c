@@ -7,6 +7,8 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/resolve_int.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
 #include "types/type/array.h"
 #include "types/type/user_type.h"
 
@@ -370,4 +372,78 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     if (chosen.expanded && chosen.func->variadic != TYPE_ANY)
         gather_variadic(b, chosen.func, call);
     return arrange(b, &chosen, call, err);
+}
+
+/* ---- functions that aggregates and operators stand on ---- */
+
+int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
+                         const struct ast_node *at, struct expr **out, struct err *err)
+{
+    const struct func_info *func = func_info(oid);
+    struct ast_func_call written = {.node = at ? *at : (struct ast_node){0}};
+    uint32_t result;
+    written.name = func ? ast_name_list(b->arena, "pg_catalog", func->name)
+                        : ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", oid), "");
+    if (resolve_func(b, written.name, args, at, &func, &result, err) || bug_if(!func, err))
+        return err->code;
+    if (bind_stored_func(func))
+        return bind_routine_call(b, bind_stored_func(func), &written, args->items, out, err);
+    *out = expr_call(b->arena, func->oid, result, args->items, args->n);
+    return 0;
+}
+
+/* ---- users' operators ---- */
+
+static bool has_exact(const struct stored_func *all, const struct call_args *args)
+{
+    uint32_t left = args->items[0]->type, right = args->items[args->n - 1]->type;
+    left = left == TYPE_UNKNOWN ? right : left;
+    right = right == TYPE_UNKNOWN ? left : right;
+    if (oper_exact(all->info.name, args->n == 2 ? left : 0, right))
+        return false;
+    for (; all; all = all->next)
+        if (all->info.n_args == args->n && all->info.args[0] == left &&
+            all->info.args[args->n - 1] == right)
+            return true;
+    return false;
+}
+
+static int call_operator(struct binder *b, const struct cat_object *oper, struct call_args *args,
+                         const struct ast_node *at, struct expr **out, struct err *err)
+{
+    struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
+    if (!e || (e->kind != AST_EXPR_OP && e->kind != AST_EXPR_LIKE && e->kind != AST_EXPR_ILIKE)) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "a user-defined operator is not supported in this kind of expression");
+        return bind_error(b, at, err);
+    }
+    if (bind_stores(b) && e->kind == AST_EXPR_OP && ast_count(e->args) <= 2)
+        e->name = ast_name_list(b->arena, catalog_view_namespace_name(b->view, oper->namespace_oid),
+                                oper->name);
+    return bind_function_by_oid(b, oper->function->calls, args, at, out, err);
+}
+
+/* A user's is chosen if it takes exactly these types, or if none that is compiled in fits. */
+int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
+                 struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
+{
+    uint32_t n = ast_count(name), result;
+    const struct stored_func *all = bind_find_routines(b, n > 1 ? ast_string_at(name, n - 2) : NULL,
+                                                       ast_string_at(name, n - 1));
+    if (!all)
+        return resolve_compiled_oper(b, name, left, right, at, out, err);
+    struct expr **both = arena_array(b->arena, struct expr *, 2);
+    both[0] = left;
+    both[1] = right;
+    struct call_args args = {.items = both + !left, .n = left ? 2 : 1};
+    int rc = has_exact(all, &args) ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
+    if (rc ? rc != ERR_UNDEFINED_FUNCTION : !has_exact(all, &args))
+        return rc;
+    const struct func_info *func;
+    struct err own;
+    if (resolve_func(b, name, &args, at, &func, &result, rc ? &own : err))
+        return err->code;
+    if (!func || func->kind != 'o')
+        return resolve_compiled_oper(b, name, left, right, at, out, err);
+    return call_operator(b, bind_stored_func(func)->object, &args, at, out, err);
 }

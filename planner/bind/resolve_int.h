@@ -38,7 +38,7 @@ bool resolve_is_exact_family(uint32_t declared);
 uint32_t resolve_polymorphic(const uint32_t *declared, struct expr *const *args, uint32_t n,
                              uint32_t result);
 
-/* resolve_oper (bind_defined.c) among the operators that are compiled in. */
+/* resolve_oper (resolve_func.c) among the operators that are compiled in. */
 int resolve_compiled_oper(struct binder *b, const struct ast_list *name, struct expr *left,
                           struct expr *right, const struct ast_node *at, struct expr **out,
                           struct err *err) MUST_CHECK;

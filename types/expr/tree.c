@@ -400,6 +400,8 @@ uint32_t expr_func_traits(uint32_t func)
         t |= EXPR_WAITS | EXPR_HAS_HOST;
     if (f->flags & FUNC_HOST)
         t |= EXPR_HAS_HOST;
+    if (f->volatility == 'v' && (f->flags & FUNC_HOST) && strcmp(f->name, "routine") == 0)
+        t |= EXPR_SEES_WRITES; /* func_routine.def */
     return t;
 }
 

@@ -184,6 +184,7 @@ enum expr_traits {
      * its kind it runs row by row, as written. random() is none. */
     EXPR_IN_TURN = 16384,
     EXPR_TURNS = 32768, /* of a program: several of them */
+    EXPR_SEES_WRITES = 65536, /* a user's volatile function: it may read what its statement wrote */
 };
 uint32_t expr_traits(const struct expr *e);
 /* True when a null in any COLUMN of `rel` makes the whole null (or, for a predicate, not true): for

@@ -223,6 +223,26 @@ static int bind_procedure(struct session *s, const struct ast_node *stmt, const 
     return bug_if(!routine_call_of(out->expr, arena, &out->bound), err) ? err->code : 0;
 }
 
+int routine_call_infer(struct session *s, struct prepared *p, struct err *err)
+{
+    struct session_host host;
+    struct planner_options options;
+    struct expr *call;
+    session_host_init(&host, s, &s->view, session_clock(s));
+    session_planner_options(s, &host.host.env, p->whole, p->whole_len, &options);
+    options.n_param_types = p->n_types;
+    options.param_types = p->types;
+    options.params_extend = true;
+    if (plan_call(ast_to(call_stmt, p->node)->call, &options, &p->arena, &call, err))
+        return err->code;
+    for (uint32_t i = 0; i < options.n_param_types; i++)
+        if (!options.param_types[i] || options.param_types[i] == TYPE_UNKNOWN)
+            return err_set(err, ERR_INDETERMINATE_DATATYPE,
+                           "could not determine data type of parameter $%u", i + 1);
+    prepared_set_types(p, options.param_types, options.n_param_types);
+    return 0;
+}
+
 static int call_procedure(struct invocation *run, struct procedure_call *call,
                           const struct statement_params *params, struct err *err)
 {

@@ -35,6 +35,9 @@ int routine_call_kernel(struct func_call *call, struct err *err) MUST_CHECK;
 int routine_command(struct task *task, struct utility_run *u, struct err *err) MUST_CHECK;
 void routine_call_shape(struct session *s, const struct ast_node *call, struct arena *arena,
                         struct result_shape *shape);
+/* Gives a prepared CALL the types of its parameters. */
+struct prepared;
+int routine_call_infer(struct session *s, struct prepared *p, struct err *err) MUST_CHECK;
 /* At CREATE: is the body one that can run? An error's position counts in `statement`. */
 int routine_check(struct task *task, struct session *s, const struct cat_object *function,
                   const char *statement, struct err *err) MUST_CHECK;

@@ -5,6 +5,8 @@
 
 #include "base/compute.h"
 #include "base/utf8.h"
+#include "server/sql/backup/backup_call.h"
+#include "server/sql/routine/routine.h"
 #include "server/sql/statement/statement.h"
 #include "types/charset/charset.h"
 #include "types/type/text.h"
@@ -214,6 +216,16 @@ static int infer_params(struct task *task, struct session *s, struct prepared *p
     return rc;
 }
 
+/* That of a CALL hangs on the types of its parameters. */
+static void shape_prepared(struct session *s, const struct prepared *p, struct arena *arena,
+                           struct result_shape *shape)
+{
+    struct statement_params params = {p->n_types, p->types};
+    s->params = ast_is(call_stmt, p->node) ? &params : NULL;
+    utility_shape(s, p->node, arena, shape);
+    s->params = NULL;
+}
+
 static int analyze_utility(struct task *task, struct session *s, struct prepared *p,
                            struct err *err)
 {
@@ -224,8 +236,10 @@ static int analyze_utility(struct task *task, struct session *s, struct prepared
         txn_enter(s, false);
         rc = infer_params(task, s, p, err);
     }
+    if (!rc && ast_is(call_stmt, p->node) && !backup_call_is(p->node))
+        rc = routine_call_infer(s, p, err);
     if (!rc)
-        utility_shape(s, p->node, &p->arena, &p->shape);
+        shape_prepared(s, p, &p->arena, &p->shape);
     return rc;
 }
 
@@ -388,7 +402,7 @@ static int bind_portal(struct task *task, struct session *s, struct prepared *pr
     if (!rc && pr->plannable) {
         rc = portal_plan(task, s, pr, &p->plan, err);
     } else if (!rc && !pr->empty) { /* the cursor of a FETCH may be another one by now */
-        utility_shape(s, pr->node, &p->arena, &now);
+        shape_prepared(s, pr, &p->arena, &now);
         shape = &now;
     }
     if (!rc && shape->has_rows && b->n_result_formats > 1 && b->n_result_formats != shape->n)
@@ -478,7 +492,7 @@ static int run_utility(struct task *task, struct session *s, struct portal *p, b
                             .top_level = true,
                             .last = last};
     struct statement_params params = {p->n_params, pr->types, p->params};
-    s->params = utility_query(pr->node) ? &params : NULL;
+    s->params = utility_query(pr->node) || ast_is(call_stmt, pr->node) ? &params : NULL;
     int rc = utility_execute(task, &u, err);
     s->params = NULL;
     if (!rc && (last || s->txn.apart) && !txn_in_block(s) && s->txn.settings)
