@@ -5,6 +5,7 @@
 
 #include "base/compute.h"
 #include "base/mem.h"
+#include "planner/bind/bind_extension.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
@@ -438,8 +439,8 @@ static int bind_distinct(struct binder *b, struct scope *s, const struct ast_a_e
     return rc;
 }
 
-static int bind_a_expr(struct binder *b, struct scope *s, const struct ast_a_expr *e,
-                       struct expr **out, struct err *err)
+static int bind_by_kind(struct binder *b, struct scope *s, const struct ast_a_expr *e,
+                        struct expr **out, struct err *err)
 {
     switch (e->kind) {
     case AST_EXPR_OP:
@@ -460,6 +461,15 @@ static int bind_a_expr(struct binder *b, struct scope *s, const struct ast_a_exp
     default:
         return bind_between(b, s, e, out, err);
     }
+}
+
+static int bind_a_expr(struct binder *b, struct scope *s, const struct ast_a_expr *e,
+                       struct expr **out, struct err *err)
+{
+    int rc = bind_by_kind(b, s, e, out, err);
+    if (rc == 0)
+        bind_pin_operator(b, e, *out);
+    return rc;
 }
 
 static int bind_bool_expr(struct binder *b, struct scope *s, const struct ast_bool_expr *e,

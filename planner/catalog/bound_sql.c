@@ -244,9 +244,13 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
     uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
     const struct cat_object *obj = catalog_type_object(a->view, type);
     char array[64];
-    if (extension_has(type))
+    if (extension_has(type)) {
+        uint32_t item = array_element_type(type) ? array_element_type(type) : type;
         name->names = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, type),
-                                    type_info(type)->name);
+                                    type_info(item)->name);
+        if (item != type)
+            name->array_bounds = bound_type_name(a->arena, type)->array_bounds;
+    }
     if (obj)
         name->names = ast_name_list(a->arena,
                                     catalog_type_is_visible(a->view, type)
@@ -297,6 +301,15 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
                                    arena_strdup(a->arena, obj->name));
 }
 
+static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
+{
+    const char *mark = ast_count(e->name) == 2 ? ast_string_at(e->name, 0) : "";
+    if (mark[0] == 1)
+        e->name = ast_name_list(
+            a->arena, catalog_builtin_qualifier(a->view, (uint32_t)strtoul(mark + 1, NULL, 10)),
+            ast_string_at(e->name, 1));
+}
+
 static int unmark_node(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
@@ -304,6 +317,8 @@ static int unmark_node(struct ast_node *node, void *arg)
         show_literal(a, ast_to(type_cast, node));
     if (ast_is(type_name, node))
         name_type(a, ast_to(type_name, node));
+    if (ast_is(a_expr, node))
+        name_operator(a, ast_to(a_expr, node));
     if (ast_is(func_call, node))
         name_routine(a, ast_to(func_call, node));
     if (ast_is(select_stmt, node))

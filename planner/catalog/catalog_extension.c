@@ -36,9 +36,15 @@ bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const cha
         return !schema || strcmp(schema, "pg_catalog") == 0;
     if (schema && schema[0] == 1)
         return strtoul(schema + 1, NULL, 10) == oid;
+    uint32_t named = schema ? catalog_view_namespace(v, schema) : 0;
+    return (named || !schema) && catalog_builtin_is_at(v, oid, named);
+}
+
+bool catalog_builtin_is_at(const struct catalog_view *v, uint32_t oid, uint32_t schema)
+{
     uint32_t own = catalog_builtin_schema(v, oid);
-    if (!own || schema)
-        return own && own == catalog_view_namespace(v, schema);
+    if (schema)
+        return own == schema;
     for (uint32_t i = 0; i < v->n_search_path; i++)
         if (v->search_path[i] == own)
             return true;

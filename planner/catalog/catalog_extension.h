@@ -16,7 +16,7 @@
 #include "planner/catalog/catalog.h"
 #include "types/type/extension.h"
 
-enum { CLASS_EXTENSION = 3079, OID_PLPGSQL = 16 };
+enum { CLASS_OPERATOR = 2617, CLASS_EXTENSION = 3079, OID_PLPGSQL = 16 };
 
 /* The object of the extension that has this number, or an object with this OID; NULL = none. */
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid);
@@ -28,6 +28,8 @@ uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid);
 /* Is it found by its name in this schema? schema NULL: along the search path; in bound text it is
  * the object's own mark. */
 bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema);
+/* The same by the schema's OID; 0: along the search path. */
+bool catalog_builtin_is_at(const struct catalog_view *v, uint32_t oid, uint32_t schema);
 /* The schema to write before its name; NULL: none is needed. */
 const char *catalog_builtin_qualifier(const struct catalog_view *v, uint32_t oid);
 

@@ -77,7 +77,7 @@ static void add_member(struct system_rows *rows, uint32_t class_oid, uint32_t oi
 
 void add_extension_members(struct system_rows *rows)
 {
-    enum { CLASS_CAST = 2605, CLASS_OPCLASS = 2616, CLASS_OPERATOR = 2617, CLASS_FAMILY = 2753 };
+    enum { CLASS_CAST = 2605, CLASS_OPCLASS = 2616, CLASS_FAMILY = 2753 };
     uint32_t n;
     const struct type_info *types = type_table(&n);
     for (uint32_t i = 0; i < n; i++)

@@ -440,7 +440,10 @@ static void add_defaults(struct system_rows *rows, const struct cat_object *obj)
         if (is_literal(expr)) { /* its type is the column's */
             struct buf typed = {0};
             buf_printf(&typed, "%s::", expr);
-            type_format(c->type_oid, -1, &typed);
+            if (extension_has(c->type_oid)) /* the reader's path says whether it needs its schema */
+                buf_printf(&typed, "\"\x01%u\"", c->type_oid);
+            else
+                type_format(c->type_oid, -1, &typed);
             system_row_text(rows, "adbin", buf_text(&typed));
             buf_done(&typed);
         } else {
@@ -606,7 +609,7 @@ static void add_use(struct system_rows *rows, const struct cat_object *obj,
     else if (!used && !extension_has(use->oid))
         return;
     else if (!used && !type_info(use->named))
-        d.ref_class = CLASS_PROC;
+        d.ref_class = func_info(use->named) ? CLASS_PROC : CLASS_OPERATOR;
     if (used && use->named == use->oid)
         d.ref_class = used->class_oid;
     if (use->part == CAT_WHOLE && obj->relation && obj->relation->view_query)

@@ -2,6 +2,7 @@
 #include "types/func/kern_row.h"
 #include "types/type/hstore.h"
 #include "types/type/record.h"
+#include "types/type/user_type.h"
 
 static struct jsonb store_at(const struct kern_row *r, uint32_t arg)
 {
@@ -96,6 +97,53 @@ ROW_KERNEL(hstore_from_record)
                             value, err);
     }
     return hstore_end(rc, &b, &r->out, err);
+}
+
+/* A field of a row's text; nothing stands for null. */
+static void put_field(const uint8_t *text, size_t len, struct buf *out)
+{
+    buf_put_u8(out, '"');
+    for (size_t i = 0; i < len && !compute_byte(i); i++) {
+        buf_put(out, "\\", text[i] == '"' || text[i] == '\\');
+        buf_put_u8(out, text[i]);
+    }
+    buf_put_u8(out, '"');
+}
+
+/* The row with the fields that the hstore names set to its texts. It is read from the text of the
+ * whole, so lengths and domains are checked as for any input. */
+ROW_KERNEL(hstore_populate_record)
+{
+    const struct user_type_names *names;
+    struct user_field *fields;
+    struct record old = {0};
+    struct record_field f = {0};
+    uint32_t type = r->call->result_type, at;
+    if (!type_is_named_row(type))
+        return err_set(err, ERR_DATATYPE_MISMATCH, "first argument must be a rowtype");
+    if (r->arg[1].null)
+        return give(r, r->arg[0]);
+    int rc = user_type_names(r->call->env, &names, err);
+    uint32_t n = rc ? 0 : names->fields_of(r->call->env->names_ctx, type, r->arena, &fields);
+    bool has_old = !r->arg[0].null && record_open(&r->arg[0].u.bytes, &old);
+    struct buf text = compute_buf();
+    buf_put_u8(r->text, '(');
+    for (uint32_t i = 0; !rc && i < n; i++) {
+        struct datum key = datum_bytes(fields[i].name, (uint32_t)strlen(fields[i].name));
+        if (!has_old || !record_next(&old, &f))
+            f.value.null = true;
+        if (find(store_at(r, 1), &key, &at))
+            f = (struct record_field){.type = TYPE_TEXT, .value = hstore_value(store_at(r, 1), at)};
+        buf_put(r->text, ",", i > 0);
+        buf_reset(&text);
+        if (!f.value.null && !(rc = type_out(r->call->env, f.type, &f.value, &text, err)))
+            put_field(text.data, text.len, r->text);
+    }
+    buf_put_u8(r->text, ')');
+    buf_done(&text);
+    return rc ? rc
+              : type_in(r->call->env, type, -1, buf_text(r->text), r->text->len, r->arena, &r->out,
+                        err);
 }
 
 /* ---- parts ----------------------------------------------------------------------------------- */

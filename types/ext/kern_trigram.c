@@ -52,7 +52,6 @@ static float shorten(struct stretch *s, uint32_t to, uint32_t n_sought, bool who
 {
     struct tally rest = s->tally;
     float best = share(rest, n_sought);
-    compute_tick((to - s->from) / 16);
     for (uint32_t i = s->from; i <= to; i++) {
         if ((!whole_words || s->text->items[i] & TRIGRAM_BEGINS_WORD) &&
             share(rest, n_sought) > best) {
@@ -76,7 +75,7 @@ static float best_stretch(const struct trigrams *sought, const struct trigrams *
     struct stretch s = {text, arena_array(arena, uint32_t, text->n),
                         arena_array(arena, bool, kinds.n), arena_array(arena, uint32_t, kinds.n)};
     float best = 0;
-    for (uint32_t i = 0; i < text->n && !compute_over(1); i++) {
+    for (uint32_t i = 0; i < text->n && !compute_over(1 + (i - s.from) / 16); i++) {
         uint32_t trigram = text->items[i] & TRIGRAM_MASK, kind = s.kinds[i] = find(&kinds, trigram);
         s.shared[kind] = find(sought, trigram) < sought->n;
         if (!whole_words && !s.tally.own && !s.shared[kind]) {

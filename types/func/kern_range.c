@@ -51,7 +51,7 @@ ROW_KERNEL(multirange_constructor2)
     if (r->n_args && array_open(view_at(r, 0), &ranges) && ranges.n_dims > 1)
         return err_set(err, ERR_CARDINALITY_VIOLATION,
                        "multiranges cannot be constructed from multidimensional arrays");
-    for (struct datum d; ranges.n && array_next(&ranges, &d);) {
+    for (struct datum d = {0}; ranges.n && array_next(&ranges, &d);) {
         if (d.null)
             return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
                            "multirange values cannot contain null members");

@@ -16,16 +16,15 @@ struct cut {
 static int give_joined(struct kern_row *r, struct cut *cuts, uint32_t n_cuts, struct err *err)
 {
     size_t n = 0, at = 0;
-    uint8_t *bytes = NULL;
     for (struct cut *c = cuts; c < cuts + n_cuts; c++) {
         c->from = c->from < 0 ? 0 : c->from;
         c->to = c->of.bytes && c->to > (int64_t)c->of.n ? (int64_t)c->of.n : c->to;
         c->to = c->to < c->from ? c->from : c->to;
         n += (size_t)(c->to - c->from);
     }
-    int rc = bits_begin(n, r->arena, &bytes, err);
-    if (rc)
-        return rc;
+    uint8_t *bytes = bits_begin(n, r->arena, err);
+    if (!bytes)
+        return err->code;
     for (const struct cut *c = cuts; c < cuts + n_cuts; at += (size_t)(c->to - c->from), c++)
         if (c->of.bytes)
             bits_move(bytes, at, c->of, (size_t)c->from, (size_t)(c->to - c->from));
@@ -84,13 +83,12 @@ ROW_KERNEL(bitshiftright)
 static int combine(struct kern_row *r, const char *name, struct err *err)
 {
     struct bits a = bits_arg(r, 0), b = bits_arg(r, r->n_args - 1);
-    uint8_t *bytes = NULL;
     if (a.n != b.n)
         return err_set(err, ERR_STRING_DATA_LENGTH_MISMATCH,
                        "cannot %s bit strings of different sizes", name);
-    int rc = bits_begin(a.n, r->arena, &bytes, err);
-    if (rc)
-        return rc;
+    uint8_t *bytes = bits_begin(a.n, r->arena, err);
+    if (!bytes)
+        return err->code;
     for (size_t i = 0; i < (a.n + 7) / 8 && !compute_byte(i); i++) {
         uint8_t x = a.bytes[i], y = b.bytes[i];
         bytes[i] = (uint8_t)(*name == 'A'   ? x & y
@@ -178,10 +176,9 @@ ROW_KERNEL(bitfromint)
 {
     int64_t value = r->arg[0].kind == PHYS_INT32 ? r->arg[0].u.i32 : r->arg[0].u.i64;
     size_t n = r->arg[1].u.i32 > 0 ? (size_t)r->arg[1].u.i32 : 1;
-    uint8_t *bytes = NULL;
-    int rc = bits_begin(n, r->arena, &bytes, err);
-    if (rc)
-        return rc;
+    uint8_t *bytes = bits_begin(n, r->arena, err);
+    if (!bytes)
+        return err->code;
     for (size_t i = 0; i < n && !compute_byte(i); i++)
         bytes[i / 8] |= (uint8_t)((value >> (n - 1 - i < 63 ? n - 1 - i : 63) & 1) << (7 - i % 8));
     return give(r, bits_value(bytes, n));

@@ -3,6 +3,7 @@
 #include <libstemmer.h>
 
 #include "types/search/stop_words.h" /* generated */
+#include "types/type/extension.h"
 #include "types/type/text.h"
 
 enum { STEMMED_BYTES_MAX = 1000 }; /* what is longer is no word of any language */
@@ -60,6 +61,9 @@ int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *e
     }
     *out = (struct dictionary *)*r->call->state;
     (*out)->language = language_of((uint32_t)oid.u.i64);
+    if (oid.u.i64 == OID_UNACCENT_DICTIONARY)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "unaccent as a dictionary of text search is not supported");
     if (!(*out)->language)
         return err_set(err, ERR_UNDEFINED_OBJECT, "text search configuration %u does not exist",
                        (uint32_t)oid.u.i64);

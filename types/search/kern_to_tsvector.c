@@ -195,8 +195,8 @@ static bool is_web_blank(uint8_t c)
 
 static void skip_web_blanks(struct web_text *t)
 {
-    while (t->p < t->end && is_web_blank(*t->p))
-        t->p++;
+    for (size_t i = 0; t->p < t->end && is_web_blank(*t->p); i++, t->p++)
+        (void)compute_byte(i);
 }
 
 static bool take_or(struct web_text *t)
@@ -216,7 +216,8 @@ static int add_web_term(struct dictionary *d, struct tsquery_builder *b, struct 
                         struct err *err)
 {
     size_t negations = 0;
-    for (skip_web_blanks(t); t->p < t->end && *t->p == '-'; skip_web_blanks(t)) {
+    for (skip_web_blanks(t); t->p < t->end && *t->p == '-' && negations <= TS_NODES_MAX;
+         skip_web_blanks(t)) {
         negations++;
         t->p++;
     }
@@ -224,13 +225,13 @@ static int add_web_term(struct dictionary *d, struct tsquery_builder *b, struct 
     const uint8_t *start = t->p += quoted;
     while (t->p < t->end && *t->p != '"' &&
            (quoted || t->p == start || !(is_web_blank(*t->p) || *t->p == ':')))
-        t->p++;
+        (void)compute_byte((size_t)(t->p++ - start));
     int rc = add_text(d, b, start, (size_t)(t->p - start), &(struct ts_node){0}, TS_PHRASE, err);
     t->p += quoted && t->p < t->end;
     while (negations--)
         tsquery_add(b, &(struct ts_node){.kind = TS_NOT});
     skip_web_blanks(t);
-    return rc;
+    return rc ? rc : form_room(b->arena, b->bytes.len, err);
 }
 
 ROW_KERNEL(websearch_to_tsquery)

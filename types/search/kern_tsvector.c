@@ -100,7 +100,7 @@ ROW_KERNEL(tsvector_filter)
     struct array a;
     uint32_t kept = ALL_WEIGHTS + 1; /* never all: what has no positions goes */
     bool opened = array_open(view_at(r, 1), &a);
-    for (struct datum d; opened && array_next(&a, &d);) {
+    for (struct datum d = {0}; opened && array_next(&a, &d);) {
         if (d.null)
             return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "weight array may not contain nulls");
         int letter = d.u.bytes.inl[0];
@@ -151,7 +151,7 @@ ROW_KERNEL(array_to_tsvector)
     struct array a;
     bool opened = array_open(view_at(r, 0), &a);
     int rc = 0;
-    for (struct datum d; !rc && opened && array_next(&a, &d);) {
+    for (struct datum d = {0}; !rc && opened && array_next(&a, &d);) {
         uint32_t len = d.null ? 0 : d.u.bytes.len;
         if (d.null)
             rc = err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "lexeme array may not contain nulls");

@@ -8,15 +8,14 @@ struct bits bits_of(const struct bytes_view *v)
     return (struct bits){view_data(v) + 1, 8 * ((size_t)v->len - 1) - view_data(v)[0]};
 }
 
-int bits_begin(size_t n, struct arena *arena, uint8_t **bytes, struct err *err)
+uint8_t *bits_begin(size_t n, struct arena *arena, struct err *err)
 {
-    if (n > BITS_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "bit string length exceeds the maximum allowed (%d)", BITS_MAX);
-    int rc = form_room(arena, n / 8, err);
-    if (!rc)
-        *bytes = (uint8_t *)arena_zalloc(arena, n / 8 + 3) + 1;
-    return rc;
+    if (n > BITS_MAX) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                "bit string length exceeds the maximum allowed (%d)", BITS_MAX);
+        return NULL;
+    }
+    return form_room(arena, n / 8, err) ? NULL : (uint8_t *)arena_zalloc(arena, n / 8 + 3) + 1;
 }
 
 void bits_move(uint8_t *bytes, size_t to, struct bits from, size_t first, size_t n)
@@ -37,7 +36,6 @@ int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct dat
 {
     struct bits b = bits_of(&value->u.bytes);
     size_t n = (size_t)typmod;
-    uint8_t *bytes = NULL;
     if (typmod <= 0 || b.n == n || (type == TYPE_VARBIT && b.n < n)) {
         *out = *value;
         return 0;
@@ -48,9 +46,9 @@ int bits_fit(uint32_t type, int32_t typmod, bool explicit_cast, const struct dat
     if (!explicit_cast)
         return err_set(err, ERR_STRING_DATA_RIGHT_TRUNCATION,
                        "bit string too long for type bit varying(%d)", typmod);
-    int rc = bits_begin(n, arena, &bytes, err);
-    if (rc)
-        return rc;
+    uint8_t *bytes = bits_begin(n, arena, err);
+    if (!bytes)
+        return err->code;
     compute_copy(bytes, b.bytes, ((b.n < n ? b.n : n) + 7) / 8);
     *out = bits_value(bytes, n);
     return 0;
@@ -63,10 +61,9 @@ static int bit_in(const struct form_input *in, struct datum *out, struct err *er
     size_t width = p < end && (*p | 32) == 'x' ? 4 : 1;
     p += width == 4 || (p < end && (*p | 32) == 'b');
     size_t n = width * (size_t)(end - p);
-    uint8_t *bytes = NULL;
-    int rc = bits_begin(n, in->arena, &bytes, err);
-    if (rc)
-        return rc;
+    uint8_t *bytes = bits_begin(n, in->arena, err);
+    if (!bytes)
+        return err->code;
     for (size_t i = 0; p + i < end && !compute_byte(i); i++) {
         int digit = form_hex_digit(p[i]);
         if (digit < 0 || digit >> width)
@@ -94,10 +91,11 @@ static int bit_recv(const struct form_input *in, struct buf_reader *r, struct da
 {
     size_t n = buf_take_be32(r);
     const uint8_t *p = buf_take(r, (n + 7) / 8);
-    uint8_t *bytes = NULL;
-    int rc = p ? bits_begin(n, in->arena, &bytes, err) : 0;
-    if (rc || !p)
-        return rc;
+    if (!p)
+        return 0;
+    uint8_t *bytes = bits_begin(n, in->arena, err);
+    if (!bytes)
+        return err->code;
     compute_copy(bytes, p, (n + 7) / 8);
     struct datum value = bits_value(bytes, n);
     return bits_fit(in->type, in->typmod, false, &value, in->arena, out, err);

@@ -59,6 +59,13 @@ int form_out_text(const struct type_env *env, uint32_t type, const struct datum 
     return 0;
 }
 
+const char *form_skip_spaces(const char *p, const char *end)
+{
+    for (size_t i = 0; p < end && form_is_space(*p); i++, p++)
+        (void)compute_byte(i);
+    return p;
+}
+
 int form_bad_syntax(const struct form_input *in, const char *name, struct err *err)
 {
     return err_set(err, ERR_INVALID_TEXT_REPRESENTATION,

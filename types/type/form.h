@@ -74,6 +74,8 @@ static inline bool form_is_digit(int c)
 {
     return c >= '0' && c <= '9';
 }
+/* The first place from p on where no blank is. Gives way. */
+const char *form_skip_spaces(const char *p, const char *end);
 /* -1: no hexadecimal digit. */
 static inline int form_hex_digit(int c)
 {

@@ -73,8 +73,7 @@ static int refuse(const struct reading *r, struct err *err)
 
 static bool skip_spaces(struct reading *r)
 {
-    while (r->p < r->end && form_is_space(*r->p))
-        r->p++;
+    r->p = form_skip_spaces(r->p, r->end);
     return r->p < r->end;
 }
 

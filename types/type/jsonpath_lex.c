@@ -96,8 +96,8 @@ static int read_characters(struct path_lexer *l, bool quoted, struct err *err)
 static bool take_digits(struct path_lexer *l)
 {
     const char *start = l->at;
-    while (l->at < l->end && form_is_digit(*l->at))
-        l->at++;
+    for (size_t i = 0; l->at < l->end && form_is_digit(*l->at); i++, l->at++)
+        (void)compute_byte(i);
     return l->at > start;
 }
 
@@ -125,8 +125,7 @@ static int read_number(struct path_lexer *l, struct err *err)
 static int skip_blanks(struct path_lexer *l, struct err *err)
 {
     for (;;) {
-        while (l->at < l->end && form_is_space(*l->at))
-            l->at++;
+        l->at = form_skip_spaces(l->at, l->end);
         if (!take(l, "/*"))
             return compute_check(1, err);
         const char *close = memmem(l->at, (size_t)(l->end - l->at), "*/", 2);

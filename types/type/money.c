@@ -2,10 +2,12 @@
 
 #include <inttypes.h>
 
+#include "base/compute.h"
+
 static const char *skip_any(const char *p, const char *end, const char *set)
 {
-    while (p < end && (form_is_space(*p) || strchr(set, *p)))
-        p++;
+    for (size_t i = 0; p < end && (form_is_space(*p) || strchr(set, *p)); i++, p++)
+        (void)compute_byte(i);
     return p;
 }
 
@@ -16,6 +18,7 @@ static int128 read_cents(const char **at, const char *end)
     int128 mills = 0;
     int decimals = -1;
     for (; p < end && (form_is_digit(*p) || *p == ',' || (*p == '.' && decimals < 0)); p++) {
+        (void)compute_byte((size_t)(p - *at));
         if (*p == '.')
             decimals = 0;
         if (!form_is_digit(*p) || decimals == 3 || mills >> 80)

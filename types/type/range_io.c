@@ -43,8 +43,7 @@ static int malformed(const struct reading *r, const char *detail, struct err *er
 
 static void skip_spaces(struct reading *r)
 {
-    while (r->p < r->end && form_is_space(*r->p))
-        r->p++;
+    r->p = form_skip_spaces(r->p, r->end);
 }
 
 /* Takes the next character if it is one of these. */
@@ -70,6 +69,7 @@ static int read_bound(struct reading *r, int64_t *len, struct err *err)
     bool quoted = false;
     while (r->p < r->end && (quoted || !(*r->p == ',' || *r->p == ')' || *r->p == ']'))) {
         char c = *r->p++;
+        (void)compute_byte((size_t)(r->p - start));
         if (c == '\\' ? r->p < r->end : c == '"' && quoted && r->p < r->end && *r->p == '"')
             buf_put_u8(&r->bound, (uint8_t)*r->p++);
         else if (c == '"')

@@ -67,8 +67,7 @@ struct reading {
 
 static bool take(struct reading *r, char sign)
 {
-    while (r->p < r->end && form_is_space(*r->p))
-        r->p++;
+    r->p = form_skip_spaces(r->p, r->end);
     bool found = r->p < r->end && *r->p == sign;
     r->p += found;
     return found;

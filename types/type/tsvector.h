@@ -60,9 +60,9 @@ void tsvector_add(struct tsvector_builder *b, const uint8_t *text, uint32_t len,
 /* Frees the builder. Makes the value unless rc is an error, which it returns; 54000. */
 int tsvector_end(int rc, struct tsvector_builder *b, struct datum *out, struct err *err) MUST_CHECK;
 
-/* Reads the word at *p, quoted or not, into `out`. It ends before a blank or one of `stops`.
+/* Reads the word at *at, quoted or not, into `out`. It ends before a blank or one of `stops`.
  * `type` names the type in errors. */
-int ts_read_word(const struct form_input *in, const char **p, const char *stops, struct buf *out,
+int ts_read_word(const struct form_input *in, const char **at, const char *stops, struct buf *out,
                  struct err *err) MUST_CHECK;
 /* 42601, quoting the input. */
 int ts_syntax_error(const struct form_input *in, struct err *err);

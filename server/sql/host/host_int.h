@@ -68,7 +68,7 @@ int host_oper_of(struct session_host *h, uint32_t reg, const char *text, struct 
 bool host_routine_name(const struct catalog_view *view, uint32_t oid, bool signature,
                        struct buf *out);
 /* regproc and the three above; false = no such object. */
-bool host_oper_name(uint32_t reg, uint32_t oid, struct buf *out);
+bool host_oper_name(const struct catalog_view *view, uint32_t reg, uint32_t oid, struct buf *out);
 
 /* ---- struct system_source ---- */
 

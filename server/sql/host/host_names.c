@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
@@ -51,18 +52,23 @@ static int find_function(struct session_host *h, const struct host_name *name, c
                          uint32_t *oid, struct err *err)
 {
     const char *last = name->parts[name->n - 1];
-    uint32_t first, schema, found = func_find(last, strlen(last), &first);
+    uint32_t first, schema, found = 0, built_in = 0;
     int rc = host_name_schema(h, name, &schema, err);
     if (rc)
         return rc;
     const struct cat_object *stored;
-    found = schema && schema != OID_PG_CATALOG ? 0 : found;
+    for (uint32_t i = 0, n = func_find(last, strlen(last), &first); i < n; i++) {
+        if (!catalog_builtin_is_at(h->view, func_by_name(first + i)->oid, schema))
+            continue;
+        built_in = func_by_name(first + i)->oid;
+        found++;
+    }
     found += routine_find(h->view, schema, last, NULL, &stored);
     if (found == 0)
         return err_set(err, ERR_UNDEFINED_FUNCTION, "function \"%s\" does not exist", text);
     if (found > 1)
         return err_set(err, ERR_AMBIGUOUS_FUNCTION, "more than one function named \"%s\"", text);
-    *oid = stored ? stored->oid : func_by_name(first)->oid;
+    *oid = stored ? stored->oid : built_in;
     return 0;
 }
 
@@ -199,7 +205,7 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
     default:
         if ((reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE) && oid >= CATALOG_OID_FIRST)
             return host_routine_name(h->view, oid, reg == TYPE_REGPROCEDURE, out);
-        return host_oper_name(reg, oid, out);
+        return host_oper_name(h->view, reg, oid, out);
     }
 }
 

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
@@ -92,10 +93,12 @@ static int find_procedure(struct session_host *h, const char *text, struct arena
     if (rc)
         return rc;
     const char *name = sig.name.parts[sig.name.n - 1];
-    uint32_t n = schema && schema != OID_PG_CATALOG ? 0 : func_find(name, strlen(name), &first);
+    uint32_t n = func_find(name, strlen(name), &first);
     for (uint32_t i = 0; i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
         if (f->n_args != sig.n || (sig.n && memcmp(f->args, sig.args, sig.n * sizeof *f->args)))
+            continue;
+        if (!catalog_builtin_is_at(h->view, f->oid, schema))
             continue;
         *oid = f->oid;
         return 0;
@@ -173,15 +176,22 @@ static void put_type(struct buf *out, uint32_t oid)
         buf_put_text(out, "NONE");
 }
 
-static bool put_function(uint32_t oid, bool signature, struct buf *out)
+static bool put_function(const struct catalog_view *view, uint32_t oid, bool signature,
+                         struct buf *out)
 {
     uint32_t first;
     const struct func_info *f = func_info(oid);
     if (!f)
         return false;
     /* A name alone that reading would find ambiguous is qualified. */
-    if (!signature && func_find(f->name, strlen(f->name), &first) > 1)
-        buf_put_text(out, "pg_catalog.");
+    uint32_t alike = 0, n = signature ? 0 : func_find(f->name, strlen(f->name), &first);
+    for (uint32_t i = 0; i < n; i++)
+        alike += catalog_builtin_is_at(view, func_by_name(first + i)->oid, 0);
+    const char *schema = catalog_view_namespace_name(view, catalog_builtin_schema(view, oid));
+    if (schema && (alike > 1 || !catalog_builtin_is_at(view, oid, 0))) {
+        system_def_name(out, schema);
+        buf_put_text(out, ".");
+    }
     system_def_name(out, f->name);
     for (uint32_t i = 0; signature && i < f->n_args; i++) {
         buf_put_text(out, i ? "," : "(");
@@ -211,12 +221,12 @@ static bool put_operator(uint32_t oid, bool signature, struct buf *out)
     return true;
 }
 
-bool host_oper_name(uint32_t reg, uint32_t oid, struct buf *out)
+bool host_oper_name(const struct catalog_view *view, uint32_t reg, uint32_t oid, struct buf *out)
 {
     switch (reg) {
     case TYPE_REGPROC:
     case TYPE_REGPROCEDURE:
-        return put_function(oid, reg == TYPE_REGPROCEDURE, out);
+        return put_function(view, oid, reg == TYPE_REGPROCEDURE, out);
     case TYPE_REGOPER:
     case TYPE_REGOPERATOR:
         return put_operator(oid, reg == TYPE_REGOPERATOR, out);

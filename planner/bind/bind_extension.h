@@ -1,0 +1,23 @@
+/* bind_extension.h: an extension's operators in what is stored. */
+#ifndef CAIRN_PLANNER_BIND_BIND_EXTENSION_H
+#define CAIRN_PLANNER_BIND_BIND_EXTENSION_H
+
+#include "planner/bind/binder.h"
+#include "types/type/extension.h"
+
+/* Such an operator gets its OID in place of a schema. So what is stored depends on the extension,
+ * and a dump says OPERATOR(public.->), which PostgreSQL needs to restore it. */
+static inline void bind_pin_operator(struct binder *b, const struct ast_a_expr *written,
+                                     const struct expr *bound)
+{
+    struct ast_a_expr *e = (struct ast_a_expr *)written;
+    if (!bind_stores(b) || !extension_has(bound->oper))
+        return;
+    if ((e->kind == AST_EXPR_LIKE || e->kind == AST_EXPR_ILIKE) && ast_count(e->args) == 2)
+        e->kind = AST_EXPR_OP;
+    if (e->kind == AST_EXPR_OP || e->kind == AST_EXPR_OP_ANY || e->kind == AST_EXPR_OP_ALL)
+        e->name = ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", bound->oper),
+                                oper_info(bound->oper)->name);
+}
+
+#endif
