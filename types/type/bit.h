@@ -22,8 +22,8 @@ static inline bool bits_at(struct bits b, size_t i)
     return b.bytes[i / 8] >> (7 - i % 8) & 1;
 }
 
-/* Makes a value of n zeros in the arena, whose bits the caller sets before bits_value. NULL with the
- * error set. */
+/* Makes a value of n zeros in the arena, whose bits the caller sets before bits_value. NULL with
+ * the error set. */
 uint8_t *bits_begin(size_t n, struct arena *arena, struct err *err);
 /* ORs n bits, from `first` on, into `bytes` at `to`. */
 void bits_move(uint8_t *bytes, size_t to, struct bits from, size_t first, size_t n);

@@ -4,10 +4,13 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_partition.h"
+#include "types/search/tokenizer.h"
+#include "types/type/language.h"
 
 /* The pretty form has no brackets around the whole: from `at` on, "(a > 0)" becomes "a > 0". */
 static void drop_outer_brackets(struct buf *text, size_t at)
@@ -215,7 +218,7 @@ static bool is_opclass(uint32_t oid)
     return false;
 }
 
-/* These are built in, in pg_catalog, which is always searched. Null: there is no such object. */
+/* These are built in: in pg_catalog or an extension's schema. Null: there is no such object. */
 static void answer_builtin_visible(struct host_answer *a, enum host_func func)
 {
     uint32_t oid = arg_oid(a, 0);
@@ -237,9 +240,13 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         there = session_type_names.name_of(a->host, TYPE_REGCOLLATION, oid, &name);
     else if (func == HOST_PG_OPFAMILY_IS_VISIBLE)
         there = true;
+    else if (func == HOST_PG_TS_CONFIG_IS_VISIBLE || func == HOST_PG_TS_DICT_IS_VISIBLE)
+        there = language_of(oid) != NULL;
+    else if (func == HOST_PG_TS_PARSER_IS_VISIBLE)
+        there = oid == TOKENIZER_OID;
     buf_done(&name);
     if (there)
-        answer_bool(a, true);
+        answer_bool(a, catalog_builtin_is_at(a->view, oid, 0));
     else
         answer_null(a);
 }
