@@ -27,6 +27,7 @@ enum {
     PATIENCE_OWN_MS = 400,  /* at most, where no client has asked for it */
     PAUSE_PER_PATIENCE = 4, /* between tries */
     TRIES_OWN = 20,
+    REST_MS_MAX = 500, /* after a page: who waits for the table waits so much longer */
 };
 #define MS UINT64_C(1000000)
 
@@ -196,7 +197,7 @@ static int pace_own_work(struct task *task, void *arg, struct err *err)
     if (!p->rested_at)
         return 0;
     uint64_t worked_ns = now - p->rested_at;
-    int rc = task_sleep(task, worked_ns < PATIENCE_MS * MS ? worked_ns : PATIENCE_MS * MS, err);
+    int rc = task_sleep(task, worked_ns < REST_MS_MAX * MS ? worked_ns : REST_MS_MAX * MS, err);
     p->rested_at = env_mono_ns(task->env);
     return rc;
 }

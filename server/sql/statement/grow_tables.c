@@ -13,8 +13,45 @@ enum {
     LOOK_MS = 2000,
     LOOK_MS_MAX = 3600000, /* twice as long after each look at which something failed */
     ROOM_PER_BYTE = 3,     /* a second copy, and its compactions */
+    REST_MS = 600000,
+    RESTING_MAX = 64,
     TICK_TABLE = 20,
 };
+#define MS UINT64_C(1000000)
+
+/* Rows that were just copied lie in memory, at many times their size in files. So a table that was
+ * spread rests, unless its rows double or the groups become more. */
+struct rest {
+    uint32_t oid, n_groups;
+    uint64_t rows;
+    mono_ns until;
+};
+
+struct grower {
+    struct sql_node *node;
+    bool has_failed; /* at this look */
+    uint32_t n_spread;
+    struct rest rests[RESTING_MAX]; /* of the last so many */
+};
+
+static struct rest begin_rest(const struct grower *g, const struct cat_object *table)
+{
+    struct rest rest = {.oid = table->oid,
+                        .n_groups = kv_spread_groups(g->node->kv),
+                        .until = env_mono_ns(g->node->env) + REST_MS * MS};
+    uint64_t bytes;
+    kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
+    return rest;
+}
+
+static bool is_resting(const struct grower *g, const struct rest *now)
+{
+    for (const struct rest *r = g->rests; r < g->rests + RESTING_MAX; r++)
+        if (r->oid == now->oid && r->n_groups == now->n_groups && now->rows < 2 * r->rows &&
+            env_mono_ns(g->node->env) < r->until)
+            return true;
+    return false;
+}
 
 /* Alone there is nowhere to spread to; with a node missing, others have more urgent work. */
 static bool is_time(const struct sql_node *sql)
@@ -70,23 +107,27 @@ static int give_order(struct task *task, struct sql_node *node, const char *sche
     return rc;
 }
 
-static int grow(struct task *task, struct sql_node *node, const struct catalog *catalog,
-                const struct cat_object *table, bool *failed, struct err *err)
+static int grow(struct task *task, struct grower *g, const struct catalog *catalog,
+                const struct cat_object *table, struct err *err)
 {
+    struct sql_node *node = g->node;
     uint16_t due = ddl_tablets_due(node, table->relation);
     if (!due)
         return 0;
     const struct cat_object *db = catalog_find(catalog, table->db_oid),
                             *schema = catalog_find(catalog, table->namespace_oid);
     uint64_t bytes = weigh_table(node->kv, table->relation);
+    struct rest rest = begin_rest(g, table);
     struct err failure;
     if (!db || !schema || temp_is_schema_name(schema->name) || !ddl_is_worth_moving(node, bytes) ||
-        !is_time(node))
+        is_resting(g, &rest) || !is_time(node))
         return 0;
     if (!check_room(node, bytes, &failure) &&
         give_order(task, node, schema->name, table, &failure, err))
         return err->code;
-    *failed |= failure.code != 0;
+    g->has_failed |= failure.code != 0;
+    if (!failure.code)
+        g->rests[g->n_spread++ % RESTING_MAX] = rest;
     if (failure.code)
         log_event(node->log, LOG_WARN, "table_not_spread", LOG_TEXT("database", db->name),
                   LOG_TEXT("table", table->name), LOG_ERR(&failure));
@@ -96,16 +137,16 @@ static int grow(struct task *task, struct sql_node *node, const struct catalog *
     return 0;
 }
 
-static int look(struct task *task, struct sql_node *node, bool *failed, struct err *err)
+static int look(struct task *task, struct grower *g, struct err *err)
 {
     uint64_t number;
-    struct catalog *catalog = node_catalog_get(node->catalog, &number);
+    struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
     const struct cat_object *obj;
     int rc = 0;
     for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
         task_tick(task, TICK_TABLE);
         if (ddl_may_spread(obj))
-            rc = grow(task, node, catalog, obj, failed, err);
+            rc = grow(task, g, catalog, obj, err);
     }
     catalog_unref(catalog);
     return rc;
@@ -113,12 +154,12 @@ static int look(struct task *task, struct sql_node *node, bool *failed, struct e
 
 void grow_tables_run(struct task *task, void *arg)
 {
-    struct sql_node *node = arg;
+    struct grower g = {.node = arg};
     struct err err;
-    for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * 1000000, &err);) {
-        bool failed = false;
-        if (is_time(node) && look(task, node, &failed, &err))
+    for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * MS, &err);) {
+        g.has_failed = false;
+        if (is_time(g.node) && look(task, &g, &err))
             return;
-        ms = !failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
+        ms = !g.has_failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
     }
 }
