@@ -39,6 +39,10 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
             struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
             where = compute_copy_datum(&next, rows->arena);
             batch_destroy(changed);
+            if (view_equal(&where.u.bytes, &key)) /* see target_remove */
+                return err_set(err, ERR_SERIALIZATION_FAILURE,
+                               "tuple to be locked was already moved to another partition due to "
+                               "concurrent update");
             continue;
         }
         *gone = result == KV_ROW_GONE || result == KV_ROW_SKIPPED;

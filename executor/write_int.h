@@ -114,7 +114,10 @@ int target_replace(struct target *t, struct batch *old, struct batch *new_rows, 
 /* The same for a statement of many batches. */
 int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
                        struct err *err);
-int target_remove(struct target *t, struct batch *old, struct err *err);
+/* leaving: NULL, or the keys of rows that go to another table. They are stored as having moved to
+ * where they were, which tells who waits for one that it was not deleted (relock.c). */
+int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
+                  struct err *err);
 /* A unique index that is still being filled may have a newer row's entry under a key that an old
  * row has as well. *own: [n] whose entries are the rows' own; NULL: all are. */
 int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,

@@ -257,7 +257,8 @@ int target_replace_all(struct target *t, struct batch_list *old, struct batch_li
     return rc;
 }
 
-int target_remove(struct target *t, struct batch *old, struct err *err)
+int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
+                  struct err *err)
 {
     struct arena arena;
     arena_init(&arena, t->x->env.account);
@@ -267,7 +268,8 @@ int target_remove(struct target *t, struct batch *old, struct err *err)
         bool *own;
         rc = target_own_entries(t, x, old, NULL, &own, &arena, err);
         if (rc == 0)
-            rc = target_write(t, x, KV_DELETE, old, own, results, false, NULL, &arena, err);
+            rc = target_write(t, x, KV_DELETE, old, own, results, false, x ? NULL : leaving, &arena,
+                              err);
     }
     arena_done(&arena);
     return rc;

@@ -214,9 +214,11 @@ static int write_all(struct modify_op *m, struct err *err)
      * batch after all deletes. */
     if (rc == 0 && m->update && m->old_rows.n > 1 && m->plan->key_changes)
         return target_replace_all(t, &m->old_rows, &m->new_rows, err);
-    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++)
-        rc = m->update ? target_replace(t, m->old_rows.batches[b], m->new_rows.batches[b], err)
-                       : target_remove(t, m->old_rows.batches[b], err);
+    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++) {
+        struct batch *old = m->old_rows.batches[b];
+        rc = m->update ? target_replace(t, old, m->new_rows.batches[b], err)
+                       : target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err);
+    }
     return rc;
 }
 

@@ -208,6 +208,7 @@ struct query {
     struct merge *merge;
     bool in_with; /* its rows do not count for the command tag */
     bool shares;  /* the statement writes in more places than this one */
+    bool leaves;  /* a DELETE of rows that go to another partition */
 };
 
 struct plan_list_u32 {

@@ -323,8 +323,10 @@ static int emit_set(struct planner *p, const struct pnode *left, const struct pn
 
 static struct plan_role role_of(const struct query *q)
 {
-    return (struct plan_role){
-        .returns = q->n_returning > 0, .counts = !q->in_with, .shares = q->shares};
+    return (struct plan_role){.returns = q->n_returning > 0,
+                              .counts = !q->in_with,
+                              .shares = q->shares,
+                              .leaves = q->leaves};
 }
 
 static int emit_insert(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,

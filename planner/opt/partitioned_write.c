@@ -421,6 +421,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
         add_column(&moved, row[i]);
     }
     parts[1].command = PLAN_DELETE;
+    parts[1].leaves = true;
     parts[1].in_with = true; /* the row counts where it comes */
     parts[2].command = PLAN_INSERT;
     parts[1].set_exprs = parts[2].set_exprs = NULL;

@@ -103,6 +103,7 @@ struct plan_role {
     bool returns; /* it gives the rows it has written */
     bool counts;  /* they count for the command tag */
     bool shares;  /* other operators write too (executor/writers.h) */
+    bool leaves;  /* the rows that it deletes go to another partition */
 };
 
 /* INSERT. Child gives full rows (defaults already projected; generated columns are nulls and the
