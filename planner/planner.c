@@ -86,7 +86,10 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     bind_init(&b, options, arena);
     b.bind_writer = bind_statement;
     int rc = bind_statement(&b, NULL, stmt, &q, err);
-    return rc ? unless_over(rc, err) : plan_bound(&b, q, arena, out, err);
+    rc = rc ? unless_over(rc, err) : plan_bound(&b, q, arena, out, err);
+    if (rc)
+        catalog_type_name_error(options->view, err);
+    return rc;
 }
 
 /* ---- COPY FROM ---- */

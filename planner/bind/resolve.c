@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/range.h"
 
@@ -386,7 +387,8 @@ int resolve_equal(struct binder *b, uint32_t type, uint32_t *func, uint32_t *ope
 {
     const struct opclass_info *c = opclass_default(403, type);
     const struct oper_info *o = c ? oper_info(c->eq) : oper_exact("=", type, type);
-    if (!o || type == TYPE_JSON_ARRAY)
+    if (!o || type == TYPE_JSON_ARRAY ||
+        (type_is_user(type) && !catalog_type_is_ordered(b->view, type)))
         return refuse_equality(b, type, at, err);
     *func = o->func;
     if (oper)

@@ -8,6 +8,17 @@
 
 /* ---- enums ---- */
 
+static int refuse_empty(const struct func_call *call, struct err *err)
+{
+    struct buf name = {0};
+    struct datum type = datum_i64(call->arg_types[0]);
+    if (!type_out(call->env, TYPE_REGTYPE, &type, &name, err))
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "enum %s contains no values",
+                buf_text(&name));
+    buf_done(&name);
+    return err->code;
+}
+
 static int give_end(struct func_call *call, bool last, struct err *err)
 {
     const struct user_labels *labels;
@@ -15,9 +26,7 @@ static int give_end(struct func_call *call, bool last, struct err *err)
     if (rc)
         return fail_row(call, 0, rc);
     if (!labels->n)
-        return fail_row(call, 0,
-                        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
-                                "enum \"\x01%u\" contains no values", call->arg_types[0]));
+        return fail_row(call, 0, refuse_empty(call, err));
     const struct user_label *label = &labels->items[last ? labels->n - 1 : 0];
     rc = enum_check_usable(call->env, call->arg_types[0], label, err);
     for (uint32_t i = 0; i < call->n; i++)

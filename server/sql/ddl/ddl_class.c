@@ -39,6 +39,8 @@ int ddl_find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_n
                     struct err *err)
 {
     const struct ddl_class *class = ddl_class_of_kind(kind);
+    if (!class)
+        return err_set(err, ERR_INTERNAL_ERROR, "objects of this kind have no class");
     for (uint32_t locked = 0;;) {
         int rc = class->find(d, kind, name, missing_ok, out, err);
         if (rc || !*out || (*out)->oid == locked)
