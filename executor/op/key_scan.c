@@ -62,7 +62,7 @@ static int search_items(struct key_scan_op *k, struct search *s, struct key_stre
         items = item_search_join(c.arena, ITEM_OR, NULL, 0);
     else if (!rc)
         rc = s->plan->each ? search_each(way, c, &items, err) : way->search(&c, &items, err);
-    if (rc) { /* it is for a row to find that out */
+    if (rc || !items) { /* it is for a row to find that out */
         err_clear(err);
         k->streams.loose = true;
         *out = NULL;

@@ -36,13 +36,20 @@ static bool is_readable(struct planner *p, const struct rel *rel, const struct c
            ((!x->predicate && !index_has_expressions(x)) || index_trees(p, rel, x));
 }
 
+/* Of an index that is readable. */
+static struct expr *predicate_of(const struct planner *p, const struct rel *rel,
+                                 const struct cat_index *x)
+{
+    return p->known[rel->number].indexes[x - rel->object->relation->indexes].predicate;
+}
+
 bool index_serves(struct planner *p, const struct rel *rel, const struct cat_index *x,
                   struct expr *const *terms, uint32_t n_terms)
 {
     if (x->predicate && n_terms == 0)
         return false;
     return is_readable(p, rel, x) &&
-           (!x->predicate || expr_implies(terms, n_terms, index_trees(p, rel, x)->predicate));
+           (!x->predicate || expr_implies(terms, n_terms, predicate_of(p, rel, x)));
 }
 
 double index_share(struct planner *p, const struct rel *rel, const struct cat_index *x,
@@ -53,7 +60,7 @@ double index_share(struct planner *p, const struct rel *rel, const struct cat_in
     uint64_t rows = 0, bytes = 0;
     if (!x || !x->predicate)
         return 1;
-    split_terms(p->arena, index_trees(p, rel, x)->predicate, &terms, &n, &cap);
+    split_terms(p->arena, predicate_of(p, rel, x), &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++)
         if (!expr_implies(said, n_said, terms[i]))
             terms[kept++] = terms[i];
@@ -94,7 +101,7 @@ struct expr *index_guard(struct planner *p, const struct search *s, const struct
     uint32_t n = 0, cap = 0, kept = 0;
     if (!x->predicate || s->n_bounds == 0 || !is_readable(p, s->rel, x))
         return NULL;
-    split_terms(p->arena, index_trees(p, s->rel, x)->predicate, &terms, &n, &cap);
+    split_terms(p->arena, predicate_of(p, s->rel, x), &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
         if (expr_implies(s->terms, s->n_terms, terms[i]))
             continue;

@@ -40,6 +40,11 @@ void item_add(struct item_list *list, uint8_t tag, const void *bytes, size_t len
     item_list_push(list, make_head(list->arena, tag, bytes, len, true));
 }
 
+void item_add_value(struct item_list *list, uint8_t tag, const struct datum *bytes)
+{
+    item_add(list, tag, view_data(&bytes->u.bytes), bytes->u.bytes.len);
+}
+
 static int compare_items(const void *a, const void *b, void *ctx)
 {
     return view_compare(a, b);

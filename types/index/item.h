@@ -29,6 +29,7 @@ struct item_list {
 
 /* Adds the byte `tag` followed by the bytes. */
 void item_add(struct item_list *list, uint8_t tag, const void *bytes, size_t len);
+void item_add_value(struct item_list *list, uint8_t tag, const struct datum *bytes);
 void item_list_push(struct item_list *list, struct bytes_view bytes); /* as they are */
 /* Ascending, each once. */
 void item_list_sort(struct item_list *list);

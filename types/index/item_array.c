@@ -11,7 +11,7 @@ static int add_value(uint32_t type, const struct datum *value, struct item_list 
                      struct err *err)
 {
     struct datum key = type_key_bytes(type, value, out->arena);
-    item_add(out, TAG_VALUE, view_data(&key.u.bytes), key.u.bytes.len);
+    item_add_value(out, TAG_VALUE, &key);
     return compute_check(0, err);
 }
 

@@ -67,7 +67,7 @@ static void add_string(struct jsonb node, struct item_list *out)
     if (jsonb_kind(node) != JSON_STRING)
         return;
     struct datum text = jsonb_scalar(node);
-    item_add(out, TAG_KEY, view_data(&text.u.bytes), text.u.bytes.len);
+    item_add_value(out, TAG_KEY, &text);
 }
 
 /* ? finds an object's keys, an array's strings, and a string itself. */
@@ -119,7 +119,7 @@ static int search_keys_or_paths(const struct item_condition *c, struct item_sear
             return err->code;
         while (array_next(&keys, &key) && !compute_over(1))
             if (!key.null)
-                item_add(&list, TAG_KEY, view_data(&key.u.bytes), key.u.bytes.len);
+                item_add_value(&list, TAG_KEY, &key);
     }
     *out = item_search_list(strcmp(c->oper, "?|") == 0 ? ITEM_OR : ITEM_AND, &list);
     (*out)->exact &= c->oper[0] == '?';

@@ -433,6 +433,24 @@ static int build_key(struct ddl *d, const struct cat_object *old, struct cat_obj
     return ddl_build_index(d, old, copy, x, err);
 }
 
+static const struct cat_constraint *find_pointing(struct ddl *d, const struct cat_object *table,
+                                                  uint32_t index_oid,
+                                                  const struct cat_object **child);
+
+/* DEFERRABLE with USING INDEX: the entries of a unique index collide, and these must not. */
+static int rebuild_deferrable(struct ddl *d, const struct cat_object *old, struct cat_object *copy,
+                              const struct cat_constraint *con, struct err *err)
+{
+    const struct cat_object *child;
+    struct cat_index *x = copy->relation->indexes;
+    while (x->oid != con->index_oid)
+        x++;
+    if (find_pointing(d, old, x->oid, &child))
+        return session_unsupported(err, "deferring an index that a foreign key points at");
+    int rc = kv_storage_drop(d->task, d->txn, x->schema, err);
+    return rc ? rc : ddl_build_index(d, old, copy, x, err);
+}
+
 static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_constraint *c,
                               struct err *err)
 {
@@ -443,7 +461,9 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
     for (uint32_t i = 0; !rc && con->kind == 'p' && con->deferrable && i < con->n_columns; i++)
         rc = ddl_validate_not_null(d, old, cat_column_at(old->relation, con->columns[i]), err);
-    if (!rc && (con->kind == 'p' || con->kind == 'x' || (con->kind == 'u' && !c->index_name)))
+    if (!rc && c->index_name && con->deferrable)
+        rc = rebuild_deferrable(d, old, copy, con, err);
+    else if (!rc && (con->kind == 'p' || con->kind == 'x' || (con->kind == 'u' && !c->index_name)))
         rc = build_key(d, old, copy, err);
     else if (!rc && con->kind == 'c' && con->validated)
         rc = ddl_validate_check(d, old, con, err);

@@ -186,7 +186,9 @@ static int adopt_index(struct ddl *d, struct cat_object *table, const struct ast
             return err_set(err, ERR_DUPLICATE_TABLE, "relation \"%s\" already exists", c->name);
         x.name = arena_strdup(table->arena, c->name);
     }
-    if (primary) {
+    if (c->deferrable && (rc = ddl_defer_key(d, &x, err)))
+        return rc;
+    if (primary && !c->deferrable) {
         x.primary = true;
         memmove(&r->indexes[1], &r->indexes[0], at * sizeof x);
         at = 0;
@@ -218,8 +220,6 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
     bool primary = c->kind == AST_CONSTR_PRIMARY;
     int32_t *columns, *include;
     uint32_t n = ast_count(c->keys);
-    if (c->deferrable && c->index_name)
-        return session_unsupported(err, "a deferrable constraint USING INDEX");
     if (primary && ddl_primary_key(table->relation)) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION,
                 "multiple primary keys for table \"%s\" are not allowed", table->name);
