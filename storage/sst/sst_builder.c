@@ -22,6 +22,8 @@ struct zone_column {
     struct buf zones; /* SST_ZONE_BYTES a block */
 };
 
+enum { KEY_COLUMN_AGAIN = UINT16_MAX }; /* a key may name a column twice; it is stored once */
+
 struct sst_builder {
     struct sst_builder_config config;
     struct file *file;
@@ -104,6 +106,9 @@ static void set_up_columns(struct sst_builder *b)
         for (uint16_t i = 0; i < s->n_columns; i++)
             if (b->source[i] == s->key[k].column)
                 b->key_col[k] = i;
+        for (uint16_t earlier = 0; earlier < k; earlier++)
+            if (s->key[earlier].column == s->key[k].column)
+                b->key_col[k] = KEY_COLUMN_AGAIN;
     }
 }
 
@@ -560,7 +565,8 @@ static int put_key_columns(struct sst_builder *b, const struct sst_row *row, str
         if (!key_decode(&at, end, &b->keys->parts[k].part, &d, &b->scratch))
             return err_set(err, ERR_DATA_CORRUPTED, "a key of storage %llu is malformed",
                            (unsigned long long)b->config.schema->id);
-        enc_build_put(&b->cols[b->key_col[k]], &d);
+        if (b->key_col[k] != KEY_COLUMN_AGAIN)
+            enc_build_put(&b->cols[b->key_col[k]], &d);
     }
     if (at != end)
         return err_set(err, ERR_DATA_CORRUPTED, "a key of storage %llu has bytes to spare",

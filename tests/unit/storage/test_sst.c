@@ -359,6 +359,44 @@ static void test_bloom(void **state)
     buf_done(&body);
 }
 
+/* As an index on (a, a DESC) has it. */
+static void body_key_twice(struct task *task, void *arg)
+{
+    struct err err;
+    struct kv_key_part parts[2] = {{.column = 0}, {.column = 0, .desc = true}};
+    struct kv_schema twice = schema;
+    twice.n_columns = 1;
+    twice.n_key = 2;
+    twice.key = parts;
+    struct sst_builder *builder;
+    struct sst_builder_config config = {.schema = &twice, .uid = 1, .block_bytes = 4096};
+    struct buf key = {0};
+    struct arena arena;
+    struct sst_info info;
+    uint64_t hash = 0, want = 0;
+    arena_init(&arena, NULL);
+    rt_ok(sst_builder_open(task, "f.sst", &config, &builder, &err), &err);
+    for (int i = 0; i < 2000; i++) {
+        struct datum text = datum_bytes(arena_printf(&arena, "%06d", i), 6);
+        buf_reset(&key);
+        key_append(&key, &(struct key_part){.kind = PHYS_BYTES, .dec_scale = -1}, &text);
+        key_append(&key, &(struct key_part){.kind = PHYS_BYTES, .desc = true, .dec_scale = -1},
+                   &text);
+        struct sst_row row = {
+            .key = key.data, .key_len = (uint32_t)key.len, .ts = 10, .values = &text};
+        want += sst_row_hash(&twice, (const bool[]){true}, &row);
+        rt_ok(sst_builder_add(task, builder, &row, &err), &err);
+    }
+    rt_ok(sst_builder_finish(task, builder, &arena, &info, &hash, &err), &err);
+    rt_check(hash == want && info.key_count == 2000);
+    buf_done(&key);
+    arena_done(&arena);
+}
+
+static void test_key_twice(void **state)
+{
+    rt_test_run(body_key_twice, NULL);
+}
 static void test_points(void **state)
 {
     rt_test_run(body_points, NULL);
@@ -379,6 +417,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bloom), cmocka_unit_test(test_cache),  cmocka_unit_test(test_points),
         cmocka_unit_test(test_blobs), cmocka_unit_test(test_damage), cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_key_twice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
