@@ -413,9 +413,11 @@ static int power_real(const struct numeric *a, const struct numeric *b, struct a
     struct numeric base = *a;
     bool neg = a->neg && is_odd(b, arena);
     base.neg = false;
-    double ln = 0;
-    struct numeric rough = fix_ln(&base, 30, arena);
-    ln = numeric_to_f64(&rough) * numeric_to_f64(b);
+    /* Multiplied as decimals: either factor may be beyond a double where their product is not. */
+    int32_t zeros = max_scale(-estimate_ln_weight(&base, arena), 0);
+    struct numeric rough = fix_ln(&base, 30 + zeros, arena);
+    rough = fix_mul(&rough, b, 30, arena);
+    double ln = numeric_to_f64(&rough);
     if (fabs(ln) > NUMERIC_RESULT_SCALE_MAX * 3.01) {
         if (ln > 0)
             return out_of_range(err);
