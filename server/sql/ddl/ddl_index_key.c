@@ -4,6 +4,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/bound_sql.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "types/func/func.h"
 
@@ -43,7 +44,8 @@ int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct c
                        items ? items->name : class->name, type_name(type, d->arena));
     uint32_t extension = index_extension(x, (uint32_t)(key - x->keys));
     if (items || item_class_default(method, type) ||
-        (find_scalar_class(method, type) && (!extension || catalog_extension(d->view, extension))))
+        (find_scalar_class(method, type) && catalog_type_is_ordered(d->view, type) &&
+         (!extension || catalog_extension(d->view, extension))))
         return 0;
     err_set(err, ERR_UNDEFINED_OBJECT,
             "data type %s has no default operator class for access method \"%s\"",
