@@ -55,6 +55,8 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
     const uint32_t *path = schema ? &named : b->view->search_path;
     for (uint32_t i = 0; i < (schema ? named != 0 : b->view->n_search_path); i++) {
         uint64_t at = 0;
+        if (!schema && path[i] == b->view->temp_oid) /* see routine_find */
+            continue;
         while ((obj = catalog_view_next_named(b->view, CLASS_PROC, path[i], name, &at))) {
             *last = describe(b, obj);
             last = &(*last)->next;

@@ -44,10 +44,13 @@ uint32_t routine_find(const struct catalog_view *view, uint32_t schema, const ch
     *first = NULL;
     for (uint32_t i = 0; i < (schema ? 1 : view->n_search_path); i++) {
         uint64_t at = 0;
+        if (!schema && path[i] == view->temp_oid) /* as in PostgreSQL: it must be named */
+            continue;
         while ((obj = catalog_view_next_named(view, CLASS_PROC, path[i], name, &at))) {
             bool counts = !signature || strcmp(obj->signature, signature) == 0;
             for (uint32_t k = 0; k < i && counts; k++)
-                counts = !has_signature(view, path[k], name, obj->signature);
+                counts = path[k] == view->temp_oid ||
+                         !has_signature(view, path[k], name, obj->signature);
             if (counts && !n++)
                 *first = obj;
         }

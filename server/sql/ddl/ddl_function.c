@@ -475,6 +475,8 @@ static const struct cat_object *find_by_all(struct ddl *d, uint32_t schema, cons
     const struct cat_object *obj;
     for (uint32_t i = 0; i < (schema ? 1 : d->view->n_search_path); i++) {
         uint64_t at = 0;
+        if (!schema && path[i] == d->view->temp_oid) /* see routine_find */
+            continue;
         while ((obj = catalog_view_next_named(d->view, CLASS_PROC, path[i], name, &at))) {
             bool same = obj->function->kind == 'p' && obj->function->n_params == n;
             for (uint32_t k = 0; same && k < n; k++)
