@@ -73,4 +73,14 @@ check 'all of it' '' "$(look | diff "$DIR/before" -)"
 new_cluster 1
 ends 0 'restored as of' restore "$HERE/level-7"
 check 'a backup of level 7' '' "$(sql "$(node_url 1)" <"$HERE/objects_look.sql" 2>&1 | diff "$HERE/objects.out" -)"
+
+# An index is filled where its table is, not where the restore is connected.
+other() { sql "$(node_url 1 | sed 's|/[^/]*$|/other|')" -c "$1" 2>&1; }
+new_cluster 1
+q 'CREATE DATABASE other'
+other "CREATE EXTENSION hstore; CREATE TABLE t AS SELECT 'k=>v'::hstore AS h; CREATE UNIQUE INDEX ON t ((h -> 'k'))"
+ends 0 'whole as of' backup create "$DIR/other"
+new_cluster 1
+ends 0 'restored as of' restore "$DIR/other"
+check 'an index with an operator of an extension' 1 "$(other "INSERT INTO t VALUES ('k=>v, l=>w')" | grep -c 'duplicate key')"
 end_rounds

@@ -328,18 +328,37 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     return rc;
 }
 
+static int look_from(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    if (d->s->db_oid == db_oid)
+        return 0;
+    d->s->db_oid = db_oid;
+    d->s->view_number = UINT64_MAX; /* of no catalog: the view is made anew */
+    return session_view_refresh(d->task, d->s, err);
+}
+
+/* Within the table's database: an index's expressions find operators of extensions there, and the
+ * functions they call whatever those name. */
+static int fill_indexes(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    uint32_t own = d->s->db_oid;
+    int rc = look_from(d, table->db_oid, err);
+    for (uint32_t i = 0; !rc && i < table->relation->n_indexes; i++) {
+        const struct cat_index *x = &table->relation->indexes[i];
+        if (!x->primary && x->valid)
+            rc = ddl_fill_index(d, table, x, err);
+    }
+    struct err later;
+    int back = look_from(d, own, rc ? &later : err);
+    return rc ? rc : back;
+}
+
 int ddl_restore_index(struct ddl_restore *r, storage_id id, struct err *err)
 {
     const struct target *t = intmap_remove(&r->targets, id);
-    int rc = 0;
     if (!t)
         return fail_rows(id, "are not expected", err);
-    for (uint32_t i = 0; !rc && t->table && i < t->table->relation->n_indexes; i++) {
-        const struct cat_index *x = &t->table->relation->indexes[i];
-        if (!x->primary && x->valid)
-            rc = ddl_fill_index(&r->d, t->table, x, err);
-    }
-    return rc;
+    return t->table ? fill_indexes(&r->d, t->table, err) : 0;
 }
 
 int ddl_restore_check_whole(const struct ddl_restore *r, struct err *err)
