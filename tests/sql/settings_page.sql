@@ -18,7 +18,7 @@ FROM pg_settings WHERE short_desc NOT LIKE 'No effect here:%' ORDER BY lower(nam
 \echo '## What has no effect here'
 \echo
 \echo 'Programs and dumps may set these; a value out of range is refused, and `SHOW` gives back what was set. Where another value would'
-\echo 'change what statements answer (`array_nulls`, `session_replication_role`, ...), it is refused with SQLSTATE 0A000.'
+\echo 'change what statements answer (`array_nulls`, ...), it is refused with SQLSTATE 0A000.'
 \echo
 SELECT '- ' || category || ' (' || rtrim(substring(short_desc from 17), '.') || '): '
     || string_agg('`' || name || '`', ', ' ORDER BY lower(name))

@@ -165,6 +165,16 @@ int pg_setting_check(const struct pg_setting *p, const char *value, char out[SET
     return rc;
 }
 
+/* Of one that base/setting.def lacks. Two of those are read by name where they matter. */
+static const char *describe(const struct pg_setting *p, struct arena *arena)
+{
+    if (strcmp(p->info.name, "check_function_bodies") == 0)
+        return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
+    if (strcmp(p->info.name, "session_replication_role") == 0)
+        return "With replica, foreign keys and ordinary triggers do nothing.";
+    return arena_printf(arena, "No effect here: %s.", p->no_effect);
+}
+
 static int compare_lines(const void *a, const void *b)
 {
     return strcasecmp(((const struct setting_line *)a)->name,
@@ -185,8 +195,7 @@ uint32_t setting_lines(struct arena *arena, const struct setting_line **out)
     for (uint32_t i = 0; i < SETTINGS; i++) {
         const struct pg_setting *p = &every[i];
         if (setting_find(p->info.name) < 0)
-            lines[n++] = (struct setting_line){
-                p->info.name, arena_printf(arena, "No effect here: %s.", p->no_effect), NULL, p};
+            lines[n++] = (struct setting_line){p->info.name, describe(p, arena), NULL, p};
     }
     qsort(lines, n, sizeof *lines, compare_lines);
     *out = lines;
