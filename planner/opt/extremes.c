@@ -70,7 +70,7 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
                   struct pnode **rows, struct err *err)
 {
     struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
-    if (!rel || rel->kind != REL_TABLE || rel->object->relation->system ||
+    if (!rel || rel->kind != REL_TABLE || rel->partitioned || rel->object->relation->system ||
         !rel->object->relation->n_indexes || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
         return 0;
     struct expr *values[CALLS_MAX], **where = NULL;
