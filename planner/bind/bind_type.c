@@ -27,7 +27,7 @@ static int read_mods(const struct ast_type_name *name, int32_t *mods, uint32_t *
 
 static int refuse_absent(const char *text, struct err *err)
 {
-    if (strcmp(text, "xml") == 0)
+    if (strcmp(text, "xml") == 0 || strcmp(text, "ltxtquery") == 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "type %s is not supported", text);
     return 0;
 }

@@ -85,7 +85,7 @@ static int read_number(struct reading *r, struct err *err)
     return r->fits ? rc : 0;
 }
 
-/* Numbers with commas between, of which a pair may stand in parentheses. */
+/* Numbers with commas between, of which a pair may stand in parentheses and needs none. */
 static int read_list(struct reading *r, const struct arena *arena, struct err *err)
 {
     int rc;
@@ -98,7 +98,8 @@ static int read_list(struct reading *r, const struct arena *arena, struct err *e
             rc = read_number(r, err);
             r->fits &= take(r, ')');
         }
-    } while (!rc && r->fits && !(rc = form_room(arena, r->numbers.len, err)) && take(r, ','));
+    } while (!rc && r->fits && !(rc = form_room(arena, r->numbers.len, err)) &&
+             (take(r, ',') || (r->p < r->end && *r->p == '(')));
     return rc;
 }
 
