@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/bind/bind_index.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
-#include "planner/opt/access_int.h"
 #include "planner/opt/emit_index.h"
 
 /* ---- expressions ---- */
@@ -280,7 +280,11 @@ static const char *name_part(struct planner *p, const struct pnode *n, const str
     if (part->attnum)
         return c ? c->name : "row id";
     struct buf text = {0};
-    expr_print(p, index_trees(p, n->rel, n->index)->keys[part->expr], &text);
+    struct bound_index trees; /* anew: what is known under a partition's number is its table's */
+    struct err ignored;
+    if (bind_index(p->b, n->rel, n->index, &trees, &ignored))
+        return "expr";
+    expr_print(p, trees.keys[part->expr], &text);
     const char *name = arena_strdup(p->arena, buf_text(&text));
     buf_done(&text);
     return name;
