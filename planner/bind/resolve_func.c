@@ -187,7 +187,7 @@ static void gather_variadic(struct binder *b, const struct func_info *f, struct 
     uint32_t elem = call->items[first]->type;
     uint32_t array = type_info(elem) ? array_type_of(elem) : f->args[first];
     struct expr *all = expr_new(b->arena, EXPR_ARRAY, array, -1, n);
-    memcpy(all->args, call->items + first, n * sizeof *all->args);
+    memcpy(all->args, call->items + first, n * sizeof(struct expr *));
     call->items[first] = all;
     call->n = f->n_args;
 }

@@ -59,7 +59,7 @@ static int find_function(struct ddl *d, struct ast_node *said, const uint32_t *t
                          struct cat_object *obj, struct function_found *out, struct err *err)
 {
     struct ast_type_name *name = NULL;
-    if (name_in(d, said, &name, err) ||
+    if (name_in(d, said, &name, err) || !name ||
         bind_function_of_types(&d->po, name->names, types, n, d->arena, out, err))
         return err->code;
     cat_uses_add(obj, out->oid);

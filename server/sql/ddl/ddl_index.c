@@ -138,6 +138,8 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
     if (!rc)
         rc = ddl_find(d, stmt->relation, "rm",
                       stmt->concurrent ? KV_SHARE_UPDATE_EXCLUSIVE : KV_SHARE, false, &old, err);
+    if (!rc) /* a statement that is under way would go on without it */
+        rc = d->s->above->check_unused(d->s, old, "CREATE INDEX", err);
     if (rc)
         return rc;
     if (stmt->name && ddl_name_taken(d, old->namespace_oid, stmt->name)) {

@@ -190,7 +190,7 @@ static int run_do(struct invocation *run, const struct ast_node *stmt, const cha
 {
     const char *body;
     struct datum none;
-    if (read_do(run->s, ast_to(do_stmt, stmt), &body, err))
+    if (read_do(run->s, ast_to(do_stmt, stmt), &body, err) || !body)
         return err->code;
     if (routine_read(run->s, NULL, NULL, body, &run->routine, err)) {
         locate(text, len, body, err);

@@ -93,7 +93,7 @@ int run_fetch(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 int run_close(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
     struct portal *p = NULL;
-    if (find_cursor(f, stmt->var, &p, err))
+    if (find_cursor(f, stmt->var, &p, err) || !p)
         return err->code;
     if (p->pinned)
         return err_set(err, ERR_INVALID_CURSOR_STATE, "cannot drop active portal \"%s\"", p->name);

@@ -2,6 +2,7 @@
  *
  * A value is made one of the result's type by assigning it to a slot of that type. A set is
  * gathered in an array, which counts as the statement's memory. */
+#include <assert.h>
 #include <stdio.h>
 
 #include "server/sql/routine/routine_int.h"
@@ -216,6 +217,7 @@ int result_check_columns(struct frame *f, const struct row *row, struct err *err
 
 static int give_row(struct frame *f, struct sink *sink, const struct row *row, struct err *err)
 {
+    assert(row);
     if ((sink->rows == 1 && result_check_columns(f, row, err)) ||
         put_row(f, row, is_whole(f, row), err) || add_to_set(f, false, err))
         return err->code;

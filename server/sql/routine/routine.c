@@ -219,7 +219,7 @@ static int set_named(struct session *s, const struct cat_function *function,
         const char *setting = function->settings[i];
         size_t len = strcspn(setting, "=");
         struct buf name = {0}, old = {0};
-        buf_put(&name, setting, len);
+        buf_printf(&name, "%.*s", (int)len, setting);
         if (from)
             (void)session_settings_show(from, buf_text(&name), &old, NULL);
         rc = session_setting_set(s, buf_text(&name),
