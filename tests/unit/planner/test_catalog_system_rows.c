@@ -104,7 +104,7 @@ static void test_every_table(void **state)
         const struct cat_object *t = system_table_nth(i);
         struct arena arena;
         arena_init(&arena, NULL);
-        uint32_t attnums[64];
+        uint32_t attnums[128];
         for (uint32_t k = 0; k < t->relation->n_columns; k++) {
             attnums[k] = k + 1;
             assert_non_null(type_info(t->relation->columns[k].type_oid));
