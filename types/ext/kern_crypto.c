@@ -16,11 +16,11 @@ static int refuse_library(struct err *err)
 
 /* ---- digest(data, kind), hmac(data, key, kind) ----------------------------------------------- */
 
-static int sum_pieces(struct kern_row *r, EVP_MD_CTX *ctx, struct err *err)
+static int sum_pieces(struct kern_row *r, uint32_t arg, EVP_MD_CTX *ctx, struct err *err)
 {
-    for (size_t at = 0, len = row_len(r, 0); at < len; at += PIECE_BYTES) {
+    for (size_t at = 0, len = row_len(r, arg); at < len; at += PIECE_BYTES) {
         size_t n = len - at < PIECE_BYTES ? len - at : PIECE_BYTES;
-        if (!EVP_DigestUpdate(ctx, row_data(r, 0) + at, n))
+        if (!EVP_DigestUpdate(ctx, row_data(r, arg) + at, n))
             return refuse_library(err);
         if (compute_check(COMPUTE_BYTES(4 * n), err))
             return err->code;
@@ -28,13 +28,32 @@ static int sum_pieces(struct kern_row *r, EVP_MD_CTX *ctx, struct err *err)
     return 0;
 }
 
+/* HMAC takes the digest of a long key for the key. The library would make it in one go. */
+static int shorten_key(struct kern_row *r, const EVP_MD *md, struct err *err)
+{
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    uint8_t *sum = arena_alloc(r->arena, EVP_MAX_MD_SIZE);
+    unsigned len = 0;
+    int rc =
+        ctx && EVP_DigestInit_ex(ctx, md, NULL) ? sum_pieces(r, 1, ctx, err) : refuse_library(err);
+    if (!rc && !EVP_DigestFinal(ctx, sum, &len))
+        rc = refuse_library(err);
+    r->arg[1] = datum_bytes(sum, len);
+    EVP_MD_CTX_free(ctx);
+    return rc;
+}
+
 ROW_KERNEL(pg_digest)
 {
-    const char *name = row_string(r, r->n_args - 1);
+    const char *name = row_name(r, r->n_args - 1);
     EVP_MD *md = EVP_MD_fetch(NULL, name, NULL);
     if (!md)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "Cannot use \"%s\": No such hash algorithm", name);
+    if (r->n_args == 3 && row_len(r, 1) > PIECE_BYTES && shorten_key(r, md, err)) {
+        EVP_MD_free(md);
+        return err->code;
+    }
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     EVP_PKEY *key = r->n_args == 3 ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, NULL,
                                                                   row_data(r, 1), row_len(r, 1))
@@ -43,7 +62,7 @@ ROW_KERNEL(pg_digest)
     size_t signed_len = EVP_MAX_MD_SIZE;
     bool begun = ctx && (r->n_args == 3 ? key && EVP_DigestSignInit(ctx, NULL, md, NULL, key)
                                         : EVP_DigestInit_ex(ctx, md, NULL));
-    int rc = begun ? sum_pieces(r, ctx, err) : refuse_library(err);
+    int rc = begun ? sum_pieces(r, 0, ctx, err) : refuse_library(err);
     if (!rc &&
         !(key ? EVP_DigestSignFinal(ctx, sum, &signed_len) : EVP_DigestFinal(ctx, sum, NULL)))
         rc = refuse_library(err);
@@ -112,7 +131,7 @@ static int crypt_bytes(struct kern_row *r, bool encrypts, struct err *err)
     uint8_t key[32] = {0}, iv[16] = {0};
     const EVP_CIPHER *cipher = NULL;
     bool padded = true;
-    int rc = choose_cipher(row_string(r, r->n_args - 1), row_len(r, 1), &cipher, &padded, err);
+    int rc = choose_cipher(row_name(r, r->n_args - 1), row_len(r, 1), &cipher, &padded, err);
     if (rc)
         return rc;
     memcpy(key, row_data(r, 1), row_len(r, 1) < sizeof key ? row_len(r, 1) : sizeof key);
@@ -153,7 +172,7 @@ static void hash_password(struct task *task, void *arg)
 
 ROW_KERNEL(pg_crypt)
 {
-    struct hashing h = {row_string(r, 0), row_string(r, 1)};
+    struct hashing h = {row_name(r, 0), row_name(r, 1)};
     bool is_blowfish = strncmp(h.salt, "$2", 2) == 0 && strlen(h.salt) >= 29;
     int cost = is_blowfish ? (h.salt[4] - '0') * 10 + (h.salt[5] - '0') : 0;
     if (cost > BLOWFISH_COST_MAX && cost <= 31)
@@ -181,7 +200,7 @@ ROW_KERNEL(pg_gen_salt)
     } kinds[] = {
         {"des", ""}, {"md5", "$1$"}, {"xdes", "_", 725, 1, 0xffffff}, {"bf", "$2a$", 6, 4, 31}};
     size_t k = 0, n = sizeof kinds / sizeof *kinds;
-    while (k < n && strcasecmp(kinds[k].name, row_string(r, 0)) != 0)
+    while (k < n && strcasecmp(kinds[k].name, row_name(r, 0)) != 0)
         k++;
     if (k == n)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "gen_salt: Unknown salt algorithm");

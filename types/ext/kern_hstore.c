@@ -207,13 +207,12 @@ static int give_texts(struct kern_row *r, bool keys, bool values, bool as_matrix
     array_begin(&texts, TYPE_TEXT);
     if (as_matrix && jsonb_count(h))
         array_shape(&texts, 2, (int32_t[]){(int32_t)jsonb_count(h), 2}, (int32_t[]){1, 1});
-    for (uint32_t i = 0; i < jsonb_count(h); i++) {
+    for (uint32_t i = 0; i < jsonb_count(h) && !compute_over(1); i++) {
         const struct datum key = hstore_key(h, i), value = hstore_value(h, i);
         if (keys)
             array_add(&texts, &key);
         if (values)
             array_add(&texts, &value);
-        compute_tick(1);
     }
     return give_array(r, &texts, 0);
 }
@@ -238,10 +237,13 @@ ROW_KERNEL(hstore_each)
 {
     struct jsonb h = store_at(r, 0);
     struct array_builder rows;
+    int rc = 0;
     array_begin(&rows, TYPE_RECORD);
-    for (uint32_t i = 0; i < jsonb_count(h) && !compute_over(2); i++)
+    for (uint32_t i = 0; !rc && i < jsonb_count(h); i++) {
         kern_row_add_record(r, &rows, (struct datum[]){hstore_key(h, i), hstore_value(h, i)});
-    return give_array(r, &rows, 0);
+        rc = form_room(r->arena, rows.bytes.len, err);
+    }
+    return give_array(r, &rows, rc);
 }
 
 /* ---- JSON ------------------------------------------------------------------------------------ */

@@ -15,7 +15,7 @@ static struct path open_path(const struct bytes_view *v, struct arena *arena)
     struct path p = {(const char *)view_data(v)};
     p.starts =
         arena_array(arena, uint32_t, (v->len < LTREE_LEVELS_MAX ? v->len : LTREE_LEVELS_MAX) + 1);
-    for (uint32_t i = 1; i <= v->len && p.n < LTREE_LEVELS_MAX; i++)
+    for (uint32_t i = 1; i <= v->len && p.n < LTREE_LEVELS_MAX && !compute_byte(i); i++)
         if (i == v->len || p.text[i] == '.')
             p.starts[++p.n] = i + 1;
     compute_tick(COMPUTE_BYTES(v->len));
@@ -124,6 +124,19 @@ static int refuse_null(struct err *err)
     return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "array must not contain nulls");
 }
 
+/* How many of a path's first labels are above the other path, and not it. */
+static int64_t count_above(const struct path *p, const struct bytes_view *other)
+{
+    const uint8_t *text = view_data(other);
+    int64_t n = 0;
+    while (
+        n < p->n && p->starts[n + 1] <= other->len && text[p->starts[n + 1] - 1] == '.' &&
+        !memcmp(p->text + p->starts[n], text + p->starts[n], p->starts[n + 1] - p->starts[n] - 1))
+        n++;
+    compute_tick(COMPUTE_BYTES(p->starts[n]));
+    return n;
+}
+
 /* The longest path that is above all. */
 ROW_KERNEL(lca)
 {
@@ -137,13 +150,10 @@ ROW_KERNEL(lca)
                 first = v.at;
                 p = open_path(&first.u.bytes, r->arena);
             }
-            for (r->out = labels_of(&p, 0, p.n); r->out.u.bytes.len >= v.at.u.bytes.len ||
-                                                 !is_ancestor(&r->out.u.bytes, &v.at.u.bytes);)
-                r->out = labels_of(&p, 0, --p.n);
-            r->out = form_bytes(view_data(&r->out.u.bytes), r->out.u.bytes.len, r->arena);
+            p.n = count_above(&p, &v.at.u.bytes);
         }
     }
-    return p.text ? 0 : give_null(r);
+    return p.text ? give(r, labels_of(&p, 0, p.n)) : give_null(r);
 }
 
 /* ---- patterns -------------------------------------------------------------------------------- */
@@ -179,7 +189,7 @@ static bool is_alike(struct piece word, struct piece label, bool any_case, bool 
 static bool word_matches(struct piece word, struct piece label)
 {
     bool any_case = false, is_prefix = false, by_parts = false;
-    for (; strchr("@*%", word.end[-1]); word.end--) {
+    for (size_t i = 0; strchr("@*%", word.end[-1]) && !compute_byte(i); i++, word.end--) {
         any_case |= word.end[-1] == '@';
         is_prefix |= word.end[-1] == '*';
         by_parts |= word.end[-1] == '%';

@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <zlib.h>
 
+#include "types/func/kern.h"
 #include "types/func/kern_row.h"
 #include "types/type/form.h"
 #include "types/type/scalar_io.h"
@@ -159,8 +160,10 @@ static int read_options(struct kern_row *r, struct options *o, struct err *err)
 {
     *o = (struct options){.cipher = CIPHER_AES128, .level = 6, .stretching = {3, DIGEST_SHA1}};
     o->stretching.count = 96; /* 65536 bytes */
-    if (r->n_args == 3)
-        text_lower(row_data(r, 2), row_len(r, 2), r->text);
+    const char *given = kern_row_options(r, 2, err);
+    if (!given)
+        return err->code;
+    text_lower((const uint8_t *)given, strlen(given), r->text);
     char *rest, *all = arena_strdup(r->arena, buf_text(r->text));
     buf_reset(r->text);
     for (char *name = strtok_r(all, "=, \t\n", &rest); name;
@@ -217,13 +220,17 @@ static uint8_t take_packet(struct buf_reader *r, struct buf *body)
 static int run_zlib(struct kern_row *r, uint8_t method, int level, const uint8_t *data, size_t len,
                     struct buf *out, struct err *err)
 {
-    z_stream z = {.next_in = (uint8_t *)data, .avail_in = (uInt)len};
+    enum { STEP_BYTES = 4096 }; /* in and out: either may stand for a thousand times as many */
+    z_stream z = {.next_in = (uint8_t *)data};
     int bits = method == 1 ? -MAX_WBITS : MAX_WBITS, rc = 0;
     int state = level >= 0 ? deflateInit2(&z, level, Z_DEFLATED, bits, 8, Z_DEFAULT_STRATEGY)
                            : inflateInit2(&z, bits);
     while (state == Z_OK && !(rc = form_room(r->arena, out->len, err))) {
-        z.next_out = buf_extend(out, z.avail_out = 4096);
-        state = level >= 0 ? deflate(&z, Z_FINISH) : inflate(&z, Z_NO_FLUSH);
+        size_t left = len - z.total_in;
+        z.avail_in = left < STEP_BYTES ? (uInt)left : STEP_BYTES;
+        z.next_out = buf_extend(out, z.avail_out = STEP_BYTES);
+        state = level >= 0 ? deflate(&z, left > STEP_BYTES ? Z_NO_FLUSH : Z_FINISH)
+                           : inflate(&z, Z_NO_FLUSH);
         out->len -= z.avail_out;
         compute_tick(200);
     }
@@ -272,6 +279,8 @@ ROW_KERNEL(pgp_sym_encrypt)
 {
     struct options o;
     struct stretching *s = &o.stretching;
+    if (!row_len(r, 1))
+        return refuse("Illegal argument to function", err);
     if (read_options(r, &o, err) || kern_row_random(r, s->salt, SALT_BYTES, err) ||
         form_room(r->arena, 2 * (size_t)row_len(r, 0), err))
         return err->code;
@@ -397,16 +406,18 @@ ROW_KERNEL(pg_armor)
 
 ROW_KERNEL(pg_dearmor)
 {
-    const char *line = strstr(row_string(r, 0), "-----BEGIN ");
-    while (line && *line != '\n' && *line != '\r') /* headers, up to an empty line */
-        line = (line = strchr(line, '\n')) ? line + 1 : NULL;
-    const char *end = line ? strstr(line, "\n-----END ") : NULL;
-    const char *given = end ? memrchr(line, '=', (size_t)(end - line)) : NULL;
+    const uint8_t *stop = row_data(r, 0) + row_len(r, 0);
+    const uint8_t *line = kern_find(row_data(r, 0), stop, "-----BEGIN ", 11);
+    /* Headers, up to an empty line. */
+    while (line && line < stop && *line != '\n' && *line != '\r' && !compute_over(1))
+        line = (line = kern_find(line, stop, "\n", 1)) ? line + 1 : NULL;
+    const uint8_t *end = line ? kern_find(line, stop, "\n-----END ", 10) : NULL;
+    const uint8_t *given = end ? memrchr(line, '=', (size_t)(end - line)) : NULL;
     struct datum args[] = {datum_bytes(line, given ? (uint32_t)(given - line) : 0),
                            datum_bytes("base64", 6)};
     char sum[5];
     if (!given || kern_row_call(r, DECODE, args, &r->out, err))
         return refuse("Corrupt ascii-armor", err);
     armor_sum(&r->out.u.bytes, sum);
-    return strncmp(given + 1, sum, 4) == 0 ? 0 : refuse("Corrupt ascii-armor", err);
+    return memcmp(given + 1, sum, 4) == 0 ? 0 : refuse("Corrupt ascii-armor", err);
 }

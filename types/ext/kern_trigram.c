@@ -1,6 +1,7 @@
 /* pg_trgm: how alike two texts are, by the share of trigrams that both have. */
 #include "types/ext/trigram.h"
 #include "types/func/kern_row.h"
+#include "types/type/form.h"
 #include "types/type/scalar_io.h"
 #include "types/type/sort.h"
 
@@ -52,7 +53,7 @@ static float shorten(struct stretch *s, uint32_t to, uint32_t n_sought, bool who
 {
     struct tally rest = s->tally;
     float best = share(rest, n_sought);
-    for (uint32_t i = s->from; i <= to; i++) {
+    for (uint32_t start = s->from, i = start; i <= to && !compute_byte(i - start); i++) {
         if ((!whole_words || s->text->items[i] & TRIGRAM_BEGINS_WORD) &&
             share(rest, n_sought) > best) {
             best = share(rest, n_sought);
@@ -67,15 +68,19 @@ static float shorten(struct stretch *s, uint32_t to, uint32_t n_sought, bool who
     return best;
 }
 
-static float best_stretch(const struct trigrams *sought, const struct trigrams *text,
-                          bool whole_words, struct arena *arena)
+static int best_stretch(const struct trigrams *sought, const struct trigrams *text,
+                        bool whole_words, struct arena *arena, float *best, struct err *err)
 {
-    struct trigrams kinds = {arena_memdup(arena, text->items, text->n * sizeof(uint32_t)), text->n};
+    size_t bytes = text->n * sizeof *text->items;
+    int rc = form_room(arena, bytes, err);
+    if (rc)
+        return rc;
+    struct trigrams kinds = {arena_alloc(arena, bytes), text->n};
+    compute_copy(kinds.items, text->items, bytes);
     trigrams_sort(&kinds);
-    struct stretch s = {text, arena_array(arena, uint32_t, text->n),
-                        arena_array(arena, bool, kinds.n), arena_array(arena, uint32_t, kinds.n)};
-    float best = 0;
-    for (uint32_t i = 0; i < text->n && !compute_over(1 + (i - s.from) / 16); i++) {
+    struct stretch s = {text, arena_alloc(arena, bytes), arena_array(arena, bool, kinds.n),
+                        arena_array(arena, uint32_t, kinds.n)};
+    for (uint32_t i = 0; i < text->n && !(rc = compute_check(1, err)); i++) {
         uint32_t trigram = text->items[i] & TRIGRAM_MASK, kind = s.kinds[i] = find(&kinds, trigram);
         s.shared[kind] = find(sought, trigram) < sought->n;
         if (!whole_words && !s.tally.own && !s.shared[kind]) {
@@ -88,11 +93,12 @@ static float best_stretch(const struct trigrams *sought, const struct trigrams *
         }
         s.last[kind] = i + 1;
         if (whole_words ? text->items[i] & TRIGRAM_ENDS_WORD : s.shared[kind]) {
+            compute_tick((i - s.from) / 16);
             float here = shorten(&s, i, sought->n, whole_words);
-            best = here > best ? here : best;
+            *best = here > *best ? here : *best;
         }
     }
-    return best;
+    return rc;
 }
 
 /* The functions are named [strict_][word_]similarity[_dist][_commutator][_op]. */
@@ -114,11 +120,12 @@ static int compute_similarity(struct kern_row *r, float *out, struct err *err)
     *out = 0;
     if (rc || !a.n || !b.n)
         return rc;
+    if (measure != WHOLE_TEXTS)
+        return best_stretch(&a, &b, measure == WHOLE_WORDS, r->arena, out, err);
     struct tally t = {.own = b.n};
-    for (uint32_t i = 0; measure == WHOLE_TEXTS && i < b.n; i++)
+    for (uint32_t i = 0; i < b.n && !compute_byte(i); i++)
         t.shared += find(&a, b.items[i]) < a.n;
-    *out = measure == WHOLE_TEXTS ? share(t, a.n)
-                                  : best_stretch(&a, &b, measure == WHOLE_WORDS, r->arena);
+    *out = share(t, a.n);
     return 0;
 }
 

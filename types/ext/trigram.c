@@ -1,6 +1,9 @@
 #include "types/ext/trigram.h"
 
+#include <stdlib.h>
+
 #include "base/compute.h"
+#include "base/mem.h"
 #include "types/type/sort.h"
 #include "types/type/text.h"
 #include "types/type/tsquery.h"
@@ -62,9 +65,29 @@ static int compare_trigrams(const void *a, const void *b, void *ctx)
     return (int)*(const uint32_t *)a - (int)*(const uint32_t *)b;
 }
 
+/* Many are ticked off in a table of all that there can be. */
+static void sort_many(struct trigrams *t)
+{
+    enum { WORDS = TRIGRAM_MASK / 64 + 1 };
+    uint64_t *seen = mem_alloc(WORDS * sizeof *seen);
+    memset(seen, 0, WORDS * sizeof *seen);
+    for (uint32_t i = 0; i < t->n && !compute_byte(i); i++)
+        seen[(t->items[i] & TRIGRAM_MASK) / 64] |= 1ULL << t->items[i] % 64;
+    t->n = 0;
+    for (uint32_t i = 0; i < WORDS && !compute_byte(i); i++)
+        for (uint64_t bits = seen[i]; bits; bits &= bits - 1)
+            t->items[t->n++] = 64 * i + (uint32_t)__builtin_ctzll(bits);
+    free(seen);
+}
+
 void trigrams_sort(struct trigrams *t)
 {
+    enum { MANY = 16384 };
     uint32_t n = t->n;
+    if (n > MANY) {
+        sort_many(t);
+        return;
+    }
     for (uint32_t i = 0; i < n; i++)
         t->items[i] &= TRIGRAM_MASK;
     sort_items(t->items, n, sizeof *t->items, compare_trigrams, NULL);

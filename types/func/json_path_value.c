@@ -99,6 +99,8 @@ int path_compute(struct path_search *s, enum path_kind kind, const struct path_i
 
 /* ---- dates and times ------------------------------------------------------------------------- */
 
+enum { DATETIME_BYTES_MAX = 4096 };
+
 static int call_datetime(struct path_search *s, const struct path_node *node, struct path_item item,
                          struct path_items *out)
 {
@@ -106,6 +108,9 @@ static int call_datetime(struct path_search *s, const struct path_node *node, st
         return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
                        "jsonpath item method .datetime() can only be applied to a string");
     struct jsonb text = characters(item);
+    if (text.len > DATETIME_BYTES_MAX)
+        return err_set(s->err, ERR_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+                       "datetime format is not recognized: \"%.*s\"", err_shown(text.len), text.at);
     int rc = path_read_time(s, node->text, arena_strndup(s->arena, (const char *)text.at, text.len),
                             &item);
     return rc ? rc : path_items_add(s, out, item);
@@ -191,7 +196,8 @@ static int call_keyvalue(struct path_search *s, struct jsonb object, struct path
                          jsonb_value_string(key.at, key.len, s->arena),
                          jsonb_value_key((struct jsonb){(const uint8_t *)"value", 5}),
                          jsonb_value_of(jsonb_item(object, i))};
-        if ((rc = jsonb_value_container(JSON_OBJECT, members, 3, &pair, s->err)))
+        if ((rc = jsonb_value_container(JSON_OBJECT, members, 3, &pair, s->err)) ||
+            (rc = form_room(s->arena, pair.len, s->err)))
             break;
         struct datum made = jsonb_write(&pair, s->arena);
         const struct bytes_view *kept = arena_memdup(s->arena, &made.u.bytes, sizeof *kept);

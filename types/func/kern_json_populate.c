@@ -2,6 +2,7 @@
 #include "base/stack.h"
 #include "types/func/json_rows.h"
 #include "types/func/kern_row.h"
+#include "types/type/form.h"
 #include "types/type/record.h"
 #include "types/type/scalar_io.h"
 #include "types/type/user_type.h"
@@ -87,9 +88,14 @@ static int read_array(const struct source *s, const struct user_field *f, const 
             rc = err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "malformed JSON array");
         if (!rc && !nested)
             array_add(&b, &value);
+        if (!rc)
+            rc = form_room(s->arena, b.bytes.len, err);
     }
     json_rows_close(&rows);
-    *out = array_end(&b, s->arena);
+    if (rc)
+        array_abandon(&b);
+    else
+        *out = array_end(&b, s->arena);
     return rc;
 }
 

@@ -117,9 +117,12 @@ ROW_KERNEL(jsonb_path_query_array)
     int rc = search(r, false, &o, err);
     if (rc || (rc = form_room(r->arena, o.items.n * sizeof all, err)))
         return rc;
-    struct jsonb_value *items = arena_array(r->arena, struct jsonb_value, o.items.n + 1);
-    for (size_t i = 0; i < o.items.n; i++)
+    struct jsonb_value *items = arena_alloc(r->arena, (o.items.n + 1) * sizeof *items);
+    for (size_t i = 0; i < o.items.n; i++) {
+        if (compute_byte(i))
+            return compute_check(0, err);
         items[i] = jsonb_value_of(o.items.at[i].value);
+    }
     rc = jsonb_value_container(JSON_ARRAY, items, (uint32_t)o.items.n, &all, err);
     if (rc || (rc = form_room(r->arena, all.len, err)))
         return rc;

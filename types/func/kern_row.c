@@ -1,6 +1,7 @@
 #include "types/func/kern_row.h"
 
 #include "base/env.h"
+#include "base/utf8.h"
 #include "types/func/kern.h"
 #include "types/type/form.h"
 #include "types/type/numeric.h"
@@ -81,7 +82,7 @@ int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, s
                              .env = r->call->env,
                              .host = r->call->host,
                              .task = r->call->task};
-    int rc = f->kernel(&call, err);
+    int rc = form_outcome(f->kernel(&call, err), err);
     if (state && state->done)
         state->done(state);
     if (!rc)
@@ -96,6 +97,25 @@ int kern_row_random(struct kern_row *r, void *out, size_t len, struct err *err)
                        r->call->info->name);
     env_random(r->call->task->env, out, len);
     return 0;
+}
+
+const char *row_name(const struct kern_row *r, uint32_t arg)
+{
+    enum { NAME_BYTES_MAX = 1024 };
+    const char *text = (const char *)row_data(r, arg);
+    return arena_strndup(r->arena, text, utf8_cut(text, row_len(r, arg), NAME_BYTES_MAX));
+}
+
+const char *kern_row_options(const struct kern_row *r, uint32_t arg, struct err *err)
+{
+    enum { OPTIONS_BYTES_MAX = 256 * 1024 };
+    if (arg >= r->n_args)
+        return "";
+    if (row_len(r, arg) <= OPTIONS_BYTES_MAX)
+        return arena_strndup(r->arena, (const char *)row_data(r, arg), row_len(r, arg));
+    err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the options of %s take more than %d bytes",
+            r->call->info->name, OPTIONS_BYTES_MAX);
+    return NULL;
 }
 
 int kern_row_setting(struct kern_row *r, const char *name, const char **out, struct err *err)

@@ -37,6 +37,8 @@ int kern_row_call(struct kern_row *r, uint32_t func, const struct datum *args, s
                   struct err *err) MUST_CHECK;
 /* From the system's generator, fit for keys. For FUNC_WAITS functions, which have a task. */
 int kern_row_random(struct kern_row *r, void *out, size_t len, struct err *err) MUST_CHECK;
+/* A text of options as a C string, empty where the argument is left out. NULL: 54000. */
+const char *kern_row_options(const struct kern_row *r, uint32_t arg, struct err *err);
 /* A setting of the session as SHOW gives it, NULL if there is none. For FUNC_HOST functions. */
 int kern_row_setting(struct kern_row *r, const char *name, const char **out,
                      struct err *err) MUST_CHECK;
@@ -49,10 +51,8 @@ static inline uint32_t row_len(const struct kern_row *r, uint32_t arg)
 {
     return r->arg[arg].u.bytes.len;
 }
-static inline const char *row_string(const struct kern_row *r, uint32_t arg)
-{
-    return arena_strndup(r->arena, (const char *)row_data(r, arg), row_len(r, arg));
-}
+/* A text that names something, as a C string: cut where it is longer than any name. */
+const char *row_name(const struct kern_row *r, uint32_t arg);
 
 /* Each sets the result and returns 0. */
 static inline int give(struct kern_row *r, struct datum value)

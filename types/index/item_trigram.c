@@ -14,7 +14,7 @@ enum { TAG_TRIGRAM = 't', BRANCHES_MAX = 64 };
 
 static void add_all(const struct trigrams *t, struct item_list *out)
 {
-    for (uint32_t i = 0; i < t->n; i++) {
+    for (uint32_t i = 0; i < t->n && !compute_byte(i); i++) {
         uint32_t code = t->items[i];
         uint8_t bytes[] = {(uint8_t)(code >> 16), (uint8_t)(code >> 8), (uint8_t)code};
         item_add(out, TAG_TRIGRAM, bytes, sizeof bytes);
@@ -28,7 +28,7 @@ static int add_trigrams(uint32_t type, const struct datum *value, struct item_li
     int rc = trigrams_of_text(view_data(&value->u.bytes), value->u.bytes.len, out->arena, &t, err);
     if (!rc)
         add_all(&t, out);
-    return rc;
+    return rc ? rc : compute_check(0, err);
 }
 
 static int search_like(const uint8_t *pattern, size_t len, struct arena *arena,
@@ -41,7 +41,7 @@ static int search_like(const uint8_t *pattern, size_t len, struct arena *arena,
         return rc;
     add_all(&t, &list);
     *out = item_search_list(ITEM_AND, &list);
-    return 0;
+    return compute_check(0, err);
 }
 
 /* ---- regular expressions ---- */
@@ -57,7 +57,7 @@ static void skip_class(struct regex_reader *r)
 {
     r->at += r->at < r->end && *r->at == '^';
     r->at += r->at < r->end && *r->at == ']';
-    for (; r->at < r->end && *r->at != ']'; r->at++)
+    for (; r->at < r->end && *r->at != ']' && !compute_byte((size_t)(r->end - r->at)); r->at++)
         r->unknown |= *r->at == '[' || *r->at == '\\';
     r->at += r->at < r->end;
 }
@@ -92,7 +92,8 @@ static void read_branch(struct regex_reader *r)
         uint8_t c = *r->at++;
         if (strchr("*?{", c) && r->like.len) /* the character before may be missing */
             r->like.len = utf8_cut(r->like.data, r->like.len, r->like.len - 1);
-        while (c == '{' && r->at < r->end && (isdigit(*r->at) || *r->at == ','))
+        while (c == '{' && r->at < r->end && (isdigit(*r->at) || *r->at == ',') &&
+               !compute_byte((size_t)(r->end - r->at)))
             r->at++;
         if (c == '[')
             skip_class(r);

@@ -89,7 +89,9 @@ static const char *take_option_word(const char **at, const char *stops, struct b
 
 static int read_options(struct kern_row *r, struct options *o, struct err *err)
 {
-    const char *all = r->n_args == 3 ? row_string(r, 2) : "", *p = all;
+    const char *all = kern_row_options(r, 2, err), *p = all;
+    if (!all)
+        return err->code;
     *o = (struct options){"<b>", "</b>", " ... ", 15, 35, 3};
     while (*(p += strspn(p, " \t\n\r,"))) {
         const char *name = take_option_word(&p, "=", r->text, r->arena);

@@ -195,8 +195,8 @@ static bool is_web_blank(uint8_t c)
 
 static void skip_web_blanks(struct web_text *t)
 {
-    for (size_t i = 0; t->p < t->end && is_web_blank(*t->p); i++, t->p++)
-        (void)compute_byte(i);
+    for (size_t i = 0; t->p < t->end && is_web_blank(*t->p) && !compute_byte(i); i++)
+        t->p++;
 }
 
 static bool take_or(struct web_text *t)
@@ -206,8 +206,7 @@ static bool take_or(struct web_text *t)
     if (t->end - p < 4 || (p[0] | 32) != 'o' || (p[1] | 32) != 'r' || p[2] == '-' || p[2] == '_' ||
         text_is_alnum_char(text_decode(p + 2, t->end, &len)))
         return false;
-    for (p += 2 + len; p < t->end && form_is_space(*p);)
-        p++;
+    p = (const uint8_t *)form_skip_spaces((const char *)p + 2 + len, (const char *)t->end);
     t->p += p < t->end ? 2 : 0;
     return p < t->end;
 }
@@ -224,8 +223,9 @@ static int add_web_term(struct dictionary *d, struct tsquery_builder *b, struct 
     bool quoted = t->p < t->end && *t->p == '"';
     const uint8_t *start = t->p += quoted;
     while (t->p < t->end && *t->p != '"' &&
-           (quoted || t->p == start || !(is_web_blank(*t->p) || *t->p == ':')))
-        (void)compute_byte((size_t)(t->p++ - start));
+           (quoted || t->p == start || !(is_web_blank(*t->p) || *t->p == ':')) &&
+           !compute_byte((size_t)(t->p - start)))
+        t->p++;
     int rc = add_text(d, b, start, (size_t)(t->p - start), &(struct ts_node){0}, TS_PHRASE, err);
     t->p += quoted && t->p < t->end;
     while (negations--)
@@ -294,7 +294,7 @@ ROW_KERNEL(ts_lexize)
 
 static int check_parser(const struct kern_row *r, struct err *err)
 {
-    const char *name = r->arg[0].kind == PHYS_BYTES ? row_string(r, 0)
+    const char *name = r->arg[0].kind == PHYS_BYTES ? row_name(r, 0)
                        : r->arg[0].u.i64 == TOKENIZER_OID
                            ? "default"
                            : arena_printf(r->arena, "%u", (uint32_t)r->arg[0].u.i64);

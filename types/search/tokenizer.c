@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/compute.h"
+#include "types/func/kern.h"
 #include "types/type/form.h"
 #include "types/type/text.h"
 
@@ -98,7 +99,7 @@ static const uint8_t *read_attributes(const struct tokenizer *t, const uint8_t *
         if (!is_at(t, p, 0, "'\""))
             return has_text(t, p, ">") ? p + 1 : NULL;
         const uint8_t *quote = p++;
-        while (p < t->end && *p != *quote)
+        for (size_t i = 0; p < t->end && *p != *quote && !compute_byte(i); i++)
             p += *p == '\\' && p + 1 < t->end ? 2 : 1;
         if (compute_over(COMPUTE_BYTES(p - quote)) || p == t->end)
             return NULL;
@@ -109,7 +110,7 @@ static const uint8_t *read_attributes(const struct tokenizer *t, const uint8_t *
 static const uint8_t *read_tag(struct tokenizer *t, const uint8_t *p)
 {
     if (has_text(t, p, "!--")) {
-        const uint8_t *end = memmem(p + 3, (size_t)(t->end - p - 3), "-->", 3);
+        const uint8_t *end = kern_find(p + 3, t->end, "-->", 3);
         compute_tick(COMPUTE_BYTES((end ? end : t->end) - p));
         return end ? end + 3 : NULL;
     }

@@ -15,7 +15,8 @@ uint8_t *bits_begin(size_t n, struct arena *arena, struct err *err)
                 "bit string length exceeds the maximum allowed (%d)", BITS_MAX);
         return NULL;
     }
-    return form_room(arena, n / 8, err) ? NULL : (uint8_t *)arena_zalloc(arena, n / 8 + 3) + 1;
+    uint8_t *zeros = form_zeros(arena, n / 8 + 3, err);
+    return zeros ? zeros + 1 : NULL;
 }
 
 void bits_move(uint8_t *bytes, size_t to, struct bits from, size_t first, size_t n)

@@ -41,6 +41,26 @@ int form_room(const struct arena *arena, size_t bytes, struct err *err)
     return compute_check(1, err);
 }
 
+void *form_zeros(struct arena *arena, size_t bytes, struct err *err)
+{
+    enum { PIECE_BYTES = 256 * 1024 };
+    if (form_room(arena, bytes, err))
+        return NULL;
+    uint8_t *zeros = arena_alloc(arena, bytes);
+    for (size_t at = 0; at < bytes; at += PIECE_BYTES) {
+        if (at && compute_check(COMPUTE_BYTES(PIECE_BYTES), err))
+            return NULL;
+        memset(zeros + at, 0, bytes - at < PIECE_BYTES ? bytes - at : PIECE_BYTES);
+    }
+    return zeros;
+}
+
+int form_outcome(int rc, struct err *err)
+{
+    int over = compute_check(0, err);
+    return over ? over : rc;
+}
+
 int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datum *out,
                 struct err *err)
 {
@@ -62,7 +82,16 @@ int form_out_text(const struct type_env *env, uint32_t type, const struct datum 
 const char *form_skip_spaces(const char *p, const char *end)
 {
     for (size_t i = 0; p < end && form_is_space(*p); i++, p++)
-        (void)compute_byte(i);
+        if (compute_byte(i))
+            return end;
+    return p;
+}
+
+const char *form_skip_signs(const char *p, const char *end, const char *signs)
+{
+    for (size_t i = 0; p < end && *p && strchr(signs, *p); i++, p++)
+        if (compute_byte(i))
+            return end;
     return p;
 }
 

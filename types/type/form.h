@@ -55,6 +55,11 @@ int form_finish(int rc, struct buf *take_bytes, struct arena *arena, struct datu
 /* Whether `bytes` more may be held beside the arena: gives way; 54000, 53200, or the statement's
  * end. For each step of a loop whose result can be much larger than what it reads. */
 int form_room(const struct arena *arena, size_t bytes, struct err *err) MUST_CHECK;
+/* Zeroed memory, as large as form_room allows; NULL with its error. Gives way. */
+void *form_zeros(struct arena *arena, size_t bytes, struct err *err);
+/* What a form's function returned, unless the statement is over: then its loops may have broken
+ * off, and neither its result nor its error counts. */
+int form_outcome(int rc, struct err *err) MUST_CHECK;
 /* `out` of a type whose values are their text. */
 int form_out_text(const struct type_env *env, uint32_t type, const struct datum *value,
                   struct buf *out, struct err *err) MUST_CHECK;
@@ -74,8 +79,10 @@ static inline bool form_is_digit(int c)
 {
     return c >= '0' && c <= '9';
 }
-/* The first place from p on where no blank is. Gives way. */
+/* The first place from p on where no blank is, or none of `signs`. They give way; `end` when the
+ * statement is over. */
 const char *form_skip_spaces(const char *p, const char *end);
+const char *form_skip_signs(const char *p, const char *end, const char *signs);
 /* -1: no hexadecimal digit. */
 static inline int form_hex_digit(int c)
 {

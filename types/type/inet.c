@@ -39,7 +39,9 @@ static bool has_host_bits(const struct inet *ip)
 /* Digits at *p, as a number up to `max`; -1: none, or more. */
 static int read_decimal(const char **p, const char *end, int max)
 {
-    int value = -1;
+    const char *start = *p;
+    *p = form_skip_signs(*p, end, "0");
+    int value = *p > start ? 0 : -1;
     for (; *p < end && form_is_digit(**p); ++*p) {
         value = (value < 0 ? 0 : value * 10) + (**p - '0');
         if (value > max)

@@ -96,8 +96,8 @@ static int read_characters(struct path_lexer *l, bool quoted, struct err *err)
 static bool take_digits(struct path_lexer *l)
 {
     const char *start = l->at;
-    for (size_t i = 0; l->at < l->end && form_is_digit(*l->at); i++, l->at++)
-        (void)compute_byte(i);
+    for (size_t i = 0; l->at < l->end && form_is_digit(*l->at) && !compute_byte(i); i++)
+        l->at++;
     return l->at > start;
 }
 
@@ -128,10 +128,11 @@ static int skip_blanks(struct path_lexer *l, struct err *err)
         l->at = form_skip_spaces(l->at, l->end);
         if (!take(l, "/*"))
             return compute_check(1, err);
-        const char *close = memmem(l->at, (size_t)(l->end - l->at), "*/", 2);
-        l->start = l->at = close ? close + 2 : l->end;
-        if (!close)
-            return path_lex_error(l, "unexpected end of comment", err);
+        for (; !take(l, "*/"); l->at++) {
+            l->start = l->at;
+            if (l->at == l->end || compute_byte((size_t)(l->end - l->at)))
+                return path_lex_error(l, "unexpected end of comment", err);
+        }
     }
 }
 

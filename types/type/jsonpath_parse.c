@@ -2,6 +2,7 @@
  * value or a predicate, so both are parsed alike, and each operator checks what it was given. */
 #include <strings.h>
 
+#include "base/compute.h"
 #include "base/stack.h"
 #include "types/type/jsonpath.h"
 #include "types/type/jsonpath_lex.h"
@@ -248,7 +249,8 @@ static struct path_node *parse_operand(struct parser *p)
     if (node)
         return negated ? make(p, PATH_NOT, node) : node;
     node = parse_primary(p);
-    for (struct path_node *last = node; last; last = last->next)
+    /* A parenthesis comes with steps of its own. */
+    for (struct path_node *last = node; last && !compute_over(1); last = last->next)
         if (!last->next)
             last->next = parse_step(p);
     return node;
@@ -265,7 +267,7 @@ static struct path_node *parse_like_regex(struct parser *p, struct path_node *le
         return node;
     require(p, p->lex.token == PATH_STRING);
     const char *const known = PATH_REGEX_FLAGS, *given = buf_text(&p->lex.value);
-    for (const char *c = given; *c && !p->rc; c++) {
+    for (const char *c = given; *c && !p->rc && !compute_byte((size_t)(c - given)); c++) {
         const char *letter = strchr(known, *c);
         if (letter)
             node->flags |= 1U << (letter - known);
@@ -340,6 +342,7 @@ int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jso
     path.n_regexes = p.n_regexes;
     require(&p, p.lex.token == PATH_END);
     buf_done(&p.lex.value);
+    p.rc = form_outcome(p.rc, err);
     if (!p.rc)
         *out = path;
     return p.rc;

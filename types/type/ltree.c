@@ -28,6 +28,7 @@ static uint32_t take_count(const char **p, const char *end, uint32_t none)
 {
     const char *start = *p;
     uint32_t n = 0;
+    *p = form_skip_signs(*p, end, "0");
     for (; *p < end && form_is_digit(**p) && n <= LTREE_LEVELS_MAX; ++*p)
         n = n * 10 + (uint32_t)(**p - '0');
     return *p > start ? n : none;
@@ -42,8 +43,7 @@ bool lquery_next(const char **p, const char *end, struct lquery_level *out)
         do {
             if (take_label(p, end) - 1 >= LABEL_CHARS_MAX)
                 return false;
-            while (take(p, end, "@*%"))
-                continue;
+            *p = form_skip_signs(*p, end, "@*%");
         } while (!compute_over(1) && take(p, end, "|"));
         out->words_end = *p;
     }
@@ -86,7 +86,7 @@ static int ltree_in(const struct form_input *in, struct datum *out, struct err *
             return refuse(in, p, err);
         if (n > LTREE_LEVELS_MAX)
             return refuse_levels(in, err);
-        compute_tick(1);
+        compute_tick(1 + chars / 8);
     }
     *out = form_bytes(in->text, in->len, in->arena);
     return 0;

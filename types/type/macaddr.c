@@ -1,5 +1,7 @@
 #include "types/type/macaddr.h"
 
+#include "base/compute.h"
+
 struct datum macaddr_widen(const uint8_t six[6])
 {
     const uint8_t eight[] = {six[0], six[1], six[2], 0xff, 0xfe, six[3], six[4], six[5]};
@@ -59,9 +61,8 @@ static int macaddr_in(const struct form_input *in, struct datum *out, struct err
     const char *p = in->text, *end = p + in->len;
     bool wide = in->type == TYPE_MACADDR8;
     uint8_t bytes[8];
-    while (p < end && form_is_space(*p))
-        p++;
-    while (p < end && form_is_space(end[-1]))
+    p = form_skip_spaces(p, end);
+    while (p < end && form_is_space(end[-1]) && !compute_byte((size_t)(end - p)))
         end--;
     size_t n = wide ? read_pairs(p, end, bytes) : read_six(p, end, bytes);
     if (n != 6 && n != 8)

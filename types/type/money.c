@@ -4,12 +4,7 @@
 
 #include "base/compute.h"
 
-static const char *skip_any(const char *p, const char *end, const char *set)
-{
-    for (size_t i = 0; p < end && (form_is_space(*p) || strchr(set, *p)); i++, p++)
-        (void)compute_byte(i);
-    return p;
-}
+#define FILLERS " \t\n\v\f\r$"
 
 /* The digit behind the cents rounds them; what is too large stays too large. */
 static int128 read_cents(const char **at, const char *end)
@@ -18,7 +13,8 @@ static int128 read_cents(const char **at, const char *end)
     int128 mills = 0;
     int decimals = -1;
     for (; p < end && (form_is_digit(*p) || *p == ',' || (*p == '.' && decimals < 0)); p++) {
-        (void)compute_byte((size_t)(p - *at));
+        if (compute_byte((size_t)(p - *at)))
+            break;
         if (*p == '.')
             decimals = 0;
         if (!form_is_digit(*p) || decimals == 3 || mills >> 80)
@@ -34,11 +30,11 @@ static int128 read_cents(const char **at, const char *end)
 
 static int money_in(const struct form_input *in, struct datum *out, struct err *err)
 {
-    const char *end = in->text + in->len, *p = skip_any(in->text, end, "$");
+    const char *end = in->text + in->len, *p = form_skip_signs(in->text, end, FILLERS);
     bool negative = p < end && (*p == '-' || *p == '(');
-    p = skip_any(p + (negative || (p < end && *p == '+')), end, "$");
+    p = form_skip_signs(p + (negative || (p < end && *p == '+')), end, FILLERS);
     int128 cents = read_cents(&p, end);
-    if (skip_any(p, end, ")+-$") != end)
+    if (form_skip_signs(p, end, FILLERS ")+-") != end)
         return form_bad_syntax(in, "money", err);
     if (negative || memchr(p, '-', (size_t)(end - p)))
         cents = -cents;

@@ -61,8 +61,8 @@ bool range_next(struct range_reader *reader, struct range *out)
                           .upper = {.inclusive = flags & RANGE_UPPER_INCLUSIVE}};
     out->lower.value = flags & RANGE_NO_LOWER ? datum_null(PHYS_BYTES) : take_value(reader);
     out->upper.value = flags & RANGE_NO_UPPER ? datum_null(PHYS_BYTES) : take_value(reader);
-    if (buf_reader_left(&reader->r))
-        compute_tick(1);
+    if (buf_reader_left(&reader->r) && compute_over(1))
+        reader->r.at = reader->r.end; /* nobody will look at the result */
     return !reader->r.bad;
 }
 
@@ -250,10 +250,11 @@ int range_normalize(struct buf *value, struct arena *arena, struct err *err)
     sort_items(ranges, n, sizeof *ranges, compare_entries, &subtype);
     *value = compute_buf();
     range_begin(value, subtype);
-    for (size_t i = 0; i < n;) {
+    for (size_t i = 0; i < n && !compute_over(1);) {
         struct range whole = ranges[i++];
-        for (; i < n && (range_bound_compare(subtype, &whole.upper, &ranges[i].lower) >= 0 ||
-                         range_bounds_touch(subtype, &whole.upper, &ranges[i].lower));
+        for (; i < n && !compute_byte(i) &&
+               (range_bound_compare(subtype, &whole.upper, &ranges[i].lower) >= 0 ||
+                range_bounds_touch(subtype, &whole.upper, &ranges[i].lower));
              i++)
             if (range_bound_compare(subtype, &ranges[i].upper, &whole.upper) >= 0)
                 whole.upper = ranges[i].upper;
@@ -261,7 +262,7 @@ int range_normalize(struct buf *value, struct arena *arena, struct err *err)
     }
     buf_done(&list);
     buf_done(&given);
-    return rc;
+    return form_outcome(rc, err);
 }
 
 void range_intersect(const struct bytes_view *a, const struct bytes_view *b, struct buf *out)

@@ -69,7 +69,8 @@ static int read_bound(struct reading *r, int64_t *len, struct err *err)
     bool quoted = false;
     while (r->p < r->end && (quoted || !(*r->p == ',' || *r->p == ')' || *r->p == ']'))) {
         char c = *r->p++;
-        (void)compute_byte((size_t)(r->p - start));
+        if (compute_byte((size_t)(r->p - start)))
+            return compute_check(0, err);
         if (c == '\\' ? r->p < r->end : c == '"' && quoted && r->p < r->end && *r->p == '"')
             buf_put_u8(&r->bound, (uint8_t)*r->p++);
         else if (c == '"')

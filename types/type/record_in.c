@@ -3,6 +3,7 @@
 
 #include "base/compute.h"
 #include "base/stack.h"
+#include "types/type/form.h"
 #include "types/type/record.h"
 #include "types/type/scalar_io.h"
 #include "types/type/user_type.h"
@@ -45,6 +46,7 @@ static int add_field(struct row_reader *r, const struct user_field *f, const str
 static int end_row(struct row_reader *r, int rc, struct arena *arena, struct datum *out,
                    struct err *err)
 {
+    rc = form_outcome(rc, err);
     if (!rc)
         rc = record_end(&r->row, err);
     if (!rc) {
@@ -72,7 +74,7 @@ static int refuse_text(const struct row_text *t, const char *why, struct err *er
 
 static void skip_spaces(struct row_text *t)
 {
-    while (t->at < t->len && scalar_is_space(t->text[t->at]))
+    while (t->at < t->len && scalar_is_space(t->text[t->at]) && !compute_byte(t->at))
         t->at++;
 }
 

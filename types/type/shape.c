@@ -77,7 +77,7 @@ static int read_number(struct reading *r, struct err *err)
 {
     const char *start = r->p;
     double number = 0;
-    while (r->p < r->end && !strchr(",()[]<>{}", *r->p))
+    while (r->p < r->end && !strchr(",()[]<>{}", *r->p) && !compute_byte((size_t)(r->p - start)))
         r->p++;
     int rc = scalar_float8_in(start, (size_t)(r->p - start), &number, err);
     buf_put(&r->numbers, &number, sizeof number);

@@ -1,31 +1,29 @@
 #include "types/type/sort.h"
 
-#include <stdlib.h>
-
 #include "base/compute.h"
 
 enum { AT_ONCE = 1024 }; /* items, or comparisons */
 
 struct sorting {
-    int (*compare)(const void *a, const void *b, void *ctx);
+    sort_compare_fn *compare;
     void *ctx;
     uint32_t count;
+    bool over;
 };
 
 static int compare_giving_way(const void *a, const void *b, void *arg)
 {
     struct sorting *s = arg;
     if (++s->count % AT_ONCE == 0)
-        compute_tick(AT_ONCE / 4);
-    return s->compare(a, b, s->ctx);
+        s->over = compute_over(AT_ONCE / 4);
+    return s->over ? 0 : s->compare(a, b, s->ctx);
 }
 
-void sort_items(void *items, size_t n, size_t size,
-                int (*compare)(const void *a, const void *b, void *ctx), void *ctx)
+void sort_items(void *items, size_t n, size_t size, sort_compare_fn *compare, void *ctx)
 {
     struct sorting s = {.compare = compare, .ctx = ctx};
     if (n > AT_ONCE)
-        qsort_r(items, n, size, compare_giving_way, &s);
-    else if (n > 1)
-        qsort_r(items, n, size, compare, ctx);
+        sort_stable(items, n, size, compare_giving_way, &s, compute_over);
+    else
+        sort_stable(items, n, size, compare, ctx, NULL);
 }

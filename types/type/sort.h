@@ -2,10 +2,10 @@
 #ifndef CAIRN_TYPES_TYPE_SORT_H
 #define CAIRN_TYPES_TYPE_SORT_H
 
-#include <stddef.h>
+#include "base/sort.h"
 
-/* qsort_r that gives way (base/compute.h). The order of equal items is not defined. */
-void sort_items(void *items, size_t n, size_t size,
-                int (*compare)(const void *a, const void *b, void *ctx), void *ctx);
+/* sort_stable that gives way (base/compute.h). When the statement is over it leaves the items in
+ * any order. */
+void sort_items(void *items, size_t n, size_t size, sort_compare_fn *compare, void *ctx);
 
 #endif

@@ -18,7 +18,7 @@ struct reading {
 
 static void release(struct reading *r, uint8_t least_binding)
 {
-    while (r->waiting.len) {
+    for (; r->waiting.len; compute_tick(1)) {
         const struct ts_node *top = (struct ts_node *)(r->waiting.data + r->waiting.len) - 1;
         if (binding[top->kind] < least_binding)
             return;
@@ -29,14 +29,15 @@ static void release(struct reading *r, uint8_t least_binding)
 
 static int read_operand(struct reading *r, struct err *err)
 {
-    if (strchr("&|)<", *r->p))
+    if (strchr(":&|)<", *r->p))
         return ts_syntax_error(r->in, err);
     int rc = ts_read_word(r->in, &r->p, ":!&|()<", &r->word, err);
     if (rc)
         return rc;
     struct ts_node word = {.text = r->word.data, .len = (uint16_t)r->word.len};
     if (r->p < r->end && *r->p == ':') {
-        while (++r->p < r->end && (*r->p == '*' || ts_weight_of(*r->p) >= 0)) {
+        while (++r->p < r->end && (*r->p == '*' || ts_weight_of(*r->p) >= 0) &&
+               !compute_byte((size_t)(r->end - r->p))) {
             word.prefix |= *r->p == '*';
             word.weights |= *r->p == '*' ? 0 : 1 << ts_weight_of(*r->p);
         }
@@ -55,7 +56,8 @@ static int read_distance(struct reading *r, uint16_t *out, struct err *err)
     if (distance)
         r->p++;
     else
-        for (; r->p < r->end && form_is_digit(*r->p) && distance <= TS_DISTANCE_MAX; r->p++)
+        for (r->p = form_skip_signs(r->p, r->end, "0");
+             r->p < r->end && form_is_digit(*r->p) && distance <= TS_DISTANCE_MAX; r->p++)
             distance = distance * 10 + (uint32_t)(*r->p - '0');
     if (distance > TS_DISTANCE_MAX)
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
@@ -155,7 +157,7 @@ static int tsquery_out(const struct type_env *env, uint32_t type, const struct d
     struct tsquery q = tsquery_open(&value->u.bytes, &arena);
     struct visit *path = arena_array(&arena, struct visit, q.n + 1);
     path[0].node = q.n - 1;
-    for (uint32_t depth = q.n > 0; depth; compute_tick(1)) {
+    for (uint32_t depth = q.n > 0; depth && !compute_over(1);) {
         struct visit *at = &path[depth - 1];
         const struct ts_node *node = &q.nodes[at->node];
         uint8_t step = at->step++;
@@ -232,7 +234,7 @@ static int tsquery_send(const struct type_env *env, uint32_t type, const struct 
     struct tsquery q = tsquery_open(&value->u.bytes, &arena);
     int rc = 0;
     buf_put_be32(out, q.n);
-    for (uint32_t i = q.n; !rc && i-- > 0;) {
+    for (uint32_t i = q.n; !rc && i-- > 0 && !compute_over(1);) {
         const struct ts_node *node = &q.nodes[i];
         buf_put_u8(out, node->kind == TS_LEXEME ? WIRE_LEXEME : WIRE_OPERATOR);
         buf_put_u8(out, node->kind == TS_LEXEME ? node->weights : node->kind);
@@ -272,14 +274,13 @@ static void tsquery_key_append(const struct bytes_view *v, struct buf *out)
         bytes += q.nodes[i].kind == TS_LEXEME ? q.nodes[i].len + 1 : 0;
     buf_put_be32(out, q.n);
     buf_put_be32(out, bytes);
-    for (uint32_t i = q.n; i-- > 0;) {
+    for (uint32_t i = q.n; i-- > 0 && !compute_over(1 + q.nodes[i].len / 8);) {
         const struct ts_node *node = &q.nodes[i];
         buf_put_u8(out, TS_PHRASE - node->kind);
         buf_put_be32(out, node->kind == TS_LEXEME ? ts_legacy_sum(node->text, node->len) ^ INT32_MAX
                                                   : ~node->distance);
         buf_put(out, node->text, node->len);
         buf_put_u8(out, 0);
-        compute_tick(1 + node->len / 8);
     }
     arena_done(&arena);
 }

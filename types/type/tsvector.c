@@ -41,13 +41,16 @@ uint32_t tsvector_find(const struct bytes_view *v, const uint8_t *text, uint32_t
         else
             hi = mid;
     }
-    for (; hi < n; hi++) {
-        struct ts_lexeme l = tsvector_lexeme(v, hi);
-        if ((prefix ? l.len < len : l.len != len) || memcmp(l.text, text, len) != 0)
-            break;
-    }
     *first = lo;
-    return hi - lo;
+    for (hi = prefix || lo == n ? n : lo + 1; lo < hi;) {
+        uint32_t mid = (lo + hi) / 2;
+        struct ts_lexeme l = tsvector_lexeme(v, mid);
+        if ((prefix ? l.len >= len : l.len == len) && memcmp(l.text, text, len) == 0)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo - *first;
 }
 
 /* ---- making ---------------------------------------------------------------------------------- */
@@ -87,6 +90,8 @@ static size_t put_lexeme(const struct word *words, size_t n, uint32_t positions_
     buf_put_le16(body, words->len);
     buf_put(body, words->text, words->len);
     for (; i < n && !ts_compare_text(words->text, words->len, words[i].text, words[i].len); i++) {
+        if (compute_byte(i))
+            return n;
         if ((words[i].position & TS_POSITION_MAX) == last || kept == positions_max)
             continue;
         buf_put_le16(body, words[i].position);
@@ -160,14 +165,17 @@ static int read_positions(const struct form_input *in, const char **at, struct t
         int weight = 0;
         if (++p == end || !form_is_digit(*p))
             return ts_syntax_error(in, err);
-        for (; p < end && form_is_digit(*p); p++)
+        for (; p < end && form_is_digit(*p) && !compute_byte((size_t)(end - p)); p++)
             if ((position = position * 10 + (uint32_t)(*p - '0')) > TS_POSITION_MAX)
                 position = TS_POSITION_MAX;
         if (!position)
             return err_set(err, ERR_SYNTAX_ERROR, "wrong position info in tsvector: \"%.*s\"",
                            err_shown(in->len), in->text);
-        for (; p < end && !weight && (*p == '*' || ts_weight_of(*p) >= 0); p++)
+        p = form_skip_signs(p, end, "dD");
+        if (p < end && (*p == '*' || ts_weight_of(*p) >= 0)) {
             weight = *p == '*' ? 3 : ts_weight_of(*p);
+            p++;
+        }
         tsvector_add(b, text, len, (uint16_t)(position | (uint32_t)weight << TS_WEIGHT_SHIFT));
         int rc = form_room(in->arena, b->words.len, err);
         if (rc)
@@ -183,11 +191,7 @@ static int tsvector_in(const struct form_input *in, struct datum *out, struct er
     struct buf word = {0};
     const char *p = in->text, *end = p + in->len;
     int rc = 0;
-    while (!rc && p < end) {
-        if (form_is_space(*p)) {
-            p++;
-            continue;
-        }
+    while (!rc && (p = form_skip_spaces(p, end)) < end) {
         rc = ts_read_word(in, &p, ":", &word, err);
         if (rc)
             break;

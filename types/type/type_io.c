@@ -459,7 +459,7 @@ static int other_in(const struct form_input *in, struct datum *out, struct err *
     const struct type_form *form = type_form(in->type);
     if (form) {
         int rc = text_check((const uint8_t *)in->text, in->len, err);
-        return rc ? rc : form->in(in, out, err);
+        return rc ? rc : form_outcome(form->in(in, out, err), err);
     }
     if (type_is_enum(in->type))
         return enum_in(in->env, in->type, in->text, in->len, out, err);
@@ -596,7 +596,7 @@ static int other_out(const struct type_env *env, uint32_t oid, const struct datu
     const struct type_info *t = type_info(oid);
     const struct type_form *form = type_form(oid);
     if (form)
-        return form->out(env, oid, value, out, err);
+        return form_outcome(form->out(env, oid, value, out, err), err);
     if (type_is_enum(oid))
         return enum_out(env, oid, value->u.i64, out, err);
     if (type_is_named_row(oid))

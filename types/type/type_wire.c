@@ -188,7 +188,7 @@ static int recv_form(const struct type_form *form, const struct form_input *in, 
         return recv_text(in->env, in->type, in->typmod, r.at, buf_reader_left(&r), in->arena, out,
                          err);
     }
-    int rc = form->recv(in, &r, out, err);
+    int rc = form_outcome(form->recv(in, &r, out, err), err);
     if (r.bad)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
     if (!rc && buf_reader_left(&r))
@@ -290,7 +290,7 @@ static int send_other(const struct type_env *env, uint32_t oid, const struct dat
     if (type_is_enum(oid))
         return send_label(env, oid, value->u.i64, out, err);
     if (type_form(oid))
-        return send_form(env, oid, value, out, err);
+        return form_outcome(send_form(env, oid, value, out, err), err);
     const struct type_info *t = type_info(oid);
     if (t && t->phys == PHYS_INT64) {
         buf_put_be32(out, (uint32_t)value->u.i64);
