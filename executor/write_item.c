@@ -78,6 +78,8 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
         rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, results, err)
                   : kv_write(x->env.task, x->env.txn, &w, results, err);
         x->wrote = true;
+        if (!rc) /* one row may have millions */
+            rc = task_check(x->env.task, err);
     }
     return rc;
 }

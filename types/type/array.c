@@ -157,7 +157,7 @@ void array_shape(struct array_builder *b, uint32_t n_dims, const int32_t *dims,
 void array_add(struct array_builder *b, const struct datum *value)
 {
     b->n++;
-    compute_tick(1);
+    compute_tick(!value->null && value->kind == PHYS_BYTES ? COMPUTE_BYTES(value->u.bytes.len) : 1);
     if (value->null) {
         buf_put_le32(&b->bytes, UINT32_MAX);
         return;
