@@ -50,6 +50,10 @@ static int plan_here(void *arg)
         return rc;
     alloc_used(&p);
     mark_used(&p, q);
+    while (drop_unused_subqueries(&p)) {
+        alloc_used(&p);
+        mark_used(&p, q);
+    }
     struct pnode *root;
     if (q->command == PLAN_SELECT)
         rc = plan_query(&p, q, false, &root, err);
@@ -174,6 +178,9 @@ static int copy_where(struct binder *b, struct query *q, struct rel *target,
     int rc = scope_add_rel(b, &scope, target, true, err);
     if (!rc)
         rc = bind_bool(b, &scope, where, CLAUSE_WHERE, "WHERE", &q->where, err);
+    if (!rc && (expr_traits(q->where) & EXPR_HAS_SUBQUERY))
+        rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                     "cannot use subquery in COPY FROM WHERE condition");
     return rc ? rc : expr_rewrite(b->arena, q->where, copied_value, &copied, &q->where, err);
 }
 

@@ -152,6 +152,9 @@ void factor_or(struct planner *p, struct expr *e, struct expr ***terms, uint32_t
 int settle_params(struct planner *p, struct query *q, struct err *err);
 /* rewrite/used.c */
 void mark_used(struct planner *p, struct query *q);
+/* After that: a column of a view or of a query in FROM that nobody reads becomes NULL if a subquery
+ * computes it, which might fail or take long. False: there was none. */
+bool drop_unused_subqueries(struct planner *p);
 
 /* Terms of a conjunction. */
 void split_terms(struct arena *arena, struct expr *e, struct expr ***terms, uint32_t *n,

@@ -98,3 +98,31 @@ void mark_used(struct planner *p, struct query *q)
             mark(p, q->set_exprs[i]);
     }
 }
+
+/* Does the query itself go by this target, for its order or for which rows it gives? */
+static bool is_own_key(const struct query *q, uint32_t target)
+{
+    for (uint32_t i = 0; i < q->n_sort; i++)
+        if (q->sort[i].target == target)
+            return true;
+    return q->distinct || q->n_distinct_on || q->set;
+}
+
+bool drop_unused_subqueries(struct planner *p)
+{
+    const uint32_t shows = EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_AGG | EXPR_HAS_WINDOW;
+    bool dropped = false;
+    for (uint32_t r = 0; r < p->b->n_rels; r++) {
+        const struct rel *rel = p->b->rels[r];
+        struct query *q = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
+        for (uint32_t i = 0; q && i < rel->n_columns && i < q->n_targets; i++) {
+            struct expr **e = &q->targets[i].expr;
+            if ((p->used[r][i / 64] >> (i % 64) & 1) || is_own_key(q, i) ||
+                (expr_traits(*e) & (EXPR_HAS_SUBQUERY | shows)) != EXPR_HAS_SUBQUERY)
+                continue;
+            *e = expr_const_null(p->arena, (*e)->type, (*e)->typmod);
+            dropped = true;
+        }
+    }
+    return dropped;
+}
