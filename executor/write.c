@@ -230,7 +230,31 @@ static int generate_columns(struct target *t, struct batch *rows, struct err *er
     return rc;
 }
 
-int target_complete(struct target *t, struct batch *rows, struct err *err)
+/* Of the first n rows: the CHECK OPTIONs of views, or else the table's own checks. */
+static int run_checks(struct target *t, struct batch *rows, uint32_t n, bool of_views,
+                      struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    for (uint32_t i = 0; n && i < t->plan->checks.n; i++) {
+        struct vec v;
+        uint32_t n_ok;
+        const struct plan_check *check =
+            plan_at(bytes, plan_list_get(bytes, t->plan->checks, i), struct plan_check);
+        if ((check->kind == PLAN_CHECK_VIEW) != of_views)
+            continue;
+        int rc = expr_eval(t->x->env.task, t->checks[i].exec, rows, n, &v, rows->arena, &n_ok, err);
+        if (rc)
+            return rc;
+        for (uint32_t r = 0; r < n; r++) {
+            struct datum d = vec_datum(&v, r);
+            if (!d.null && !d.u.b)
+                return report_check(t, rows, r, check, err);
+        }
+    }
+    return 0;
+}
+
+int target_propose(struct target *t, struct batch *rows, struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = rows->n_rows, bad_row = n, bad_column = 0;
@@ -246,23 +270,19 @@ int target_complete(struct target *t, struct batch *rows, struct err *err)
             }
         }
     }
-    for (uint32_t i = 0; i < t->plan->checks.n; i++) {
-        struct vec v;
-        uint32_t n_ok;
-        const struct plan_check *check =
-            plan_at(bytes, plan_list_get(bytes, t->plan->checks, i), struct plan_check);
-        rc = bad_row ? expr_eval(t->x->env.task, t->checks[i].exec, rows, bad_row, &v, rows->arena,
-                                 &n_ok, err)
-                     : 0;
-        if (rc)
-            return rc;
-        for (uint32_t r = 0; r < bad_row; r++) {
-            struct datum d = vec_datum(&v, r);
-            if (!d.null && !d.u.b)
-                return report_check(t, rows, r, check, err);
-        }
-    }
-    return bad_row < n ? report_null(t, rows, bad_row, bad_column, err) : 0;
+    rc = run_checks(t, rows, bad_row, false, err);
+    return rc || bad_row == n ? rc : report_null(t, rows, bad_row, bad_column, err);
+}
+
+int target_check_views(struct target *t, struct batch *rows, struct err *err)
+{
+    return run_checks(t, rows, rows->n_rows, true, err);
+}
+
+int target_complete(struct target *t, struct batch *rows, struct err *err)
+{
+    int rc = target_propose(t, rows, err);
+    return rc ? rc : target_check_views(t, rows, err);
 }
 
 /* ---- keys and values ---- */

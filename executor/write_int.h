@@ -50,6 +50,9 @@ int target_open(struct exec *x, plan_off at, struct target *out, struct err *err
 /* rows: n dense rows of the full row. Computes their generated columns, then reports the first row
  * that breaks a constraint of its own. */
 int target_complete(struct target *t, struct batch *rows, struct err *err);
+/* Its two steps. A view's CHECK OPTION is not asked of a row that ON CONFLICT keeps out. */
+int target_propose(struct target *t, struct batch *rows, struct err *err);
+int target_check_views(struct target *t, struct batch *rows, struct err *err);
 /* A dense copy; the hidden row id is made here if it is missing. */
 struct batch *target_full_rows(struct target *t, const struct batch *in);
 

@@ -351,6 +351,18 @@ static int check_seen(struct insert_op *ins, struct batch *rows, const bool *liv
     return rc;
 }
 
+/* written: those of the rows that met no conflict. */
+static int check_written(struct insert_op *ins, struct batch *rows, const struct batch *written,
+                         struct err *err)
+{
+    if (written->n_sel == rows->n_rows || !ins->target.plan->checks.n)
+        return target_check_views(&ins->target, rows, err);
+    struct batch *dense = batch_slice(ins->op.x, written, 0, written->n_sel);
+    int rc = target_check_views(&ins->target, dense, err);
+    batch_destroy(dense);
+    return rc;
+}
+
 /* *again: nothing was done, the batch has to be taken once more. */
 static int take_batch(struct insert_op *ins, struct batch *in, bool *again, struct err *err)
 {
@@ -364,7 +376,7 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
     t->failed_row = n;
     int rc = compute_check(0, err);
     if (rc == 0)
-        rc = target_complete(t, rows, err);
+        rc = target_propose(t, rows, err);
     if (rc == 0)
         rc = write_in_order(ins, rows, live, conflict, err);
     if (rc == 0)
@@ -379,7 +391,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         written.n_sel = kept;
         if (ins->plan->role.counts)
             x->affected += kept;
-        if (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE || ins->plan->role.shares)
+        rc = check_written(ins, rows, &written, err);
+        if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE || ins->plan->role.shares))
             rc = touch_rows(ins, &written, err);
         if (rc == 0 && t->plan->foreign_keys.n)
             rc = batch_list_add(x, &ins->foreign.added, &written, "INSERT", err);
