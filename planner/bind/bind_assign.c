@@ -268,8 +268,8 @@ static struct ast_node *find_starred(struct arena *arena, const struct ast_node 
     return row;
 }
 
-static int spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
-                      struct ast_list **out, struct err *err)
+int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
+                    struct ast_list **out, struct err *err)
 {
     for (uint32_t i = 0; i < ast_count(items); i++) {
         struct ast_node *row = find_starred(b->arena, items->items[i]);
@@ -310,7 +310,7 @@ int bind_spread_values(struct binder *b, struct scope *s, const struct ast_selec
     s->clause = CLAUSE_VALUES;
     for (uint32_t r = 0; r < ast_count(rows); r++) {
         struct ast_node_list *row = ast_new(b->arena, node_list);
-        if (spread_row(b, s, ast_to(node_list, rows->items[r])->items, &row->items, err))
+        if (bind_spread_row(b, s, ast_to(node_list, rows->items[r])->items, &row->items, err))
             return bind_error(b, rows->items[r], err);
         spread->values = ast_list_add(b->arena, spread->values, row);
     }

@@ -546,7 +546,10 @@ static int set_several(struct binder *b, struct scope *s, const struct ast_multi
                 "expression");
         return bind_error(b, m->source, err);
     }
-    const struct ast_list *values = ast_to(row_expr, m->source)->args;
+    struct ast_list *values = NULL;
+    s->clause = CLAUSE_SET;
+    if (bind_spread_row(b, s, ast_to(row_expr, m->source)->args, &values, err))
+        return bind_error(b, m->source, err);
     if (ast_count(values) != ast_count(m->targets)) {
         err_set(err, ERR_SYNTAX_ERROR, "number of columns does not match number of values");
         return bind_error(b, &m->node, err);

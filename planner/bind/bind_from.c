@@ -9,6 +9,7 @@
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_table.h"
+#include "types/type/array.h"
 #include "types/type/text.h"
 #include "types/type/user_type.h"
 
@@ -434,12 +435,17 @@ static struct rel *show_function(struct binder *b, struct query *q, struct expr 
     return rel;
 }
 
+static int refuse_definitions(struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "a column definition list for several functions is not supported");
+}
+
 static int bind_function_rel(struct binder *b, struct scope *s, const struct ast_range_function *f,
                              struct rel **out, struct err *err)
 {
     if (ast_count(f->functions) != 1)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "a column definition list for several functions is not supported");
+        return refuse_definitions(err);
     if (!f->column_defs && (*out = bind_table_function(b, f)))
         return rename_columns(b, *out, f->alias, err);
     const struct ast_range_function_item *item =
@@ -501,6 +507,58 @@ static bool gives_columns(const struct ast_node *func)
     return func_find(name, strlen(name), &first) && func_outs(func_by_name(first)->oid, &outs) > 1;
 }
 
+/* One of several functions side by side, or one of unnest's arrays. */
+struct side {
+    const char *name; /* of its column; NULL: it gives rows, whose fields are the columns */
+    bool is_spread;   /* gives_columns */
+};
+
+static int read_side(struct binder *b, struct scope *s, struct ast_node *part, bool is_array,
+                     struct side *out, struct err *err)
+{
+    struct query none = {0};
+    struct scope inner = {.parent = s, .query = &none, .clause = CLAUSE_SELECT};
+    struct target *fields;
+    struct expr *e;
+    *out = (struct side){.is_spread = !is_array && gives_columns(part)};
+    if (out->is_spread)
+        return 0;
+    int rc = bind_expr(b, &inner, part, &e, err);
+    if (rc)
+        return rc;
+    if (is_array)
+        out->name = type_is_named_row(array_element_type(e->type)) ? NULL : "unnest";
+    else if (!type_is_record(e->type) || !bind_record_fields(b, e, &fields))
+        out->name = bind_value_name(b, e, ast_output_name(&(struct ast_res_target){.val = part}));
+    return 0;
+}
+
+/* Rows are taken apart a level above their functions, which are so called once. */
+static void put_sides(const struct side *sides, uint32_t n, bool are_arrays, struct buf *sql)
+{
+    bool has_rows = false;
+    for (uint32_t i = 0; i < n; i++)
+        has_rows |= !sides[i].name && !sides[i].is_spread;
+    for (uint32_t i = 0; has_rows && i < n; i++) {
+        buf_put_text(sql, i ? ", " : "SELECT ");
+        buf_printf(sql, sides[i].name ? "f.c%u AS " : "(f.c%u).*", i);
+        if (sides[i].name)
+            text_quote_ident(sides[i].name, strlen(sides[i].name), sql);
+    }
+    buf_put_text(sql, has_rows ? " FROM (" : "");
+    for (uint32_t i = 0; i < n; i++) {
+        buf_put_text(sql, i ? ", " : "SELECT ");
+        buf_printf(sql,
+                   are_arrays                        ? "pg_catalog.unnest($%u)"
+                   : sides[i].is_spread && !has_rows ? "($%u).*"
+                                                     : "$%u",
+                   i + 1);
+        if (has_rows)
+            buf_printf(sql, " AS c%u", i);
+    }
+    buf_put_text(sql, has_rows ? ") AS f" : "");
+}
+
 /* unnest(a, b) and ROWS FROM (f(), g()): functions side by side, as in a select list, where the
  * shorter ones go on with nulls. */
 static int bind_several(struct binder *b, struct scope *s, const struct ast_range_function *f,
@@ -512,20 +570,21 @@ static int bind_several(struct binder *b, struct scope *s, const struct ast_rang
             : NULL;
     uint32_t n = only ? ast_count(only->args) : ast_count(f->functions);
     struct ast_node **parts = arena_array(b->arena, struct ast_node *, n);
-    struct buf sql = {0};
-    buf_put_text(&sql, f->ordinality ? "SELECT *, pg_catalog.row_number() OVER () AS ordinality "
-                                       "FROM (SELECT "
-                                     : "SELECT ");
+    struct side *sides = arena_array(b->arena, struct side, n);
     for (uint32_t i = 0; i < n; i++) {
-        buf_put_text(&sql, i ? ", " : "");
-        parts[i] =
-            only ? only->args->items[i] : ast_to(range_function_item, f->functions->items[i])->func;
-        buf_printf(&sql,
-                   only                      ? "pg_catalog.unnest($%u) AS unnest"
-                   : gives_columns(parts[i]) ? "($%u).*"
-                                             : "$%u",
-                   i + 1);
+        const struct ast_range_function_item *item =
+            ast_to(range_function_item, f->functions->items[only ? 0 : i]);
+        if (ast_count(item->column_defs))
+            return refuse_definitions(err);
+        parts[i] = only ? only->args->items[i] : item->func;
+        int rc = read_side(b, s, parts[i], only != NULL, &sides[i], err);
+        if (rc)
+            return rc;
     }
+    struct buf sql = {0};
+    if (f->ordinality)
+        buf_put_text(&sql, "SELECT *, pg_catalog.row_number() OVER () AS ordinality FROM (");
+    put_sides(sides, n, only != NULL, &sql);
     buf_put_text(&sql, f->ordinality ? ") AS f" : "");
     return bind_rewritten(b, s, &sql, parts, f->alias, only ? "unnest" : "rows", out, err);
 }
@@ -600,7 +659,8 @@ static int merge_column(struct binder *b, struct scope *s, uint32_t at, uint32_t
                     side ? "right" : "left");
         return bind_error(b, &j->node, err);
     }
-    int rc = resolve_oper_name(b, "=", l->expr, r->expr, &j->node, term, err);
+    int rc =
+        resolve_implied_oper(b, "=", USERS_OPER_REFUSED, l->expr, r->expr, &j->node, term, err);
     if (rc)
         return rc;
     struct expr *pair[2] = {l->expr, r->expr}, *e;

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 
 /* ---- a constant, in what will be stored ---- */
@@ -140,6 +141,30 @@ static int bind_in_rows(struct binder *b, struct scope *s, const struct ast_a_ex
     return 0;
 }
 
+static bool has_users_oper(struct binder *b, const char *name, struct expr **items, uint32_t n)
+{
+    for (uint32_t i = 1; i < n; i++)
+        if ((i == 1 || items[i]->type != items[i - 1]->type) &&
+            resolve_has_users_oper(b, name, items[0], items[i]))
+            return true;
+    return false;
+}
+
+/* Nothing is known of a user's operator: it is asked of each item, and NOT IN asks <>. */
+static int in_one_by_one(struct binder *b, const struct ast_a_expr *e, struct expr **items,
+                         uint32_t n, struct expr **out, struct err *err)
+{
+    const char *name = ast_string_at(e->name, 0);
+    for (uint32_t i = 1; i < n; i++) {
+        int rc = resolve_implied_oper(b, name, USERS_OPER_CALLED, items[0], items[i], &e->node,
+                                      &items[i], err);
+        if (rc)
+            return rc;
+    }
+    *out = (name[0] == '=' ? expr_or : expr_and)(b->arena, items + 1, n - 1);
+    return 0;
+}
+
 /* As in PostgreSQL, what names columns decides by itself how it is compared; the rest has one type,
  * if there is one for all. */
 int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struct expr **out,
@@ -153,6 +178,8 @@ int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struc
     int rc = bind_list(b, s, e->args, &items, &n, err);
     if (rc)
         return rc;
+    if (has_users_oper(b, negated ? "<>" : "=", items, n))
+        return in_one_by_one(b, e, items, n, out, err);
     struct expr **listed = arena_array(b->arena, struct expr *, n), *list;
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     bool *apart = arena_array(b->arena, bool, n);
@@ -189,9 +216,11 @@ static int bind_range(struct binder *b, struct expr *v, struct expr *low, struct
                       bool negated, const struct ast_node *at, struct expr **out, struct err *err)
 {
     struct expr *terms[2];
-    int rc = resolve_oper_name(b, negated ? "<" : ">=", v, low, at, &terms[0], err);
+    int rc = resolve_implied_oper(b, negated ? "<" : ">=", USERS_OPER_CALLED, v, low, at, &terms[0],
+                                  err);
     if (rc == 0)
-        rc = resolve_oper_name(b, negated ? ">" : "<=", v, high, at, &terms[1], err);
+        rc = resolve_implied_oper(b, negated ? ">" : "<=", USERS_OPER_CALLED, v, high, at,
+                                  &terms[1], err);
     if (rc == 0)
         *out = negated ? expr_or(b->arena, terms, 2) : expr_and(b->arena, terms, 2);
     return rc;

@@ -100,14 +100,20 @@ static int take_definitions(struct binder *b, const struct ast_list *defs, struc
     return 0;
 }
 
+static bool is_null(const struct ast_node *node)
+{
+    while (ast_is(type_cast, node))
+        node = ast_to(type_cast, node)->arg;
+    return ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_NULL;
+}
+
 /* null::some_table; 0: it is something else. */
 static uint32_t find_row_type(const struct binder *b, const struct ast_node *base)
 {
     uint32_t type;
     int32_t typmod;
     struct err none;
-    if (!ast_is(type_cast, base) || !ast_is(a_const, ast_to(type_cast, base)->arg) ||
-        ast_to(a_const, ast_to(type_cast, base)->arg)->kind != AST_CONST_NULL ||
+    if (!ast_is(type_cast, base) || !is_null(base) ||
         bind_type_name(b->opt, ast_to(type_cast, base)->type, b->arena, &type, &typmod, &none))
         return 0;
     return type_is_named_row(type) ? type : 0;
@@ -139,6 +145,9 @@ static int read_call(struct binder *b, const struct ast_range_function *f, struc
             continue;
         out->set = known[i].set;
         out->arg = call->args->items[known[i].populate];
+        if (ast_count(f->column_defs) && known[i].populate && !is_null(call->args->items[0]))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "%s of a row with a column definition list is not supported", name);
         if (ast_count(f->column_defs))
             return take_definitions(b, f->column_defs, out, err);
         if (known[i].populate && known[i].set)

@@ -52,6 +52,19 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
 void bind_pin_routine(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written);
 
+/* ---- operators that a construct implies (resolve_func.c) ---- */
+
+enum users_oper { USERS_OPER_CALLED, USERS_OPER_REFUSED };
+
+/* The = of IN, the >= of BETWEEN and their kin, which may be a user's. A stored text has no place
+ * to say which it meant: there a user's is refused, and one that is made later is not seen. */
+int resolve_implied_oper(struct binder *b, const char *name, enum users_oper users,
+                         struct expr *left, struct expr *right, const struct ast_node *at,
+                         struct expr **out, struct err *err) MUST_CHECK;
+/* Would that be a user's, for taking exactly these types? */
+bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *left,
+                            struct expr *right);
+
 /* ---- aggregates (bind_defined.c) ---- */
 
 /* The aggregate that gathers the arguments for one that a user has defined; *row: what it takes. */

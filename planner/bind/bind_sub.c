@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "parser/ast_print.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "types/type/array.h"
 
@@ -177,7 +178,8 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
         struct expr *left = tests[i];
         if (left->op != EXPR_CONST && left->op != EXPR_PARAM)
             left = scope_outer(b, &scope, s, left);
-        rc = resolve_oper_name(b, name, left, right, &link->node, &terms[i], err);
+        rc = resolve_implied_oper(b, name, USERS_OPER_REFUSED, left, right, &link->node, &terms[i],
+                                  err);
         if (rc)
             return rc;
         if (terms[i]->type != TYPE_BOOL) {

@@ -408,42 +408,82 @@ static bool has_exact(const struct stored_func *all, const struct call_args *arg
     return false;
 }
 
-static int call_operator(struct binder *b, const struct cat_object *oper, struct call_args *args,
-                         const struct ast_node *at, struct expr **out, struct err *err)
-{
-    struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
-    if (!e || (e->kind != AST_EXPR_OP && e->kind != AST_EXPR_LIKE && e->kind != AST_EXPR_ILIKE)) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "a user-defined operator is not supported in this kind of expression");
-        return bind_error(b, at, err);
-    }
-    if (bind_stores(b) && e->kind == AST_EXPR_OP && ast_count(e->args) <= 2)
-        e->name = ast_name_list(b->arena, catalog_view_namespace_name(b->view, oper->namespace_oid),
-                                oper->name);
-    return bind_function_by_oid(b, oper->function->calls, args, at, out, err);
-}
-
-/* A user's is chosen if it takes exactly these types, or if none that is compiled in fits. */
-int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
-                 struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
+/* A user's is chosen if it takes exactly these types, or if none that is compiled in fits: then
+ * *oper is that one and `args` what it takes. Else *out is the call of one that is compiled in. */
+static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
+                           struct expr *right, const struct ast_node *at,
+                           const struct cat_object **oper, struct call_args *args,
+                           struct expr **out, struct err *err)
 {
     uint32_t n = ast_count(name), result;
     const struct stored_func *all = bind_find_routines(b, n > 1 ? ast_string_at(name, n - 2) : NULL,
                                                        ast_string_at(name, n - 1));
+    *oper = NULL;
     if (!all)
         return resolve_compiled_oper(b, name, left, right, at, out, err);
     struct expr **both = arena_array(b->arena, struct expr *, 2);
     both[0] = left;
     both[1] = right;
-    struct call_args args = {.items = both + !left, .n = left ? 2 : 1};
-    int rc = has_exact(all, &args) ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
-    if (rc ? rc != ERR_UNDEFINED_FUNCTION : !has_exact(all, &args))
+    *args = (struct call_args){.items = both + !left, .n = left ? 2 : 1};
+    int rc = has_exact(all, args) ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
+    if (rc ? rc != ERR_UNDEFINED_FUNCTION : !has_exact(all, args))
         return rc;
     const struct func_info *func;
     struct err own;
-    if (resolve_func(b, name, &args, at, &func, &result, rc ? &own : err))
+    if (resolve_func(b, name, args, at, &func, &result, rc ? &own : err))
         return err->code;
     if (!func || func->kind != 'o')
         return resolve_compiled_oper(b, name, left, right, at, out, err);
-    return call_operator(b, bind_stored_func(func)->object, &args, at, out, err);
+    *oper = bind_stored_func(func)->object;
+    return 0;
+}
+
+static int refuse_operator(struct binder *b, const struct ast_node *at, struct err *err)
+{
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            "a user-defined operator is not supported in this kind of expression");
+    return bind_error(b, at, err);
+}
+
+int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
+                 struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
+{
+    const struct cat_object *oper;
+    struct call_args args;
+    int rc = choose_operator(b, name, left, right, at, &oper, &args, out, err);
+    if (rc || !oper)
+        return rc;
+    struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
+    if (!e || (e->kind != AST_EXPR_OP && e->kind != AST_EXPR_LIKE && e->kind != AST_EXPR_ILIKE))
+        return refuse_operator(b, at, err);
+    if (bind_stores(b) && e->kind == AST_EXPR_OP && ast_count(e->args) <= 2)
+        e->name = ast_name_list(b->arena, catalog_view_namespace_name(b->view, oper->namespace_oid),
+                                oper->name);
+    return bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
+}
+
+bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *left,
+                            struct expr *right)
+{
+    const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
+    struct expr *both[2] = {left, right};
+    return all && has_exact(all, &(struct call_args){.items = both, .n = 2});
+}
+
+int resolve_implied_oper(struct binder *b, const char *name, enum users_oper users,
+                         struct expr *left, struct expr *right, const struct ast_node *at,
+                         struct expr **out, struct err *err)
+{
+    if (b->view_depth)
+        return resolve_oper_name(b, name, left, right, at, out, err);
+    const struct cat_object *oper;
+    struct call_args args;
+    int rc = choose_operator(b, ast_name_list(b->arena, NULL, name), left, right, at, &oper, &args,
+                             out, err);
+    if (rc || !oper)
+        return rc;
+    if (users == USERS_OPER_REFUSED || bind_stores(b))
+        return refuse_operator(b, at, err);
+    rc = bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
+    return rc ? rc : coerce_bool(b, *out, "a comparison", out, err);
 }
