@@ -138,8 +138,9 @@ static bool parse_rule(const char *text, size_t len, struct rule *out)
     struct cursor c = {text, text + len};
     *out = (struct rule){0};
     int32_t west;
-    /* "+05:30" alone: a zone without a name, west of Greenwich as always here. */
-    bool nameless = len && (*text == '+' || *text == '-');
+    /* "+05:30" or "05:30" alone: a zone without a name, west of Greenwich as always here. */
+    bool nameless = len && (*text == '+' || *text == '-' ||
+                            (*text >= '0' && *text <= '9' && memchr(text, ':', len)));
     if ((!nameless && !take_abbrev(&c, out->std.abbrev)) || !take_hms(&c, &west))
         return false;
     out->std.seconds = -west;

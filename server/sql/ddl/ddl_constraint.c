@@ -348,6 +348,10 @@ static int add_generated(struct ddl *d, struct cat_object *table, const struct a
         (struct cat_column *)cat_column_named(table->relation, ast_string_at(c->keys, 0));
     struct expr *tree;
     const char *bound;
+    if (column->generated_expr)
+        return err_set(err, ERR_SYNTAX_ERROR,
+                       "multiple generation clauses specified for column \"%s\" of table \"%s\"",
+                       column->name, table->name);
     if (column->has_default || column->identity)
         return err_set(
             err, ERR_SYNTAX_ERROR,
@@ -496,6 +500,21 @@ static int take_set_columns(struct ddl *d, struct cat_object *table, struct cat_
               : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "add such a key", err);
 }
 
+/* No action may assign to a generated column. */
+static int check_actions(const struct cat_relation *r, const struct ast_constraint *c,
+                         const int32_t *columns, uint32_t n, struct err *err)
+{
+    const char *action = strchr("cnd", action_code(c->on_update))  ? "ON UPDATE"
+                         : strchr("nd", action_code(c->on_delete)) ? "ON DELETE"
+                                                                   : NULL;
+    for (uint32_t i = 0; action && i < n; i++)
+        if (cat_column_at(r, columns[i])->generated_expr)
+            return err_set(
+                err, ERR_SYNTAX_ERROR,
+                "invalid %s action for foreign key constraint containing generated column", action);
+    return 0;
+}
+
 static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
                        struct err *err)
 {
@@ -509,6 +528,8 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
         rc = ddl_find(d, c->pk_table, "r", KV_SHARE_ROW_EXCLUSIVE, false, &parent, err);
     if (!rc)
         rc = key_columns(d, table, c->keys, table->arena, true, &columns, err);
+    if (!rc)
+        rc = check_actions(table->relation, c, columns, n, err);
     if (!rc)
         rc = parent_columns(d, table, parent, c, &ref, &n_ref, &index, err);
     if (rc)

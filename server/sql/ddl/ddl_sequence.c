@@ -136,9 +136,9 @@ static int read_options(struct ddl *d, const struct ast_list *options, struct ca
     }
     type_bounds(q->type_oid, &low, &high);
     if (!o->has_max && (fresh || o->no_max || (o->has_type && was_high)))
-        q->max = q->increment > 0 ? high : -1;
+        q->max = q->increment > 0 || (!fresh && o->has_type && was_high) ? high : -1;
     if (!o->has_min && (fresh || o->no_min || (o->has_type && was_low)))
-        q->min = q->increment > 0 ? 1 : low;
+        q->min = q->increment < 0 || (!fresh && o->has_type && was_low) ? low : 1;
     if (fresh && !o->has_start)
         q->start = q->increment > 0 ? q->min : q->max;
     return check_sequence(q, o->has_min, o->has_max, err);

@@ -199,6 +199,22 @@ static int add_attribute(const struct ast_constraint *con, const char *column,
     return 0;
 }
 
+/* NULL, NOT NULL, or an identity, which says the latter. */
+static int set_not_null(struct ddl *d, const struct cat_object *table, struct cat_column *c,
+                        const struct ast_constraint *con, bool *said_null, struct err *err)
+{
+    bool not_null = con->kind != AST_CONSTR_NULL;
+    if (*said_null && c->not_null != not_null) {
+        err_set(err, ERR_SYNTAX_ERROR,
+                "conflicting NULL/NOT NULL declarations for column \"%s\" of table \"%s\"", c->name,
+                table->name);
+        return ddl_position(d, &con->node, err);
+    }
+    *said_null = true;
+    c->not_null = not_null;
+    return 0;
+}
+
 static int add_column_constraint(struct ddl *d, struct cat_object *table, struct cat_column *c,
                                  const struct ast_constraint *con, bool *said_null,
                                  struct ast_list **later, struct err *err)
@@ -206,18 +222,12 @@ static int add_column_constraint(struct ddl *d, struct cat_object *table, struct
     switch (con->kind) {
     case AST_CONSTR_NULL:
     case AST_CONSTR_NOT_NULL:
-        if (*said_null && c->not_null != (con->kind == AST_CONSTR_NOT_NULL)) {
-            err_set(err, ERR_SYNTAX_ERROR,
-                    "conflicting NULL/NOT NULL declarations for column \"%s\" of table \"%s\"",
-                    c->name, table->name);
-            return ddl_position(d, &con->node, err);
-        }
-        *said_null = true;
-        c->not_null = con->kind == AST_CONSTR_NOT_NULL;
-        return 0;
+        return set_not_null(d, table, c, con, said_null, err);
     case AST_CONSTR_DEFAULT:
         return add_default(d, table, c, con->expr, err);
     case AST_CONSTR_IDENTITY:
+        if (set_not_null(d, table, c, con, said_null, err))
+            return err->code;
         return ddl_add_identity(d, table, c, con, err);
     case AST_CONSTR_GENERATED:
     case AST_CONSTR_CHECK:
@@ -241,7 +251,7 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
                    struct ast_list **later, struct err *err)
 {
     struct cat_column shape = {.name = def->name};
-    bool serial, said_null = false;
+    bool serial;
     int rc = check_column(d, table, def, err);
     if (!rc)
         rc = column_type(d, def, &shape, &serial, err);
@@ -251,6 +261,7 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
     shape.attnum = c->attnum;
     *c = shape;
     c->name = arena_strdup(table->arena, def->name);
+    bool said_null = serial;
     if (serial)
         rc = add_serial(d, table, c, err);
     for (uint32_t i = 0; i < ast_count(def->constraints) && !rc; i++)
