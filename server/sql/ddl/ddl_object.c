@@ -287,7 +287,8 @@ static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
     }
 }
 
-/* As in PostgreSQL, sessions that are about to end have five seconds; `force` ends them. */
+/* As in PostgreSQL, sessions that are about to end have five seconds; `force` ends them. The nodes'
+ * own, which have no client, are cancelled in any case. */
 static int wait_unused(struct ddl *d, const struct cat_object *database, bool force,
                        struct err *err)
 {
@@ -305,9 +306,9 @@ static int wait_unused(struct ddl *d, const struct cat_object *database, bool fo
             if (infos[i].db_oid != database->oid)
                 continue;
             used++;
-            if (force)
+            if (force || !*infos[i].client_address)
                 activity_cancel(d->task, d->s->node,
-                                &(struct activity_end){.pid = infos[i].pid, .terminate = true});
+                                &(struct activity_end){.pid = infos[i].pid, .terminate = force});
         }
     }
     if (!used)

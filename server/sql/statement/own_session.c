@@ -21,7 +21,7 @@ static void own_complete(struct session_client *c, const char *tag)
 
 static void own_error(struct session_client *c, const struct err *err, const char *severity)
 {
-    if (strcmp(severity, "ERROR") == 0)
+    if (strcmp(severity, "ERROR") == 0 || strcmp(severity, "FATAL") == 0)
         container_of(c, struct own_client, client)->err = *err;
 }
 
@@ -35,11 +35,17 @@ static bool own_rewind(struct session_client *c, uint64_t mark)
     return true;
 }
 
+/* There is no connection to close: it ends with its one statement, which is cancelled. */
+static void own_terminate(struct session_client *c)
+{
+}
+
 static const struct session_client_ops own_ops = {.parameter = own_parameter,
                                                   .complete = own_complete,
                                                   .error = own_error,
                                                   .mark = own_mark,
-                                                  .rewind = own_rewind};
+                                                  .rewind = own_rewind,
+                                                  .terminate = own_terminate};
 
 struct own_run {
     struct sql_node *node;
@@ -62,8 +68,17 @@ static void run_session(struct task *task, void *arg)
 int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oid, const char *sql,
                         const char *timeout, struct err *failure, struct err *err)
 {
-    const char *const options[] = {
-        "statement_timeout", timeout, "lock_timeout", "0", "default_transaction_read_only", "off"};
+    /* Of a circle of waits the first to look for it ends: this one, so that no client does. */
+    const char *const options[] = {"statement_timeout",
+                                   timeout,
+                                   "lock_timeout",
+                                   "0",
+                                   "deadlock_timeout",
+                                   "1ms",
+                                   "default_transaction_isolation",
+                                   "read committed",
+                                   "default_transaction_read_only",
+                                   "off"};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
