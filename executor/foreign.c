@@ -372,6 +372,19 @@ static int tell_session(struct foreign_keys *fk, const struct plan_foreign_key *
     return rc;
 }
 
+static bool same_key(struct target *t, const struct plan_foreign_key *f, const struct batch *a,
+                     uint32_t at_a, const struct batch *b, uint32_t at_b)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    for (uint32_t k = 0; k < f->columns.n; k++) {
+        uint32_t c = plan_list_get(bytes, f->columns, k);
+        struct datum x = vec_datum(&a->cols[c], at_a), y = vec_datum(&b->cols[c], at_b);
+        if (x.null != y.null || (!x.null && type_compare(t->cols[c]->type_oid, &x, &y) != 0))
+            return false;
+    }
+    return true;
+}
+
 /* moved: the row's new version, at the same place; NULL: none. */
 static int check_row(struct foreign_keys *fk, const struct plan_foreign_key *f,
                      struct kv_read *read, struct batch *rows, const struct batch *moved,
@@ -397,6 +410,8 @@ static int check_row(struct foreign_keys *fk, const struct plan_foreign_key *f,
         rc = tell_session(fk, f, rows, moved, row, f->action, &settled, err);
         if (rc || (f->action != 'd' && t->x->read.isolation == KV_READ_COMMITTED))
             return rc;
+        if (f->action == 'c' && moved && same_key(t, f, rows, row, moved, row))
+            return 0; /* only spelled anew: whoever points at it has a parent */
         /* A row whose default is the very key that goes still points at it; so does one that others
          * wrote since this transaction's snapshot, which the action did not see. */
         rc = kv_read_latest(t->x->env.task, t->x->env.txn, &t->x->plan->schemas[f->schema], 1, read,
@@ -421,19 +436,6 @@ static int check_row(struct foreign_keys *fk, const struct plan_foreign_key *f,
         return err_set(err, ERR_SERIALIZATION_FAILURE,
                        "could not serialize access due to concurrent update");
     return report_foreign(t, f, rows, row, err);
-}
-
-static bool same_key(struct target *t, const struct plan_foreign_key *f, const struct batch *a,
-                     uint32_t at_a, const struct batch *b, uint32_t at_b)
-{
-    const struct plan *bytes = &t->x->plan->plan;
-    for (uint32_t k = 0; k < f->columns.n; k++) {
-        uint32_t c = plan_list_get(bytes, f->columns, k);
-        struct datum x = vec_datum(&a->cols[c], at_a), y = vec_datum(&b->cols[c], at_b);
-        if (x.null != y.null || (!x.null && type_compare(t->cols[c]->type_oid, &x, &y) != 0))
-            return false;
-    }
-    return true;
 }
 
 enum { NO_MOVE = UINT32_MAX }; /* row_table_find: not there */
@@ -477,6 +479,26 @@ struct move {
     bool waits;    /* another move leaves the key that this one takes */
 };
 
+bool foreign_is_spelled_anew(struct target *t, const struct plan_foreign_key *f,
+                             const struct batch *old, const struct batch *new, uint32_t row)
+{
+    bool differs = false;
+    for (uint32_t k = 0; k < f->columns.n && !differs; k++) {
+        uint32_t c = plan_list_get(&t->x->plan->plan, f->columns, k);
+        struct datum x = vec_datum(&old->cols[c], row), y = vec_datum(&new->cols[c], row);
+        if (x.null || (x.kind != PHYS_BYTES && y.kind == x.kind && x.dec_scale == y.dec_scale) ||
+            (x.kind == PHYS_BYTES && y.kind == x.kind && view_equal(&x.u.bytes, &y.u.bytes)))
+            continue;
+        struct buf was = {0}, is = {0};
+        target_put_value(t, t->cols[c]->type_oid, &x, &was);
+        target_put_value(t, t->cols[c]->type_oid, &y, &is);
+        differs = strcmp(buf_text(&was), buf_text(&is)) != 0;
+        buf_done(&was);
+        buf_done(&is);
+    }
+    return differs;
+}
+
 /* Moves are numbered as their old keys are in the table. Nothing points at a key with a null. */
 static uint32_t list_moves(struct foreign_keys *fk, const struct plan_foreign_key *f,
                            struct row_table *old_keys, struct move *moves)
@@ -487,7 +509,9 @@ static uint32_t list_moves(struct foreign_keys *fk, const struct plan_foreign_ke
         uint64_t *hashes;
         const struct vec *keys = key_vectors(fk->t, f, rows, &hashes, old_keys->arena);
         for (uint32_t r = 0; r < rows->n_rows; r++) {
-            bool skip = same_key(fk->t, f, rows, r, fk->moved->batches[b], r), added;
+            const struct batch *moved = fk->moved->batches[b];
+            bool added, skip = same_key(fk->t, f, rows, r, moved, r) &&
+                               !foreign_is_spelled_anew(fk->t, f, rows, moved, r);
             for (uint32_t k = 0; k < f->columns.n; k++)
                 skip |= vec_is_null(&keys[k], r);
             if (skip)
@@ -512,7 +536,7 @@ static void link_moves(struct foreign_keys *fk, const struct plan_foreign_key *f
         uint32_t r = moves[i].row;
         bool added;
         uint32_t left = row_table_find(old_keys, keys, r, hashes[r], false, &added);
-        moves[i].waits = left != NO_MOVE;
+        moves[i].waits = left != NO_MOVE && left != i;
         if (moves[i].waits)
             moves[left].next = i;
     }

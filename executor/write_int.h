@@ -140,5 +140,8 @@ struct foreign_keys {
     const struct batch_list *moved; /* what became of the removed ones, pairwise; NULL: deleted */
 };
 int foreign_check(struct foreign_keys *f, struct err *err);
+/* Of keys that are equal, as 'a' and 'A' of citext or 1.0 and 1.00: CASCADE hands that on. */
+bool foreign_is_spelled_anew(struct target *t, const struct plan_foreign_key *f,
+                             const struct batch *old, const struct batch *new, uint32_t row);
 
 #endif

@@ -100,6 +100,8 @@ static bool foreign_changed(struct modify_op *m, struct batch *old, struct batch
                 (!a.null && type_compare(m->target.cols[c]->type_oid, &a, &b) != 0))
                 return true;
         }
+        if (f->action == 'c' && foreign_is_spelled_anew(&m->target, f, old, new_rows, row))
+            return true;
     }
     return false;
 }

@@ -138,6 +138,8 @@ static int narrow(struct ddl *d, uint32_t oid, struct err *err)
     const struct cat_object *table = rc ? NULL : catalog_view_object(d->view, oid), *below;
     if (!table)
         return rc;
+    if (d->s->above->check_unused(d->s, table, "ALTER TABLE", err))
+        return err->code;
     struct cat_object *copy = cat_object_copy(table);
     rc = ddl_oblige_writers(d, table, copy, err);
     if (rc)

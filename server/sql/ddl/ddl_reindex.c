@@ -118,6 +118,9 @@ static int rebuild_doubtful(struct ddl *d, uint32_t table_oid, uint32_t only, st
     old = any && !rc ? catalog_view_object(d->view, table_oid) : NULL;
     if (!old)
         return rc;
+    /* A statement that is under way would go on writing the old entries. */
+    if (d->s->above->check_unused(d->s, old, "REINDEX", err))
+        return err->code;
     struct cat_object *copy = cat_object_copy(old);
     rc = ddl_oblige_writers(d, old, copy, err);
     for (uint32_t i = 0; i < copy->relation->n_indexes && !rc; i++) {

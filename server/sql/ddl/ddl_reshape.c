@@ -5,6 +5,8 @@
 
 #include "parser/ast_print.h"
 #include "planner/bind/bind_verify.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_type.h"
 
 static int verify(struct ddl *d, const struct cat_object *changed, const struct cat_object *user,
@@ -49,6 +51,39 @@ static const char *list_sources(struct ddl *d, const struct cat_relation *old,
     return text;
 }
 
+/* Bounds are kept as text, and a statement that is under way would go on with the old storages. */
+static int admit_holder(struct ddl *d, const struct cat_object *table,
+                        const struct cat_object *const *holders, uint32_t n_holders,
+                        struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    for (const struct cat_column *c = r->columns; c < r->columns + r->n_columns; c++)
+        for (uint32_t i = 0; is_partitioned(table) && i < partition_count(&r->partition_key); i++)
+            if (bound_uses(partition_item(&r->partition_key, i), c->attnum) &&
+                catalog_column_holds(c, holders, n_holders))
+                return session_unsupported(err, "altering a row type in a partition key");
+    return d->s->above->check_unused(d->s, table, "rewrite table", err);
+}
+
+static int check_holder(struct ddl *d, const struct cat_object *table,
+                        const struct cat_object *const *holders, uint32_t n_holders,
+                        struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    int rc = 0;
+    for (const struct cat_column *c = r->columns; !rc && c < r->columns + r->n_columns; c++)
+        if (catalog_column_holds(c, holders, n_holders))
+            rc = ddl_check_retyped(d, table->oid, c->attnum, err);
+    return rc;
+}
+
+/* NULL: the holder has no rows. */
+static const struct cat_object *find_stored(struct ddl *d, const struct cat_object *holder)
+{
+    const struct cat_object *table = catalog_view_object(d->view, holder->oid);
+    return table && table->relation && table->relation->schema ? table : NULL;
+}
+
 static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_t type,
                           const char *sources, const struct cat_object *const *holders,
                           uint32_t n_holders, struct err *err)
@@ -60,7 +95,6 @@ static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_
         if (catalog_column_holds(c, holders, n_holders))
             values[n++] = (struct ddl_value){
                 .attnum = c->attnum,
-                .retyped = true,
                 .sql = arena_printf(d->arena, "pg_catalog.cairn_row_reshape(%s, '%u', '%s')",
                                     ast_print_name(d->arena, c->name), type, sources)};
     return n ? ddl_rewrite(d, table, cat_object_copy(table), values, n, err) : 0;
@@ -82,11 +116,17 @@ static int reshape_type(struct ddl *d, const struct cat_object *old, struct err 
     for (uint32_t i = 0; i < n && !rc; i++)
         rc = verify_users(d, now, holders[i]->oid, err);
     const char *sources = list_sources(d, old->relation, now->relation);
-    for (uint32_t i = 1; i < n && !rc; i++) {
-        const struct cat_object *table = catalog_view_object(d->view, holders[i]->oid);
-        if (table && table->relation && table->relation->schema)
+    const struct cat_object *table;
+    for (uint32_t i = 1; i < n && !rc; i++)
+        if ((table = find_stored(d, holders[i])))
+            rc = admit_holder(d, table, holders, n, err);
+    for (uint32_t i = 1; i < n && !rc; i++)
+        if ((table = find_stored(d, holders[i])))
             rc = rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
-    }
+    /* Only now have both ends of a foreign key the new fields. */
+    for (uint32_t i = 1; i < n && !rc; i++)
+        if ((table = find_stored(d, holders[i])))
+            rc = check_holder(d, table, holders, n, err);
     return rc;
 }
 

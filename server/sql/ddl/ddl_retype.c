@@ -13,6 +13,7 @@
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/ddl_type.h"
 #include "server/sql/run/run.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -207,7 +208,7 @@ static int check_pointing(struct ddl *d, uint32_t child_oid, uint32_t oid, int32
     return rc;
 }
 
-static int check_constraints(struct ddl *d, uint32_t oid, int32_t attnum, struct err *err)
+int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(d->view, oid);
     const struct cat_relation *r = table->relation;
@@ -248,7 +249,7 @@ int ddl_rewrite(struct ddl *d, const struct cat_object *old, struct cat_object *
     rc = ddl_put(d, old, take_new, err);
     for (uint32_t i = 0; i < n && !rc; i++)
         if (values[i].retyped)
-            rc = check_constraints(d, oid, values[i].attnum, err);
+            rc = ddl_check_retyped(d, oid, values[i].attnum, err);
     return rc;
 }
 

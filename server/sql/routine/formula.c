@@ -29,8 +29,10 @@ int frame_refresh(struct frame *f, struct err *err)
         return rc;
     session_host_init(&f->host, s, &s->view, (int64_t)(s->statement_us - SQL_EPOCH_US));
     uint64_t key = session_view_key(s);
-    if (key != f->key)
+    if (key != f->key) {
         casts_drop(f);
+        f->typed_key = 0;
+    }
     f->key = key;
     f->stamp = s->view_stamp;
     return 0;

@@ -102,7 +102,7 @@ struct frame {
     struct shape *shapes;
     struct session_host host;
     uint64_t stamp, key; /* session.view_stamp and session_view_key it was last brought up to */
-    uint64_t typed_key;  /* the key that the slots' types are of */
+    uint64_t typed_key;  /* the key that the slots' types are of; 0: it has changed since */
     /* Of the run. */
     uint32_t read_seq; /* kv_read.read_seq that its statements share; 0: each has its own */
     bool may_commit;
@@ -172,6 +172,14 @@ int record_to_row(struct frame *f, const struct datum *record, struct row *out,
                   struct err *err) MUST_CHECK;
 int row_to_record(struct frame *f, const struct row *row, struct datum *out,
                   struct err *err) MUST_CHECK;
+
+/* ---- outdated.c: needed only while frame.typed_key is 0 ---- */
+
+/* 0A000 if a variable's value is, or holds, a row with other fields than its type has now. */
+int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value,
+                    struct err *err) MUST_CHECK;
+/* A variable of a row type that has other fields by now becomes a null with those. */
+void outdated_follow(struct frame *f, struct slot *slot);
 
 /* ---- assign.c: values of other types into variables ---- */
 

@@ -227,6 +227,9 @@ int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struc
             return err->code;
         else if (p->slot)
             site->values[i] = whole.datum;
+        if (!f->typed_key && p->slot &&
+            outdated_refuse(f, site->prepared->types[i], &site->values[i], err))
+            return err->code;
     }
     const struct planner_variables *variables = site->prepared->variables;
     for (int i = 0; f->routine->is_trigger && variables && i < 2; i++)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/catalog/partition.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/run/deferred_rows.h"
@@ -444,6 +445,20 @@ static void add_mode(struct session *s, const struct foreign_modes **modes, uint
     *modes = m;
 }
 
+/* The constraint, and those that stand for it in partitions, whatever their names. */
+static void add_modes(struct session *s, const struct foreign_modes **modes,
+                      const struct cat_object *table, const struct cat_constraint *c, bool deferred)
+{
+    const struct cat_object *below;
+    add_mode(s, modes, c->oid, deferred);
+    for (uint64_t at = 0;
+         is_partitioned(table) && (below = partition_next(&s->view, table, &at));) {
+        const struct cat_constraint *own = partition_match_constraint(table, c, below);
+        if (own && own->deferrable)
+            add_modes(s, modes, below, own, deferred);
+    }
+}
+
 /* All constraints of the name in the first schema that has one: several tables may. */
 static int set_named(struct session *s, const struct ast_range_var *name, bool deferred,
                      const struct foreign_modes **modes, struct err *err)
@@ -469,7 +484,7 @@ static int set_named(struct session *s, const struct ast_range_var *name, bool d
             }
             fixed |= !c->deferrable;
             if (c->deferrable)
-                add_mode(s, modes, c->oid, deferred);
+                add_modes(s, modes, obj, c, deferred);
         }
     }
     for (at = 0; (obj = catalog_view_next(&s->view, CLASS_TRIGGER, &at));) {
