@@ -145,10 +145,10 @@ const struct pg_setting *pg_setting_find(const char *name)
 /* Another value than the default would change what statements answer. */
 static bool has_meaning(const struct pg_setting *p)
 {
-    static const char *const names[] = {"allow_system_table_mods",     "array_nulls",
-                                        "default_table_access_method", "default_tablespace",
-                                        "ignore_checksum_failure",     "quote_all_identifiers",
-                                        "temp_tablespaces",            "transform_null_equals"};
+    static const char *const names[] = {
+        "allow_system_table_mods", "array_nulls",       "default_table_access_method",
+        "default_tablespace",      "default_with_oids", "ignore_checksum_failure",
+        "quote_all_identifiers",   "temp_tablespaces",  "transform_null_equals"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(p->info.name, names[i]) == 0)
             return true;
