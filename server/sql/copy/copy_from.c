@@ -128,8 +128,8 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
     size_t null_len = strlen(c->o.null_text);
     if (!f.data && c->force_not_null[i])
         f = (struct copy_field){c->o.null_text, (uint32_t)null_len};
-    if (f.data && c->force_null[i] && f.len == null_len &&
-        memcmp(f.data, c->o.null_text, null_len) == 0)
+    else if (f.data && c->force_null[i] && f.len == null_len &&
+             memcmp(f.data, c->o.null_text, null_len) == 0)
         f.data = NULL;
     if (!f.data) {
         vec_set_null(&b->cols[i], row, b->arena);
