@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "parser/output_name.h"
+#include "planner/bind/bind_assign.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
@@ -475,9 +476,23 @@ static int bind_simple(struct binder *b, struct scope *s, const struct ast_selec
 
 /* ---- VALUES ---- */
 
+/* VALUES (t.*). A stored text would keep the star, and gain the columns that t gains. */
+static int spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **stmt,
+                         struct err *err)
+{
+    const struct ast_select_stmt *written = *stmt;
+    int rc = b->view_depth ? 0 : bind_spread_values(b, s, stmt, err);
+    if (rc || *stmt == written || !bind_stores(b))
+        return rc;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "a star in the VALUES of a view is not supported");
+    return bind_error(b, &written->node, err);
+}
+
 static int bind_values(struct binder *b, struct scope *s, const struct ast_select_stmt *stmt,
                        struct query *q, struct err *err)
 {
+    if (spread_values(b, s, &stmt, err))
+        return err->code;
     uint32_t n_rows = ast_count(stmt->values);
     uint32_t n_columns = ast_count(ast_to(node_list, stmt->values->items[0])->items);
     struct rel *rel = bind_new_rel(b, REL_VALUES, NULL);

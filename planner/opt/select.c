@@ -693,8 +693,8 @@ static struct pnode *plan_distinct(struct planner *p, struct query *q, struct pn
     return d;
 }
 
-/* DISTINCT ON looks at the rows before their sets are spread, unless it or ORDER BY asks for one.
- */
+/* DISTINCT ON looks at the rows before their sets are spread, unless it or ORDER BY asks for one,
+ * or there is no ORDER BY. */
 static bool sets_come_late(const struct query *q)
 {
     uint32_t traits = 0;
@@ -702,7 +702,7 @@ static bool sets_come_late(const struct query *q)
         traits |= expr_traits(q->targets[q->distinct_on[i]].expr);
     for (uint32_t i = 0; i < q->n_sort; i++)
         traits |= expr_traits(q->targets[q->sort[i].target].expr);
-    return q->n_distinct_on && !(traits & EXPR_HAS_SRF);
+    return q->n_distinct_on && q->n_sort && !(traits & EXPR_HAS_SRF);
 }
 
 /* Rows that OFFSET passes over are computed all the same: it shows where that fails or has effects.

@@ -21,7 +21,10 @@ static int get_result(struct frame *f, bool of_outputs, struct datum *out, struc
         return 0;
     }
     if (!of_outputs || !r->call.n_columns || r->call.result != TYPE_RECORD) {
-        int rc = slot_get(f, of_outputs ? &f->slots[r->outputs[0]] : result_slot(f), &value, err);
+        struct slot *slot = of_outputs ? &f->slots[r->outputs[0]] : result_slot(f);
+        int rc = slot_get(f, slot, &value, err);
+        if (!rc && slot->is_row && slot->domain) /* a row is assigned field by field */
+            rc = cast_scalar(f, &value, slot->domain, -1, err);
         *out = value.datum;
         return rc;
     }
