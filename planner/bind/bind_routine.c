@@ -110,6 +110,7 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
     e->func = routine_caller(func->object->function);
     e->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
     const struct cat_function *f = func->object->function;
+    b->calls_stable |= f->volatility == 's';
     for (uint32_t i = 0, n = 0; i < f->n_params && n < func->info.n_args; i++) {
         if (!cat_param_is_passed(f, &f->params[i]))
             continue;

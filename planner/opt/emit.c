@@ -849,7 +849,8 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
                             .catalog_version = catalog_version(p->opt->view->catalog)};
     h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) |
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
-              (p->is_volatile ? PLAN_VOLATILE : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
+              (p->is_volatile ? PLAN_VOLATILE : 0) |
+              (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
     h.fragments = plan_put_list(&p->pb, p->fragments, p->n_fragments);
     h.subplans = plan_put_list(&p->pb, p->subplans, p->n_subplans);
     h.schemas = emit_schemas(p);

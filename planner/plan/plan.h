@@ -88,7 +88,8 @@ enum plan_flags {
     PLAN_READ_ONLY = 1,    /* no operator writes or locks */
     PLAN_RETURNS_ROWS = 2, /* SELECT or RETURNING */
     PLAN_VOLATILE = 4,     /* some program is volatile: never retried silently after it ran */
-    PLAN_FIRST_LOCK = 8,   /* times 1 + ast_lock_strength of its first FOR UPDATE, SHARE ... */
+    PLAN_CALLS_STABLE = 8, /* a STABLE routine, whose statements read at this one's snapshot */
+    PLAN_FIRST_LOCK = 16,  /* times 1 + ast_lock_strength of its first FOR UPDATE, SHARE ... */
 };
 
 struct plan_header {

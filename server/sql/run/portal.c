@@ -10,6 +10,7 @@
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/advisory.h"
+#include "storage/kv_whole.h"
 
 /* ---- making and dropping ---- */
 
@@ -263,6 +264,33 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     return rc ? rc : portal_check_read_only(s, p->plan, err);
 }
 
+/* The statement whose snapshot this one, of a STABLE routine, shares; NULL: it takes its own. */
+static const struct portal *find_snapshot(const struct session *s, const struct portal *p)
+{
+    if (!p->read_seq || p->own_snapshot || s->txn.isolation != KV_READ_COMMITTED)
+        return NULL;
+    const struct portal *caller = s->running;
+    while (caller && caller->read.read_seq != p->read_seq)
+        caller = caller->caller;
+    return caller && (caller->plan->flags & PLAN_CALLS_STABLE) ? caller : NULL;
+}
+
+static int begin_reading(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    struct kv_txn *kv = session_kv(s);
+    uint32_t n;
+    const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
+    const struct portal *caller = find_snapshot(s, p);
+    bool whole = !caller && (p->plan->flags & PLAN_CALLS_STABLE);
+    int rc = (whole ? kv_stmt_begin_whole : kv_stmt_begin)(task, kv, schemas, n,
+                                                           p->plan->schema_locks, &p->read, err);
+    if (!rc && caller)
+        kv_read_share(&p->read, &caller->read);
+    if (!rc && s->txn.reads_latest && s->txn.isolation != KV_READ_COMMITTED)
+        rc = kv_read_latest(task, kv, schemas, n, &p->read, err);
+    return rc;
+}
+
 int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     int rc = settle_plan(task, s, p, err);
@@ -272,12 +300,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
     if (!p->bound)
         portal_set_formats(p, &p->plan->shape, &format, 1);
     s->txn.ran_statement = true;
-    struct kv_txn *kv = session_kv(s);
-    uint32_t n;
-    const struct kv_schema *const *schemas = exec_plan_schemas(p->plan->exec, &n);
-    rc = kv_stmt_begin(task, kv, schemas, n, p->plan->schema_locks, &p->read, err);
-    if (!rc && s->txn.reads_latest && s->txn.isolation != KV_READ_COMMITTED)
-        rc = kv_read_latest(task, kv, schemas, n, &p->read, err);
+    rc = begin_reading(task, s, p, err);
     if (rc)
         return rc;
     take_view(s, p);
@@ -290,7 +313,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
     p->host.read = read;
     struct exec_env env = {.task = task,
                            .kv = s->node->kv,
-                           .txn = kv,
+                           .txn = session_kv(s),
                            .read = read,
                            .params = p->params,
                            .n_params = p->n_params,
@@ -665,6 +688,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
             *err = why;
             return rc;
         }
+        p->own_snapshot |= retry == KV_RETRY_SCHEMA || why.code == ERR_SERIALIZATION_FAILURE;
         p->state = PORTAL_NEW;
         p->position = 0;
         rc = wait_before_retry(task, attempt, err);

@@ -139,6 +139,7 @@ struct portal {
      * the client's statement. 0: its own. */
     uint32_t read_seq;
     int64_t statement_us;
+    bool own_snapshot; /* it is run again: its caller's may be older than a table's storage */
     bool computes;
     struct portal *caller; /* while it is among session.running: the one around it */
     struct exec *exec;

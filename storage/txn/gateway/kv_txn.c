@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_whole.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -344,13 +345,13 @@ static uint32_t list_groups(const struct kv_txn *txn, bool all,
     return n;
 }
 
-static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names,
+static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bool whole,
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
                            struct err *err)
 {
     uint32_t max = count_groups(txn, schemas, n_schemas);
     uint32_t groups[max];
-    bool all = txn->options.isolation != KV_READ_COMMITTED;
+    bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
     uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
     struct opening openings[max];
     memset(openings, 0, n * sizeof *openings);
@@ -441,8 +442,9 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
         buf_put_le32(&txn->named_groups, groups[i]);
 }
 
-int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
-                  uint32_t n_schemas, const uint8_t *modes, struct kv_read *read, struct err *err)
+static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
+                           const struct kv_schema *const *schemas, uint32_t n_schemas,
+                           const uint8_t *modes, struct kv_read *read, struct err *err)
 {
     if (txn->options.isolation == KV_SERIALIZABLE)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -451,13 +453,36 @@ int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema 
     txn->statements++;
     name_storages(txn, schemas, n_schemas, modes);
     if (txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts) {
-        int code = choose_snapshot(task, txn, true, schemas, n_schemas, err);
+        int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, err);
         if (code)
             return code;
     }
     txn->seq++;
     fill_read(txn, txn->seq, read);
     return 0;
+}
+
+int kv_stmt_begin(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                  uint32_t n_schemas, const uint8_t *modes, struct kv_read *read, struct err *err)
+{
+    return begin_statement(task, txn, false, schemas, n_schemas, modes, read, err);
+}
+
+int kv_stmt_begin_whole(struct task *task, struct kv_txn *txn,
+                        const struct kv_schema *const *schemas, uint32_t n_schemas,
+                        const uint8_t *modes, struct kv_read *read, struct err *err)
+{
+    return begin_statement(task, txn, true, schemas, n_schemas, modes, read, err);
+}
+
+void kv_read_share(struct kv_read *read, const struct kv_read *whole)
+{
+    read->read_ts = whole->read_ts;
+    read->uncertain_limit = whole->uncertain_limit;
+    read->n_opened = whole->n_opened;
+    read->opened = whole->opened;
+    read->n_pending = whole->n_pending;
+    read->pending = whole->pending;
 }
 
 int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
@@ -467,7 +492,7 @@ int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema
     uint32_t n_opened = txn->n_opened, n_pending = txn->n_pending;
     const uint32_t *opened = txn->opened;
     const struct kv_pending *pending = txn->pending;
-    int code = choose_snapshot(task, txn, false, schemas, n_schemas, err);
+    int code = choose_snapshot(task, txn, false, false, schemas, n_schemas, err);
     txn->seq++;
     if (!code)
         fill_read(txn, txn->seq, read);
