@@ -16,11 +16,5 @@ int bind_part_type(struct binder *b, const struct cat_column *whole, const struc
 int bind_assign_part(struct binder *b, struct scope *s, const struct cat_column *whole,
                      const struct ast_list *steps, struct expr *old, struct expr *value,
                      struct expr **out, struct err *err) MUST_CHECK;
-/* Adds the items to *out, with the fields of a row in place of each row.* among them. */
-int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
-                    struct ast_list **out, struct err *err) MUST_CHECK;
-/* The same for the VALUES of an INSERT. */
-int bind_spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **values,
-                       struct err *err) MUST_CHECK;
 
 #endif

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "parser/output_name.h"
-#include "planner/bind/bind_assign.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
@@ -475,6 +474,72 @@ static int bind_simple(struct binder *b, struct scope *s, const struct ast_selec
 }
 
 /* ---- VALUES ---- */
+
+/* The row that a star stands behind; NULL: the node does not end in one. */
+static struct ast_node *find_starred(struct arena *arena, const struct ast_node *node)
+{
+    bool is_name = ast_is(column_ref, node);
+    const struct ast_list *steps = is_name ? ast_to(column_ref, node)->fields
+                                   : ast_is(a_indirection, node)
+                                       ? ast_to(a_indirection, node)->indirection
+                                       : NULL;
+    if (ast_count(steps) < 1u + is_name || !ast_is(star, steps->items[steps->count - 1]))
+        return NULL;
+    struct ast_node *row = ast_copy(arena, node);
+    if (!is_name) /* t.* as a value is the row */
+        ast_to(a_indirection, row)->indirection->count--;
+    return row;
+}
+
+int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
+                    struct ast_list **out, struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(items); i++) {
+        struct ast_node *row = find_starred(b->arena, items->items[i]);
+        struct target *fields = NULL;
+        struct expr *e = NULL;
+        if (row && bind_expr(b, s, row, &e, err))
+            return err->code;
+        if (e && !type_is_record(e->type))
+            return err_set(err, ERR_WRONG_OBJECT_TYPE, "type %s is not composite",
+                           type_name(e->type, b->arena));
+        uint32_t n = e ? bind_record_fields(b, e, &fields) : 0;
+        for (uint32_t k = 0; k < n; k++) {
+            struct ast_a_indirection *field = ast_new(b->arena, a_indirection);
+            field->arg = row;
+            field->indirection = ast_name_list(b->arena, NULL, fields[k].name);
+            *out = ast_list_add(b->arena, *out, field);
+        }
+        if (!n)
+            *out = ast_list_add(b->arena, *out, items->items[i]);
+    }
+    return 0;
+}
+
+int bind_spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **values,
+                       struct err *err)
+{
+    const struct ast_list *rows = (*values)->values;
+    bool any = false;
+    for (uint32_t r = 0; r < ast_count(rows) && !any; r++) {
+        const struct ast_list *items = ast_to(node_list, rows->items[r])->items;
+        for (uint32_t i = 0; i < ast_count(items) && !any; i++)
+            any = find_starred(b->arena, items->items[i]);
+    }
+    if (!any)
+        return 0;
+    struct ast_select_stmt *spread = arena_memdup(b->arena, *values, sizeof *spread);
+    spread->values = NULL;
+    s->clause = CLAUSE_VALUES;
+    for (uint32_t r = 0; r < ast_count(rows); r++) {
+        struct ast_node_list *row = ast_new(b->arena, node_list);
+        if (bind_spread_row(b, s, ast_to(node_list, rows->items[r])->items, &row->items, err))
+            return bind_error(b, rows->items[r], err);
+        spread->values = ast_list_add(b->arena, spread->values, row);
+    }
+    *values = spread;
+    return 0;
+}
 
 /* VALUES (t.*). A stored text would keep the star, and gain the columns that t gains. */
 static int spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **stmt,

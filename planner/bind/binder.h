@@ -308,6 +308,12 @@ int bind_query(struct binder *b, struct scope *parent, const struct ast_node *st
                struct query **out, struct err *err);
 int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
                  struct target **targets, uint32_t *n, struct err *err);
+/* Adds the items to *out, with the fields of a row in place of each row.* among them. */
+int bind_spread_row(struct binder *b, struct scope *s, const struct ast_list *items,
+                    struct ast_list **out, struct err *err) MUST_CHECK;
+/* The same for each row of VALUES. */
+int bind_spread_values(struct binder *b, struct scope *s, const struct ast_select_stmt **values,
+                       struct err *err) MUST_CHECK;
 /* Adds a junk target unless an equal one is there; gives its index. */
 uint32_t bind_add_target(struct binder *b, struct query *q, struct expr *e);
 /* calls.c */
