@@ -511,11 +511,11 @@ static void drain_core(struct task *task, void *arg)
         d->empty = false;
 }
 
-/* False: some are still there after so many looks. */
+/* The grower's too: it may hold a table. False: some are still there after so many looks. */
 static bool drain_sessions(struct task *task, struct node *node, int looks)
 {
     for (int i = 1; i <= looks; i++) {
-        struct drain d = {.empty = true};
+        struct drain d = {.empty = !node->is_growing};
         struct err err;
         on_each_core(task, node, drain_core, &d);
         if (d.empty)
@@ -603,13 +603,20 @@ void node_reload(struct node *node)
     atomic_store(&node->sql.reload_asked, true); /* serve() looks every second */
 }
 
+static void run_grower(struct task *task, void *arg)
+{
+    struct node *node = arg;
+    grow_tables_run(task, &node->sql);
+    node->is_growing = false;
+}
+
 /* Until the node is to stop, or has left its cluster. */
 static void serve(struct task *task, struct node *node)
 {
     struct err err;
     bool troubles[TROUBLE_KINDS] = {false};
-    node->grower =
-        task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", grow_tables_run, &node->sql);
+    node->is_growing = true;
+    node->grower = task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", run_grower, node);
     while (!task_sleep(task, 1000 * MS, &err)) {
         if (has_left(node)) {
             log_event(node->sql.log, LOG_WARN, "left_cluster",

@@ -63,7 +63,8 @@ struct node {
     struct store_port *port;
     struct placement *placement;
     struct store *store;
-    struct task *grower; /* grow_tables.h */
+    struct task *grower; /* grow_tables.h; on the main fiber's core */
+    bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */
     struct core_msg stop_msg;
     _Atomic bool runs; /* task and runtime are set: other threads may look */
