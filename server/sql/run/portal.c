@@ -8,6 +8,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/advisory.h"
 #include "storage/kv_whole.h"
@@ -28,6 +29,8 @@ static struct portal *new_portal(struct session *s, const char *name)
     p->name = name ? arena_strdup(&p->arena, name) : NULL;
     p->account = statement_account(s);
     p->number = s->portal_count++;
+    p->view_number = s->view_number;
+    p->view_changes = s->view_changes;
     return p;
 }
 
@@ -250,6 +253,18 @@ static int settle_made(struct task *task, struct session *s, struct portal *p, s
     return 0;
 }
 
+/* They were read before the plan's locks were waited for. */
+static int check_params(struct task *task, struct session *s, const struct portal *p,
+                        struct err *err)
+{
+    if (p->view_number == s->view_number && p->view_changes == s->view_changes)
+        return 0;
+    for (uint32_t i = 0; i < p->n_params && i < p->plan->n_params; i++)
+        if (!row_is_current(task, &s->view, p->plan->params[i], &p->params[i]))
+            return session_unsupported(err, "a parameter whose row type was altered meanwhile");
+    return 0;
+}
+
 /* The plan as things stand. */
 static int settle_plan(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
@@ -261,6 +276,8 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     } else {
         rc = settle_made(task, s, p, err);
     }
+    if (!rc)
+        rc = check_params(task, s, p, err);
     return rc ? rc : portal_check_read_only(s, p->plan, err);
 }
 

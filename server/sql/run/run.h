@@ -155,6 +155,8 @@ struct portal {
     uint64_t
         position; /* rows given so far (cursor: on row `position`; past the end stored_rows + 1) */
     uint64_t affected;
+    /* The session's when it was made: its parameters are no older. */
+    uint64_t view_number, view_changes;
     uint64_t number;     /* in order of creation */
     uint64_t created_us; /* wall clock; 0: made by a command */
     const char *query;
