@@ -572,6 +572,14 @@ int exec_record_null(struct expr_exec *x, const struct program_instr *in)
     return 0;
 }
 
+/* A routine makes rows as their type is now, which may not be as it was for this program. */
+static bool fits_fill(const struct fill *f, const struct record_field *field)
+{
+    if (field->type == TYPE_NUMERIC || f->in->type == TYPE_NUMERIC)
+        return field->type == f->in->type;
+    return field->value.kind == f->out->kind;
+}
+
 int exec_field(struct expr_exec *x, const struct program_instr *in)
 {
     struct vec a = exec_flat_arg(x, in, 0);
@@ -581,11 +589,17 @@ int exec_field(struct expr_exec *x, const struct program_instr *in)
         uint32_t row = scope_row(s, i);
         struct datum v = vec_datum(&a, row), d = datum_null((enum phys_kind)f.out->kind);
         struct record r;
-        struct record_field field;
+        struct record_field field = {0};
         if (!v.null && record_open(&v.u.bytes, &r))
             for (uint32_t k = 0; k <= in->func && record_next(&r, &field); k++)
                 if (k == in->func)
                     d = compute_copy_datum(&field.value, x->out_arena);
+        if (!d.null && !fits_fill(&f, &field)) {
+            exec_fail(x, i,
+                      err_set(x->err, ERR_FEATURE_NOT_SUPPORTED,
+                              "a row type was altered while the statement used it"));
+            break;
+        }
         fill_row(&f, row, &d);
     }
     return 0;
