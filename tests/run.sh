@@ -10,6 +10,8 @@ B=${1:?usage: tests/run.sh BUILD_DIR [PATTERN]}
 PATTERN=${2:-}
 TMP=$(mktemp -d)
 trap 'rm -rf "$TMP"' EXIT
+trap 'for job in $running; do kill "${job%%:*}"; done; exit 1' INT TERM
+running=
 passed=0
 failed=0
 : "${TEST_TIMEOUT:=300}"
@@ -47,9 +49,22 @@ run() {
     count "$name" $? "$TMP/out"
 }
 
+# beside NAME COMMAND...: the same, with the processor time that the tests after it leave; counted at the end.
+beside() {
+    name=$1
+    shift
+    case "$name" in *"$PATTERN"*) ;; *) return ;; esac
+    nice -n 19 timeout 1800 "$@" >"$TMP/beside.${name##*/}" 2>&1 </dev/null &
+    running="$running $!:$name"
+}
+
 for t in $(find "$B/tests/unit" -type f -name 'test_*' ! -name '*.*' | LC_ALL=C sort); do
     run "${t#"$B/tests/"}" "$t"
 done
 . tests/suite.sh
+for job in $running; do
+    wait "${job%%:*}"
+    count "${job#*:}" $? "$TMP/beside.${job##*/}"
+done
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

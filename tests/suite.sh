@@ -1,5 +1,7 @@
 # suite.sh: the tests that are no cmocka programs; read by run.sh. run NAME COMMAND...
 sim_bin=$B/tests/sim
+beside tidy/analyser tests/tidy/analyse.sh "$B"
+beside tidy/lint tests/tidy/lint.sh "$B"
 for e in txn schema roster; do
     [ -x "$B/tests/model/${e}_explorer" ] && run "model/${e}_explorer" "$B/tests/model/${e}_explorer" check
 done
@@ -18,8 +20,6 @@ done
 [ -x "$B/tests/bench/tpch_gen" ] && run bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"
 [ -x "$B/tests/tidy/tidy" ] && run tidy/checker tests/tidy/tidy_test.sh "$B/tests/tidy/tidy"
 [ -x "$B/tests/tidy/tidy" ] && run tidy/tree "$B/tests/tidy/tidy" .
-TEST_TIMEOUT=900 run tidy/analyser tests/tidy/analyse.sh "$B"
-TEST_TIMEOUT=900 run tidy/lint tests/tidy/lint.sh "$B"
 run tidy/symbols tests/tidy/symbols.sh "$B"
 for t in $(find tests/cluster -name 'test_*.sh' 2>/dev/null | LC_ALL=C sort); do
     run "${t#tests/}" "$t" "$B"
