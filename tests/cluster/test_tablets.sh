@@ -23,6 +23,9 @@ check 'by its indexes' '41 56' "$(sql "$B" -c "SELECT id FROM item WHERE code = 
 check 'unique' 'ERROR:  23505' "$(state_of "$B" -c "INSERT INTO item VALUES (0, 'c41')")"
 check 'referred to' 'ERROR:  23503' "$(state_of "$B" -c 'DELETE FROM item WHERE id = 41')"
 check 'the option' '{tablets=4}' "$(sql "$B" -c "SELECT reloptions FROM pg_class WHERE relname = 'item'")"
+sql "$A" -c 'CREATE TABLE dumped (id int) WITH (tablets = 2)'
+pg_dump --clean -t dumped "$A" | sql "$A" >/dev/null
+check 'the option as a dump has it' 2 "$(tablets_of dumped)"
 check 'out of bounds' 'ERROR:  22023' "$(state_of "$B" -c 'ALTER TABLE item SET (tablets = 0)')"
 sql "$A" -c BEGIN -c 'SAVEPOINT s' -c 'ALTER TABLE item SET (tablets = 7)' -c 'DELETE FROM item WHERE id > 99' \
     -c 'ROLLBACK TO s' -c COMMIT

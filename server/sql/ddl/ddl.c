@@ -58,18 +58,20 @@ bool ddl_int_of(const struct ast_node *arg, int64_t *value)
         *value = ast_to(integer, arg)->value;
         return true;
     }
-    if (!ast_is(a_const, arg))
-        return false;
-    const struct ast_a_const *c = ast_to(a_const, arg);
-    if (c->kind == AST_CONST_INT || c->kind == AST_CONST_BOOL) {
+    const struct ast_a_const *c = ast_is(a_const, arg) ? ast_to(a_const, arg) : NULL;
+    if (c && (c->kind == AST_CONST_INT || c->kind == AST_CONST_BOOL)) {
         *value = c->ival;
         return true;
     }
+    const char *text = ddl_text_of(arg); /* pg_dump writes every option in quotes */
     char *end;
-    if (!c->text)
+    if (!text)
         return false;
-    *value = strtoll(c->text, &end, 10);
-    return *end == 0 && end != c->text;
+    int64_t number = strtoll(text, &end, 10);
+    if (*end || end == text)
+        return false;
+    *value = number;
+    return true;
 }
 
 void ddl_tag(struct ddl *d, const char *tag)
