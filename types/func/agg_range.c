@@ -42,10 +42,13 @@ static int merge_rows(const struct agg_call *call, const struct vec *args, const
 {
     int rc = 0;
     for (uint32_t i = 0; !rc && i < n; i++) {
-        struct datum d = vec_datum(&args[0], sel ? sel[i] : i);
-        if (!d.null)
-            rc = call->agg->merge(call, one ? one : agg_state(states, at, i), view_data(&d.u.bytes),
-                                  d.u.bytes.len, err);
+        uint32_t row = sel ? sel[i] : i;
+        if (vec_is_null(&args[0], row))
+            continue;
+        const struct bytes_view *range =
+            (const struct bytes_view *)args[0].data + (args[0].form == VEC_CONST ? 0 : row);
+        rc = call->agg->merge(call, one ? one : agg_state(states, at, i), view_data(range),
+                              range->len, err);
     }
     return rc;
 }

@@ -115,7 +115,7 @@ static int set_default(struct ddl *d, struct cat_object *domain, const struct as
 {
     struct cat_column *base = &domain->type->base, named = *base;
     const char *bound = NULL;
-    struct expr *tree;
+    struct expr *tree = NULL;
     named.name = domain->name;
     int rc = expr ? bind_default(&d->po, expr, &named, d->arena, &bound, &tree, err) : 0;
     base->has_default = !rc && expr && !ddl_is_null(tree);

@@ -449,7 +449,7 @@ int portal_keep(void *portal, struct batch *batch, struct err *err)
 static int store_until(struct task *task, struct portal *p, uint64_t rows, struct err *err)
 {
     while (p->exec && p->stored_rows < rows) {
-        struct batch *batch;
+        struct batch *batch = NULL;
         int rc = pull(p, rows - p->stored_rows, &batch, err);
         if (rc)
             return rc;
@@ -528,7 +528,7 @@ int portal_run(struct task *task, struct session *s, struct portal *p, struct ro
             target->done = false;
             return 0;
         }
-        struct batch *batch;
+        struct batch *batch = NULL;
         int rc = pull(p, want, &batch, err);
         if (rc)
             return rc;
