@@ -1,6 +1,5 @@
 /* ddl_index_option.c: storage parameters of indexes. They are about PostgreSQL's pages and change
  * nothing here; they are checked and kept, so that a dump has them again. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/sql/ddl/ddl_index.h"
@@ -35,11 +34,6 @@ static int read_value(struct ddl *d, const struct option *o, const struct ast_de
     int64_t number = 0;
     bool is_number = ddl_int_of(e->arg, &number);
     const char *text = ddl_text_of(e->arg);
-    char *end = NULL;
-    if (text && !is_number) { /* a dump has numbers in quotes */
-        number = strtoll(text, &end, 10);
-        is_number = end != text && !*end;
-    }
     if (!text)
         text = is_number ? arena_printf(d->arena, "%lld", (long long)number) : "true";
     if (o->words ? strchr(text, ' ') || !strcasestr(o->words, arena_printf(d->arena, " %s ", text))
