@@ -765,6 +765,32 @@ static int cluster_on(const struct cat_object *table, const char *index, struct 
                    table->name);
 }
 
+static const char *name_refused(const struct ast_alter_table_cmd *cmd)
+{
+    switch (cmd->kind) {
+    case AST_AT_ENABLE_ROW_SECURITY:
+    case AST_AT_DISABLE_ROW_SECURITY:
+    case AST_AT_FORCE_ROW_SECURITY:
+    case AST_AT_NO_FORCE_ROW_SECURITY:
+        return "row-level security";
+    case AST_AT_ENABLE_RULE:
+    case AST_AT_DISABLE_RULE:
+        return "enabling or disabling a rule";
+    case AST_AT_INHERIT:
+    case AST_AT_NO_INHERIT:
+        return "table inheritance";
+    case AST_AT_OF_TYPE:
+    case AST_AT_NOT_OF_TYPE:
+        return "a typed table";
+    case AST_AT_SET_ACCESS_METHOD:
+        return "ALTER TABLE ... SET ACCESS METHOD";
+    case AST_AT_SET_TABLESPACE:
+        return "ALTER TABLE ... SET TABLESPACE";
+    default:
+        return "this form of ALTER TABLE";
+    }
+}
+
 static int run_command(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
@@ -830,7 +856,7 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_VALIDATE_CONSTRAINT:
         return validate_constraint(d, old, cmd, err);
     default:
-        return session_unsupported(err, "this form of ALTER TABLE");
+        return session_unsupported(err, name_refused(cmd));
     }
 }
 
