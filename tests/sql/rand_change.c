@@ -278,7 +278,7 @@ static void put_key(struct rand_gen *g, const struct rand_change_column *c)
 {
     unsigned dice = rand_draw(g, 100);
     if (dice < 15)
-        fprintf(g->out, "nullif(%c, NULL)", c->letter);
+        fprintf(g->out, "coalesce(%c, %c)", c->letter, c->letter);
     else if (dice < 25)
         fprintf(g->out, "(%c IS NULL)", c->letter);
     else if (dice < 35 && strchr("iln", c->type))
