@@ -257,13 +257,12 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
     if (call->over)
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "OVER is not supported for ordered-set aggregate %s", names[which]);
-    else if (which >= ORDERED_RANK && ast_count(call->args) == ast_count(call->order_by))
-        *out = ast_to(sort_by, call->order_by->items[0])->expr;
-    else if (which >= ORDERED_RANK)
+    else if (which >= ORDERED_RANK && ast_count(call->args) != ast_count(call->order_by))
         err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes as many arguments as it is ordered by",
                 names[which]);
-    else if (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
-             ast_count(ast_to(sort_by, call->order_by->items[0])->using_op))
+    else if (which < ORDERED_RANK &&
+             (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
+              ast_count(ast_to(sort_by, call->order_by->items[0])->using_op)))
         err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes %u argument%s and is ordered by one",
                 names[which], n, n == 1 ? "" : "s");
     else

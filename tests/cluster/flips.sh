@@ -88,7 +88,6 @@ wait "$(node_pid 3)"
 start_3
 eventually sql "$(node_url 3)" -c 'SELECT 1'
 check 'node 3 alone: rows' "$wanted" "$(cold "$(node_url 3)")"
-URLS=$(node_url 3)
-check_load '40001,40003,57P01,lost'
+URLS=$(node_url 3) check_load '40001,40003,57P01,lost'
 round_is 'node 3 alone: what clients were told' $?
 end_rounds
