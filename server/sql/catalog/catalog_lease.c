@@ -239,5 +239,10 @@ int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t me
         else
             rc = wait_for_quorum(task, node, err);
     }
+    /* One that is down must not keep the news from those who are up: their marks are about to go,
+     * and who waited behind them would be planned by the old catalog. */
+    struct err ignored;
+    for (call.to = 0; rc && (call.to = node_set_next(store_nodes(node->store) & ~told, call.to));)
+        (void)call_directly(task, node, &call, CALL_NS, &granted, &ignored);
     return rc;
 }
