@@ -287,6 +287,11 @@ struct rpc_version rpc_version_of(struct rpc *rpc, node_id id)
     return v.level < atomic_load(&rpc->level_min) ? (struct rpc_version){0} : v;
 }
 
+uint32_t rpc_own_level(const struct rpc *rpc)
+{
+    return rpc->config.version.level;
+}
+
 void rpc_version_note(struct rpc *rpc, const struct rpc_hello *theirs)
 {
     lock_take(&rpc->versions_lock);

@@ -152,6 +152,7 @@ void rpc_peer_silent(struct rpc *rpc, node_id id);
 /* What it said when it was last met; {0} before, and if that program is turned away now.
  * Ourselves: what the configuration says. Any core. */
 struct rpc_version rpc_version_of(struct rpc *rpc, node_id id);
+uint32_t rpc_own_level(const struct rpc *rpc);
 
 enum { RPC_WHY_MAX = 160 };
 /* What kept the last attempt from reaching a node; "" when nothing did. Core 0 knows: liveness is

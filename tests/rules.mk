@@ -50,6 +50,7 @@ model: $(EXPLORERS)
 model-all: $(EXPLORERS)
 	@failed=; for e in $^; do $$e all || failed=1; done; [ -z "$$failed" ]
 bench-tools: $(B)/tests/bench/tpch_gen $(B)/tests/bench/bench_failover $(B)/tests/bench/bench_idle
+include tests/bench/adversity/rules.mk
 bench-test: $(B)/tests/bench/tpch_gen
 	@tests/bench/tpch_test.sh $<
 

@@ -216,8 +216,9 @@ static int open_directory(struct task *task, struct node *node, struct err *err)
 static int open_rpc(struct task *task, struct node *node, struct err *err)
 {
     const struct settings *set = &node->sql.defaults->s;
+    uint32_t level = node->config.level ? node->config.level : RPC_LEVEL;
     struct rpc_config config = {.call_timeout_ns = (uint64_t)set->rpc_call_timeout_ms * MS,
-                                .version = {.level = RPC_LEVEL, .build = node->config.build}};
+                                .version = {.level = level, .build = node->config.build}};
     node->rpc = rpc_create(node->runtime, &config);
     node->port = store_port_create(node->rpc);
     struct kv_node_config kv_config = {.runtime = node->runtime,
@@ -244,8 +245,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     node->sql.placement = node->placement;
     if (!rc) {
         node->sql.steward = steward_create(node->rpc, node->placement, node->dir);
-        steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
-        steward_set_delay(node->sql.steward, set->rebalance_delay);
+        node_apply_settings(node);
         rc = ddl_node_init(&node->sql, err);
     }
     node->ddl_ready = !rc;
@@ -306,6 +306,7 @@ static int open_store(struct task *task, struct node *node, struct err *err)
     if (rc)
         return rc;
     node->sql.store = node->store;
+    node_apply_settings(node);
     rc = kv_node_start(task, node->sql.kv, node->store, err);
     node->kv_started = !rc;
     if (!rc)
@@ -386,8 +387,7 @@ static void init_shared(struct node *node)
     snprintf(sql->sql_address, sizeof sql->sql_address, "%s", node->config.sql);
 }
 
-/* What is the node's rather than a session's. */
-static void apply_settings(struct node *node)
+void node_apply_settings(struct node *node)
 {
     const struct settings *set = &node->sql.defaults->s;
     atomic_store(&node->sql.log->level, set->log_level);
@@ -396,6 +396,9 @@ static void apply_settings(struct node *node)
         return;
     steward_set_patience(node->sql.steward, (uint64_t)set->node_dead_timeout);
     steward_set_delay(node->sql.steward, set->rebalance_delay);
+    steward_set_heat(node->sql.steward, (uint64_t)set->tablet_load_max, set->tablet_merge_delay);
+    if (node->store)
+        store_set_copy_rate(node->store, (uint64_t)set->copy_rate_max * 1024);
 }
 
 /* Into *defaults, which is replaced. */
@@ -419,7 +422,7 @@ static int read_settings(struct task *task, struct node *node, struct session_se
 static int load_settings(struct task *task, struct node *node, struct err *err)
 {
     int rc = read_settings(task, node, &node->sql.defaults, err);
-    apply_settings(node);
+    node_apply_settings(node);
     return rc;
 }
 
@@ -453,7 +456,7 @@ static void reload_settings(struct task *task, struct node *node)
     keep_fixed(node, fresh);
     /* The old ones are never freed: another core may be about to take them for a new session. */
     __atomic_store_n(&node->sql.defaults, fresh, __ATOMIC_RELEASE);
-    apply_settings(node);
+    node_apply_settings(node);
     log_event(node->sql.log, LOG_INFO, "settings_loaded",
               LOG_TEXT("file", node->config.settings ? node->config.settings : ""));
 }

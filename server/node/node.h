@@ -43,6 +43,7 @@ struct node_config {
     bool accept_loss; /* store_config */
     const char *recover; /* the node does not serve, but does this and ends: survivor.h */
     uint64_t build;   /* struct rpc_version */
+    uint32_t level;   /* likewise; 0 = the program's. The simulator plays older ones */
     uint32_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
     /* Called once each, from a fiber; arg is passed through. */
     void (*ready)(void *arg);
@@ -84,6 +85,8 @@ void node_run(struct task *task, void *arg);
  * begin afterwards. A file with a fault changes nothing and is complained of in the log. From any
  * thread. */
 void node_reload(struct node *node);
+/* Tells the node's parts what node->sql.defaults says of them. On the main fiber's core. */
+void node_apply_settings(struct node *node);
 /* From any thread, any number of times, also before node_run has begun. */
 void node_stop(struct node *node);
 

@@ -54,8 +54,10 @@ struct watch {
 struct balancer {
     struct rpc *rpc;
     const struct store_dir *dir;
-    _Atomic int64_t delay_ms;
+    _Atomic int64_t delay_ms, cold_ms;
+    _Atomic uint64_t hot_per_second;
     struct watch seen;
+    struct heat_map heat;
     struct balance_view view;
 };
 
@@ -64,12 +66,13 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir)
     struct balancer *b = mem_zalloc(1, sizeof *b);
     b->rpc = rpc;
     b->dir = dir;
-    b->delay_ms = -1;
+    b->delay_ms = b->cold_ms = -1;
     return b;
 }
 
 void balancer_destroy(struct balancer *b)
 {
+    heat_forget(&b->heat);
     free(b);
 }
 
@@ -78,8 +81,20 @@ void balancer_set_delay(struct balancer *b, int64_t delay_ms)
     atomic_store(&b->delay_ms, delay_ms);
 }
 
+void balancer_set_heat(struct balancer *b, uint64_t per_second, int64_t cold_ms)
+{
+    atomic_store(&b->hot_per_second, per_second);
+    atomic_store(&b->cold_ms, cold_ms);
+}
+
+enum heat balancer_heat_of(const struct balancer *b, uint64_t table)
+{
+    return heat_of(&b->heat, table);
+}
+
 void balancer_forget(struct balancer *b)
 {
+    heat_forget(&b->heat);
     if (b->seen.nodes_since)
         memset(&b->seen, 0, sizeof b->seen);
 }
@@ -110,9 +125,10 @@ static void ask(struct task *task, struct balancer *b, uint32_t node,
     struct rpc_reply reply;
     struct survey_answer answer;
     struct err ignored; /* its groups have no known leader then */
+    bool counts = leaders && rpc_version_of(b->rpc, node).level >= SURVEY_REQUESTS_LEVEL;
     uint32_t group;
-    uint64_t bytes;
-    survey_question_put(&msg, advice);
+    uint64_t bytes, table, requests;
+    survey_question_put(&msg, advice, counts);
     struct rpc_call call = {.to = node,
                             .method = STORE_METHOD_SURVEY,
                             .cls = RPC_STATEMENT,
@@ -130,6 +146,9 @@ static void ask(struct task *task, struct balancer *b, uint32_t node,
             w->bytes = w->bytes ? w->bytes - w->bytes / SMOOTHING + bytes / SMOOTHING : bytes;
             leaders[group] = (uint8_t)node;
         }
+        struct buf_reader tables = buf_reader_of(reply.payload, reply.payload_len);
+        while (survey_next_table(&tables, &table, &requests))
+            heat_count(&b->heat, table, requests);
     }
     rpc_reply_done(&reply);
 }
@@ -174,6 +193,23 @@ static void judge_disks(struct task *task, struct balancer *b, node_set nodes)
     }
 }
 
+static uint64_t ns_or_never(int64_t ms)
+{
+    return ms < 0 ? HEAT_NEVER : (uint64_t)ms * MS;
+}
+
+/* Before the upgrade is finalised there may be nodes that do not count. */
+static void judge_tables(struct balancer *b, struct store *store)
+{
+    struct heat_limits limits = {atomic_load(&b->hot_per_second),
+                                 ns_or_never(atomic_load(&b->delay_ms)),
+                                 ns_or_never(atomic_load(&b->cold_ms))};
+    if (store_level(store) < SURVEY_REQUESTS_LEVEL)
+        heat_forget(&b->heat);
+    else
+        heat_end_round(&b->heat, &limits, env_mono_ns(store_env(store)));
+}
+
 void balancer_survey(struct task *task, struct balancer *b, struct store *store)
 {
     uint8_t leaders[2 + PLACE_DATA_GROUPS_MAX] = {0};
@@ -189,6 +225,7 @@ void balancer_survey(struct task *task, struct balancer *b, struct store *store)
     for (uint32_t group = 1; group <= store_group_count(store); group++)
         b->seen.of_group[group].leader = leaders[group];
     judge_disks(task, b, asked);
+    judge_tables(b, store);
 }
 
 /* ---- the view ---- */

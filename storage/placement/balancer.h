@@ -5,14 +5,15 @@
  * same nodes have been up for d. A group whose copy has moved stays for 20 d, as far as bytes go.
  * One that is advised again and again waits twice as long each time. A disk is slow when its syncs
  * take over 20 ms and 8 times the median of the others', three surveys in a row, and stays so for
- * 10 d; only a minority of the nodes can be.
+ * 10 d; only a minority of the nodes can be. A table is hot (heat.h) after d.
  *
- * It keeps nothing beyond a leadership. On core 0, but for balancer_set_delay.
+ * It keeps nothing beyond a leadership. On core 0, but for the settings.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_BALANCER_H
 #define CAIRN_STORAGE_PLACEMENT_BALANCER_H
 
 #include "storage/placement/balance.h"
+#include "storage/placement/heat.h"
 #include "storage/placement/roster_plan.h"
 
 struct balancer;
@@ -23,6 +24,9 @@ struct balancer *balancer_create(struct rpc *rpc, const struct store_dir *dir);
 void balancer_destroy(struct balancer *b);
 /* Negative: nothing is evened out. */
 void balancer_set_delay(struct balancer *b, int64_t delay_ms);
+/* cold_ms negative: no table is ever cold. */
+void balancer_set_heat(struct balancer *b, uint64_t per_second, int64_t cold_ms);
+enum heat balancer_heat_of(const struct balancer *b, uint64_t table);
 /* This node does not lead group 1: what it has seen is void. */
 void balancer_forget(struct balancer *b);
 

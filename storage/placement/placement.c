@@ -45,7 +45,7 @@ static void fill_own_stand(const struct placement *p, struct bootstrap_stand *me
 {
     const struct store_identity *id = &p->config.dir->identity;
     *me = (struct bootstrap_stand){.answered = true, .same_list = true, .nonce = p->nonce};
-    me->level = RPC_LEVEL;
+    me->level = rpc_own_level(p->config.rpc);
     me->has_identity = p->config.dir->has_identity;
     me->complete = me->has_identity && id->complete;
     if (me->has_identity) {
@@ -180,7 +180,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->node_id = (uint32_t)p->self + 1;
     id->n_data_groups = p->config.n_data_groups;
     id->n_nodes = p->list.count;
-    id->level = RPC_LEVEL; /* born at that of its oldest program */
+    id->level = rpc_own_level(p->config.rpc); /* born at that of its oldest program */
     for (uint32_t i = 0; i < p->list.count; i++) {
         struct store_node *node = &id->nodes[i];
         bool own = (int)i == p->self;

@@ -76,7 +76,9 @@ static void look(struct steward *s, struct store *store, struct roster_sight *si
 static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
 {
     bool finalizes = verb == ROSTER_FINALIZE; /* the steward of an older program does not know it */
-    uint32_t needed = finalizes || verb == ROSTER_EXPLAIN ? RPC_LEVEL : STORE_ROSTER_LEVEL;
+    uint32_t needed = finalizes                ? rpc_own_level(s->rpc)
+                      : verb == ROSTER_EXPLAIN ? STORE_SPREAD_LEVEL
+                                               : STORE_ROSTER_LEVEL;
     const char *what = finalizes                ? "the upgrade cannot be finalised"
                        : verb == ROSTER_EXPLAIN ? "nothing is evened out"
                                                 : "nodes cannot join, drain or leave";
@@ -190,7 +192,7 @@ static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, stru
     struct store *store = atomic_load(&s->store);
     if (!store || !in->from)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
-    return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, &out->msg, err);
+    return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
 }
 
 /* ---- orders ---- */
@@ -346,6 +348,16 @@ void steward_set_patience(struct steward *steward, uint64_t patience_ms)
 void steward_set_delay(struct steward *steward, int64_t delay_ms)
 {
     balancer_set_delay(steward->balancer, delay_ms);
+}
+
+void steward_set_heat(struct steward *steward, uint64_t per_second, int64_t cold_ms)
+{
+    balancer_set_heat(steward->balancer, per_second, cold_ms);
+}
+
+enum heat steward_heat_of(const struct steward *steward, uint64_t table)
+{
+    return balancer_heat_of(steward->balancer, table);
 }
 
 bool steward_is_at_rest(const struct steward *steward)

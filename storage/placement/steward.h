@@ -15,6 +15,7 @@
 #ifndef CAIRN_STORAGE_PLACEMENT_STEWARD_H
 #define CAIRN_STORAGE_PLACEMENT_STEWARD_H
 
+#include "storage/placement/heat.h"
 #include "storage/placement/roster_plan.h"
 
 struct placement;
@@ -30,6 +31,10 @@ void steward_start(struct task *task, struct steward *steward, struct store *sto
 void steward_set_patience(struct steward *steward, uint64_t patience_ms);
 /* rebalance_delay; negative: nothing is evened out. */
 void steward_set_delay(struct steward *steward, int64_t delay_ms);
+/* tablet_load_max and tablet_merge_delay. */
+void steward_set_heat(struct steward *steward, uint64_t per_second, int64_t cold_ms);
+/* table: its storage. All are mild where it does not act. */
+enum heat steward_heat_of(const struct steward *steward, uint64_t table);
 /* It acts, and no groups or copies are about to come or move. */
 bool steward_is_at_rest(const struct steward *steward);
 /* Then: balancer_room. */

@@ -1,14 +1,15 @@
 #include "storage/placement/survey.h"
 
 #include "base/env.h"
+#include "base/rpc.h"
 #include "storage/lsm/lsm.h"
 #include "storage/wal/wal.h"
 
-enum { SURVEY_VERSION = 1, GROUP_BYTES = 12 };
+enum { SURVEY_VERSION = 1, SURVEY_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
 
-void survey_question_put(struct buf *out, const struct survey_advice *advice)
+void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests)
 {
-    buf_put_u8(out, SURVEY_VERSION);
+    buf_put_u8(out, with_requests ? SURVEY_VERSION_REQUESTS : SURVEY_VERSION);
     buf_put_le32(out, advice->group);
     buf_put_le32(out, advice->heir);
     buf_put_le16(out, advice->lull_ms);
@@ -16,8 +17,9 @@ void survey_question_put(struct buf *out, const struct survey_advice *advice)
 }
 
 int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                 size_t len, struct buf *out, struct err *err)
+                 size_t len, struct rpc_out *answer, struct err *err)
 {
+    struct buf *out = &answer->msg;
     struct buf_reader in = buf_reader_of(msg, len);
     uint8_t version = buf_take_u8(&in);
     uint32_t advised = buf_take_le32(&in), heir = buf_take_le32(&in);
@@ -25,7 +27,8 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     bool anyway = buf_take_u8(&in);
     struct wal_stats log;
     struct lsm_node_stats tablets;
-    if (in.bad || version != SURVEY_VERSION)
+    struct buf *requests = version == SURVEY_VERSION_REQUESTS ? &answer->payload : NULL;
+    if (in.bad || (version != SURVEY_VERSION && !requests))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
     if (advised)
         store_give_lead(task, store, advised, heir, lull_ms, anyway);
@@ -39,7 +42,7 @@ int survey_serve(struct task *task, struct store *store, const char *path, const
     buf_put_le64(out, free_bytes);
     for (uint32_t group = 1; group <= store_group_count(store); group++) {
         uint64_t bytes;
-        if (!store_weigh_led(task, store, group, &bytes))
+        if (!store_weigh_led(task, store, group, &bytes, requests))
             continue;
         buf_put_le32(out, group);
         buf_put_le64(out, bytes);
@@ -63,4 +66,11 @@ bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *
     *group = buf_take_le32(&answer->groups);
     *bytes = buf_take_le64(&answer->groups);
     return !answer->groups.bad;
+}
+
+bool survey_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests)
+{
+    *table = buf_take_le64(payload);
+    *requests = buf_take_le64(payload);
+    return !payload->bad;
 }

@@ -1,9 +1,11 @@
 /* survey.h: what the steward asks the nodes about their groups and disks, and his advice to a
  * leader (STORE_METHOD_SURVEY).
  *
- *     question   u8 version = 1 | u32 group, 0: no advice | u32 heir | u16 lull ms | u8 anyway
+ *     question   u8 version | u32 group, 0: no advice | u32 heir | u16 lull ms | u8 anyway
  *     answer     u64 syncs of its log | u64 their nanoseconds, both since its start | u64 free
  *                for each group that it leads: u32 group | u64 bytes in files
+ *     payload    to version 2: u64 table | u64 requests from other nodes since the last such
+ *                question, for each tablet led there that had any
  *
  * Advice changes nothing that is stored, and may be lost, late or given twice.
  *
@@ -14,6 +16,10 @@
 
 #include "base/buf.h"
 #include "storage/tablet/store.h"
+
+enum { SURVEY_REQUESTS_LEVEL = 8 }; /* programs from this level on know version 2 */
+
+struct rpc_out;
 
 struct survey_advice {
     uint32_t group, heir;
@@ -27,12 +33,13 @@ struct survey_answer {
     struct buf_reader groups; /* for survey_next_group; borrowed from the message */
 };
 
-void survey_question_put(struct buf *out, const struct survey_advice *advice);
+void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests);
 /* Follows the advice, then answers. path: the store's. Any core. */
 int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
-                 size_t len, struct buf *out, struct err *err) MUST_CHECK;
+                 size_t len, struct rpc_out *answer, struct err *err) MUST_CHECK;
 int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer,
                        struct err *err) MUST_CHECK;
 bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes);
+bool survey_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests);
 
 #endif

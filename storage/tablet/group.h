@@ -167,6 +167,8 @@ void group_state_size(const struct group *group, size_t *count, size_t *bytes);
 
 /* NULL: no such tablet here. Valid until a command drops it: readers pin through lsm.h. */
 struct lsm *group_tablet(const struct group *group, uint64_t storage, uint16_t shard);
+/* Another node has asked for rows of it: what placement knows of load. */
+void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t shard);
 /* The newest schema applied; NULL when absent. Valid until altered or dropped. */
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,
                                             uint16_t shard);

@@ -60,6 +60,7 @@ struct group_tablet {
     struct lsm *lsm;
     uint32_t durable_version; /* of the schema, as the manifest knows it; 0 = not there */
     uint32_t users;           /* fibers that will look at this struct again */
+    uint64_t requests;        /* from other nodes, since the steward has asked */
     bool dropped;             /* out of the map; freed when users == 0 */
     bool held;                /* lsm_hold, by a large command */
     bool damage_told;

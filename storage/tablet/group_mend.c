@@ -282,7 +282,7 @@ static int send_copy(struct task *task, struct store *store, const struct rpc_in
     core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, pin_copy, &c);
     if (c.rc)
         return c.rc;
-    int rc = tablet_send(task, stream, &c.sent, &store->stopping, err);
+    int rc = tablet_send(task, stream, &c.sent, store, err);
     if (!rc)
         rc = tablet_send_end(task, stream, err);
     tablet_unpin(&c.sent);

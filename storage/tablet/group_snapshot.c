@@ -89,7 +89,7 @@ static int send_all(struct task *task, struct sending *s, struct err *err)
     if (!rc)
         rc = tablet_send_state(task, s->stream, &s->state, err);
     for (size_t i = 0; i < s->n_tablets && !rc && !s->group->stopped; i++)
-        rc = tablet_send(task, s->stream, &s->tablets[i], &s->group->store->stopping, err);
+        rc = tablet_send(task, s->stream, &s->tablets[i], s->group->store, err);
     if (!rc && s->group->stopped)
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     if (!rc)

@@ -214,6 +214,13 @@ struct lsm *group_tablet(const struct group *group, uint64_t storage, uint16_t s
     return tablet ? tablet->lsm : NULL;
 }
 
+void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t shard)
+{
+    struct group_tablet *tablet = group_tablet_find(group, (struct tablet_id){storage, shard});
+    if (tablet)
+        tablet->requests++;
+}
+
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,
                                             uint16_t shard)
 {

@@ -159,8 +159,12 @@ struct core *store_group_core(const struct store *store, uint32_t group_id);
 /* The local replica; NULL when none. Use it on its core only. */
 struct group *store_group(const struct store *store, uint32_t group_id);
 
-/* False: it is not led here. *bytes: of its tablets' files. */
-bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes);
+/* False: it is not led here. *bytes: of its tablets' files. requests, unless NULL, gets u64 table |
+ * u64 count for each tablet that had any (group_tablet_count_request); they count from zero again. */
+bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
+                     struct buf *requests);
+/* Whole tablets leave this node no faster, all streams together; 0: no limit. */
+void store_set_copy_rate(struct store *store, uint64_t bytes_per_second);
 /* One try to give the group's lead to the node, if it is led here and in place: in a lull that
  * comes within lull_ms, or then `anyway`. */
 void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,

@@ -84,6 +84,7 @@ struct lead_call {
     uint32_t heir, lull_ms;
     bool anyway, leads;
     uint64_t bytes;
+    struct buf *requests;
 };
 
 static void call_leader(struct task *task, struct store *store, uint32_t group_id, task_fn *fn,
@@ -101,19 +102,31 @@ static void weigh(struct task *task, void *arg)
     struct lead_call *call = arg;
     call->leads = group_is_leader(call->group);
     for (size_t i = 0; i < call->group->n_tablets; i++) {
+        struct group_tablet *tablet = call->group->tablets[i];
         struct lsm_stats stats;
-        lsm_stats_get(call->group->tablets[i]->lsm, &stats);
+        if (call->requests && tablet->requests) {
+            buf_put_le64(call->requests, lsm_schema(tablet->lsm)->home);
+            buf_put_le64(call->requests, tablet->requests);
+            tablet->requests = 0;
+        }
+        lsm_stats_get(tablet->lsm, &stats);
         call->bytes += stats.file_bytes;
         task_tick(task, 1 + (uint32_t)stats.files); /* tablets may come and go: it is an estimate */
     }
 }
 
-bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes)
+bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
+                     struct buf *requests)
 {
-    struct lead_call call = {0};
+    struct lead_call call = {.requests = requests};
     call_leader(task, store, group_id, weigh, &call);
     *bytes = call.bytes;
     return call.leads;
+}
+
+void store_set_copy_rate(struct store *store, uint64_t bytes_per_second)
+{
+    atomic_store(&store->copy_rate, bytes_per_second);
 }
 
 static void give_lead(struct task *task, void *arg)

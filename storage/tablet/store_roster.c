@@ -110,10 +110,10 @@ struct raising {
     int rc;
 };
 
-static void set_level_if_alone(struct store_identity *id, void *arg)
+static void set_level_if_alone(struct store_identity *id, void *rpc)
 {
     if (store_identity_known(id) == node_set_of(id->node_id))
-        id->level = RPC_LEVEL;
+        id->level = rpc_own_level(rpc);
 }
 
 static void raise_level(struct task *task, void *arg)
@@ -121,7 +121,7 @@ static void raise_level(struct task *task, void *arg)
     struct raising *r = arg;
     uint32_t before = store_level(r->store);
     mutex_lock_always(task, &r->store->adopting);
-    r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, NULL, r->err);
+    r->rc = store_dir_update(task, r->store->dir, set_level_if_alone, r->store->rpc, r->err);
     if (!r->rc)
         follow_identity(r->store);
     mutex_unlock(task, &r->store->adopting);

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "storage/kv_schema.h"
+#include "storage/tablet/store_int.h"
 
 enum { PIECE_BYTES = 256 << 10 };
 enum { PART_STATE = 1, PART_TABLET, PART_FILE, PART_DATA, PART_CLOSE, PART_END };
@@ -49,8 +50,24 @@ int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct
     return rc;
 }
 
-static int send_file(struct task *task, struct rpc_stream *stream, struct lsm_snapshot *files,
-                     const struct manifest_file *file, struct err *err)
+/* Books the time that so many bytes take, behind those of other streams, and waits for its start. */
+static int await_turn(struct task *task, struct store *store, size_t bytes, struct err *err)
+{
+    uint64_t rate = atomic_load(&store->copy_rate);
+    mono_ns now = env_mono_ns(task->env), booked = atomic_load(&store->copies_sent_at), start;
+    if (atomic_load(&store->stopping))
+        return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    if (!rate)
+        return 0;
+    do
+        start = booked > now ? booked : now;
+    while (!atomic_compare_exchange_weak(&store->copies_sent_at, &booked,
+                                         start + bytes * UINT64_C(1000000000) / rate));
+    return start > now ? task_sleep(task, start - now, err) : 0;
+}
+
+static int send_file(struct task *task, struct rpc_stream *stream, struct store *store,
+                     struct lsm_snapshot *files, const struct manifest_file *file, struct err *err)
 {
     int rc = lsm_file_verify(task, files, file->number, err);
     if (rc)
@@ -63,6 +80,8 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct lsm_sn
     size_t got = 1;
     for (uint64_t at = 0; !rc && got; at += got) {
         rc = lsm_file_read(task, files, file->number, at, piece, PIECE_BYTES, &got, err);
+        if (!rc)
+            rc = await_turn(task, store, got, err);
         if (!rc && got)
             rc = send_part(task, stream, PART_DATA, NULL, piece, got, err);
     }
@@ -71,7 +90,7 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct lsm_sn
 }
 
 int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_tablet *tablet,
-                const _Atomic bool *stopping, struct err *err)
+                struct store *store, struct err *err)
 {
     size_t n_files;
     const struct manifest_file *files = lsm_snapshot_files(tablet->files, &n_files);
@@ -84,8 +103,7 @@ int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_
     int rc = send_part(task, stream, PART_TABLET, &msg, NULL, 0, err);
     buf_done(&msg);
     for (size_t i = 0; i < n_files && !rc; i++)
-        rc = atomic_load(stopping) ? err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing")
-                                   : send_file(task, stream, tablet->files, &files[i], err);
+        rc = send_file(task, stream, store, tablet->files, &files[i], err);
     return rc;
 }
 

@@ -21,6 +21,8 @@
 #include "base/rpc.h"
 #include "storage/lsm/lsm.h"
 
+struct store;
+
 struct sent_tablet {
     struct tablet_id id;
     uint64_t flushed;
@@ -33,9 +35,9 @@ void tablet_pin(struct lsm *lsm, uint64_t flushed, struct sent_tablet *out);
 void tablet_unpin(struct sent_tablet *tablet);
 int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct buf *state,
                       struct err *err) MUST_CHECK;
-/* stopping: ends it. */
+/* At the store's rate for copies; ends when it closes. */
 int tablet_send(struct task *task, struct rpc_stream *stream, const struct sent_tablet *tablet,
-                const _Atomic bool *stopping, struct err *err) MUST_CHECK;
+                struct store *store, struct err *err) MUST_CHECK;
 /* This was all. */
 int tablet_send_end(struct task *task, struct rpc_stream *stream, struct err *err) MUST_CHECK;
 

@@ -57,8 +57,11 @@ for change in 'spread SET (tablets = 1)' 'tally SET (tablets = 2)' 'spread SET (
     sql "$A" -c "ALTER TABLE $change"
     check "$change, under load" 0 $?
 done
-echo 'tablet_size_max = 8' >>"$DIR/settings"
-kill -HUP "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
+set_everywhere() {
+    printf '%s\n' "$@" >>"$DIR/settings"
+    kill -HUP "$(node_pid 1)" "$(node_pid 2)" "$(node_pid 3)"
+}
+set_everywhere 'tablet_size_max = 8'
 has_grown() { [ "$(tablets_of acked)" -gt 16 ]; }
 eventually has_grown
 stop_load
@@ -67,4 +70,19 @@ check 'what has grown has no option' '' "$(sql "$B" -c "SELECT reloptions FROM p
 check 'in all groups' 3 "$(status tablet ls acked --plain | cut -f 4 | sort -u | wc -l)"
 check_load
 round_is 'what clients were told' $?
+
+has_tablets() { [ "$(tablets_of "$1")" = "$2" ]; }
+is_spread_by_reads() {
+    for n in 1 2 3; do yes 'SELECT * FROM asked WHERE id = 1;' | head -n 200 | sql "$(node_url $n)" >/dev/null; done
+    has_tablets asked 3
+}
+sql "$A" -c 'CREATE TABLE asked (id int PRIMARY KEY)' -c 'INSERT INTO asked SELECT generate_series(1, 100)' \
+    -c 'ALTER TABLE item RESET (tablets)'
+set_everywhere 'tablet_size_max = 512MB' 'tablet_load_max = 20' 'rebalance_delay = 500'
+eventually is_spread_by_reads
+check 'nothing merges early' 6 "$(tablets_of item)"
+set_everywhere 'tablet_load_max = 20000' 'tablet_merge_delay = 500'
+eventually has_tablets asked 1
+eventually has_tablets item 1
+check 'merged' "5050 $items 8" "$(sql "$B" -c 'SELECT sum(id) FROM asked') $(digest item) $(tablets_of spread)"
 end_rounds

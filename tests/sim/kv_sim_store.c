@@ -129,6 +129,10 @@ struct lsm *group_tablet(const struct group *group, uint64_t storage, uint16_t s
     return *find_tablet(group, storage, shard);
 }
 
+void group_tablet_count_request(struct group *group, uint64_t storage, uint16_t shard)
+{
+}
+
 const struct kv_schema *group_tablet_schema(const struct group *group, uint64_t storage,
                                             uint16_t shard)
 {

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "storage/kv_level.h"
 #include "storage/kv_spread.h"
+#include "storage/placement/steward.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 
@@ -67,7 +68,14 @@ static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
     return schema->n_shards < n_groups;
 }
 
-uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r)
+/* A multiple of the groups, with room to grow in each tablet. */
+static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
+{
+    uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
+    return (uint16_t)(wanted > DDL_TABLETS_MAX ? DDL_TABLETS_MAX / n_groups * n_groups : wanted);
+}
+
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat)
 {
     uint64_t limit = size_limit(node), rows, bytes;
     uint32_t n_groups = kv_spread_groups(node->kv), now = r->schema->n_shards;
@@ -76,17 +84,24 @@ uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r)
         return ordered != now || leaves_groups_out(r->schema, now < n_groups ? now : n_groups)
                    ? ordered
                    : 0;
+    if (!limit)
+        return 0;
     kv_size_est(node->kv, r->schema, &rows, &bytes);
+    uint16_t wanted = count_for(bytes, limit, n_groups);
     /* Beyond three nodes one tablet leaves some of them without any of its bytes. */
     bool is_narrow =
         ddl_is_worth_moving(node, bytes) &&
         (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
-    if (!limit || (bytes <= now * limit && !is_narrow))
+    if (is_narrow || (heat == HEAT_HOT && leaves_groups_out(r->schema, n_groups)))
+        return wanted;
+    if (bytes > now * limit)
+        return wanted > now ? wanted : 0;
+    if (heat != HEAT_COLD)
         return 0;
-    uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
-    if (wanted > DDL_TABLETS_MAX)
-        wanted = DDL_TABLETS_MAX / n_groups * n_groups;
-    return wanted > now || is_narrow ? (uint16_t)wanted : 0;
+    /* Only far below the sizes at which it would get more, so that none goes to and fro. */
+    if (!ddl_is_worth_moving(node, 2 * bytes))
+        return now > 1 ? 1 : 0;
+    return wanted * GROWTH <= now ? wanted : 0;
 }
 
 /* Beside the other tables of its database, so that a transaction over small ones is one entry;
@@ -299,7 +314,10 @@ int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *n
     if (!names_tablets(options))
         return 0;
     struct cat_relation *r = new->relation;
-    uint16_t n = ddl_tablets_due(d->s->node, r);
+    enum heat heat = d->s->is_background
+                         ? steward_heat_of(d->s->node->steward, old->relation->schema->id)
+                         : HEAT_MILD;
+    uint16_t n = ddl_tablets_due(d->s->node, r, heat);
     bool is_copied = may_copy(d, old);
     if (d->s->is_background &&
         (!is_copied || ddl_tablets_ordered(r) != ddl_tablets_ordered(old->relation)))

@@ -3,6 +3,7 @@
 #define CAIRN_SERVER_SQL_DDL_SPREAD_H
 
 #include "planner/catalog/catalog.h"
+#include "storage/placement/heat.h"
 
 struct ast_list;
 struct ddl;
@@ -16,9 +17,9 @@ bool ddl_may_spread(const struct cat_object *obj);
 bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes);
 /* The number in the table's option `tablets`; 0: it has none, the cluster chooses. */
 uint16_t ddl_tablets_ordered(const struct cat_relation *r);
-/* How many tablets the table should be given now, by that option or by its size. 0: it stays as it
- * is. */
-uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r);
+/* How many tablets the table should be given now, by that option, or by its size and load. 0: it
+ * stays as it is. */
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat);
 /* After ALTER TABLE ... SET or RESET: `new` is `old` with those options, and gets the tablets that
  * are due if they name `tablets`. Under SHARE UPDATE EXCLUSIVE; it ends with ACCESS EXCLUSIVE if
  * rows move. */

@@ -111,7 +111,8 @@ static int grow(struct task *task, struct grower *g, const struct catalog *catal
                 const struct cat_object *table, struct err *err)
 {
     struct sql_node *node = g->node;
-    uint16_t due = ddl_tablets_due(node, table->relation);
+    enum heat heat = steward_heat_of(node->steward, table->relation->schema->id);
+    uint16_t due = ddl_tablets_due(node, table->relation, heat);
     if (!due)
         return 0;
     const struct cat_object *db = catalog_find(catalog, table->db_oid),
@@ -119,8 +120,10 @@ static int grow(struct task *task, struct grower *g, const struct catalog *catal
     uint64_t bytes = weigh_table(node->kv, table->relation);
     struct rest rest = begin_rest(g, table);
     struct err failure;
-    if (!db || !schema || temp_is_schema_name(schema->name) || !ddl_is_worth_moving(node, bytes) ||
-        is_resting(g, &rest) || !is_time(node))
+    bool grows_by_size = due == ddl_tablets_due(node, table->relation, HEAT_MILD);
+    bool is_trifle = ddl_tablets_ordered(table->relation) && !ddl_is_worth_moving(node, bytes);
+    if (!db || !schema || temp_is_schema_name(schema->name) || is_trifle ||
+        (grows_by_size && is_resting(g, &rest)) || !is_time(node))
         return 0;
     if (!check_room(node, bytes, &failure) &&
         give_order(task, node, schema->name, table, &failure, err))

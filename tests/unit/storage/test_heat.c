@@ -1,0 +1,82 @@
+/* Tables are hot and cold only after a while, and a pause or a burst changes neither. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "storage/placement/heat.h"
+
+#define SECOND UINT64_C(1000000000)
+enum { TABLE = 7, IDLE = 8, LIMIT = 1000, HOT_S = 30, COLD_S = 600 };
+
+static struct heat_map map;
+static struct heat_limits limits;
+static mono_ns now;
+
+static int begin(void **state)
+{
+    heat_forget(&map);
+    limits = (struct heat_limits){LIMIT, HOT_S * SECOND, COLD_S * SECOND};
+    return 0;
+}
+
+/* Two tablets share the requests. */
+static enum heat run(uint32_t seconds, uint64_t per_second)
+{
+    for (uint32_t i = 0; i < seconds; i++) {
+        heat_count(&map, TABLE, per_second / 2);
+        heat_count(&map, TABLE, per_second / 2);
+        now += SECOND;
+        heat_end_round(&map, &limits, now);
+    }
+    return heat_of(&map, TABLE);
+}
+
+static void test_hot_after_a_while(void **state)
+{
+    assert_int_equal(heat_of(&map, TABLE), HEAT_MILD);
+    assert_int_equal(run(1, 1000000000), HEAT_MILD);
+    assert_int_equal(run(100, 900), HEAT_MILD);
+    assert_int_equal(run(5, 10000), HEAT_MILD);
+    assert_int_equal(run(100, 900), HEAT_MILD);
+    assert_int_equal(run(20, 2000), HEAT_MILD);
+    assert_int_equal(run(1, 0), HEAT_MILD);
+    assert_int_equal(run(15, 2000), HEAT_HOT);
+    assert_int_equal(run(10, 0), HEAT_MILD);
+}
+
+static void test_cold_after_a_long_while(void **state)
+{
+    assert_int_equal(run(COLD_S - 10, 200), HEAT_MILD);
+    assert_int_equal(heat_of(&map, IDLE), HEAT_MILD);
+    assert_int_equal(run(20, 200), HEAT_MILD);
+    assert_int_equal(heat_of(&map, IDLE), HEAT_COLD);
+    assert_int_equal(run(COLD_S - 10, 0), HEAT_MILD);
+    assert_int_equal(run(20, 100), HEAT_COLD);
+    assert_int_equal(run(50, 0), HEAT_COLD);
+    assert_int_equal(map.tables.count, 0);
+    heat_forget(&map);
+    assert_int_equal(run(10, 0), HEAT_MILD);
+}
+
+static void test_switched_off(void **state)
+{
+    limits.per_second = 0;
+    assert_int_equal(run(2 * COLD_S, 1000000), HEAT_COLD);
+    limits = (struct heat_limits){LIMIT, HEAT_NEVER, HEAT_NEVER};
+    assert_int_equal(run(2 * COLD_S, 1000000), HEAT_MILD);
+    assert_int_equal(run(2 * COLD_S, 0), HEAT_MILD);
+    assert_int_equal(map.tables.count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_hot_after_a_while, begin, begin),
+        cmocka_unit_test_setup_teardown(test_cold_after_a_long_while, begin, begin),
+        cmocka_unit_test_setup_teardown(test_switched_off, begin, begin),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
