@@ -6,6 +6,7 @@
 
 #include "client/backup/backup.h"
 #include "client/backup/backup_text.h"
+#include "client/backup/backup_world.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_exit.h"
 #include "client/cairnctl_order.h"

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "client/backup/backup_text.h"
+#include "client/backup/backup_world.h"
 #include "client/cairnctl_json.h"
 #include "client/cairnctl_rebalance.h"
 #include "client/cairnctl_sql.h"

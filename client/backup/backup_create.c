@@ -9,14 +9,13 @@
  * back from a snapshot). No node runs through such a loss, so history is trusted only through one
  * that has run since the last file.
  */
-#include <signal.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/key.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_merge.h"
 #include "client/backup/backup_text.h"
+#include "client/backup/backup_world.h"
 
 enum { ROUNDS_MAX = 20, PAUSE_US = 200000, REST_US_MAX = 500000, PATIENCE_US = 60000000 };
 /* Less than the cluster keeps versions for a silent node (storage/txn/recovery/txn_upkeep.c). */
@@ -45,11 +44,6 @@ struct shard {
     struct backup_merge *merge; /* of `had`, once there is something to compare */
     const struct history_version *old;
 };
-
-static void sleep_us(uint64_t us)
-{
-    nanosleep(&(struct timespec){(time_t)(us / 1000000), (long)(us % 1000000) * 1000}, NULL);
-}
 
 /* ---- asking, of whichever node is there ---- */
 
@@ -104,7 +98,7 @@ static int ask_patiently(struct round *r, const struct shard *s, struct err *err
         if (!rc || (r->is_archive ? is_stopping : backup_clock_us() > until))
             break;
         backup_progress(&r->shown_us, "waiting for the cluster: %s", err->message);
-        sleep_us(PAUSE_US);
+        backup_sleep_us(PAUSE_US);
     }
     return rc;
 }
@@ -171,7 +165,7 @@ static void rest(const struct round *r, const struct shard *s, uint64_t worked_u
 {
     uint64_t us = worked_us * (100 - r->job->pace_percent) / r->job->pace_percent;
     if (s->range.floor != s->range.known)
-        sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
+        backup_sleep_us(us < REST_US_MAX ? us : REST_US_MAX);
 }
 
 static int copy_pages(struct round *r, struct shard *s, struct err *err)
@@ -332,14 +326,8 @@ int backup_create(struct backup_job *job, struct err *err)
     return rc;
 }
 
-static void note_signal(int number)
-{
-    is_stopping = true;
-}
-
 int backup_archive(struct backup_job *job, struct err *err)
 {
-    struct sigaction stop = {.sa_handler = note_signal, .sa_flags = SA_RESETHAND | SA_RESTART};
     if (job->dry_run)
         return backup_create(job, err);
     for (bool has_begun = false;;) {
@@ -352,8 +340,7 @@ int backup_archive(struct backup_job *job, struct err *err)
         if (rc && (is_stopping || (rc != ERR_SNAPSHOT_TOO_OLD && rc != ERR_SERIALIZATION_FAILURE)))
             return rc;
         if (!rc && !has_begun) {
-            sigaction(SIGINT, &stop, NULL);
-            sigaction(SIGTERM, &stop, NULL);
+            backup_catch_stop(&is_stopping);
             if (job->chain.store->ops->persist)
                 job->chain.store->ops->persist(job->chain.store, &is_stopping);
         }
@@ -371,6 +358,6 @@ int backup_archive(struct backup_job *job, struct err *err)
             return 0;
         has_begun |= !rc;
         for (uint64_t now; !is_stopping && (now = backup_clock_us()) < next_us;)
-            sleep_us(next_us - now < PAUSE_US ? next_us - now : PAUSE_US);
+            backup_sleep_us(next_us - now < PAUSE_US ? next_us - now : PAUSE_US);
     }
 }

@@ -6,6 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/backup/backup_world.h"
+
 enum { SECOND_US = 1000000 };
 
 struct backup_text backup_text_moment(hlc_time ts)
@@ -56,13 +58,6 @@ void backup_text_print_json(const char *text)
     for (const unsigned char *at = (const unsigned char *)text; *at; at++)
         printf(*at < ' ' ? "\\u%04x" : *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
     putchar('"');
-}
-
-uint64_t backup_clock_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * SECOND_US + (uint64_t)now.tv_nsec / 1000;
 }
 
 void backup_progress(uint64_t *shown_us, const char *fmt, ...)

@@ -18,7 +18,6 @@ hlc_time backup_text_parse_moment(const char *text);
 /* A JSON string to the standard output. */
 void backup_text_print_json(const char *text);
 
-uint64_t backup_clock_us(void); /* monotonic */
 /* To the standard error: one line again and again at a terminal, else a line every ten seconds.
  * *shown_us is the caller's, 0 at first. */
 void backup_progress(uint64_t *shown_us, const char *fmt, ...) PRINTF_LIKE(2, 3);

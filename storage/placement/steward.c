@@ -120,6 +120,11 @@ static int decide(struct task *task, struct steward *s, struct store *store,
     *next = s->dir->identity;
     look(s, store, &sight);
     int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
+    if (order && order->verb == ROSTER_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
+        for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
+            sight.alive |= node_set_of(node);
+            sight.levels[node] = rpc_own_level(s->rpc);
+        }
     if (!rc && order)
         rc = roster_obey(next, &sight, order, out, err);
     else if (!rc)

@@ -141,6 +141,8 @@ static int mend_from(struct task *task, struct group *group, struct lsm *lsm, ui
         rc = err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
     else if (!rc && group->installing) /* and waits for this to end */
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "a snapshot replaces the tablet");
+    if (!rc && in.tablets->n_files && store_has_bug(store, STORE_BUG_MEND_SHORT))
+        in.tablets->n_files--;
     if (!rc)
         rc = lsm_mend_finish(task, lsm, in.tablets->files, in.tablets->n_files, in.tablets->flushed,
                              err);

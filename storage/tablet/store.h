@@ -81,7 +81,10 @@ enum store_bug {
     STORE_BUG_RESET_LOST = 16,            /* the log is not told of a snapshot put in place */
     STORE_BUG_OLD_LOG_KEPT = 32, /* a start believes the log that a snapshot made void */
     STORE_BUG_SHED_EARLY = 64,   /* a replica forgets all once the roster wants it elsewhere */
+    STORE_BUG_MEND_SHORT = 128,  /* a tablet is mended with all files of the copy but one */
+    STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
 };
+uint32_t store_bugs(const struct store *store);
 
 struct store_config {
     const struct group_machine_ops *machine;

@@ -124,6 +124,11 @@ bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, 
     return call.leads;
 }
 
+uint32_t store_bugs(const struct store *store)
+{
+    return store->config.bugs;
+}
+
 void store_set_copy_rate(struct store *store, uint64_t bytes_per_second)
 {
     atomic_store(&store->copy_rate, bytes_per_second);

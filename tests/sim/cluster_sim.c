@@ -13,39 +13,11 @@
 #include "tests/sim/cluster_change.h"
 #include "tests/sim/cluster_members.h"
 #include "tests/sim/cluster_work.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/cluster_world.h"
 
 enum { SLOW_DISK_FACTOR = 200, STALL_MS = 4000, GAP_MS_MAX = 1500 };
 
-struct world;
-
-/* One machine that serves; `node` is made anew at every start. */
-struct machine {
-    struct world *w;
-    uint32_t i;
-    struct node *node;
-    char sql[24], rpc[24], http[24];
-    bool ready, stopping;
-    bool founds, has_left;
-};
-
-struct world {
-    struct sim *sim;
-    const struct cluster_config *config;
-    struct cluster_result *result;
-    struct cluster_work *work;
-    struct machine machines[CLUSTER_NODES_MAX];
-    uint32_t n; /* of them; the clients are on the one after the last */
-    char founders[80], everybody[80]; /* lists to join */
-    uint32_t lost;                    /* the node whose disk was emptied last */
-    struct sim_disk_faults disk;
-    struct machine *slow; /* its disk, as long as the load lasts */
-    uint64_t memtable_bytes, segment_bytes;
-    bool calm, evens_out;
-};
-
-static void say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-static void say(struct world *w, const char *fmt, ...)
+void world_say(struct world *w, const char *fmt, ...)
 {
     if (!w->config->verbose)
         return;
@@ -73,23 +45,31 @@ static void boot_event(struct sim *sim, void *arg)
 static void note_ready(void *arg)
 {
     struct machine *m = arg;
+    const struct cluster_config *config = m->w->config;
+    struct settings *set = &m->node->sql.defaults->s;
     m->ready = true;
-    if (m->w->config->members) {
-        steward_set_patience(m->node->sql.steward, 1500);
-        steward_set_delay(m->node->sql.steward, m->w->evens_out ? 300 : -1);
+    if (config->members) {
+        set->node_dead_timeout = 1500;
+        set->rebalance_delay = m->w->evens_out ? 300 : -1;
+        set->copy_rate_max = config->seed % 2 ? 1024 : 0;
     }
-    if (m->w->config->slow_disk)
-        steward_set_delay(m->node->sql.steward, 300);
-    m->node->store->config.bugs = m->w->config->store_bugs;
-    if (m->w->config->changes & 1u << CHANGE_TABLETS)
-        m->node->sql.defaults->s.tablet_size_max = 4;
+    if (config->slow_disk)
+        set->rebalance_delay = 300;
+    if (config->changes & 1u << CHANGE_TABLETS) {
+        set->tablet_size_max = config->seed % 3 ? 4 : 4096;
+        set->tablet_load_max = 40;
+        set->tablet_merge_delay = 2000;
+    }
+    store_cluster_text(store_cluster_id(m->node->store), m->w->work->cluster);
+    m->node->store->config.bugs = config->store_bugs;
+    node_apply_settings(m->node);
 }
 
 /* A start may fail while others are away; whoever watches over the process starts it again. */
 static void note_fail(void *arg, const struct err *err)
 {
     struct machine *m = arg;
-    say(m->w, "node %u cannot start: %s", m->i + 1, err->message);
+    world_say(m->w, "node %u cannot start: %s", m->i + 1, err->message);
     m->has_left = m->node->failed_for_good;
     if (m->w->calm)
         cluster_work_fail(m->w->work, "node %u cannot start: %s %s", m->i + 1,
@@ -101,7 +81,7 @@ static void note_fail(void *arg, const struct err *err)
 static void note_fatal(void *arg, const struct err *err)
 {
     struct machine *m = arg;
-    say(m->w, "node %u must end: %s", m->i + 1, err->message);
+    world_say(m->w, "node %u must end: %s", m->i + 1, err->message);
     if (m->w->calm)
         cluster_work_fail(m->w->work, "node %u must end: %s", m->i + 1, err->message);
     m->ready = false;
@@ -121,7 +101,7 @@ static void note_ended(void *arg)
 
 static void wipe(struct machine *m)
 {
-    say(m->w, "the disk of node %u is emptied", m->i + 1);
+    world_say(m->w, "the disk of node %u is emptied", m->i + 1);
     sim_disk_wipe(m->w->sim, m->i);
     m->w->result->wipes++;
     m->founds = m->has_left = false;
@@ -132,6 +112,7 @@ static void boot(struct world *w, uint32_t i)
     struct machine *m = &w->machines[i];
     if (m->has_left)
         wipe(m);
+    uint32_t level = versions_choose(w, m);
     m->ready = m->stopping = false;
     m->node = calloc(1, sizeof *m->node); /* the one before lies under the ruins of its fibers */
     if (!m->node)
@@ -144,25 +125,27 @@ static void boot(struct world *w, uint32_t i)
                                            .join = m->founds ? w->founders : w->everybody,
                                            .memtable_bytes_max = w->memtable_bytes,
                                            .log_segment_bytes = w->segment_bytes,
+                                           .level = level,
+                                           .build = level,
                                            .txn_faults = w->config->faults,
                                            .ready = note_ready,
                                            .fail = note_fail,
                                            .fatal = note_fatal,
                                            .ended = note_ended,
                                            .arg = m};
-    say(w, "node %u starts", i + 1);
+    world_say(w, "node %u starts, at level %u", i + 1, level);
     w->result->boots++;
     sim_clock_skew(w->sim, i, prng_range(sim_prng(w->sim), -80000, 80000),
                    (int32_t)prng_range(sim_prng(w->sim), -50, 50));
     sim_node_start(w->sim, i, node_run, m->node);
 }
 
-static void crash(struct world *w, uint32_t i, uint64_t down_ns)
+void world_crash(struct world *w, uint32_t i, uint64_t down_ns)
 {
     if (sim_node_state(w->sim, i) != SIM_UP)
         return;
     bool vanish = prng_chance(sim_prng(w->sim), 0.3);
-    say(w, "node %u %s", i + 1, vanish ? "vanishes" : "crashes");
+    world_say(w, "node %u %s", i + 1, vanish ? "vanishes" : "crashes");
     w->result->crashes++;
     w->machines[i].ready = false;
     if (vanish)
@@ -172,12 +155,12 @@ static void crash(struct world *w, uint32_t i, uint64_t down_ns)
     sim_after(w->sim, down_ns, boot_event, &w->machines[i]);
 }
 
-static void stop(struct world *w, uint32_t i, uint64_t down_ns)
+void world_stop(struct world *w, uint32_t i, uint64_t down_ns)
 {
     struct machine *m = &w->machines[i];
     if (sim_node_state(w->sim, i) != SIM_UP || m->stopping)
         return;
-    say(w, "node %u is told to stop", i + 1);
+    world_say(w, "node %u is told to stop", i + 1);
     m->stopping = true;
     node_stop(m->node);
     sim_after(w->sim, down_ns, boot_event, m);
@@ -188,7 +171,7 @@ static void stop(struct world *w, uint32_t i, uint64_t down_ns)
 static void heal_event(struct sim *sim, void *arg)
 {
     struct world *w = arg;
-    say(w, "all links are whole");
+    world_say(w, "all links are whole");
     sim_net_heal(sim);
     sim_net_loss(sim, 0);
     sim_net_delay(sim, 50 * SIM_US, 500 * SIM_US);
@@ -216,7 +199,7 @@ static void cut_links(struct world *w, struct prng *prng)
     uint32_t i = (uint32_t)prng_below(prng, w->n);
     uint32_t other = (i + 1 + (uint32_t)prng_below(prng, w->n - 1)) % w->n;
     uint64_t kind = prng_below(prng, 4);
-    say(w, "node %u is cut: %s", i + 1,
+    world_say(w, "node %u is cut: %s", i + 1,
         kind == 0   ? "from one, one way"
         : kind == 1 ? "from one, both ways"
         : kind == 2 ? "from all servers"
@@ -233,10 +216,10 @@ static void cut_links(struct world *w, struct prng *prng)
 static void spoil_network(struct world *w, struct prng *prng)
 {
     if (prng_chance(prng, 0.5)) {
-        say(w, "the network is slow");
+        world_say(w, "the network is slow");
         sim_net_delay(w->sim, SIM_MS, (5 + prng_below(prng, 60)) * SIM_MS);
     } else {
-        say(w, "connections break");
+        world_say(w, "connections break");
         sim_net_loss(w->sim, 0.002 + 0.01 * prng_double(prng));
     }
 }
@@ -245,11 +228,11 @@ static void spoil_disk(struct world *w, uint32_t i, struct prng *prng, uint64_t 
 {
     struct sim_disk_faults faults = w->disk;
     if (prng_chance(prng, 0.6)) {
-        say(w, "the disk of node %u stalls", i + 1);
+        world_say(w, "the disk of node %u stalls", i + 1);
         sim_disk_stall(w->sim, i, ns / 2);
         return;
     }
-    say(w, "the disk of node %u is slow, a sync may fail", i + 1);
+    world_say(w, "the disk of node %u is slow, a sync may fail", i + 1);
     faults.latency_factor = 10;
     faults.sync_fail = prng_chance(prng, 0.5) ? 0.01 : 0;
     sim_disk_set(w->sim, i, &faults);
@@ -257,7 +240,7 @@ static void spoil_disk(struct world *w, uint32_t i, struct prng *prng, uint64_t 
 }
 
 /* One disk at a time: when all agree that everything is on three nodes, the last loss is mended. */
-static uint32_t count_settled(const struct world *w)
+uint32_t world_count_settled(const struct world *w)
 {
     uint32_t ready = 0, count = 0;
     for (uint32_t i = 0; i < w->n; i++) {
@@ -274,11 +257,11 @@ static uint32_t count_settled(const struct world *w)
 
 static void lose_disk(struct world *w)
 {
-    struct machine *m = &w->machines[prng_below(sim_prng(w->sim), w->n)];
-    if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready) || !count_settled(w))
+    struct machine *m = w->frail ? w->frail : &w->machines[prng_below(sim_prng(w->sim), w->n)];
+    if (!m->ready || m->stopping || !atomic_load(&m->node->is_ready) || !world_count_settled(w))
         return;
     w->lost = store_node_id(m->node->store);
-    crash(w, m->i, prng_below(sim_prng(w->sim), 3000) * SIM_MS);
+    world_crash(w, m->i, prng_below(sim_prng(w->sim), 3000) * SIM_MS);
     wipe(m);
 }
 
@@ -289,10 +272,10 @@ static void injure(struct world *w)
     uint64_t ns = (50 + prng_below(prng, 2000)) * SIM_MS;
     uint64_t kind = prng_below(prng, 100);
     if (kind < 22) {
-        crash(w, i, w->config->members && kind < 8 ? 5 * ns : ns);
+        world_crash(w, i, w->config->members && kind < 8 ? 5 * ns : ns);
     } else if (kind < 28) { /* the majority, or all */
         for (uint32_t k = prng_chance(prng, 0.5); k < w->n; k++)
-            crash(w, (i + k) % w->n, ns / (1 + prng_below(prng, 3)));
+            world_crash(w, (i + k) % w->n, ns / (1 + prng_below(prng, 3)));
     } else if (kind < 52) {
         cut_links(w, prng);
         sim_after(w->sim, ns, heal_event, w);
@@ -303,23 +286,23 @@ static void injure(struct world *w)
         spoil_disk(w, i, prng, ns);
     } else if (kind < 82) {
         bool still = prng_chance(prng, 0.5);
-        say(w, "node %u %s", i + 1, still ? "stands still" : "is slow");
+        world_say(w, "node %u %s", i + 1, still ? "stands still" : "is slow");
         if (still)
             sim_node_pause(w->sim, i, true);
         else
             sim_node_slow(w->sim, i, 20);
         sim_after(w->sim, ns, resume_event, &w->machines[i]);
     } else if (kind < 90) {
-        say(w, "the clock of node %u moves", i + 1);
+        world_say(w, "the clock of node %u moves", i + 1);
         sim_clock_skew(w->sim, i, prng_range(prng, -80000, 80000), 0);
     } else {
-        stop(w, i, ns + SIM_SECOND);
+        world_stop(w, i, ns + SIM_SECOND);
     }
 }
 
 static void heal(struct world *w)
 {
-    say(w, "everything heals");
+    world_say(w, "everything heals");
     w->slow = NULL;
     heal_event(w->sim, w);
     for (uint32_t i = 0; i < w->n; i++) {
@@ -347,7 +330,7 @@ static bool is_checked(struct sim *sim, void *arg)
 static bool is_settled(struct sim *sim, void *arg)
 {
     struct world *w = arg;
-    bool settled = !w->work->running && count_settled(w) == w->n;
+    bool settled = !w->work->running && world_count_settled(w) == w->n;
     for (uint32_t i = 0; settled && w->evens_out && i < w->n; i++)
         settled = members_have_share(w->machines[i].node->store);
     return w->result->failed || settled;
@@ -393,7 +376,7 @@ static void stall_leader(struct world *w)
     uint32_t gap_ms = 0, committed = w->result->committed, i = 0;
     while (i + 1 < w->n && !store_find(w->machines[i].node->store, PLACE_DATA_GROUP_FIRST)->leads)
         i++;
-    say(w, "the disk of node %u stalls", i + 1);
+    world_say(w, "the disk of node %u stalls", i + 1);
     sim_disk_stall(w->sim, i, STALL_MS * SIM_MS);
     for (uint32_t ms = 0; ms < STALL_MS && gap_ms <= GAP_MS_MAX; ms += 10) {
         sim_run_for(w->sim, 10 * SIM_MS);
@@ -408,7 +391,7 @@ static void stall_leader(struct world *w)
 static void slow_down(struct world *w)
 {
     struct machine *m = w->slow = &w->machines[prng_below(sim_prng(w->sim), w->work->n_founders)];
-    say(w, "the disk of node %u is slow from now on", m->i + 1);
+    world_say(w, "the disk of node %u is slow from now on", m->i + 1);
     calm_disk_event(w->sim, m);
     if (!w->config->calm || w->config->members)
         return;
@@ -433,8 +416,12 @@ static void run_load(struct world *w, uint32_t ms)
             injure(w);
         if (w->config->members && !w->config->calm && prng_chance(prng, 0.1))
             lose_disk(w);
+        if (w->frail && prng_chance(prng, 0.3))
+            damage_disk(w);
+        versions_watch(w);
     }
     heal(w);
+    versions_end(w);
     sim_run_for(w->sim, 2 * SIM_SECOND);
     w->work->stop = true;
     sim_run_for(w->sim, SIM_SECOND);
@@ -488,10 +475,21 @@ static void prepare(struct world *w)
     work->calm = w->config->calm;
     work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
     work->members = w->config->members;
+    work->backs_up = w->config->backup;
+    work->upgrades = w->config->versions;
+    work->meets_damage = w->config->damage;
     work->n_nodes = w->n;
     work->n_founders = work->members ? 1 + (uint32_t)prng_below(prng, w->n) : w->n;
     work->tablets = prng_chance(prng, 0.5) ? 3 : 1;
     w->memtable_bytes = prng_chance(prng, 0.5) ? UINT64_C(64) << 10 : 0;
+    if (w->config->damage) {
+        w->frail = &w->machines[prng_below(prng, w->n)];
+        w->memtable_bytes = UINT64_C(64) << 10; /* or there are no files */
+    }
+    if (w->config->versions) {
+        w->holdout = &w->machines[prng_below(prng, work->n_founders)];
+        w->upgrade_at = (2000 + prng_below(prng, w->config->members ? 10000 : 4000)) * SIM_MS;
+    }
     w->segment_bytes = UINT64_C(1) << 20 << prng_below(prng, 3); /* each start reads them whole */
     for (uint32_t i = 0; i < w->n; i++) {
         struct machine *m = &w->machines[i];

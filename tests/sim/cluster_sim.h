@@ -9,6 +9,9 @@
  *     cluster_audit.c      the nodes from inside: catalog against tablets, indexes against tables,
  *                          locks left behind
  *     cluster_members.c    an operator, where up to five machines come and go
+ *     cluster_damage.c     bits that flip on one machine's disk
+ *     cluster_versions.c   older and newer programs, there and back, and an operator who finalises
+ *     cluster_backup.c     cairnctl's own backups and restores, in cluster_backup_world.c
  *     sql_client.c         the clients' side of the wire
  *     cluster_sim_main.c   the program
  *
@@ -35,6 +38,9 @@ struct cluster_config {
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
     bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
     bool slow_disk;   /* one node has, beside the rest */
+    bool damage;      /* the disk of one machine flips bits */
+    bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
+    bool backup;      /* one is taken all along, and restored */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };
@@ -44,7 +50,7 @@ struct cluster_result {
     char what[400];
     uint64_t trace_hash, events, virtual_ms;
     uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes;
-    uint32_t rosters, groups;
+    uint32_t rosters, groups, flips, finalised, backups, restores;
 };
 
 void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);

@@ -9,6 +9,10 @@
  *                                  cluster_change.h
  *       --members                  nodes join, leave, stay dead and lose their disks
  *       --slow-disk                one node has a disk 200 times as slow
+ *       --damage                   one node's disk flips bits
+ *       --versions                 nodes run the level before or this one, until it is finalised
+ *       --backup                   a backup is taken all along, and restored
+ *       --everything               members, all changes, damage, versions and backup
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
  *       --verbose                  logs and faults to stderr
@@ -40,6 +44,8 @@ static void run_apart(const struct cluster_config *config, struct cluster_result
     pid_t pid = fork();
     if (pid == 0) {
         close(fds[0]);
+        if (config->backup && !config->verbose) /* what cairnctl says */
+            stdout = stderr = fopen("/dev/null", "w");
         cluster_sim_run(config, result);
         _exit(write(fds[1], result, sizeof *result) == sizeof *result ? 0 : 3);
     }
@@ -73,7 +79,7 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
-                    "[--slow-disk] [--verbose]\n");
+                    "[--slow-disk] [--damage] [--versions] [--backup] [--everything] [--verbose]\n");
     return 2;
 }
 
@@ -90,6 +96,10 @@ static void add_up(struct cluster_result *sum, const struct cluster_result *one)
     sum->wipes += one->wipes;
     sum->groups += one->groups;
     sum->rosters += one->rosters;
+    sum->flips += one->flips;
+    sum->finalised += one->finalised;
+    sum->backups += one->backups;
+    sum->restores += one->restores;
     sum->virtual_ms += one->virtual_ms;
 }
 
@@ -123,6 +133,25 @@ static bool take_value(struct orders *o, const char *name, const char *value)
     return true;
 }
 
+static bool take_flag(struct orders *o, const char *name)
+{
+    struct cluster_config *c = &o->config;
+    const struct {
+        const char *name;
+        bool *is_set;
+    } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
+                 {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
+                 {"--damage", &c->damage},       {"--versions", &c->versions},
+                 {"--backup", &c->backup},       {"--verbose", &c->verbose}};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+        if (!strcmp(name, flags[i].name))
+            return *flags[i].is_set = true;
+    if (strcmp(name, "--everything") != 0)
+        return false;
+    c->members = c->damage = c->versions = c->backup = true;
+    return change_parse("all", &c->changes);
+}
+
 int main(int argc, char **argv)
 {
     struct orders o = {.from = 1, .to = 10, .patience = 1e9};
@@ -130,20 +159,11 @@ int main(int argc, char **argv)
     struct cluster_result sum = {0}, one;
     unsigned long long bad = 0, done = 0;
     for (int i = 1; i < argc; i++) {
-        if (!strcmp(argv[i], "--twice"))
-            o.twice = true;
-        else if (!strcmp(argv[i], "--calm"))
-            config->calm = true;
-        else if (!strcmp(argv[i], "--members"))
-            config->members = true;
-        else if (!strcmp(argv[i], "--slow-disk"))
-            config->slow_disk = true;
-        else if (!strcmp(argv[i], "--verbose"))
-            config->verbose = true;
-        else if (i + 1 == argc || !take_value(&o, argv[i], argv[i + 1]))
+        if (take_flag(&o, argv[i]))
+            continue;
+        if (i + 1 == argc || !take_value(&o, argv[i], argv[i + 1]))
             return usage();
-        else
-            i++;
+        i++;
     }
     double start = seconds();
     for (config->seed = o.from; config->seed <= o.to && seconds() - start < o.patience;
@@ -165,6 +185,10 @@ int main(int argc, char **argv)
     if (config->members)
         printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum.rosters,
                sum.groups, sum.wipes);
+    if (config->damage || config->versions || config->backup)
+        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, %u moments "
+               "restored\n",
+               sum.flips, sum.finalised, sum.backups, sum.restores);
     printf("%llu passed, %llu failed\n", done - bad, bad);
     return bad != 0;
 }

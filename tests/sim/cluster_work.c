@@ -59,6 +59,8 @@ void work_judge(struct cluster_work *w, const struct sql_client *c, const char *
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (!strcmp(c->sqlstate, known[i]))
             return;
+    if (w->meets_damage && !strcmp(c->sqlstate, "XX001"))
+        return;
     cluster_work_fail(w, "%s: unexpected error %s: %s", where, c->sqlstate, c->message);
 }
 
@@ -566,7 +568,11 @@ void cluster_work_run(struct task *task, void *arg)
     make_tables(task, w);
     w->ready = true;
     start_clients(task, w);
-    w->running += w->members;
+    w->running += w->members + w->backs_up + w->upgrades;
+    if (w->backs_up)
+        task_spawn(task_core(task), TASK_TXN, "backup", backup_operate, w);
+    if (w->upgrades)
+        task_spawn(task_core(task), TASK_TXN, "upgrade", versions_operate, w);
     if (w->members)
         task_spawn(task_core(task), TASK_TXN, "operator", members_operate, w);
     while (!w->over) {

@@ -41,9 +41,12 @@ struct cluster_work {
     uint32_t n_clients, tablets;
     uint32_t n_nodes, n_founders; /* machines; those that are there from the start */
     bool members;                 /* an operator is among the clients */
+    bool backs_up, upgrades;      /* likewise */
+    bool meets_damage;            /* rows may be unreadable while the whole copies are away */
     bool verbose;
     uint32_t changes; /* kinds of schema changes beside the rest: cluster_change.h */
     bool calm;        /* nothing breaks: every statement is answered, and soon */
+    char cluster[33]; /* its id, once a node is ready */
     /* the driver's orders */
     bool stop;       /* clients end */
     uint32_t checks; /* so many times everything is to be read */
@@ -98,6 +101,9 @@ void work_insist(struct task *task, struct cluster_work *w, struct sql_client *c
 /* The answer, in the end: nothing is broken any more. False: the run has failed. */
 bool work_ask(struct task *task, struct cluster_work *w, struct sql_client *c, uint32_t node,
               const char *text);
+/* Fibers beside the clients; arg: struct cluster_work. Each lowers `running` when it ends. */
+void backup_operate(struct task *task, void *arg);
+void versions_operate(struct task *task, void *arg);
 /* Everything that was acknowledged is there, through every node, and nothing that was refused. */
 void cluster_check(struct task *task, struct cluster_work *w);
 

@@ -105,8 +105,9 @@ static void note_row(struct sql_client *c, struct buf_reader body)
     c->n_cells += n;
 }
 
-/* Up to ReadyForQuery. */
-static enum sql_result read_answer(struct task *task, struct sql_client *c)
+/* Up to a message of that type, or ReadyForQuery. */
+static enum sql_result read_up_to(struct task *task, struct sql_client *c, char last,
+                                  struct buf *data)
 {
     char type = 0;
     struct buf_reader body;
@@ -116,7 +117,11 @@ static enum sql_result read_answer(struct task *task, struct sql_client *c)
     while (type != 'Z') {
         if (!read_message(task, c, &type, &body))
             return SQL_LOST;
-        if (type == 'E')
+        if (type == last && last != 'Z')
+            return SQL_DONE;
+        if (type == 'd' && data)
+            buf_put(data, body.at, buf_reader_left(&body));
+        else if (type == 'E')
             note_error(c, body);
         else if (type == 'D')
             note_row(c, body);
@@ -125,6 +130,11 @@ static enum sql_result read_answer(struct task *task, struct sql_client *c)
     }
     c->status = (char)buf_take_u8(&body);
     return c->sqlstate[0] ? SQL_REFUSED : SQL_DONE;
+}
+
+static enum sql_result read_answer(struct task *task, struct sql_client *c)
+{
+    return read_up_to(task, c, 'Z', NULL);
 }
 
 static void limit_silence(struct task *task, const struct sql_client *c)
@@ -235,6 +245,25 @@ enum sql_result sql_run(struct task *task, struct sql_client *c, const char *fmt
                 (double)env_boot_ns(task->env) / 1e9, c->number, peer, text,
                 r == SQL_LOST ? "LOST " : "", c->tag, c->sqlstate, c->message);
     return r;
+}
+
+bool sql_send(struct task *task, struct sql_client *c, char type, const void *body, size_t len)
+{
+    if (!c->sock)
+        return false;
+    size_t at = begin_message(c, type);
+    buf_put(&c->out, body, len);
+    end_message(c, at);
+    limit_silence(task, c);
+    return end_statement(task, c, send_all(task, c) ? SQL_DONE : SQL_LOST) == SQL_DONE;
+}
+
+enum sql_result sql_await(struct task *task, struct sql_client *c, char type, struct buf *data)
+{
+    if (!c->sock)
+        return SQL_LOST;
+    limit_silence(task, c);
+    return end_statement(task, c, read_up_to(task, c, type, data));
 }
 
 const char *sql_cell(const struct sql_client *c, uint32_t i)

@@ -43,6 +43,10 @@ void sql_done(struct sql_client *c); /* sql_close, and frees the buffers */
 
 enum sql_result sql_run(struct task *task, struct sql_client *c, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
+/* For statements that converse by COPY. sql_send only sends; sql_await reads up to a message of one
+ * of the types, appending CopyData to `data`, or to the statement's end. */
+bool sql_send(struct task *task, struct sql_client *c, char type, const void *body, size_t len);
+enum sql_result sql_await(struct task *task, struct sql_client *c, char type, struct buf *data);
 /* Cell i of the last answer, counted over all rows; "" when there are fewer. */
 const char *sql_cell(const struct sql_client *c, uint32_t i);
 int64_t sql_number(const struct sql_client *c, uint32_t i);

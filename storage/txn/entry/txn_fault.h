@@ -26,6 +26,7 @@ enum txn_fault {
     TXN_FAULT_GATES_IN_MEMORY = 1 << 16,  /* apply of table locks keeps nothing */
     TXN_FAULT_WRITERS_PASSED = 1 << 17,   /* a table lock does not wait for who has written */
     TXN_FAULT_COPY_KEEPS_DELETED = 1 << 18, /* rows deleted beside a copy stay in it */
+    TXN_FAULT_HISTORY_UNWAITED = 1 << 19,   /* a backup reads past commits that are under way */
 };
 
 #endif

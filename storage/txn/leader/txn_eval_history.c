@@ -28,7 +28,7 @@ static int close_past(struct task *task, struct txn_group *g, const struct txn_c
             return code;
         txn_group_note_read(g, id.storage, id.shard, &(struct kv_span){0}, ts, &call->txn);
         struct lock_txn *other = find_unfinished(g, ts);
-        if (!other)
+        if (!other || g->kv->faults & TXN_FAULT_HISTORY_UNWAITED)
             return 0;
         code = txn_wait_end(task, g, other, call->deadline_ns, &ended, &outcome_ts, err);
         if (code)

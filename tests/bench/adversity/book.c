@@ -11,7 +11,7 @@ enum { SHARE_PERCENT_MIN = 70, GAP_MS_MAX = 1500, RECOVERY_MS_MAX = 5000, SQLSTA
 struct figures {
     double tps, p99_ms, gap_ms;
     uint64_t first_commit_us; /* 0: none */
-    size_t unknown, not_to_retry, missing, ghosts, audits, wrong_sums;
+    size_t unknown, not_to_retry, unreachable, missing, ghosts, audits, wrong_sums;
     struct {
         char sqlstate[6];
         size_t count;
@@ -33,6 +33,7 @@ static void count_error(struct figures *f, const struct entry *e)
     f->errors[i].count++;
     f->unknown += e->outcome == OUTCOME_UNKNOWN;
     f->not_to_retry += e->outcome == OUTCOME_REFUSED && !may_retry(e->sqlstate);
+    f->unreachable += e->outcome == OUTCOME_REFUSED && strcmp(e->sqlstate, "58000") == 0;
     f->ghosts += e->outcome == OUTCOME_REFUSED && e->is_in_ledger;
 }
 
@@ -107,8 +108,9 @@ static bool report_state(const struct book *book, const struct mark *state, cons
                          double calm_tps)
 {
     struct figures f = measure(book, state->at_us, end->at_us);
-    bool is_right = !f.not_to_retry && !f.missing && !f.ghosts && !f.wrong_sums && f.tps > 0;
+    bool is_right = !f.missing && !f.ghosts && !f.wrong_sums && f.tps > 0;
     bool is_quick = 100 * f.tps >= SHARE_PERCENT_MIN * calm_tps && f.gap_ms <= GAP_MS_MAX;
+    size_t excused = 0;
     char recovery[24] = "-";
     for (const struct mark *m = state; m < end; m++) {
         if (m->kind != MARK_MAJORITY)
@@ -118,7 +120,9 @@ static bool report_state(const struct book *book, const struct mark *state, cons
         snprintf(recovery, sizeof recovery, "%llu", (unsigned long long)ms);
         is_right = is_right && first_us;
         is_quick = ms <= RECOVERY_MS_MAX;
+        excused = f.unreachable; /* which is how a lost majority is told */
     }
+    is_right = is_right && f.not_to_retry == excused;
     printf("%-9s %7.0f %7.0f %5.0f %7.1f %7.0f %8s %5zu %8zu %-6s %-7s", state->text,
            (double)(end->at_us - state->at_us) / 1e6, f.tps, 100 * f.tps / calm_tps, f.p99_ms,
            f.gap_ms, recovery, f.missing + f.ghosts, f.unknown,
