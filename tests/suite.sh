@@ -13,7 +13,7 @@ done
 [ -x "$sim_bin/kv_sim" ] && run sim/kv "$sim_bin/kv_sim" --seeds 1..200
 [ -x "$sim_bin/kv_stack_sim" ] && run sim/kv_stack "$sim_bin/kv_stack_sim" --seeds 1..10
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster "$sim_bin/cluster_sim" --seeds 1..20
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_members "$sim_bin/cluster_sim" --seeds 1..10 --members --changes all
+[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_everything "$sim_bin/cluster_sim" --seeds 1..10 --everything
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_slow_disk "$sim_bin/cluster_sim" --seeds 1..2 --slow-disk --calm --ms 200
 [ -x "$sim_bin/cluster_sim" ] && run sim/bugs tests/sim/bugs.sh "$B" named
 [ -x "$B/tests/fuzz/fuzz_sql" ] && run fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*

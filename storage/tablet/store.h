@@ -163,7 +163,7 @@ struct core *store_group_core(const struct store *store, uint32_t group_id);
 struct group *store_group(const struct store *store, uint32_t group_id);
 
 /* False: it is not led here. *bytes: of its tablets' files. requests, unless NULL, gets u64 table |
- * u64 count for each tablet that had any (group_tablet_count_request); they count from zero again. */
+ * u64 count for each tablet that had any (group_tablet_count_request), which begins anew. */
 bool store_weigh_led(struct task *task, struct store *store, uint32_t group_id, uint64_t *bytes,
                      struct buf *requests);
 /* Whole tablets leave this node no faster, all streams together; 0: no limit. */

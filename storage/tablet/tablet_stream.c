@@ -50,7 +50,7 @@ int tablet_send_state(struct task *task, struct rpc_stream *stream, const struct
     return rc;
 }
 
-/* Books the time that so many bytes take, behind those of other streams, and waits for its start. */
+/* Books the time that so many bytes take, behind that of other streams, and waits for it. */
 static int await_turn(struct task *task, struct store *store, size_t bytes, struct err *err)
 {
     uint64_t rate = atomic_load(&store->copy_rate);

@@ -76,10 +76,10 @@ is_spread_by_reads() {
     for n in 1 2 3; do yes 'SELECT * FROM asked WHERE id = 1;' | head -n 200 | sql "$(node_url $n)" >/dev/null; done
     has_tablets asked 3
 }
-sql "$A" -c 'CREATE TABLE asked (id int PRIMARY KEY)' -c 'INSERT INTO asked SELECT generate_series(1, 100)' \
-    -c 'ALTER TABLE item RESET (tablets)'
+sql "$A" -c 'CREATE TABLE asked (id int PRIMARY KEY)' -c 'INSERT INTO asked SELECT generate_series(1, 100)'
 set_everywhere 'tablet_size_max = 512MB' 'tablet_load_max = 20' 'rebalance_delay = 500'
 eventually is_spread_by_reads
+sql "$A" -c 'ALTER TABLE item RESET (tablets)'
 check 'nothing merges early' 6 "$(tablets_of item)"
 set_everywhere 'tablet_load_max = 20000' 'tablet_merge_delay = 500'
 eventually has_tablets asked 1

@@ -54,6 +54,9 @@ if [ "${2:-all}" = all ]; then
     cluster locks-unchecked 256 5
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster shed-early 0 20 "--members --store-bug 64"
+    cluster mend-short 0 60 "--damage --store-bug 128"
+    cluster finalize-unasked 0 30 "--versions --store-bug 256"
+    cluster history-unwaited 524288 30 --backup
 fi
 echo "$found passed, $missed failed"
 [ "$missed" -eq 0 ]

@@ -79,7 +79,8 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
-                    "[--slow-disk] [--damage] [--versions] [--backup] [--everything] [--verbose]\n");
+                    "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
+                    "[--verbose]\n");
     return 2;
 }
 
@@ -186,8 +187,8 @@ int main(int argc, char **argv)
         printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum.rosters,
                sum.groups, sum.wipes);
     if (config->damage || config->versions || config->backup)
-        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, %u moments "
-               "restored\n",
+        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, "
+               "%u moments restored\n",
                sum.flips, sum.finalised, sum.backups, sum.restores);
     printf("%llu passed, %llu failed\n", done - bad, bad);
     return bad != 0;
