@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "executor/exec_int.h"
+#include "types/type/collator.h"
 #include "types/type/type.h"
 
 int program_open(struct exec *x, plan_off at, struct program *out, struct err *err)
@@ -171,6 +172,21 @@ int key_put_null(struct buf *out, const struct plan_key_part *part)
     return 0;
 }
 
+static int put_sort_key(struct buf *out, const struct plan_key_part *part,
+                        const struct datum *value, struct err *err)
+{
+    const struct collator_stamp *stamp = (const struct collator_stamp *)(part + 1);
+    struct key_part k = part_of(part);
+    struct buf key = {0};
+    int rc = collator_put_stored_key(stamp->rules, stamp->version, part->type_oid, &value->u.bytes,
+                                     &key, err);
+    struct datum stored = datum_bytes(key.data, (uint32_t)key.len);
+    if (!rc)
+        key_append(out, &k, &stored);
+    buf_done(&key);
+    return rc;
+}
+
 int key_put(struct buf *out, const struct plan_key_part *part, const struct datum *value,
             struct err *err)
 {
@@ -183,6 +199,8 @@ int key_put(struct buf *out, const struct plan_key_part *part, const struct datu
         key_append(out, &k, value);
         return 0;
     }
+    if (collation_is_icu(part->collation))
+        return put_sort_key(out, part, value, err);
     arena_init(&scratch, NULL);
     int rc = 0;
     if (part->opaque)

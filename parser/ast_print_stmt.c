@@ -644,6 +644,18 @@ static void print_create_range_stmt(struct printer *p, const void *node)
     print_reloptions(p, s->params);
 }
 
+static void print_define_stmt(struct printer *p, const void *node)
+{
+    const struct ast_define_stmt *s = node;
+    print_text(p, s->is_alter ? "ALTER " : "CREATE ");
+    print_text(p, ast_object_kind_name(s->kind));
+    print_text(p, s->if_not_exists ? " IF NOT EXISTS " : " ");
+    print_dotted(p, s->name);
+    print_text(p, s->options ? " " : " REFRESH VERSION");
+    if (s->options)
+        print_reloptions(p, s->options);
+}
+
 static void print_func_option(struct printer *p, const struct ast_def_elem *o)
 {
     static const struct {
@@ -879,6 +891,7 @@ print_fn *print_stmt_fn(enum ast_tag tag)
         [AST_alter_enum_stmt] = print_alter_enum_stmt,
         [AST_composite_type_stmt] = print_composite_type_stmt,
         [AST_create_range_stmt] = print_create_range_stmt,
+        [AST_define_stmt] = print_define_stmt,
         [AST_create_function_stmt] = print_create_function_stmt,
         [AST_return_stmt] = print_return_stmt,
         [AST_alter_function_stmt] = print_alter_function_stmt,

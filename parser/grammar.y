@@ -2268,6 +2268,21 @@ define_type_stmt(A) ::= CREATE(S) TYPE any_name(N) AS ENUM LPAREN opt_enum_val_l
     struct ast_create_enum_stmt *n = NEW(create_enum_stmt, S); n->name = N; n->values = L; A = &n->node; }
 define_type_stmt(A) ::= CREATE(S) TYPE any_name(N) AS RANGE definition(D). {
     struct ast_create_range_stmt *n = NEW(create_range_stmt, S); n->name = N; n->params = D; A = &n->node; }
+stmt(A) ::= CREATE(S) COLLATION opt_if_not_exists(X) any_name(N) collation_definition(D). {
+    struct ast_define_stmt *n = NEW(define_stmt, S);
+    n->kind = AST_OBJ_COLLATION; n->if_not_exists = X.value; n->name = N; n->options = D; A = &n->node; }
+%type collation_definition {struct ast_list *}
+collation_definition(A) ::= definition(D). { A = D; }
+collation_definition(A) ::= FROM(F) any_name(N). {
+    struct ast_type_name *n = NEW(type_name, F); n->names = N; A = LIST1(build_def(ps, F.start, "from", &n->node)); }
+stmt(A) ::= ALTER(S) COLLATION any_name(N) REFRESH VERSION. {
+    struct ast_define_stmt *n = NEW(define_stmt, S); n->kind = AST_OBJ_COLLATION; n->is_alter = true; n->name = N; A = &n->node; }
+rename_stmt(A) ::= ALTER(S) COLLATION any_name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_COLLATION, 0, NULL, build_name_node(ps, T), NULL, N.text, 0); }
+alter_object_schema_stmt(A) ::= ALTER(S) COLLATION any_name(T) SET SCHEMA name(N). {
+    A = build_set_schema(ps, S.start, AST_OBJ_COLLATION, NULL, build_name_node(ps, T), N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) COLLATION any_name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_COLLATION, build_name_node(ps, N), R); }
 define_type_stmt(A) ::= CREATE(S) TYPE any_name definition. { A = build_unsupported_stmt(ps, S.start, "CREATE TYPE"); }
 define_type_stmt(A) ::= CREATE(S) TYPE any_name. { A = build_unsupported_stmt(ps, S.start, "CREATE TYPE"); }
 %type opt_table_func_element_list {struct ast_list *}

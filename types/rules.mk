@@ -17,6 +17,8 @@ $(B)/gen/types/search/stop_words.h: tools/stop_words.sh
 	@mkdir -p $(@D)
 	@tools/stop_words.sh > $@.new && mv $@.new $@
 
+LIBS_SYS += -licui18n -licuuc
+
 # Kernels are loops over vectors: the vectorizer pays.
 $(B)/obj/types/func/kern_%.o: CFLAGS_ALL += -O3
 

@@ -109,3 +109,24 @@ uint32_t row_width(const struct cat_relation *r)
         n += !r->columns[i].dropped;
     return n;
 }
+
+struct join_node *bind_leaf(struct binder *b, struct rel *rel)
+{
+    struct join_node *j = arena_new(b->arena, struct join_node);
+    j->is_leaf = true;
+    j->rel = rel->number;
+    return j;
+}
+
+uint32_t bind_add_target(struct binder *b, struct query *q, struct expr *e)
+{
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (expr_equal(q->targets[i].expr, e))
+            return i;
+    struct target *all = arena_array(b->arena, struct target, q->n_targets + 1);
+    if (q->n_targets)
+        memcpy(all, q->targets, q->n_targets * sizeof *all);
+    all[q->n_targets] = (struct target){.expr = e, .name = "?column?", .junk = true};
+    q->targets = all;
+    return q->n_targets++;
+}

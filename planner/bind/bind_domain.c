@@ -3,6 +3,7 @@
 
 #include "parser/parser.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 
 enum { FUNC_DOMAIN_CHECK = 12960, FUNC_DOMAIN_CHECK_ITEMS = 12961 };
 enum { DOMAIN_DEPTH_MAX = 64 }; /* of domains in the checks of domains, and of views around them */
@@ -63,7 +64,8 @@ static int add_check(struct binder *b, struct tests *t, const struct cat_constra
     if (rc)
         return rc;
     b->view_depth++;
-    rc = bind_domain_check(b, tree, t->value, &passes, err);
+    rc = bind_domain_check(b, tree, collate_declared(b, t->value, t->shown->type->base.collation),
+                           &passes, err);
     b->view_depth--;
     if (!rc)
         add_test(b, t, make_test(b, passes, t->shown, c->name));

@@ -9,6 +9,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "types/type/array.h"
 
 static int bind_node(struct binder *b, struct scope *s, const struct ast_node *node,
@@ -44,7 +45,7 @@ int bind_expr(struct binder *b, struct scope *s, const struct ast_node *node, st
     }
     if (rc == 0 && (*out)->position == 0)
         (*out)->position = (int32_t)node->at + 1;
-    return rc;
+    return rc ? rc : collate_expr(b, *out, err);
 }
 
 int bind_bool(struct binder *b, struct scope *s, const struct ast_node *node, enum clause clause,
@@ -876,18 +877,9 @@ static int bind_boolean_test(struct binder *b, struct scope *s, const struct ast
 static int bind_collate(struct binder *b, struct scope *s, const struct ast_collate_clause *c,
                         struct expr **out, struct err *err)
 {
-    const char *name = ast_string_at(c->name, ast_count(c->name) - 1);
-    static const char *const known[] = {"C", "POSIX", "default", "ucs_basic"};
-    bool ok = false;
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        ok |= strcmp(name, known[i]) == 0;
-    if (!ok) {
-        err_set(err, ERR_UNDEFINED_OBJECT, "collation \"%s\" for encoding \"UTF8\" does not exist",
-                name);
-        return bind_error(b, &c->node, err);
-    }
-    int rc = bind_expr(b, s, c->arg, out, err);
-    return rc ? rc : coerce_unknown_text(b, *out, out, err);
+    if (bind_expr(b, s, c->arg, out, err) || coerce_unknown_text(b, *out, out, err))
+        return err->code;
+    return collate_explicitly(b, c, out, err);
 }
 
 static int bind_row(struct binder *b, struct scope *s, const struct ast_row_expr *r,

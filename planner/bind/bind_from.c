@@ -7,19 +7,12 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_sample.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/array.h"
 #include "types/type/text.h"
 #include "types/type/user_type.h"
-
-struct join_node *bind_leaf(struct binder *b, struct rel *rel)
-{
-    struct join_node *j = arena_new(b->arena, struct join_node);
-    j->is_leaf = true;
-    j->rel = rel->number;
-    return j;
-}
 
 /* ---- tables ---- */
 
@@ -489,8 +482,7 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
     for (uint32_t i = 0; i < fn->n_columns; i++)
         q->targets[i] =
             (struct target){.name = fn->columns[i].name,
-                            .expr = expr_column(b->arena, fn->number, i, fn->columns[i].type,
-                                                fn->columns[i].typmod)};
+                            .expr = rel_column_expr(b, fn, i)};
     *out = show_function(b, q, n_outs ? NULL : e, alias);
     return rename_columns(b, *out, f->alias, err);
 }
@@ -661,7 +653,7 @@ static int merge_column(struct binder *b, struct scope *s, uint32_t at, uint32_t
     }
     int rc =
         resolve_implied_oper(b, "=", USERS_OPER_REFUSED, l->expr, r->expr, &j->node, term, err);
-    if (rc)
+    if (rc || (rc = collate_expr(b, *term, err)))
         return rc;
     struct expr *pair[2] = {l->expr, r->expr}, *e;
     uint32_t type;

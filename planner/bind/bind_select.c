@@ -5,6 +5,7 @@
 #include "parser/output_name.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
 #include "storage/kv.h"
@@ -122,19 +123,6 @@ int bind_targets(struct binder *b, struct scope *s, const struct ast_list *list,
     for (uint32_t i = 0; i < *n; i++)
         note_origin(b, &(*targets)[i]);
     return 0;
-}
-
-uint32_t bind_add_target(struct binder *b, struct query *q, struct expr *e)
-{
-    for (uint32_t i = 0; i < q->n_targets; i++)
-        if (expr_equal(q->targets[i].expr, e))
-            return i;
-    struct target *all = arena_array(b->arena, struct target, q->n_targets + 1);
-    if (q->n_targets)
-        memcpy(all, q->targets, q->n_targets * sizeof *all);
-    all[q->n_targets] = (struct target){.expr = e, .name = "?column?", .junk = true};
-    q->targets = all;
-    return q->n_targets++;
 }
 
 /* ---- ORDER BY, GROUP BY, DISTINCT: items that may name an output column ---- */
@@ -771,7 +759,7 @@ static int bind_query_here(void *arg)
     if (rc == 0)
         rc = bind_locking(b, &scope, q, stmt->locking, err);
     *a->out = q;
-    return rc;
+    return rc ? rc : collate_query(b, a->out, err);
 }
 
 int bind_query(struct binder *b, struct scope *parent, const struct ast_node *stmt, bool barrier,

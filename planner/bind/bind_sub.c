@@ -5,6 +5,7 @@
 #include "parser/ast_print.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 #include "types/type/array.h"
 
 static struct expr *make_subquery(struct binder *b, struct sub_link *link, uint32_t type,
@@ -180,7 +181,7 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
             left = scope_outer(b, &scope, s, left);
         rc = resolve_implied_oper(b, name, USERS_OPER_REFUSED, left, right, &link->node, &terms[i],
                                   err);
-        if (rc)
+        if (rc || (rc = collate_expr(b, terms[i], err)))
             return rc;
         if (terms[i]->type != TYPE_BOOL) {
             err_set(err, ERR_DATATYPE_MISMATCH, "operator %s must return type boolean, not type %s",

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 
 static uint32_t count_columns(const struct query *q)
 {
@@ -99,7 +100,7 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
         }
     }
     cte->query = q;
-    return 0;
+    return collate_recursion(b, cte, q, err);
 }
 
 /* One that writes runs once, whether it is read or not: it counts as read. */

@@ -38,6 +38,7 @@ struct binder {
     int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,
                        struct query **out, struct err *err);
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
+    bool collates;                        /* it has met a collation (collate.h) */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
     struct rel *inserted;                 /* binding RETURNING of an INSERT: its target */
     const struct cat_object *bound_table; /* \x01c<attnum> columns belong to it */

@@ -13,7 +13,9 @@
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/collation.h"
 #include "types/type/extension.h"
 
 /* ---- constants that name a relation ---- */
@@ -50,9 +52,20 @@ static void pin_type(struct mark_args *a, struct ast_type_name *name)
         name->names = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", type));
 }
 
+static void pin_collation(struct mark_args *a, struct ast_collate_clause *c)
+{
+    uint32_t n = ast_count(c->name);
+    uint32_t oid = collation_named(a->opt->view, n > 1 ? ast_string_at(c->name, n - 2) : NULL,
+                                   ast_string_at(c->name, n - 1));
+    if (collation_is_stored(oid))
+        c->name = ast_name_list(a->arena, NULL, arena_printf(a->arena, "\x01%u", oid));
+}
+
 static int mark_node(struct ast_node *node, void *arg)
 {
     struct mark_args *a = arg;
+    if (ast_is(collate_clause, node))
+        pin_collation(a, ast_to(collate_clause, node));
     if (ast_is(type_name, node))
         pin_type(a, ast_to(type_name, node));
     if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type))
@@ -300,6 +313,9 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
     *n_columns = 0;
     for (uint32_t i = 0; i < q->n_targets && !q->targets[i].junk; i++) {
         struct cat_column *c = &(*columns)[(*n_columns)++];
+        if (!q->targets[i].expr->collation && q->targets[i].expr->derivation > COLLATE_NONE)
+            return err_set(err, ERR_INDETERMINATE_COLLATION,
+                           "no collation was derived for column \"%s\"", q->targets[i].name);
         *c = (struct cat_column){.attnum = (int32_t)i + 1,
                                  .name = q->targets[i].name,
                                  .type_oid = q->targets[i].expr->type,

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 
 int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool columns, struct err *err)
 {
@@ -15,7 +16,7 @@ int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool colum
     for (uint32_t i = 0; columns && i < rel->n_visible; i++) {
         const struct rel_column *c = &rel->columns[i];
         s->columns = bind_grow(b, s->columns, s->n_columns, &s->cap_columns, sizeof *s->columns);
-        struct expr *e = expr_column(b->arena, rel->number, i, c->type, c->typmod);
+        struct expr *e = rel_column_expr(b, rel, i);
         s->columns[s->n_columns++] = (struct scope_column){.name = c->name, .expr = e, .rel = rel};
     }
     return 0;
@@ -36,6 +37,15 @@ struct scope_rel *scope_find_rel(struct scope *s, const char *schema, const char
 
 /* An expression of `owner`'s level as `from`'s level sees it: each query in between gets a
  * parameter. */
+static struct expr *make_outer(struct binder *b, const struct expr *from, uint32_t slot)
+{
+    struct expr *e = expr_new(b->arena, EXPR_OUTER, from->type, from->typmod, 0);
+    e->index = slot;
+    e->collation = from->collation;
+    e->derivation = from->derivation;
+    return e;
+}
+
 struct expr *scope_outer(struct binder *b, struct scope *from, struct scope *owner,
                          struct expr *expr)
 {
@@ -49,29 +59,24 @@ struct expr *scope_outer(struct binder *b, struct scope *from, struct scope *own
     /* A parameter of an outer apply keeps its slot all the way down: its value is set once, up
      * there. */
     bool same_slot = above->op == EXPR_OUTER;
-    for (uint32_t i = 0; i < q->n_params; i++) {
-        if (expr_equal(q->params[i].from, above)) {
-            struct expr *again = expr_new(b->arena, EXPR_OUTER, above->type, above->typmod, 0);
-            again->index = q->params[i].slot;
-            return again;
-        }
-    }
+    for (uint32_t i = 0; i < q->n_params; i++)
+        if (expr_equal(q->params[i].from, above))
+            return make_outer(b, above, q->params[i].slot);
     struct query_param *params = arena_array(b->arena, struct query_param, q->n_params + 1);
     if (q->n_params)
         memcpy(params, q->params, q->n_params * sizeof *params);
     params[q->n_params] =
         (struct query_param){.slot = same_slot ? above->index : b->n_outer++, .from = above};
     q->params = params;
-    struct expr *e = expr_new(b->arena, EXPR_OUTER, above->type, above->typmod, 0);
-    e->index = params[q->n_params].slot;
-    q->n_params++;
-    return e;
+    return make_outer(b, above, params[q->n_params++].slot);
 }
 
 struct expr *rel_column_expr(struct binder *b, struct rel *rel, uint32_t at)
 {
     const struct rel_column *c = &rel->columns[at];
     struct expr *e = expr_column(b->arena, rel->number, at, c->type, c->typmod);
+    if (e->collation && (b->collates || (c->collation && c->collation != e->collation)))
+        collate_column(b, rel, e);
     return e;
 }
 

@@ -7,6 +7,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/view_names.h"
 #include "types/type/array.h"
@@ -310,6 +311,15 @@ static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
             ast_string_at(e->name, 1));
 }
 
+static void name_collation(struct unmark_args *a, struct ast_collate_clause *clause)
+{
+    const char *mark = ast_string_at(clause->name, 0);
+    struct collation c;
+    if (mark[0] == 1 && collation_get(a->view, collation_named(a->view, NULL, mark), &c))
+        clause->name = ast_name_list(a->arena, collation_qualifier(a->view, &c),
+                                     arena_strdup(a->arena, c.name));
+}
+
 static int unmark_node(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
@@ -317,6 +327,8 @@ static int unmark_node(struct ast_node *node, void *arg)
         show_literal(a, ast_to(type_cast, node));
     if (ast_is(type_name, node))
         name_type(a, ast_to(type_name, node));
+    if (ast_is(collate_clause, node))
+        name_collation(a, ast_to(collate_clause, node));
     if (ast_is(a_expr, node))
         name_operator(a, ast_to(a_expr, node));
     if (ast_is(func_call, node))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "types/type/extension.h"
 
@@ -20,6 +21,12 @@ static void visit_oid(const struct walk *w, enum cat_part part, uint32_t number,
         use.oid = extension_of(named)->number;
     if ((use.oid >= CATALOG_OID_FIRST || extension_has(named)) && use.oid != w->self)
         w->visit(w->ctx, &use);
+}
+
+static void visit_collation(const struct walk *w, enum cat_part part, uint32_t number, uint32_t oid)
+{
+    if (collation_is_stored(oid))
+        visit_oid(w, part, number, oid);
 }
 
 /* Marks stand in quoted names; a string that looks like one is a user's. A doubled quote reads as
@@ -41,6 +48,7 @@ static void visit_column(const struct walk *w, const struct cat_relation *r,
     enum cat_part part = r->view_query ? CAT_WHOLE : CAT_COLUMN;
     uint32_t attnum = (uint32_t)c->attnum, number = r->view_query ? 0 : attnum;
     visit_oid(w, part, number, cat_column_declared(c));
+    visit_collation(w, part, number, c->collation);
     visit_text(w, part, number, c->generated_expr);
     visit_text(w, CAT_DEFAULT, attnum, c->default_expr);
 }
@@ -62,6 +70,7 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
         uint32_t number = x->constraint_oid ? x->constraint_oid : x->oid;
         for (uint32_t k = 0; k < x->n_keys; k++) {
             visit_text(w, part, number, x->keys[k].expr);
+            visit_collation(w, part, number, x->keys[k].collation);
             visit_oid(w, part, number, index_extension(x, k));
         }
         visit_text(w, part, number, x->predicate);
@@ -71,6 +80,7 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
 static void visit_type(const struct walk *w, const struct cat_type *t)
 {
     visit_oid(w, CAT_WHOLE, 0, cat_column_declared(&t->base));
+    visit_collation(w, CAT_WHOLE, 0, t->base.collation);
     visit_text(w, CAT_WHOLE, 0, t->base.default_expr);
     for (uint32_t i = 0; i < t->n_constraints; i++)
         visit_text(w, CAT_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_expr);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/row.h"
+#include "planner/catalog/collation.h"
 #include "types/type/type.h"
 
 const struct cat_index *phys_primary(const struct cat_relation *r)
@@ -17,9 +18,10 @@ static struct phys_part make_part(const struct cat_key_part *k, const struct cat
         .attnum = k->attnum, .expr = at, .desc = k->desc, .nulls_first = k->nulls_first};
     p.type = c ? c->type_oid : k->type_oid;
     p.typmod = c ? c->typmod : k->typmod;
-    p.collation = c ? c->collation : k->collation;
+    p.collation = collation_orders_key(k) ? k->collation : 0;
+    p.sort_version = k->sort_version;
     struct type_storage s = type_storage(p.type, p.typmod);
-    p.opaque = s.key_form == TYPE_KEY_OPAQUE;
+    p.opaque = s.key_form == TYPE_KEY_OPAQUE || p.collation;
     p.kind = p.opaque ? PHYS_BYTES : s.kind;
     p.dec_scale = p.opaque ? -1 : s.dec_scale;
     p.column_id = p.opaque    ? CATALOG_OPAQUE + at
@@ -60,10 +62,12 @@ static uint32_t table_parts(const struct cat_relation *r, struct phys_part *part
     return 1;
 }
 
-static bool has_attnum(const struct phys_part *parts, uint32_t n, int32_t attnum)
+/* Do these tell apart all values that `part` does? */
+static bool has_part(const struct phys_part *parts, uint32_t n, const struct phys_part *part)
 {
     for (uint32_t i = 0; i < n; i++)
-        if (parts[i].attnum == attnum && attnum != 0)
+        if (parts[i].attnum == part->attnum && part->attnum != 0 &&
+            (!parts[i].collation || parts[i].collation == part->collation))
             return true;
     return false;
 }
@@ -80,7 +84,7 @@ uint32_t phys_key(const struct cat_relation *r, const struct cat_index *index, s
     struct phys_part *rest = arena_array(arena, struct phys_part, pk ? pk->n_keys : 1);
     uint32_t n_rest = table_parts(r, rest);
     for (uint32_t i = 0; i < n_rest; i++) {
-        if (has_attnum(parts, own, rest[i].attnum))
+        if (has_part(parts, own, &rest[i]))
             continue;
         struct phys_part p = rest[i];
         p.desc = p.nulls_first = false;

@@ -26,7 +26,8 @@ struct phys_part {
     uint32_t expr;  /* position of the index key when attnum == 0 */
     uint32_t type;
     int32_t typmod;
-    uint32_t collation;
+    uint32_t collation; /* of ICU, whose sort keys the part holds; 0: it holds none */
+    uint32_t sort_version;
     uint32_t column_id;
     uint8_t kind;
     int16_t dec_scale;

@@ -6,6 +6,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/bound_sql.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "types/func/func.h"
 
@@ -123,10 +124,10 @@ static void put_key_options(const struct catalog_view *view, const struct cat_ob
     const struct cat_column *column = cat_column_at(table->relation, key->attnum);
     const struct type_info *type = type_info(key->type_oid);
     uint32_t own = column ? column->collation : type ? type->collation : 0;
-    if (key->collation && own && key->collation != own)
-        buf_put_text(out, key->collation == 100   ? " COLLATE \"default\""
-                          : key->collation == 951 ? " COLLATE \"POSIX\""
-                                                  : " COLLATE \"C\"");
+    if (key->collation && own && key->collation != own) {
+        buf_put_text(out, " COLLATE ");
+        (void)collation_put_name(view, key->collation, out);
+    }
     if (key->opclass || key->options) {
         const char *schema = catalog_builtin_qualifier(view, index_class_oid(index, k));
         buf_put_text(out, " ");

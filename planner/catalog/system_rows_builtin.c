@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_rows_int.h"
 #include "planner/catalog/system_rows_routine.h"
@@ -283,27 +284,37 @@ void make_pg_am(struct system_rows *rows)
         add_method(rows, &methods[i], 'i');
 }
 
+/* Asking the library takes a moment for each of its locales. */
+static void put_collation_version(struct system_rows *rows, const struct collation *c)
+{
+    char rules[COLLATOR_RULES_MAX];
+    const struct cat_column *column = cat_column_named(rows->relation, "collversion");
+    if (c->version)
+        system_row_text(rows, "collversion", c->version);
+    if (c->object || !collation_is_icu(c->oid) || rows->slots[column - rows->relation->columns] < 0)
+        return;
+    collation_rules(rows->view, c->oid, rules);
+    system_row_text(rows, "collversion",
+                    collator_version_text(collator_version(rules), rows->arena));
+}
+
 void make_pg_collation(struct system_rows *rows)
 {
-    static const struct {
-        uint32_t oid;
-        const char *name, *locale;
-        int encoding;
-    } collations[] = {{100, "default", NULL, -1},
-                      {950, "C", "C", -1},
-                      {951, "POSIX", "POSIX", -1},
-                      {12340, "ucs_basic", "C", 6}};
-    for (size_t i = 0; i < sizeof collations / sizeof *collations; i++) {
+    struct collation c;
+    for (uint64_t at = 0; collation_next(rows->view, &at, &c);) {
+        bool icu = collation_is_icu(c.oid);
         system_row_begin(rows);
-        system_row_int(rows, "oid", collations[i].oid);
-        system_row_text(rows, "collname", collations[i].name);
-        system_row_int(rows, "collnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "collowner", OID_ROLE_CAIRN);
-        system_row_char(rows, "collprovider", collations[i].oid == 100 ? 'd' : 'c');
-        system_row_bool(rows, "collisdeterministic", true);
-        system_row_int(rows, "collencoding", collations[i].encoding);
-        system_row_text(rows, "collcollate", collations[i].locale);
-        system_row_text(rows, "collctype", collations[i].locale);
+        system_row_int(rows, "oid", c.oid);
+        system_row_text(rows, "collname", arena_strdup(rows->arena, c.name));
+        system_row_int(rows, "collnamespace", c.namespace_oid);
+        system_row_int(rows, "collowner", c.owner);
+        system_row_char(rows, "collprovider", icu ? 'i' : c.locale ? 'c' : 'd');
+        system_row_bool(rows, "collisdeterministic", c.is_deterministic);
+        system_row_int(rows, "collencoding", icu || c.oid < COLLATION_UCS_BASIC ? -1 : 6);
+        system_row_text(rows, "collcollate", icu ? NULL : c.locale);
+        system_row_text(rows, "collctype", icu ? NULL : c.locale);
+        system_row_text(rows, "colliculocale", icu ? c.locale : NULL);
+        put_collation_version(rows, &c);
     }
 }
 

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_table.h"
 
@@ -17,6 +18,7 @@ enum { SPANS_MAX = 65536, SYSTEM_ROWS = 200, PARTS_MAX = 32 };
 /* ---- matching an index ---- */
 
 struct access {
+    const struct catalog_view *view;
     const struct cat_index *index;
     const struct bound_index *trees; /* NULL: its keys are columns */
     struct phys_part *parts;
@@ -34,7 +36,7 @@ struct access {
 static void init_access(struct planner *p, const struct rel *rel, const struct cat_index *index,
                         struct access *a)
 {
-    *a = (struct access){.index = index, .spans = 1};
+    *a = (struct access){.view = p->b->view, .index = index, .spans = 1};
     a->n_parts = phys_key(rel->object->relation, index, p->arena, &a->parts);
     if (index && index_has_expressions(index))
         a->trees = index_trees(p, rel, index);
@@ -51,11 +53,33 @@ static bool is_part(const struct rel *rel, const struct access *a, uint32_t k, c
     return a->trees && expr_equal(e, expr_bare(a->trees->keys[k]));
 }
 
+/* Sort keys serve their own collation, and the equality of bytes where that is the same. */
+static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t k,
+                        const struct bound *b)
+{
+    return is_part(rel, a, k, b->subject) &&
+           (b->collation == a->parts[k].collation ||
+            (!b->collation && b->op == STRATEGY_EQ &&
+             (!collation_is_loose(a->view, a->parts[k].collation) ||
+              !(b->value || b->values))));
+}
+
+/* Rows of several nodes are merged by the key's bytes, which must be the whole value. */
+static bool orders_part(const struct rel *rel, const struct access *a, uint32_t k,
+                        const struct expr *e)
+{
+    uint32_t collation;
+    e = collate_peel(e, &collation);
+    return is_part(rel, a, k, e) && collation == a->parts[k].collation &&
+           (collation ? e->type != TYPE_BPCHAR && !collation_is_loose(a->view, collation)
+                      : a->parts[k].attnum || !a->parts[k].opaque);
+}
+
 static bool fix_part(const struct search *s, struct access *a)
 {
     for (uint32_t i = 0; i < s->n_bounds; i++) {
         const struct bound *b = &s->bounds[i];
-        if (b->op != STRATEGY_EQ || !is_part(s->rel, a, a->n_eq, b->subject))
+        if (b->op != STRATEGY_EQ || !bounds_part(s->rel, a, a->n_eq, b))
             continue;
         double n = b->values ? b->n_values : b->each ? count_items(b->value) : 1;
         double spans = a->spans * (n < 1 ? 1 : n); /* the others are planned beside none, too */
@@ -77,7 +101,7 @@ static void match_parts(const struct search *s, struct access *a)
         continue;
     for (uint32_t i = 0; i < s->n_bounds; i++) {
         const struct bound *b = &s->bounds[i];
-        if (b->op == STRATEGY_EQ || !is_part(s->rel, a, a->n_eq, b->subject))
+        if (b->op == STRATEGY_EQ || !bounds_part(s->rel, a, a->n_eq, b))
             continue;
         const struct bound **side =
             b->op == STRATEGY_GT || b->op == STRATEGY_GE ? &a->low : &a->high;
@@ -128,10 +152,10 @@ static bool gives_order(const struct search *s, const struct access *a, bool *re
     for (uint32_t i = 0; i < s->n_order; i++) {
         const struct expr_order *order = &s->order[i];
         uint32_t at = 0;
-        while (at < a->n_eq && !is_part(s->rel, a, at, order->expr))
+        while (at < a->n_eq && !orders_part(s->rel, a, at, order->expr))
             at++;
         at = at < a->n_eq ? at : k;
-        if (!is_part(s->rel, a, at, order->expr) || (!a->parts[at].attnum && a->parts[at].opaque))
+        if (!orders_part(s->rel, a, at, order->expr))
             return false;
         if (at < a->n_eq)
             continue;
@@ -251,14 +275,14 @@ static const struct bound *find_row_bound(const struct search *s, const struct a
     const struct bound *b = a->low && a->low->then ? a->low : a->high;
     if (!b || !b->then || a->spans > 1)
         return NULL;
-    return is_part(s->rel, a, a->n_eq + 1, b->then->subject) ? b : NULL;
+    return bounds_part(s->rel, a, a->n_eq + 1, b->then) ? b : NULL;
 }
 
 static void split_span(struct pnode *n, const struct search *s, const struct access *a,
                        const struct bound *b)
 {
     struct pspan *span = n->spans;
-    for (; b->then && is_part(s->rel, a, span->n_eq + 1, b->then->subject); b = b->then, span++) {
+    for (; b->then && bounds_part(s->rel, a, span->n_eq + 1, b->then); b = b->then, span++) {
         set_side(span, b, false);
         span[1] = (struct pspan){
             .n_eq = span->n_eq + 1, .eq = span->eq, .may_fail = span->may_fail, .each = span->each};
@@ -323,7 +347,7 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
         while (b < end && b->term < t)
             b++;
         if (consumed[t] || b == end || b->term != t || !b->column || !b->value || b->each ||
-            b->loose || b->may_fail ||
+            b->loose || b->may_fail || b->collation ||
             !type_is_tested(b->column->type, b->column->typmod, b->op != STRATEGY_EQ) ||
             !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id))
             continue;
@@ -343,9 +367,10 @@ static void set_scan_order(struct planner *p, struct pnode *n, const struct acce
     n->reverse = a->reverse;
     n->order = arena_memdup(p->arena, s->order, s->n_order * sizeof *s->order);
     n->n_order = s->n_order;
-    for (uint32_t i = 0; a->trees && i < s->n_order; i++)
-        for (uint32_t k = 0; k < a->index->n_keys && node_find(n, s->order[i].expr) < 0; k++)
-            if (!a->parts[k].attnum && is_part(s->rel, a, k, s->order[i].expr))
+    for (uint32_t i = 0; i < s->n_order; i++)
+        for (uint32_t k = 0; k < a->n_parts && node_find(n, s->order[i].expr) < 0; k++)
+            if ((!a->parts[k].attnum || a->parts[k].collation) &&
+                orders_part(s->rel, a, k, s->order[i].expr))
                 add_scan_column(n, a->parts[k].column_id, s->order[i].expr);
 }
 

@@ -21,9 +21,10 @@ struct bound {
     struct expr *value; /* NULL, and no values: IS NULL, op EQ */
     uint32_t n_values;  /* IN: values, op EQ */
     struct expr **values;
-    bool each;     /* = ANY: value is an array */
-    bool may_fail; /* to be computed: no row might ever have asked for it */
-    bool loose;    /* the term says more than this */
+    uint32_t collation; /* of ICU, by which they are compared; 0: by their bytes */
+    bool each;          /* = ANY: value is an array */
+    bool may_fail;      /* to be computed: no row might ever have asked for it */
+    bool loose;         /* the term says more than this */
     uint32_t term;
     /* (subject, b, c) < (value, y, z): the bound `b < y`, for the rows where subject = value; its
      * own `then` is that of c. NULL = none. */

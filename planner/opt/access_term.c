@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access_int.h"
 #include "types/type/array.h"
@@ -64,7 +65,7 @@ static bool is_value(const struct reader *r, const struct expr *e)
 static bool read_subject(const struct reader *r, const struct expr *e, struct bound *out)
 {
     const struct rel *rel = r->s->rel;
-    e = expr_bare(e);
+    e = expr_bare(collate_peel(e, &out->collation));
     out->subject = e;
     out->column = e->op == EXPR_COLUMN && e->rel == rel->number ? &rel->columns[e->index] : NULL;
     return out->column || (r->has_expressions && e->n_args);
@@ -74,6 +75,8 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
 {
     if (!is_value(r, e))
         return NULL;
+    if (b->collation) /* the key is made anew, of the text */
+        e = collate_text_of(r->p->b, e, b->subject);
     /* A look-up has no filter to fall back on when a conversion fails. */
     bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
     e = converts ? fit_exactly(r->p, e, b->subject, b->op == STRATEGY_EQ)
@@ -103,7 +106,7 @@ static bool read_any(const struct reader *r, const struct expr *term, struct bou
     out->value = term->args[1];
     out->each = true;
     out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
-    return out->subject->type != TYPE_NUMERIC &&
+    return out->subject->type != TYPE_NUMERIC && !out->collation &&
            type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
 }
 
@@ -186,7 +189,7 @@ static uint32_t read_near(const struct reader *r, const struct expr *term, struc
     for (int side = 0; op != STRATEGY_NONE && side < 2 && n == 0; side++, op = flip_strategy(op)) {
         struct bound b = {.loose = true, .may_fail = true};
         struct expr *value = term->args[1 - side];
-        if (!read_subject(r, term->args[side], &b) || !is_value(r, value))
+        if (!read_subject(r, term->args[side], &b) || b.collation || !is_value(r, value))
             continue;
         for (int high = 0; high < 2; high++) {
             b.op = high ? STRATEGY_LE : STRATEGY_GE;

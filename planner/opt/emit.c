@@ -1,6 +1,7 @@
 /* emit.c: physical nodes to the plan's buffer (plan.h). */
 #include <string.h>
 
+#include "planner/catalog/collation.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit_index.h"
 
@@ -126,6 +127,19 @@ static int emit_sort_keys(struct planner *p, const struct pnode *child,
     return 0;
 }
 
+/* A part that holds sort keys has its rules behind it. */
+static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, uint32_t version)
+{
+    if (!k->collation)
+        return plan_put(&p->pb, k, sizeof *k);
+    struct {
+        struct plan_key_part part;
+        struct collator_stamp stamp;
+    } both = {*k, {.version = version}};
+    collation_rules(p->b->view, k->collation, both.stamp.rules);
+    return plan_put(&p->pb, &both, sizeof both);
+}
+
 struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                                 const struct cat_index *index)
 {
@@ -145,7 +159,7 @@ struct plan_list emit_key_parts(struct planner *p, const struct cat_relation *r,
                      : parts[i].attnum                ? row_position(r, parts[i].attnum)
                                                       : (int32_t)(PLAN_EXPR_PART + parts[i].expr);
         k.column = (uint16_t)at;
-        items[i] = plan_put(&p->pb, &k, sizeof k);
+        items[i] = emit_key_part(p, &k, parts[i].sort_version);
     }
     return plan_put_list(&p->pb, items, n);
 }

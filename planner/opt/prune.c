@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "planner/opt/opt.h"
+#include "types/type/collator.h"
 
 /* part `op` one of the values */
 struct key_test {
@@ -79,7 +80,9 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
         if (!is_for_all(values[i]))
             return;
     for (uint32_t part = 0; op != STRATEGY_NONE && part < l->n_parts; part++) {
-        if (expr_equal(strip(side), strip(l->key[part]))) {
+        /* Bounds are compared here by their bytes. */
+        if (expr_equal(strip(side), strip(l->key[part])) &&
+            !collation_is_icu(l->key[part]->collation)) {
             l->tests[l->n_tests++] = (struct key_test){part, op, n, values};
             return;
         }

@@ -9,6 +9,7 @@
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
 #include "types/expr/expr.h"
+#include "types/type/collator.h"
 
 /* ---- writing ---- */
 
@@ -153,12 +154,27 @@ static bool has_sort_keys(const struct check *c, struct plan_list list, uint32_t
     return true;
 }
 
+static bool has_key_parts(const struct check *c, struct plan_list list)
+{
+    if (!has_structs(c, list, sizeof(struct plan_key_part)))
+        return false;
+    for (uint32_t i = 0; i < list.n; i++) {
+        plan_off at = plan_list_get(c->plan, list, i);
+        const struct plan_key_part *part = plan_at(c->plan, at, struct plan_key_part);
+        if (collation_is_icu(part->collation) &&
+            (!has_range(c, at, sizeof *part + sizeof(struct collator_stamp)) ||
+             ((const struct collator_stamp *)(part + 1))->rules[COLLATOR_RULES_MAX - 1]))
+            return false;
+    }
+    return true;
+}
+
 static bool check_scan(struct check *c, const struct plan_scan *s)
 {
     if (s->schema >= c->head->schemas.n || !has_list(c, s->columns) ||
         !has_structs(c, s->spans, sizeof(struct plan_span)) ||
         !has_structs(c, s->tests, sizeof(struct plan_test)) ||
-        !has_structs(c, s->key, sizeof(struct plan_key_part)) || !has_program(c, s->filter) ||
+        !has_key_parts(c, s->key) || !has_program(c, s->filter) ||
         s->columns.n + (s->with_key ? 1u : 0u) != s->op.n_cols)
         return false;
     for (uint32_t i = 0; i < s->spans.n; i++) {

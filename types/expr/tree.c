@@ -290,8 +290,7 @@ static bool same_datum(const struct datum *a, const struct datum *b)
 static bool same_node(const struct expr *a, const struct expr *b)
 {
     if (a->op != b->op || a->sub != b->sub || a->type != b->type || a->typmod != b->typmod ||
-        a->func != b->func || a->n_args != b->n_args || a->index != b->index || a->rel != b->rel ||
-        a->collation != b->collation)
+        a->func != b->func || a->n_args != b->n_args || a->index != b->index || a->rel != b->rel)
         return false;
     if ((a->agg != NULL) != (b->agg != NULL))
         return false;

@@ -108,13 +108,14 @@ struct expr {
     uint8_t op; /* enum expr_op */
     uint8_t sub;
     uint8_t form; /* enum expr_form */
+    uint8_t derivation; /* of the collation; both are the binder's, and not compared */
     uint32_t type;
     int32_t typmod; /* -1 = none */
     uint32_t collation;
     int32_t position; /* 1-based character in the statement's text, 0 = unknown */
     uint32_t func;
     uint32_t oper;
-    uint32_t rel;   /* COLUMN: the binder's relation number */
+    uint32_t rel;   /* COLUMN: the binder's relation number. RELABEL: what COLLATE said */
     uint32_t index; /* COLUMN, PARAM, OUTER, SUBPLAN, FIELD, BOUND. A volatile FUNC's within an
                        aggregate: its number, so that no other call equals it */
     uint32_t n_args;

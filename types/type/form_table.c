@@ -2,6 +2,7 @@
 #include "types/type/array.h"
 #include "types/type/bit.h"
 #include "types/type/citext.h"
+#include "types/type/collator.h"
 #include "types/type/form.h"
 #include "types/type/hstore.h"
 #include "types/type/inet.h"
@@ -47,6 +48,8 @@ const struct type_form *type_form(uint32_t type)
         return &shape_form;
     case TYPE_CITEXT:
         return &citext_form;
+    case TYPE_COLLATED:
+        return &collated_form;
     case TYPE_HSTORE:
         return &hstore_form;
     case TYPE_LTREE:

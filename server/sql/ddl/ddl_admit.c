@@ -4,6 +4,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_level.h"
 #include "storage/kv_level.h"
 
@@ -131,6 +132,8 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
     int rc = is_known_to_all_versions(new) ? 0 : check_level(d, new, err);
     if (!rc && new->relation)
         rc = ddl_level_check_texts(d, new->relation, err);
+    if (!rc)
+        rc = ddl_check_collations(d, new, err);
     if (!rc)
         rc = check_row_type(d, old, new, err);
     uint32_t n_has = d->restores_all ? 0 : cat_uses_list(new, d->arena, &has);

@@ -5,6 +5,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_routine.h"
 
 static const struct {
@@ -15,7 +16,7 @@ static const struct {
     {AST_OBJ_EXTENSION, &ddl_class_extension}, {AST_OBJ_FUNCTION, &ddl_class_function},
     {AST_OBJ_PROCEDURE, &ddl_class_function},  {AST_OBJ_ROUTINE, &ddl_class_function},
     {AST_OBJ_TRIGGER, &ddl_class_trigger},     {AST_OBJ_AGGREGATE, &ddl_class_function},
-    {AST_OBJ_OPERATOR, &ddl_class_function},
+    {AST_OBJ_OPERATOR, &ddl_class_function},   {AST_OBJ_COLLATION, &ddl_class_collation},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

@@ -159,7 +159,7 @@ static int take_expression(struct ddl *d, struct cat_object *table, struct cat_k
         return rc;
     key->type_oid = tree->type;
     key->typmod = tree->typmod;
-    key->collation = type_info(tree->type) ? type_info(tree->type)->collation : 0;
+    key->collation = tree->collation;
     for (uint32_t i = 0; tree->op == EXPR_COLUMN && i < table->relation->n_columns; i++) {
         if (!bound_uses(key->expr, table->relation->columns[i].attnum))
             continue;
@@ -189,15 +189,19 @@ int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index 
 {
     struct cat_key_part *key = &x->keys[x->n_keys++];
     const struct cat_column *c = e->expr ? NULL : cat_column_named(table->relation, e->name);
+    const struct ast_node *expr = e->expr;
+    const struct ast_list *collation = e->collation;
+    for (; expr && ast_is(collate_clause, expr); expr = ast_to(collate_clause, expr)->arg)
+        collation = collation ? collation : ast_to(collate_clause, expr)->name;
     int rc = 0;
-    if (e->expr)
-        rc = take_expression(d, table, key, e->expr, err);
+    if (expr)
+        rc = take_expression(d, table, key, expr, err);
     else if (c)
         take_column(key, c);
     else
         rc = err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", e->name);
-    if (!rc && ast_count(e->collation))
-        rc = ddl_collation(d, e->collation, key->type_oid, &key->collation, err);
+    if (!rc && ast_count(collation))
+        rc = ddl_collation(d, collation, key->type_oid, &key->collation, err);
     if (!rc && ast_count(e->opclass))
         rc = find_class(d, index_method(x), e->opclass, key, err);
     if (!rc)

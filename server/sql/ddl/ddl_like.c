@@ -6,6 +6,7 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "types/type/type.h"
@@ -40,8 +41,10 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     system_def_name(out, c->name);
     buf_put_text(out, " ");
     type_format(cat_column_declared(c), c->typmod, out);
-    if (t && c->collation != t->collation)
-        buf_put_text(out, c->collation == 951 ? " COLLATE \"POSIX\"" : " COLLATE \"C\"");
+    if (t && c->collation && c->collation != t->collation) {
+        buf_put_text(out, " COLLATE ");
+        (void)collation_put_name(d->view, c->collation, out);
+    }
     buf_put_text(out, c->not_null ? " NOT NULL" : "");
     if (c->default_expr && includes(like, "defaults")) {
         buf_put_text(out, " DEFAULT ");

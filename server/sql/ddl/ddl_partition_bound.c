@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "types/func/partition_hash.h"
@@ -54,8 +55,8 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
     struct ast_node *written = elem->expr;
     struct expr *e;
     const char *bound;
-    if (ast_count(elem->opclass) || ast_count(elem->collation))
-        return session_unsupported(err, "an operator class or collation in a partition key");
+    if (ast_count(elem->opclass))
+        return session_unsupported(err, "an operator class in a partition key");
     if (elem->name && !cat_column_named(table->relation, elem->name)) {
         err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" named in partition key does not exist",
                 elem->name);
@@ -65,6 +66,12 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
         struct ast_column_ref *ref = ast_new(d->arena, column_ref);
         ref->fields = ast_name_list(d->arena, NULL, elem->name);
         written = &ref->node;
+    }
+    if (ast_count(elem->collation)) {
+        struct ast_collate_clause *said = ast_new(d->arena, collate_clause);
+        said->arg = written;
+        said->name = elem->collation;
+        written = &said->node;
     }
     int rc = bind_table_expr(&d->po, written, table, 0, "index", d->arena, &bound, &e, err);
     if (rc == ERR_INVALID_OBJECT_DEFINITION)
@@ -161,6 +168,18 @@ static int rank_of(const char *value)
     return *value == PARTITION_MIN ? -1 : *value == PARTITION_MAX || *value == PARTITION_NULL;
 }
 
+/* Under a collation of ICU, texts compare as their keys do. */
+static int make_key(const struct bounding *b, const struct expr *part, struct datum *value,
+                    struct err *err)
+{
+    char rules[COLLATOR_RULES_MAX];
+    struct buf key = {0};
+    collation_rules(b->d->view, part->collation, rules);
+    int rc = collator_put_stored_key(rules, collator_version(rules), part->type, &value->u.bytes,
+                                     &key, err);
+    return form_finish(rc, &key, b->d->arena, value, err);
+}
+
 /* Values that were written by read_value. */
 static int compare_values(const struct bounding *b, uint32_t part, const char *x, const char *y)
 {
@@ -173,7 +192,11 @@ static int compare_values(const struct bounding *b, uint32_t part, const char *x
     if (type_in(&b->env, type, -1, x + 1, strlen(x + 1), b->d->arena, &first, &unread) ||
         type_in(&b->env, type, -1, y + 1, strlen(y + 1), b->d->arena, &second, &unread))
         return strcmp(x, y);
-    return type_compare(type, &first, &second);
+    if (!collation_is_icu(b->key[part]->collation) || !collator_takes(type))
+        return type_compare(type, &first, &second);
+    if (make_key(b, b->key[part], &first, &unread) || make_key(b, b->key[part], &second, &unread))
+        return strcmp(x, y);
+    return type_compare(TYPE_BYTEA, &first, &second);
 }
 
 /* ---- bounds ---- */

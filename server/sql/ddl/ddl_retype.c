@@ -16,6 +16,7 @@
 #include "server/sql/ddl/ddl_type.h"
 #include "server/sql/run/run.h"
 #include "types/func/func.h"
+#include "types/type/collator.h"
 #include "types/type/type.h"
 
 /* ---- the twin ---- */
@@ -357,7 +358,8 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     }
     if (!rc)
         rc = lock_other_ends(d, old, c->attnum, err);
-    bool rewrites = cmd->expr || to.domain_oid || !is_same_stored(c, type, typmod);
+    bool rewrites = cmd->expr || to.domain_oid || !is_same_stored(c, type, typmod) ||
+                    collation_is_icu(c->collation | collation); /* keys and checks may differ */
     if (!rc && rewrites && (cmd->expr || !foreign_keeps_values(c, type, typmod)))
         rc = foreign_check_rewrite(d->task, d->s, old, c->attnum, err);
     if (rc)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
 
@@ -18,6 +19,7 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
     int rc = kv_storage_id_next(d->task, d->s->node->kv, id, err);
     if (rc)
         return rc;
+    ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
     ddl_lay_out(d, table, *schema);

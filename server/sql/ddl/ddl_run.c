@@ -1,6 +1,7 @@
 /* ddl_run.c: one statement from the first look at it to its answer. */
 #include <string.h>
 
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_matview.h"
 #include "server/sql/ddl/ddl_partition.h"
@@ -49,6 +50,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_alter_enum_stmt:
     case AST_composite_type_stmt:
     case AST_create_range_stmt:
+    case AST_define_stmt:
     case AST_create_function_stmt:
     case AST_create_trigger_stmt:
     case AST_alter_function_stmt:
@@ -90,6 +92,8 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
         return ddl_set_for_database(d, ast_to(alter_database_set_stmt, stmt), err);
     case AST_alter_role_set_stmt:
         return ddl_set_for_role(d, ast_to(alter_role_set_stmt, stmt), err);
+    case AST_define_stmt:
+        return ddl_define_collation(d, ast_to(define_stmt, stmt), err);
     case AST_create_enum_stmt:
         return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
     case AST_alter_enum_stmt:

@@ -5,6 +5,7 @@
 
 #include "planner/bind/bind_dml.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/ddl/ddl_temp.h"
@@ -49,20 +50,12 @@ int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type
                   struct err *err)
 {
     const struct type_info *t = type_info(type);
-    const char *name = ast_string_at(collation, ast_count(collation) - 1);
+    uint32_t n = ast_count(collation);
     if (!t || !t->collation)
         return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
                        type_name(type, d->arena));
-    if (strcmp(name, "default") == 0)
-        *oid = 100;
-    else if (strcmp(name, "C") == 0 || strcmp(name, "ucs_basic") == 0)
-        *oid = 950;
-    else if (strcmp(name, "POSIX") == 0)
-        *oid = 951;
-    else
-        return err_set(err, ERR_UNDEFINED_OBJECT,
-                       "collation \"%s\" for encoding \"UTF8\" does not exist", name);
-    return 0;
+    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
+                          ast_string_at(collation, n - 1), oid, err);
 }
 
 static int column_collation(struct ddl *d, const struct ast_column_def *def, struct cat_column *c,

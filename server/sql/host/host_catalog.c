@@ -6,6 +6,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_partition.h"
@@ -219,10 +220,24 @@ static bool is_opclass(uint32_t oid)
 }
 
 /* These are built in: in pg_catalog or an extension's schema. Null: there is no such object. */
+static void answer_collation(struct host_answer *a, enum host_func func)
+{
+    char rules[COLLATOR_RULES_MAX];
+    struct collation c;
+    bool there = collation_get(a->view, arg_oid(a, 0), &c);
+    if (there && func == HOST_PG_COLLATION_IS_VISIBLE) {
+        answer_bool(a, !collation_qualifier(a->view, &c));
+    } else if (there && collation_is_icu(c.oid)) {
+        collation_rules(a->view, c.oid, rules);
+        answer_text(a, collator_version_text(collator_version(rules), a->arena));
+    } else {
+        answer_null(a);
+    }
+}
+
 static void answer_builtin_visible(struct host_answer *a, enum host_func func)
 {
     uint32_t oid = arg_oid(a, 0);
-    struct buf name = {0};
     bool there = false;
     if (func == HOST_PG_TYPE_IS_VISIBLE && catalog_type_object(a->view, oid)) {
         answer_bool(a, catalog_type_is_visible(a->view, oid));
@@ -236,15 +251,12 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         there = oper_info(oid) != NULL;
     else if (func == HOST_PG_OPCLASS_IS_VISIBLE)
         there = is_opclass(oid);
-    else if (func == HOST_PG_COLLATION_IS_VISIBLE)
-        there = session_type_names.name_of(a->host, TYPE_REGCOLLATION, oid, &name);
     else if (func == HOST_PG_OPFAMILY_IS_VISIBLE)
         there = true;
     else if (func == HOST_PG_TS_CONFIG_IS_VISIBLE || func == HOST_PG_TS_DICT_IS_VISIBLE)
         there = language_of(oid) != NULL;
     else if (func == HOST_PG_TS_PARSER_IS_VISIBLE)
         there = oid == TOKENIZER_OID;
-    buf_done(&name);
     if (there)
         answer_bool(a, catalog_builtin_is_at(a->view, oid, 0));
     else
@@ -385,13 +397,16 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
     case HOST_PG_TABLE_IS_VISIBLE:
         answer_visible(a);
         return 0;
+    case HOST_PG_COLLATION_IS_VISIBLE:
+    case HOST_PG_COLLATION_ACTUAL_VERSION:
+        answer_collation(a, func);
+        return 0;
     case HOST_PG_TYPE_IS_VISIBLE:
     case HOST_PG_FUNCTION_IS_VISIBLE:
     case HOST_PG_OPERATOR_IS_VISIBLE:
     case HOST_PG_OPCLASS_IS_VISIBLE:
     case HOST_PG_CONVERSION_IS_VISIBLE:
     case HOST_PG_STATISTICS_OBJ_IS_VISIBLE:
-    case HOST_PG_COLLATION_IS_VISIBLE:
     case HOST_PG_OPFAMILY_IS_VISIBLE:
     case HOST_PG_TS_PARSER_IS_VISIBLE:
     case HOST_PG_TS_DICT_IS_VISIBLE:

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
@@ -72,11 +73,6 @@ static int find_function(struct session_host *h, const struct host_name *name, c
     return 0;
 }
 
-static const struct {
-    uint32_t oid;
-    const char *name;
-} collations[] = {{100, "default"}, {950, "C"}, {951, "POSIX"}, {12340, "ucs_basic"}};
-
 static int find_collation(struct session_host *h, const struct host_name *name, struct arena *arena,
                           uint32_t *oid, struct err *err)
 {
@@ -84,16 +80,8 @@ static int find_collation(struct session_host *h, const struct host_name *name, 
     int rc = host_name_schema(h, name, &schema, err);
     if (rc)
         return rc;
-    for (size_t i = 0; i < sizeof collations / sizeof *collations; i++) {
-        if ((schema && schema != OID_PG_CATALOG) ||
-            strcmp(collations[i].name, name->parts[name->n - 1]) != 0)
-            continue;
-        *oid = collations[i].oid;
-        return 0;
-    }
-    return err_set(err, ERR_UNDEFINED_OBJECT,
-                   "collation \"%s\" for encoding \"UTF8\" does not exist",
-                   host_name_text(name, arena));
+    return collation_find(h->view, schema ? catalog_view_namespace_name(h->view, schema) : NULL,
+                          name->parts[name->n - 1], oid, err);
 }
 
 /* Roles and schemas: of one part. */
@@ -198,10 +186,7 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
         obj = catalog_view_object(h->view, oid);
         return put_name(out, obj && obj->class_oid == CLASS_ROLE ? obj->name : NULL);
     case TYPE_REGCOLLATION:
-        for (size_t i = 0; i < sizeof collations / sizeof *collations; i++)
-            if (collations[i].oid == oid)
-                return put_name(out, collations[i].name);
-        return false;
+        return collation_put_name(h->view, oid, out);
     default:
         if ((reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE) && oid >= CATALOG_OID_FIRST)
             return host_routine_name(h->view, oid, reg == TYPE_REGPROCEDURE, out);

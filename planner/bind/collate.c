@@ -1,0 +1,509 @@
+/* collate.c: the collations of expressions, by the SQL standard's rules as PostgreSQL has them: an
+ * explicit one beats a column's, which beats the type's; two of the same strength must agree. */
+#include "planner/bind/collate.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/catalog/catalog_type.h"
+#include "types/type/array.h"
+
+enum { FUNC_PG_COLLATION_FOR = 3162, FUNC_TEXTLIKE = 850, FUNC_TEXTNLIKE = 851 };
+
+static uint32_t own_collation(uint32_t type)
+{
+    const struct type_info *t = type_info(type);
+    return t ? t->collation : 0;
+}
+
+static void set_state(struct expr *e, struct collate_state state)
+{
+    bool has_one = own_collation(e->type) && state.derivation > COLLATE_NONE;
+    e->collation = has_one ? state.oid : own_collation(e->type);
+    e->derivation = (uint8_t)(has_one ? state.derivation : COLLATE_NONE);
+}
+
+/* What a column, a field or a domain was declared with. */
+static void declare(struct binder *b, struct expr *e, uint32_t oid)
+{
+    bool differs = oid && oid != own_collation(e->type);
+    set_state(e, (struct collate_state){oid, differs ? COLLATE_IMPLICIT : COLLATE_NONE});
+    b->collates |= e->derivation > COLLATE_NONE;
+}
+
+struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation)
+{
+    if (!collation_is_icu(collation))
+        return value;
+    value = expr_clone(b->arena, value);
+    declare(b, value, collation);
+    return value;
+}
+
+static const char *name_of(struct binder *b, uint32_t oid)
+{
+    struct collation c;
+    return collation_get(b->view, oid, &c) ? arena_strdup(b->arena, c.name) : "?";
+}
+
+/* Texts that older versions stored may mix "C" and "POSIX", which order alike. */
+static bool is_excused(const struct binder *b, uint32_t x, uint32_t y)
+{
+    return (b->view_depth || b->bound_table) && !collation_is_icu(x) && !collation_is_icu(y);
+}
+
+int collate_merge(struct binder *b, struct collate_state *state, const struct expr *e,
+                  struct err *err)
+{
+    bool differs = e->collation != state->oid && !is_excused(b, e->collation, state->oid);
+    if (e->derivation > state->derivation) {
+        *state = (struct collate_state){e->collation, e->derivation};
+    } else if (differs && e->derivation == COLLATE_EXPLICIT) {
+        err_set(err, ERR_COLLATION_MISMATCH,
+                "collation mismatch between explicit collations \"%s\" and \"%s\"",
+                name_of(b, state->oid), name_of(b, e->collation));
+        return bind_expr_error(b, e, err);
+    } else if (differs && e->derivation == COLLATE_IMPLICIT &&
+               state->derivation == COLLATE_IMPLICIT) {
+        *state = (struct collate_state){0, COLLATE_CONFLICT};
+    }
+    return 0;
+}
+
+static int report_undecided(struct binder *b, const struct expr *e, struct err *err)
+{
+    err_set(err, ERR_INDETERMINATE_COLLATION,
+            "could not determine which collation to use for string comparison");
+    err_hint(err, "Use the COLLATE clause to set the collation explicitly.");
+    return bind_expr_error(b, e, err);
+}
+
+int collate_check_key(struct binder *b, const struct expr *e, struct err *err)
+{
+    if (e->derivation == COLLATE_UNDECIDED)
+        return report_undecided(b, e, err);
+    if (e->derivation != COLLATE_CONFLICT)
+        return 0;
+    err_set(err, ERR_COLLATION_MISMATCH, "collation mismatch between implicit collations");
+    err_hint(err, "You can choose the collation by applying the COLLATE clause to one or both "
+                  "expressions.");
+    return bind_expr_error(b, e, err);
+}
+
+int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause, struct expr **e,
+                       struct err *err)
+{
+    uint32_t oid, n = ast_count(clause->name);
+    if (!own_collation((*e)->type) && !b->view_depth && !b->bound_table) {
+        err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                type_name((*e)->type, b->arena));
+        return bind_error(b, &clause->node, err);
+    }
+    if (collation_find(b->view, n > 1 ? ast_string_at(clause->name, n - 2) : NULL,
+                       ast_string_at(clause->name, n - 1), &oid, err))
+        return bind_error(b, &clause->node, err);
+    if (collation_is_stored(oid))
+        bind_use(b, oid, 0);
+    b->collates = true;
+    if (collate_expr(b, *e, err))
+        return err->code;
+    struct expr *said = expr_new(b->arena, EXPR_RELABEL, (*e)->type, (*e)->typmod, 1);
+    said->args[0] = *e;
+    said->rel = oid;
+    set_state(said, (struct collate_state){oid, COLLATE_EXPLICIT});
+    *e = said;
+    return 0;
+}
+
+/* ---- columns ---- */
+
+void collate_column(struct binder *b, const struct rel *rel, struct expr *column)
+{
+    const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    const struct expr *from =
+        q && column->index < q->n_targets ? q->targets[column->index].expr : NULL;
+    struct collate_state args = {0};
+    struct err seen_before;
+    for (uint32_t i = 0; b->collates && rel->kind == REL_FUNCTION && i < rel->n_args; i++)
+        (void)!collate_merge(b, &args, rel->args[i], &seen_before);
+    uint32_t oid = rel->columns[column->index].collation;
+    if (from && from->derivation)
+        oid = from->derivation > COLLATE_NONE ? from->collation : 0;
+    declare(b, column, args.oid ? args.oid : oid);
+    if (from && (from->derivation == COLLATE_CONFLICT || from->derivation == COLLATE_UNDECIDED))
+        set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
+}
+
+/* 0: it has none of its own. */
+static uint32_t declared_collation(struct binder *b, const struct expr *e)
+{
+    if (e->op == EXPR_RELABEL && e->index) {
+        const struct cat_object *domain = catalog_domain(b->view, e->index);
+        uint32_t oid = domain ? domain->type->base.collation : 0;
+        return oid == own_collation(e->type) ? 0 : oid;
+    }
+    if (e->op != EXPR_FIELD || !own_collation(e->type) || !type_is_named_row(e->args[0]->type))
+        return 0;
+    const struct cat_object *row = catalog_view_object(b->view, user_type_object(e->args[0]->type));
+    for (uint32_t i = 0, at = 0; row && row->relation && i < row->relation->n_columns; i++)
+        if (!row->relation->columns[i].dropped && at++ == e->index)
+            return row->relation->columns[i].collation;
+    return 0;
+}
+
+/* ---- texts as values of TYPE_COLLATED ---- */
+
+static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, struct expr *arg,
+                              uint32_t collation, uint32_t n_args)
+{
+    char rules[COLLATOR_RULES_MAX];
+    struct expr *e = expr_new(b->arena, EXPR_FUNC, type, -1, n_args);
+    collation_rules(b->view, collation, rules);
+    struct datum value = datum_bytes(rules, (uint32_t)strlen(rules));
+    e->func = func;
+    e->args[0] = arg;
+    e->args[1] = expr_const(b->arena, TYPE_TEXT, -1, &value);
+    e->position = arg->position;
+    e->derivation = COLLATE_NONE;
+    return e;
+}
+
+/* `index` has the collation, for the planner to find an index that is ordered by it. */
+static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
+{
+    struct expr *text = *e;
+    while (text->op == EXPR_RELABEL && collator_takes(text->args[0]->type) &&
+           (text->type == TYPE_BPCHAR) == (text->args[0]->type == TYPE_BPCHAR))
+        text = text->args[0];
+    if (!collator_takes(text->type)) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "comparing values of type %s under collation \"%s\" is not supported",
+                type_name(text->type, b->arena), name_of(b, collation));
+        return bind_expr_error(b, *e, err);
+    }
+    *e = make_call(b, FUNC_COLLATED, TYPE_COLLATED, text, collation, 2);
+    (*e)->index = collation;
+    return 0;
+}
+
+static bool matters(const struct binder *b, uint32_t collation, bool equality_only)
+{
+    return equality_only ? collation_is_loose(b->view, collation) : collation_is_icu(collation);
+}
+
+int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err)
+{
+    if (collate_expr(b, *e, err) || collate_check_key(b, *e, err))
+        return err->code;
+    return matters(b, (*e)->collation, equality_only) ? wrap(b, e, (*e)->collation, err) : 0;
+}
+
+struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like)
+{
+    struct expr *e = expr_call(b->arena, FUNC_COLLATED_TEXT, TYPE_TEXT, &value, 1);
+    e->derivation = COLLATE_NONE;
+    if (like->type != TYPE_TEXT || like->typmod != -1) {
+        struct expr *text = e;
+        e = expr_new(b->arena, EXPR_RELABEL, like->type, like->typmod, 1);
+        e->args[0] = text;
+    }
+    e->position = like->position;
+    set_state(e, (struct collate_state){like->collation, like->derivation});
+    return e;
+}
+
+static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
+{
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (wrap(b, &e->args[i], collation, err))
+            return err->code;
+    return 0;
+}
+
+/* `e` gives one of its arguments. */
+static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
+{
+    struct expr *inner = expr_clone(b->arena, e);
+    inner->type = TYPE_COLLATED;
+    inner->typmod = -1;
+    set_state(inner, (struct collate_state){0});
+    if (wrap_args(b, inner, collation, err))
+        return err->code;
+    *e = *collate_text_of(b, inner, e);
+    return 0;
+}
+
+/* ---- what a function does with a collation ---- */
+
+enum use { USE_NONE, USE_COMPARES, USE_SEARCHES, USE_FOLDS, USE_CASE, USE_PICKS, USE_HASHES };
+
+static bool is_among(const char *name, const char *list)
+{
+    size_t len = strlen(name);
+    for (const char *at = list; len && (at = strstr(at, name)); at += len)
+        if ((at == list || at[-1] == ' ') && (at[len] == ' ' || !at[len]))
+            return true;
+    return false;
+}
+
+static enum use use_of(const struct func_info *f, const struct expr *e)
+{
+    if (e->oper && is_among(oper_info(e->oper)->name, "= <> < <= > >="))
+        return USE_COMPARES;
+    if (is_among(f->name, "texticlike texticnlike bpchariclike bpcharicnlike nameiclike "
+                          "nameicnlike"))
+        return USE_FOLDS;
+    if (strstr(f->name, "regex") ||
+        is_among(f->name, "textlike textnlike bpcharlike bpcharnlike namelike namenlike like "
+                          "notlike strpos position replace split_part string_to_array "
+                          "string_to_table starts_with"))
+        return USE_SEARCHES;
+    if (is_among(f->name, "lower upper initcap") && e->type == TYPE_TEXT)
+        return USE_CASE;
+    if (f->kind == 'a' && is_among(f->name, "min max"))
+        return USE_PICKS;
+    return strcmp(f->name, "satisfies_hash_partition") == 0 ? USE_HASHES : USE_NONE;
+}
+
+static struct expr *change_case(struct binder *b, struct expr *text, uint32_t collation,
+                                enum collator_case to)
+{
+    struct expr *e = make_call(b, FUNC_COLLATED_CASE, TYPE_TEXT, text, collation, 3);
+    struct datum which = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)to};
+    e->args[2] = expr_const(b->arena, TYPE_INT4, -1, &which);
+    return e;
+}
+
+static void take_operator(struct expr *e, const char *name)
+{
+    const struct oper_info *oper = oper_exact(name, TYPE_COLLATED, TYPE_COLLATED);
+    e->func = oper->func;
+    e->oper = e->oper ? oper->oid : 0;
+}
+
+static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
+{
+    const char *name = oper_info(e->oper)->name;
+    if (!matters(b, collation, is_among(name, "= <>")))
+        return 0;
+    take_operator(e, name);
+    if (e->op != EXPR_ANY_ARRAY)
+        return wrap_args(b, e, collation, err);
+    e->args[1] = make_call(b, FUNC_COLLATED_ITEMS, TYPE_COLLATED_ARRAY, e->args[1], collation, 2);
+    return wrap(b, &e->args[0], collation, err);
+}
+
+static int refuse_loose(struct binder *b, const struct expr *e, const char *what, struct err *err)
+{
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "nondeterministic collations are not supported for %s",
+            what);
+    return bind_expr_error(b, e, err);
+}
+
+static int apply_to_call(struct binder *b, struct expr *e, const struct func_info *f, enum use use,
+                         uint32_t collation, struct err *err)
+{
+    bool loose = collation_is_loose(b->view, collation);
+    struct expr was = *e;
+    if (use == USE_COMPARES)
+        return apply_comparison(b, e, collation, err);
+    if (use == USE_PICKS) {
+        e->func = strcmp(f->name, "min") == 0 ? FUNC_COLLATED_MIN : FUNC_COLLATED_MAX;
+        return pick_collated(b, e, collation, err);
+    }
+    if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
+        return refuse_loose(b, e, "patterns and substring searches", err);
+    if (use == USE_FOLDS && e->op == EXPR_FUNC) {
+        for (uint32_t i = 0; i < e->n_args; i++)
+            e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
+        e->func = strstr(f->name, "nlike") ? FUNC_TEXTNLIKE : FUNC_TEXTLIKE;
+        e->oper = 0;
+    } else if (use == USE_CASE) {
+        *e = *change_case(b, e->args[0], collation,
+                          f->name[0] == 'l'   ? COLLATOR_LOWER
+                          : f->name[0] == 'u' ? COLLATOR_UPPER
+                                              : COLLATOR_TITLE);
+        set_state(e, (struct collate_state){was.collation, was.derivation});
+    }
+    return 0;
+}
+
+/* Texts that are equal belong to one partition. */
+static int hash_keys(struct binder *b, struct expr *e, struct err *err)
+{
+    for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
+        uint32_t collation = (*arg)->collation;
+        if (!collation_is_loose(b->view, collation))
+            continue;
+        if (!collator_takes((*arg)->type))
+            return refuse_loose(b, e, "hashing arrays", err);
+        *arg = make_call(b, FUNC_COLLATED_KEY, TYPE_BYTEA, *arg, collation, 2);
+    }
+    return 0;
+}
+
+static int answer_collation_for(struct binder *b, struct expr *e, struct err *err)
+{
+    const struct expr *arg = e->args[0];
+    struct buf name = {0};
+    if (!own_collation(arg->type) && arg->type != TYPE_UNKNOWN)
+        return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                       type_name(arg->type, b->arena));
+    bool known = collation_put_name(b->view, arg->collation, &name);
+    struct datum value =
+        known ? datum_bytes(name.data, (uint32_t)name.len) : datum_null(PHYS_BYTES);
+    *e = *expr_const(b->arena, TYPE_TEXT, -1, &value);
+    buf_done(&name);
+    e->derivation = COLLATE_NONE;
+    return 0;
+}
+
+static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
+{
+    for (uint32_t i = 0; i < e->agg->n_order; i++)
+        if (collate_key(b, &e->agg->order[i].expr, false, err))
+            return err->code;
+    for (uint32_t i = 0; e->agg->distinct && i < e->n_args; i++) {
+        const char *name = func_info(e->func)->name;
+        if (!collation_is_loose(b->view, e->args[i]->collation) || is_among(name, "min max"))
+            continue;
+        if (strcmp(name, "count") != 0)
+            return refuse_loose(b, e, "DISTINCT in aggregates other than count", err);
+        if (collate_key(b, &e->args[i], true, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
+{
+    for (uint32_t i = 0, half = e->n_args / 2; i < half; i++) {
+        struct collate_state pair = {0};
+        if (collate_merge(b, &pair, e->args[i], err) ||
+            collate_merge(b, &pair, e->args[half + i], err))
+            return err->code;
+        if (pair.derivation > COLLATE_NONE && !pair.oid)
+            return report_undecided(b, e, err);
+        if (collation_is_icu(pair.oid) &&
+            (wrap(b, &e->args[i], pair.oid, err) || wrap(b, &e->args[half + i], pair.oid, err)))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Equality is the same under all deterministic collations: foreign keys rely on it. */
+static bool needs_none(const struct binder *b, const struct expr *e, enum use use)
+{
+    bool needs = e->op == EXPR_GREATEST || e->op == EXPR_LEAST ||
+                 (use && (use != USE_COMPARES || !is_among(oper_info(e->oper)->name, "= <>")));
+    for (uint32_t i = 0; i < e->n_args; i++)
+        needs |= !e->args[i]->collation || collation_is_loose(b->view, e->args[i]->collation);
+    return !needs;
+}
+
+/* in: what the arguments say. */
+static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
+{
+    bool orders = e->op == EXPR_GREATEST || e->op == EXPR_LEAST;
+    bool equates = e->op == EXPR_NULLIF || e->op == EXPR_DISTINCT || e->op == EXPR_IN;
+    bool calls = e->op == EXPR_FUNC || e->op == EXPR_ANY_ARRAY || e->op == EXPR_SRF || e->agg;
+    const struct func_info *f = calls ? func_info(e->func) : NULL;
+    enum use use = f && in.derivation > COLLATE_NONE ? use_of(f, e) : USE_NONE;
+    if (e->agg && apply_to_aggregate(b, e, err))
+        return err->code;
+    if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
+        return 0;
+    if (!in.oid)
+        return needs_none(b, e, use) ? 0 : report_undecided(b, e, err);
+    if (!matters(b, in.oid, equates))
+        return 0;
+    if (use)
+        return apply_to_call(b, e, f, use, in.oid, err);
+    if (equates)
+        take_operator(e, "=");
+    return orders || e->op == EXPR_NULLIF ? pick_collated(b, e, in.oid, err)
+                                          : wrap_args(b, e, in.oid, err);
+}
+
+/* ---- deriving ---- */
+
+struct walk {
+    struct binder *b;
+    struct expr *e;
+    const struct expr *let; /* the innermost around it */
+    struct err *err;
+};
+
+static int derive(void *arg);
+
+static int derive_child(const struct walk *w, struct expr *e, const struct expr *let)
+{
+    struct walk child = {w->b, e, let, w->err};
+    if (!e || e->derivation)
+        return 0;
+    return bind_stack_low() ? bind_deeper(w->b, derive, &child, w->err) : derive(&child);
+}
+
+/* Does the collation of this argument count for the node? */
+static bool is_input(const struct expr *e, uint32_t i)
+{
+    if (e->op == EXPR_CASE)
+        return i % 2 || i + 1 == e->n_args;
+    if (e->op == EXPR_LET)
+        return i == 1;
+    return e->op != EXPR_ROW && e->op != EXPR_ROW_COMPARE && e->op != EXPR_SUBQUERY &&
+           e->op != EXPR_GROUPING;
+}
+
+static int derive_leaf(const struct walk *w)
+{
+    struct expr *e = w->e;
+    struct collate_state from = {0};
+    const struct rel *rel =
+        e->op == EXPR_COLUMN && e->rel < w->b->n_rels ? w->b->rels[e->rel] : NULL;
+    if (rel && e->index < rel->n_columns) {
+        collate_column(w->b, rel, e);
+        return 0;
+    }
+    if (e->op == EXPR_BOUND && w->let && w->let->index == e->index)
+        from = (struct collate_state){w->let->args[0]->collation, w->let->args[0]->derivation};
+    set_state(e, from);
+    return 0;
+}
+
+static int derive(void *arg)
+{
+    const struct walk *w = arg;
+    struct expr *e = w->e;
+    struct collate_state in = {0};
+    bool hashes = e->op == EXPR_FUNC && func_info(e->func) && !e->oper &&
+                  use_of(func_info(e->func), e) == USE_HASHES;
+    if (e->op == EXPR_COLUMN || e->op == EXPR_BOUND)
+        return derive_leaf(w);
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (derive_child(w, e->args[i], e->op == EXPR_LET && i ? e : w->let) ||
+            (is_input(e, i) && !hashes && collate_merge(w->b, &in, e->args[i], w->err)))
+            return w->err->code;
+    if (e->agg && derive_child(w, e->agg->filter, w->let))
+        return w->err->code;
+    set_state(e, in);
+    if (e->op == EXPR_SUBQUERY && own_collation(e->type))
+        declare(w->b, e, ((const struct sub_link *)e->extra)->query->targets[0].expr->collation);
+    if (declared_collation(w->b, e))
+        declare(w->b, e, declared_collation(w->b, e));
+    if (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR)
+        return answer_collation_for(w->b, e, w->err);
+    if (e->op == EXPR_ROW_COMPARE)
+        return apply_to_rows(w->b, e, w->err);
+    return hashes ? hash_keys(w->b, e, w->err) : apply(w->b, e, in, w->err);
+}
+
+int collate_expr(struct binder *b, struct expr *e, struct err *err)
+{
+    if (!b->collates) {
+        uint32_t declared = declared_collation(b, e);
+        b->collates = (declared && declared != own_collation(e->type)) ||
+                      (e->op == EXPR_FUNC && e->func == FUNC_PG_COLLATION_FOR);
+    }
+    return b->collates ? derive_child(&(struct walk){.b = b, .err = err}, e, NULL) : 0;
+}

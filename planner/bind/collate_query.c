@@ -1,0 +1,268 @@
+/* collate_query.c: collations in the clauses that order rows or tell them apart. */
+#include <string.h>
+
+#include "planner/bind/collate.h"
+
+/* ---- one query around another ---- */
+
+/* Gives all of its targets, junk too. */
+static struct query *select_from(struct binder *b, struct query *inner)
+{
+    struct rel *rel = bind_new_rel(b, REL_SUBQUERY, "*SELECT*");
+    struct query *q = arena_new(b->arena, struct query);
+    rel->query = inner;
+    rel->n_columns = rel->n_visible = q->n_targets = inner->n_targets;
+    rel->columns = arena_array(b->arena, struct rel_column, q->n_targets + 1);
+    q->from = bind_leaf(b, rel);
+    q->params = inner->params;
+    q->n_params = inner->n_params;
+    q->reads_varying = inner->reads_varying;
+    q->shares = inner->shares;
+    q->targets = arena_array(b->arena, struct target, q->n_targets + 1);
+    for (uint32_t i = 0; i < q->n_targets; i++) {
+        const struct expr *e = inner->targets[i].expr;
+        struct expr *column = expr_column(b->arena, rel->number, i, e->type, e->typmod);
+        rel->columns[i] = (struct rel_column){inner->targets[i].name, e->type, e->typmod};
+        column->collation = e->collation;
+        column->derivation = e->derivation;
+        q->targets[i] = inner->targets[i];
+        q->targets[i].expr = column;
+        inner->targets[i].junk = false;
+    }
+    return q;
+}
+
+/* The same, where the outer one orders and cuts the rows. WITH stays on top, where it may write. */
+static struct query *order_outside(struct binder *b, struct query *inner)
+{
+    struct query *q = select_from(b, inner);
+    q->sort = inner->sort;
+    q->n_sort = inner->n_sort;
+    q->limit = inner->limit;
+    q->offset = inner->offset;
+    q->with_ties = inner->with_ties;
+    q->ctes = inner->ctes;
+    q->n_ctes = inner->n_ctes;
+    inner->n_sort = inner->n_ctes = 0;
+    inner->limit = inner->offset = NULL;
+    inner->with_ties = false;
+    return q;
+}
+
+static bool has_loose(const struct binder *b, const struct query *q)
+{
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (collation_is_loose(b->view, q->targets[i].expr->collation))
+            return true;
+    return false;
+}
+
+/* ---- VALUES and set operations: a column has several expressions ---- */
+
+static void set_column(struct binder *b, struct expr *column, struct collate_state state)
+{
+    struct rel *rel = bind_rel(b, column->rel);
+    rel->columns[column->index].collation = state.oid;
+    collate_column(b, rel, column);
+    if (state.derivation > COLLATE_NONE && !state.oid) {
+        column->collation = 0;
+        column->derivation = COLLATE_UNDECIDED;
+    }
+}
+
+static int unite_values(struct binder *b, struct query *q, struct err *err)
+{
+    const struct rel *rel = q->from && q->from->is_leaf ? bind_rel(b, q->from->rel) : NULL;
+    for (uint32_t c = 0; rel && rel->kind == REL_VALUES && c < rel->n_columns; c++) {
+        struct collate_state state = {0};
+        for (uint32_t r = 0; r < rel->n_rows; r++) {
+            struct expr *e = rel->rows[r * rel->n_columns + c];
+            if (collate_expr(b, e, err) || collate_merge(b, &state, e, err))
+                return err->code;
+        }
+        set_column(b, q->targets[c].expr, state);
+    }
+    return 0;
+}
+
+static int unite_arms(struct binder *b, struct query *q, struct err *err)
+{
+    for (uint32_t c = 0; c < q->n_targets; c++) {
+        struct collate_state state = {0};
+        for (uint32_t i = 0; i < q->n_arms; i++) {
+            struct expr *e = q->arms[i]->targets[c].expr;
+            if (collate_expr(b, e, err) || collate_merge(b, &state, e, err))
+                return err->code;
+        }
+        struct expr all = {.derivation = (uint8_t)state.derivation};
+        if (q->set != SET_UNION_ALL && collate_check_key(b, &all, err))
+            return err->code;
+        set_column(b, q->targets[c].expr, state);
+    }
+    return 0;
+}
+
+/* ---- equality that is not that of bytes ---- */
+
+static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, struct err *err)
+{
+    struct expr *column = q->targets[c].expr;
+    for (uint32_t i = 0; i < q->n_arms; i++) {
+        struct expr **e = &q->arms[i]->targets[c].expr;
+        (*e)->collation = column->collation;
+        (*e)->derivation = COLLATE_IMPLICIT;
+        if (collate_key(b, e, true, err))
+            return err->code;
+    }
+    bind_rel(b, column->rel)->columns[c] =
+        (struct rel_column){q->targets[c].name, TYPE_COLLATED, -1};
+    q->targets[c].expr = expr_column(b->arena, column->rel, c, TYPE_COLLATED, -1);
+    return 0;
+}
+
+/* DISTINCT or a set operation works on TYPE_COLLATED, and a query around it gives the texts. */
+static int tell_apart(struct binder *b, struct query **query, struct err *err)
+{
+    struct query *q = *query;
+    struct target *was = arena_memdup(b->arena, q->targets, q->n_targets * sizeof *was);
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        q->arms[i] = select_from(b, q->arms[i]);
+    for (uint32_t c = 0; c < q->n_targets; c++)
+        if (collation_is_loose(b->view, was[c].expr->collation) &&
+            (q->set ? key_column_of_arms(b, q, c, err)
+                    : collate_key(b, &q->targets[c].expr, true, err)))
+            return err->code;
+    q = *query = order_outside(b, q);
+    for (uint32_t c = 0; c < q->n_targets; c++)
+        if (q->targets[c].expr->type != was[c].expr->type)
+            q->targets[c].expr = collate_text_of(b, q->targets[c].expr, was[c].expr);
+    return 0;
+}
+
+struct regrouping {
+    const struct expr *text;
+    struct expr *key, *from_key;
+};
+
+static struct expr *read_from_key(struct expr *e, void *ctx, struct err *err)
+{
+    const struct regrouping *r = ctx;
+    for (uint32_t i = 0; e->op == EXPR_GROUPING && i < e->n_args; i++)
+        if (e->args[i] == r->from_key)
+            e->args[i] = r->key;
+    return expr_equal(e, r->text) ? r->from_key : e;
+}
+
+static int regroup(struct binder *b, struct regrouping *r, struct expr **e, struct err *err)
+{
+    return *e ? expr_rewrite(b->arena, *e, read_from_key, r, e, err) : 0;
+}
+
+/* Rows are grouped by the key, and whoever asks for the text gets it from there. */
+static int group_by_key(struct binder *b, struct query *q, uint32_t g, struct err *err)
+{
+    struct regrouping r = {.text = q->group[g], .key = q->group[g]};
+    int rc = collate_key(b, &r.key, true, err);
+    if (rc || r.key == r.text)
+        return rc;
+    r.from_key = collate_text_of(b, r.key, r.text);
+    for (uint32_t i = 0; !rc && i < q->n_targets; i++)
+        rc = regroup(b, &r, &q->targets[i].expr, err);
+    for (uint32_t i = 0; !rc && i < q->n_group; i++)
+        rc = regroup(b, &r, &q->group[i], err);
+    for (struct window_spec *w = q->windows; w && w < q->windows + q->n_windows; w++) {
+        for (uint32_t i = 0; !rc && i < w->n_partition; i++)
+            rc = regroup(b, &r, &w->partition[i], err);
+        for (uint32_t i = 0; !rc && i < w->n_order; i++)
+            rc = regroup(b, &r, &w->order[i].expr, err);
+    }
+    q->group[g] = r.key;
+    return rc ? rc : regroup(b, &r, &q->having, err);
+}
+
+/* ---- order ---- */
+
+static int order_windows(struct binder *b, struct query *q, struct err *err)
+{
+    int rc = 0;
+    for (struct window_spec *w = q->windows; w && w < q->windows + q->n_windows; w++) {
+        for (uint32_t i = 0; !rc && i < w->n_partition; i++)
+            rc = collate_key(b, &w->partition[i], true, err);
+        for (uint32_t i = 0; !rc && i < w->n_order; i++)
+            rc = collate_key(b, &w->order[i].expr, false, err);
+    }
+    return rc;
+}
+
+/* Is there no room for the key beside the text, or would that be computed anew for it? */
+static bool needs_outside(const struct query *q, const struct expr *text)
+{
+    return collation_is_icu(text->collation) && !q->n_distinct_on &&
+           (q->set || q->distinct ||
+            (expr_traits(text) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY)));
+}
+
+static int order_by_key(struct binder *b, struct query *q, uint32_t *target, struct err *err)
+{
+    struct expr *key = q->targets[*target].expr;
+    if (collate_key(b, &key, false, err))
+        return err->code;
+    if (key != q->targets[*target].expr)
+        *target = bind_add_target(b, q, key);
+    return 0;
+}
+
+static int order_rows(struct binder *b, struct query **query, struct err *err)
+{
+    struct query *q = *query;
+    bool outside = false;
+    int rc = 0;
+    for (uint32_t i = 0; i < q->n_sort; i++)
+        outside |= needs_outside(q, q->targets[q->sort[i].target].expr);
+    if (outside)
+        q = *query = order_outside(b, q);
+    for (uint32_t i = 0; !rc && i < q->n_sort; i++)
+        rc = order_by_key(b, q, &q->sort[i].target, err);
+    for (uint32_t i = 0; !rc && i < q->n_distinct_on; i++)
+        rc = order_by_key(b, q, &q->distinct_on[i], err);
+    return rc;
+}
+
+int collate_query(struct binder *b, struct query **query, struct err *err)
+{
+    struct query *q = *query;
+    if (!b->collates)
+        return 0;
+    bool unique = q->set ? q->set != SET_UNION_ALL : q->distinct && !q->n_distinct_on;
+    int rc = q->set ? unite_arms(b, q, err) : unite_values(b, q, err);
+    for (uint32_t i = 0; !rc && i < q->n_targets; i++)
+        if (!(rc = collate_expr(b, q->targets[i].expr, err)) && unique)
+            rc = collate_check_key(b, q->targets[i].expr, err);
+    for (uint32_t g = 0; !rc && g < q->n_group; g++)
+        rc = group_by_key(b, q, g, err);
+    if (!rc)
+        rc = order_windows(b, q, err);
+    if (!rc && unique && has_loose(b, q))
+        rc = tell_apart(b, query, err);
+    return rc ? rc : order_rows(b, query, err);
+}
+
+int collate_recursion(struct binder *b, const struct cte *cte, const struct query *q,
+                      struct err *err)
+{
+    for (uint32_t c = 0; b->collates && c < cte->n_columns; c++) {
+        const struct expr *first = q->arms[0]->targets[c].expr, *next = q->arms[1]->targets[c].expr;
+        if (next->derivation > COLLATE_NONE && next->collation != first->collation &&
+            (!b->view_depth || collation_is_icu(next->collation))) {
+            err_set(err, ERR_COLLATION_MISMATCH,
+                    "recursive query \"%s\" column %u has another collation in its recursive term",
+                    cte->name, c + 1);
+            return err_hint(err, "Use the COLLATE clause to set the collation of the "
+                                 "non-recursive term.");
+        }
+        if (q->set == SET_UNION && collation_is_loose(b->view, first->collation))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "nondeterministic collations are not supported for a recursive UNION");
+    }
+    return 0;
+}

@@ -1,0 +1,198 @@
+#include "planner/catalog/collation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/catalog/system_def.h"
+#include "types/func/func.h"
+
+struct builtin {
+    uint32_t oid;
+    const char *tag; /* of ICU's; else the name */
+};
+
+/* In OID order. */
+static const struct builtin builtins[] = {
+    {COLLATION_DEFAULT, "default"},
+    {COLLATION_C, "C"},
+    {COLLATION_POSIX, "POSIX"},
+    {COLLATION_UCS_BASIC, "ucs_basic"},
+#include "planner/catalog/collation_names.h"
+};
+enum { N_BUILTINS = sizeof builtins / sizeof *builtins };
+static const char icu_suffix[] = "-x-icu";
+
+/* ---- attributes ---- */
+
+const char *cat_attribute(const struct cat_object *obj, const char *name)
+{
+    for (uint32_t i = 0; i < obj->n_settings; i++)
+        if (strcmp(obj->settings[i].name, name) == 0)
+            return obj->settings[i].value ? obj->settings[i].value : "";
+    return NULL;
+}
+
+void cat_set_attribute(struct cat_object *obj, const char *name, const char *value)
+{
+    struct cat_setting *all = arena_array(obj->arena, struct cat_setting, obj->n_settings + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < obj->n_settings; i++)
+        if (strcmp(obj->settings[i].name, name) != 0)
+            all[n++] = obj->settings[i];
+    if (value)
+        all[n++] = (struct cat_setting){.name = arena_strdup(obj->arena, name),
+                                        .value = arena_strdup(obj->arena, value)};
+    obj->settings = all;
+    obj->n_settings = n;
+}
+
+/* ---- by OID ---- */
+
+static void describe_builtin(const struct builtin *b, struct collation *out)
+{
+    *out = (struct collation){.oid = b->oid,
+                              .namespace_oid = OID_PG_CATALOG,
+                              .owner = OID_ROLE_CAIRN,
+                              .locale = b->oid == COLLATION_DEFAULT     ? NULL
+                                        : b->oid == COLLATION_UCS_BASIC ? "C"
+                                                                        : b->tag,
+                              .is_deterministic = true};
+    snprintf(out->name, sizeof out->name, "%s%s", b->tag,
+             collation_is_icu(b->oid) ? icu_suffix : "");
+}
+
+static void describe_stored(const struct cat_object *obj, struct collation *out)
+{
+    const char *locale = cat_attribute(obj, "locale"), *exact = cat_attribute(obj, "deterministic");
+    *out = (struct collation){.oid = obj->oid,
+                              .namespace_oid = obj->namespace_oid,
+                              .owner = obj->owner,
+                              .locale = locale ? locale : "",
+                              .version = cat_attribute(obj, "version"),
+                              .is_deterministic = !exact || strcmp(exact, "false") != 0,
+                              .object = obj};
+    snprintf(out->name, sizeof out->name, "%s", obj->name);
+}
+
+static int compare_oid(const void *oid, const void *line)
+{
+    uint32_t a = *(const uint32_t *)oid, b = ((const struct builtin *)line)->oid;
+    return (a > b) - (a < b);
+}
+
+bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation *out)
+{
+    if (!collation_is_stored(oid)) {
+        const struct builtin *b = bsearch(&oid, builtins, N_BUILTINS, sizeof *b, compare_oid);
+        if (b)
+            describe_builtin(b, out);
+        return b != NULL;
+    }
+    const struct cat_object *obj = catalog_view_object(v, oid);
+    if (!obj || obj->class_oid != CLASS_COLLATION)
+        return false;
+    describe_stored(obj, out);
+    return true;
+}
+
+bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation *out)
+{
+    if (*at < N_BUILTINS) {
+        describe_builtin(&builtins[(*at)++], out);
+        return true;
+    }
+    uint64_t stored = *at - N_BUILTINS;
+    const struct cat_object *obj = catalog_view_next(v, CLASS_COLLATION, &stored);
+    *at = stored + N_BUILTINS;
+    if (obj)
+        describe_stored(obj, out);
+    return obj != NULL;
+}
+
+/* ---- by name ---- */
+
+static uint32_t builtin_named(const char *name)
+{
+    size_t len = strlen(name), n_suffix = sizeof icu_suffix - 1;
+    bool icu = len > n_suffix && strcmp(name + len - n_suffix, icu_suffix) == 0;
+    len -= icu ? n_suffix : 0;
+    for (const struct builtin *b = builtins; b < builtins + N_BUILTINS; b++) {
+        if (!icu && collation_is_icu(b->oid))
+            break;
+        if (collation_is_icu(b->oid) == icu && strncmp(b->tag, name, len) == 0 && !b->tag[len])
+            return b->oid;
+    }
+    return 0;
+}
+
+uint32_t collation_named(const struct catalog_view *v, const char *schema, const char *name)
+{
+    struct collation marked;
+    if (name[0] == 1)
+        return collation_get(v, (uint32_t)strtoul(name + 1, NULL, 10), &marked) ? marked.oid : 0;
+    uint32_t oid = !schema || strcmp(schema, "pg_catalog") == 0 ? builtin_named(name) : 0;
+    const struct cat_object *obj =
+        oid ? NULL : catalog_view_on_path(v, CLASS_COLLATION, schema, name);
+    return obj ? obj->oid : oid;
+}
+
+int collation_find(const struct catalog_view *v, const char *schema, const char *name,
+                   uint32_t *oid, struct err *err)
+{
+    uint32_t found = collation_named(v, schema, name);
+    if (!found && schema && !catalog_view_namespace(v, schema))
+        return err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", schema);
+    if (!found)
+        return err_set(err, ERR_UNDEFINED_OBJECT,
+                       "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
+                       schema ? schema : "", schema ? "." : "", name);
+    *oid = found;
+    return 0;
+}
+
+const char *collation_qualifier(const struct catalog_view *v, const struct collation *c)
+{
+    return !c->object || collation_named(v, NULL, c->name) == c->oid
+               ? NULL
+               : catalog_view_namespace_name(v, c->namespace_oid);
+}
+
+bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *out)
+{
+    struct collation c;
+    if (!collation_get(v, oid, &c))
+        return false;
+    const char *schema = collation_qualifier(v, &c);
+    if (schema) {
+        system_def_name(out, schema);
+        buf_put_text(out, ".");
+    }
+    system_def_name(out, c.name);
+    return true;
+}
+
+/* ---- what it does ---- */
+
+bool collation_is_loose(const struct catalog_view *v, uint32_t oid)
+{
+    struct collation c;
+    return collation_is_icu(oid) && collation_is_stored(oid) && collation_get(v, oid, &c) &&
+           !c.is_deterministic;
+}
+
+void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX])
+{
+    struct collation c;
+    out[0] = 0;
+    if (collation_get(v, oid, &c) && c.locale)
+        snprintf(out, COLLATOR_RULES_MAX, "%c%s", c.is_deterministic ? 'd' : 'n', c.locale);
+}
+
+bool collation_orders_key(const struct cat_key_part *key)
+{
+    if (!collation_is_icu(key->collation) || !collator_takes(key->type_oid))
+        return false;
+    const struct opclass_info *class = key->opclass ? opclass_by_oid(key->opclass) : NULL;
+    return !class || !strstr(class->name, "_pattern_ops");
+}

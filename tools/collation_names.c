@@ -1,0 +1,50 @@
+/* collation_names.c: prints the built-in ICU collations, {oid, "language tag"} in OID order.
+ *
+ * Stores hold these OIDs and the library's list of locales changes with its version, so an OID is
+ * a hash of the tag. Two tags with one hash stop the build. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unicode/uloc.h>
+
+enum { TAG_BYTES = 64, HASH_BITS = 27 };
+
+struct line {
+    uint32_t hash;
+    char tag[TAG_BYTES];
+};
+
+static uint32_t hash_tag(const char *tag)
+{
+    uint32_t h = 2166136261u; /* FNV-1a */
+    for (; *tag; tag++)
+        h = (h ^ (uint8_t)*tag) * 16777619u;
+    return h >> (32 - HASH_BITS);
+}
+
+static int compare_lines(const void *a, const void *b)
+{
+    uint32_t x = ((const struct line *)a)->hash, y = ((const struct line *)b)->hash;
+    return (x > y) - (x < y);
+}
+
+int main(void)
+{
+    int32_t n = uloc_countAvailable() + 1; /* the root is not listed */
+    struct line *lines = calloc((size_t)n, sizeof *lines);
+    UErrorCode status = U_ZERO_ERROR;
+    if (!lines)
+        return 1;
+    for (int32_t i = 0; i < n; i++) {
+        uloc_toLanguageTag(i ? uloc_getAvailable(i - 1) : "", lines[i].tag, TAG_BYTES - 1, true,
+                           &status);
+        lines[i].hash = hash_tag(lines[i].tag);
+    }
+    qsort(lines, (size_t)n, sizeof *lines, compare_lines);
+    int failed = U_FAILURE(status);
+    for (int32_t i = 0; i < n; i++) {
+        failed |= i && lines[i].hash == lines[i - 1].hash;
+        printf("{COLLATION_BUILTIN_ICU | %u, \"%s\"},\n", lines[i].hash, lines[i].tag);
+    }
+    free(lines);
+    return failed;
+}

@@ -1,0 +1,109 @@
+/* What the binder makes of collations (type/collator.h). The rules are each function's second
+ * argument. */
+#include <string.h>
+
+#include "types/func/kern_row.h"
+#include "types/type/collator.h"
+
+/* A call site keeps its collator open. */
+struct site {
+    struct func_state state;
+    struct collator collator;
+    char rules[COLLATOR_RULES_MAX];
+};
+
+static void close_site(struct func_state *state)
+{
+    collator_close(&((struct site *)state)->collator);
+}
+
+static const char *rules_of(const struct kern_row *r, struct err *err)
+{
+    if (row_len(r, 1) < COLLATOR_RULES_MAX)
+        return arena_strndup(r->arena, (const char *)row_data(r, 1), row_len(r, 1));
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid name of a locale");
+    return NULL;
+}
+
+static const struct collator *open_site(struct kern_row *r, uint32_t type, struct err *err)
+{
+    struct site *site = (struct site *)*r->call->state;
+    if (site && site->collator.icu && strlen(site->rules) == row_len(r, 1) &&
+        memcmp(site->rules, row_data(r, 1), row_len(r, 1)) == 0)
+        return &site->collator;
+    if (!collator_takes(type)) {
+        err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                type_name(type, r->arena));
+        return NULL;
+    }
+    if (!site) {
+        site = arena_new(r->call->keep, struct site);
+        site->state.done = close_site;
+        *r->call->state = &site->state;
+    }
+    collator_close(&site->collator);
+    const char *rules = rules_of(r, err);
+    if (!rules || collator_open(&site->collator, rules, err))
+        return NULL;
+    memcpy(site->rules, rules, strlen(rules) + 1);
+    return &site->collator;
+}
+
+ROW_KERNEL(collated)
+{
+    uint32_t type = r->call->arg_types[0];
+    const struct collator *c = open_site(r, type, err);
+    if (!c || collator_put_value(c, type, &r->arg[0].u.bytes, r->text, err))
+        return err->code;
+    return give_text(r);
+}
+
+ROW_KERNEL(collated_key)
+{
+    uint32_t type = r->call->arg_types[0];
+    const struct collator *c = open_site(r, type, err);
+    if (!c || collator_put_key(c, type, &r->arg[0].u.bytes, r->text, err))
+        return err->code;
+    return give_text(r);
+}
+
+ROW_KERNEL(collated_items)
+{
+    uint32_t type = array_element_type(r->call->arg_types[0]);
+    const struct collator *c = open_site(r, type, err);
+    struct array items = {0};
+    struct array_builder made;
+    int rc = 0;
+    if (!c)
+        return err->code;
+    array_open(&r->arg[0].u.bytes, &items);
+    array_begin(&made, TYPE_COLLATED);
+    for (struct datum d = {0}; !rc && items.n && array_next(&items, &d); buf_reset(r->text)) {
+        rc = d.null ? 0 : collator_put_value(c, type, &d.u.bytes, r->text, err);
+        struct datum item = d.null ? d : datum_bytes(r->text->data, (uint32_t)r->text->len);
+        array_add(&made, &item);
+    }
+    return give_array(r, &made, rc);
+}
+
+ROW_KERNEL(collated_text)
+{
+    struct bytes_view text = collated_text(&r->arg[0].u.bytes);
+    buf_put(r->text, view_data(&text), text.len);
+    return give_text(r);
+}
+
+/* The binder answers a call that is written out; nothing else knows. */
+ROW_KERNEL(collation_for)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "pg_collation_for is not supported here");
+}
+
+ROW_KERNEL(collated_case)
+{
+    const char *rules = rules_of(r, err);
+    if (!rules || collator_put_case(rules, (enum collator_case)r->arg[2].u.i32, &r->arg[0].u.bytes,
+                                    r->text, err))
+        return err->code;
+    return give_text(r);
+}

@@ -1,0 +1,234 @@
+#include "types/type/collator.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unicode/ucol.h>
+#include <unicode/ustring.h>
+
+#include "base/compute.h"
+#include "base/mem.h"
+
+enum { UNITS_FEW = 256, GROWTH_MAX = 3 /* of a text whose case changes, in UTF-16 units */ };
+
+static int report(UErrorCode status, const char *what, struct err *err)
+{
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "could not %s: %s", what, u_errorName(status));
+}
+
+int collator_open(struct collator *c, const char *rules, struct err *err)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    if ((rules[0] != 'd' && rules[0] != 'n') || strlen(rules) >= COLLATOR_RULES_MAX)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid name of a locale");
+    *c = (struct collator){ucol_open(rules + 1, &status), rules[0] == 'd'};
+    if (U_SUCCESS(status))
+        return 0;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                   "could not open collator for locale \"%s\": %s", rules + 1, u_errorName(status));
+}
+
+void collator_close(struct collator *c)
+{
+    ucol_close(c->icu);
+    c->icu = NULL;
+}
+
+static uint32_t version_of(const struct collator *c)
+{
+    UVersionInfo version;
+    ucol_getVersion(c->icu, version);
+    return load_le32(version);
+}
+
+uint32_t collator_version(const char *rules)
+{
+    struct collator c = {0};
+    struct err refused;
+    if (collator_open(&c, rules, &refused))
+        return 0;
+    uint32_t version = version_of(&c);
+    collator_close(&c);
+    return version;
+}
+
+const char *collator_version_text(uint32_t version, struct arena *arena)
+{
+    UVersionInfo parts;
+    char text[U_MAX_VERSION_STRING_LENGTH];
+    store_le32(parts, version);
+    u_versionToString(parts, text);
+    return arena_strdup(arena, text);
+}
+
+/* ---- UTF-16, which the library works on ---- */
+
+struct units {
+    UChar *at;
+    int32_t n, capacity;
+    UChar few[UNITS_FEW];
+};
+
+static void units_init(struct units *u, size_t capacity)
+{
+    u->at = capacity <= UNITS_FEW ? u->few : mem_alloc(capacity * sizeof(UChar));
+    u->capacity = (int32_t)capacity;
+    u->n = 0;
+}
+
+static void units_done(struct units *u)
+{
+    if (u->at != u->few)
+        free(u->at);
+}
+
+static int units_read(struct units *u, const uint8_t *text, uint32_t len, struct err *err)
+{
+    UErrorCode status = U_ZERO_ERROR;
+    units_init(u, len <= COLLATOR_TEXT_MAX ? len + 1 : 0);
+    if (len > COLLATOR_TEXT_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "a text of %u bytes is too long for an ICU collation, the most is %d", len,
+                       COLLATOR_TEXT_MAX);
+    u_strFromUTF8(u->at, u->capacity, &u->n, (const char *)text, (int32_t)len, &status);
+    return U_FAILURE(status) ? report(status, "read a text", err) : compute_check(len / 8 + 1, err);
+}
+
+/* ---- keys ---- */
+
+static uint32_t counted_length(uint32_t type, const struct bytes_view *text)
+{
+    uint32_t len = text->len;
+    while (type == TYPE_BPCHAR && len && view_data(text)[len - 1] == ' ')
+        len--;
+    return len;
+}
+
+int collator_put_key(const struct collator *c, uint32_t type, const struct bytes_view *text,
+                     struct buf *out, struct err *err)
+{
+    struct units u;
+    uint32_t len = counted_length(type, text);
+    int rc = units_read(&u, view_data(text), len, err);
+    for (int32_t room = 2 * u.n + 32, need = 0; !rc; room = need) {
+        buf_reserve(out, (size_t)room);
+        need = ucol_getSortKey(c->icu, u.at, u.n, out->data + out->len, room);
+        if (need == 0)
+            rc = report(U_INTERNAL_PROGRAM_ERROR, "make a sort key", err);
+        if (need <= room) {
+            out->len += (size_t)need; /* with its zero */
+            break;
+        }
+    }
+    units_done(&u);
+    if (!rc && c->is_deterministic)
+        buf_put(out, view_data(text), len);
+    return rc;
+}
+
+int collator_put_value(const struct collator *c, uint32_t type, const struct bytes_view *text,
+                       struct buf *out, struct err *err)
+{
+    int rc = collator_put_key(c, type, text, out, err);
+    if (rc || (c->is_deterministic && counted_length(type, text) == text->len))
+        return rc;
+    buf_put_u8(out, 0);
+    buf_put(out, view_data(text), text->len);
+    return 0;
+}
+
+int collator_put_stored_key(const char *rules, uint32_t version, uint32_t type,
+                            const struct bytes_view *text, struct buf *out, struct err *err)
+{
+    struct collator c = {0};
+    int rc = collator_open(&c, rules, err);
+    if (rc)
+        return rc;
+    if (version_of(&c) == version) {
+        rc = collator_put_key(&c, type, text, out, err);
+    } else {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "an index was built with another version of the collation for locale \"%s\"",
+                rules + 1);
+        rc = err_hint(err, "Give all nodes the same ICU library, then REINDEX the table.");
+    }
+    collator_close(&c);
+    return rc;
+}
+
+/* ---- TYPE_COLLATED ---- */
+
+/* Of the bytes from `at` on, those before a zero. */
+static uint32_t piece_length(const struct bytes_view *v, uint32_t at)
+{
+    const uint8_t *zero = at < v->len ? memchr(view_data(v) + at, 0, v->len - at) : NULL;
+    return zero ? (uint32_t)(zero - view_data(v)) - at : at < v->len ? v->len - at : 0;
+}
+
+static uint32_t key_length(const struct bytes_view *v)
+{
+    uint32_t tie = piece_length(v, 0) + 1;
+    return tie > v->len ? v->len : tie + piece_length(v, tie);
+}
+
+struct bytes_view collated_text(const struct bytes_view *value)
+{
+    uint32_t key = key_length(value);
+    uint32_t at = (key < value->len ? key : piece_length(value, 0)) + 1;
+    return at < value->len ? view_of(view_data(value) + at, value->len - at) : view_of("", 0);
+}
+
+static int collated_in(const struct form_input *in, struct datum *out, struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot accept a value of type cairn_collated");
+}
+
+static int collated_out(const struct type_env *env, uint32_t type, const struct datum *value,
+                        struct buf *out, struct err *err)
+{
+    struct bytes_view text = collated_text(&value->u.bytes);
+    buf_put(out, view_data(&text), text.len);
+    return 0;
+}
+
+static int collated_compare(const struct bytes_view *a, const struct bytes_view *b)
+{
+    uint32_t x = key_length(a), y = key_length(b);
+    int cmp = memcmp(view_data(a), view_data(b), x < y ? x : y);
+    return cmp ? cmp : (x > y) - (x < y);
+}
+
+static void collated_key_append(const struct bytes_view *v, struct buf *out)
+{
+    buf_put(out, view_data(v), key_length(v));
+}
+
+const struct type_form collated_form = {.in = collated_in,
+                                        .out = collated_out,
+                                        .compare = collated_compare,
+                                        .key_append = collated_key_append};
+
+/* ---- case ---- */
+
+int collator_put_case(const char *rules, enum collator_case to, const struct bytes_view *text,
+                      struct buf *out, struct err *err)
+{
+    struct units from, made;
+    UErrorCode status = U_ZERO_ERROR;
+    const char *locale = rules + (rules[0] != 0);
+    int rc = units_read(&from, view_data(text), text->len, err);
+    units_init(&made, (size_t)from.n * GROWTH_MAX + 1);
+    if (!rc && to == COLLATOR_TITLE)
+        made.n = u_strToTitle(made.at, made.capacity, from.at, from.n, NULL, locale, &status);
+    else if (!rc)
+        made.n = (to == COLLATOR_LOWER ? u_strToLower : u_strToUpper)(
+            made.at, made.capacity, from.at, from.n, locale, &status);
+    if (!rc && U_SUCCESS(status)) {
+        int32_t room = 3 * made.n + 1, len = 0;
+        buf_reserve(out, (size_t)room);
+        u_strToUTF8((char *)out->data + out->len, room, &len, made.at, made.n, &status);
+        out->len += U_SUCCESS(status) ? (size_t)len : 0;
+    }
+    units_done(&from);
+    units_done(&made);
+    return rc ? rc : U_FAILURE(status) ? report(status, "change the case of a text", err) : 0;
+}
