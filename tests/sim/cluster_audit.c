@@ -11,6 +11,7 @@
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/lock/object_lock.h"
+#include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 
 enum { PATIENCE_MS = 60000, PAUSE_MS = 250 };
@@ -22,6 +23,7 @@ struct view {
     struct catalog *stored;
     struct store_group_status *groups;
     size_t n_groups;
+    struct intmap *sums;
     char *fault;
 };
 
@@ -272,6 +274,21 @@ static int check_indexes(struct view *v, struct kv_txn *txn, struct err *err)
     return rc;
 }
 
+/* Not of group 1, which the nodes write to by themselves. */
+static int check_copies(struct view *v, struct err *err)
+{
+    struct store *store = v->node->store;
+    int rc = 0;
+    for (const struct store_group_status *g = v->groups; g < v->groups + v->n_groups; g++) {
+        if (g->group_id == PLACE_SYSTEM_GROUP ||
+            !node_set_has(store_group_holders(store, g->group_id), store_node_id(store)))
+            continue;
+        for (uint32_t k = 0; k < g->n_tablets && !rc; k++)
+            rc = cluster_audit_copy(v->task, store, g->group_id, &g->tablets[k], v->sums, err);
+    }
+    return rc;
+}
+
 /* ---- one look ---- */
 
 static int look(struct view *v, struct err *err)
@@ -296,6 +313,8 @@ static int look(struct view *v, struct err *err)
             check_locks(v);
         if (!rc && !*v->fault)
             rc = check_indexes(v, txn, err);
+        if (!rc && !*v->fault)
+            rc = check_copies(v, err);
         catalog_unref(known);
         catalog_unref(v->stored);
     }
@@ -311,7 +330,7 @@ static void run_audit(struct task *task, void *arg)
     struct cluster_audit *a = arg;
     struct err err;
     for (uint32_t waited = 0; waited <= PATIENCE_MS; waited += PAUSE_MS) {
-        struct view v = {.task = task, .node = a->node, .fault = a->fault};
+        struct view v = {.task = task, .node = a->node, .sums = a->sums, .fault = a->fault};
         a->fault[0] = 0;
         arena_init(&v.arena, NULL);
         int rc = look(&v, &err);
@@ -327,8 +346,8 @@ static void audit_arrived(struct core *core, struct core_msg *msg)
     task_spawn(core, TASK_TXN, "audit", run_audit, container_of(msg, struct cluster_audit, msg));
 }
 
-void cluster_audit_start(struct cluster_audit *audit, struct node *node)
+void cluster_audit_start(struct cluster_audit *audit, struct node *node, struct intmap *sums)
 {
-    *audit = (struct cluster_audit){.node = node};
+    *audit = (struct cluster_audit){.node = node, .sums = sums};
     core_post(node->runtime->cores[0], &audit->msg, audit_arrived);
 }

@@ -5,11 +5,18 @@
 
 #include "tests/sim/cluster_world.h"
 
-/* Not IDENTITY, and one of the manifest's two copies: without those a node stays out. */
-static bool may_damage(const char *path)
+/* NULL: there is none. Not IDENTITY, and one of the manifest's two copies: without those a node
+ * stays out. */
+static const char *draw_file(struct prng *prng, char **paths, size_t n)
 {
-    const char *end = strrchr(path, '.');
-    return end && (!strcmp(end, ".sst") || !strcmp(end, ".log") || !strcmp(end, ".a"));
+    static const char *const kinds[] = {".sst", ".sst", ".sst", ".log", ".log", ".a"};
+    const char *kind = kinds[prng_below(prng, sizeof kinds / sizeof *kinds)], *drawn = NULL;
+    for (size_t i = 0, met = 0; i < n; i++) {
+        const char *end = strrchr(paths[i], '.');
+        if (end && !strcmp(end, kind) && !prng_below(prng, ++met))
+            drawn = paths[i];
+    }
+    return drawn;
 }
 
 /* Most of a log's segment is room. */
@@ -28,17 +35,18 @@ void damage_disk(struct world *w)
     struct prng *prng = sim_prng(w->sim);
     uint32_t i = w->frail->i;
     size_t n;
-    if (!world_count_settled(w))
+    w->has_copies = w->has_copies || world_count_settled(w);
+    if (!w->has_copies)
         return;
     char **paths = sim_disk_paths(w->sim, i, &n);
-    const char *path = n ? paths[prng_below(prng, n)] : "";
-    size_t len = may_damage(path) ? count_written(w, path) : 0;
+    const char *path = draw_file(prng, paths, n);
+    size_t len = path ? count_written(w, path) : 0;
     if (len) {
         uint64_t at = prng_below(prng, len);
         world_say(w, "a bit flips on node %u: %s at %llu", i + 1, path, (unsigned long long)at);
         w->result->flips += sim_disk_flip(w->sim, i, path, at, (int)prng_below(prng, 8));
     }
-    if (len && prng_chance(prng, 0.3)) /* its caches hide it otherwise */
+    if (len && prng_chance(prng, 0.15)) /* its caches hide it otherwise */
         world_crash(w, i, prng_below(prng, 500) * SIM_MS);
     while (n)
         free(paths[--n]);

@@ -437,12 +437,13 @@ static bool is_audited(struct sim *sim, void *arg)
 
 static void check_all(struct world *w, const char *what)
 {
+    struct intmap sums = {0};
     w->work->checks++;
     if (!sim_run_until(w->sim, is_checked, w, 500 * SIM_SECOND))
         cluster_work_fail(w->work, "%s: the check does not end", what);
     for (uint32_t i = 0; i < w->n && !w->result->failed; i++) {
         struct cluster_audit audit;
-        cluster_audit_start(&audit, w->machines[i].node);
+        cluster_audit_start(&audit, w->machines[i].node, &sums);
         if (!sim_run_until(w->sim, is_audited, &audit, 300 * SIM_SECOND))
             cluster_work_fail(w->work, "%s: node %u cannot be looked at", what, i + 1);
         else if (audit.fault[0])

@@ -7,7 +7,7 @@
  *     cluster_check.c      what must hold at the end, through every node; cluster_change_check.c:
  *                          the same about changed tables
  *     cluster_audit.c      the nodes from inside: catalog against tablets, indexes against tables,
- *                          locks left behind
+ *                          copies against each other, locks left behind
  *     cluster_members.c    an operator, where up to five machines come and go
  *     cluster_damage.c     bits that flip on one machine's disk
  *     cluster_versions.c   older and newer programs, there and back, and an operator who finalises

@@ -36,6 +36,7 @@ struct world {
     struct machine *frail;   /* whose disk flips bits; NULL: none does */
     struct machine *holdout; /* runs the older program until upgrade_at; NULL: none does */
     uint64_t upgrade_at;
+    bool has_copies; /* three of everything were seen once: a cluster may begin as one node */
 };
 
 void world_say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
