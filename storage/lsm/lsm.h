@@ -57,6 +57,8 @@ struct lsm_scan;
 
 /* ---- the node ------------------------------------------------------------------------------- */
 
+enum { LSM_LEVEL_COMPRESSED = 8 }; /* base/rpc.h */
+
 struct lsm_node_config {
     uint64_t block_cache_bytes; /* 0 = 64 MiB; grows on demand */
     uint64_t
@@ -68,6 +70,7 @@ struct lsm_node_config {
     uint32_t open_files_max;                            /* 0 = 256 */
     uint32_t compactions_max;                           /* at once; 0 = 1 */
     uint64_t compaction_bytes_per_s;                    /* pace; 0 = unpaced */
+    const _Atomic uint32_t *level; /* the cluster's: what files may be like; NULL = the first */
     void (*on_fatal)(void *arg, const struct err *err); /* any thread */
     void *fatal_arg;
 };

@@ -223,8 +223,8 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     job.gc = (struct lsm_gc){.horizon = atomic_load(&lsm->horizon),
                              .bottom = is_bottom(job.version, pick)};
     uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
-    uint32_t block = run ? lsm->node->config.block_bytes_upper : lsm->node->config.block_bytes_last;
-    lsm_out_init(&job.out, lsm->node, job.schema->schema, block, run);
+    bool large = !run || job.bytes_in >= lsm->node->config.memtable_bytes_one;
+    lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
     int code = run_job(task, &job, err);
     if (code || !job.ended || atomic_load(&lsm->dropped)) {
         job_run(task, run_abort, &job);

@@ -313,7 +313,7 @@ int lsm_bulk_open(struct task *task, struct lsm_node *node, const struct kv_sche
     struct lsm_bulk *bulk = mem_zalloc(1, sizeof *bulk);
     bulk->schema = lsm_schema_create(schema);
     bulk->values = mem_zalloc(schema->n_columns + 1u, sizeof *bulk->values);
-    lsm_out_init(&bulk->out, node, bulk->schema->schema, node->config.block_bytes_last, 0);
+    lsm_out_init(&bulk->out, node, bulk->schema->schema, true, 0);
     *out = bulk;
     return 0;
 }

@@ -6,7 +6,11 @@
 /* Frozen memtables become one run. The job works on memtables nobody changes; the edit and the
  * new version are the core's. One flush a tablet at a time. */
 
-enum { RETRY_NS = 500000000 };
+enum {
+    RETRY_NS = 500000000,
+    LARGE_SHARE = 8,     /* of a full memtable: a flush that is worth a file of the last run */
+    BULK_ROWS_MIN = 16,  /* for each log entry: they came in a load, and will be read in scans */
+};
 
 struct flush_job {
     struct lsm_node *node;
@@ -107,6 +111,36 @@ static uint64_t next_run(const struct lsm *lsm)
     return (last > lsm->run_floor ? last : lsm->run_floor) + 1;
 }
 
+static bool lies_behind_files(const struct lsm_version *v, const struct memtable *m)
+{
+    const struct mem_node *first = memtable_first(m);
+    for (size_t r = 0; r < v->n_runs; r++) {
+        const struct manifest_file *f = &v->runs[r].files[v->runs[r].n_files - 1]->meta;
+        if (key_compare(f->max_key, f->max_key_len, mem_node_key(first), first->key_len) >= 0)
+            return false;
+    }
+    return true;
+}
+
+/* Rows whose keys come after all that is in files hide nothing. Many of them join the last run at
+ * once: what is loaded in key order is written one time. A compaction that begins meanwhile writes
+ * no key behind those it read; a mending needs what is flushed above it (lsm_mend.c). */
+static void begin_output(struct lsm *lsm, struct flush_job *job)
+{
+    uint64_t bytes = 0, rows = 0, entries = 0;
+    bool behind = !lsm->compacting;
+    for (size_t i = 0; i < job->n_mems; i++) {
+        const struct memtable *m = job->mems[i];
+        bytes += memtable_bytes(m);
+        rows += m->count;
+        entries += m->max_index - m->min_index + 1;
+        behind = behind && lies_behind_files(lsm->version, m);
+    }
+    bool is_last = behind && bytes >= lsm->node->config.memtable_bytes_one / LARGE_SHARE;
+    bool large = is_last || rows >= BULK_ROWS_MIN * entries;
+    lsm_out_init(&job->out, lsm->node, job->schema->schema, large, is_last ? 0 : next_run(lsm));
+}
+
 /* The edit, queued before anything else can happen on this core. */
 static struct manifest_commit *start_commit(struct task *task, struct lsm *lsm,
                                             const struct flush_job *job, uint64_t max_index)
@@ -162,8 +196,7 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
     atomic_fetch_add(&job.schema->refs, 1);
     job.horizon = atomic_load(&lsm->horizon);
     job.bottom = lsm->version->n_runs == 0;
-    lsm_out_init(&job.out, lsm->node, job.schema->schema, lsm->node->config.block_bytes_upper,
-                 next_run(lsm));
+    begin_output(lsm, &job);
     job_run(task, run_flush, &job);
     int code = job.code;
     if (code)

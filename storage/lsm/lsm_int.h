@@ -180,7 +180,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
 struct lsm_out {
     struct lsm_node *node;
     const struct kv_schema *schema;
-    uint32_t block_bytes;
+    bool large; /* blocks as in the last run */
     uint64_t run;
     struct sst_builder *builder;
     uint64_t number; /* of the file being built */
@@ -192,7 +192,7 @@ struct lsm_out {
     struct buf last_key;
 };
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
-                  uint32_t block_bytes, uint64_t run);
+                  bool large, uint64_t run);
 int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row,
                 struct err *err) MUST_CHECK;
 /* The next row begins a new file. */

@@ -8,9 +8,9 @@
 enum { PATH_BYTES = 600 };
 
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
-                  uint32_t block_bytes, uint64_t run)
+                  bool large, uint64_t run)
 {
-    *out = (struct lsm_out){.node = node, .schema = schema, .block_bytes = block_bytes, .run = run};
+    *out = (struct lsm_out){.node = node, .schema = schema, .large = large, .run = run};
     arena_init(&out->arena, NULL);
 }
 
@@ -21,14 +21,29 @@ void lsm_out_done(struct lsm_out *out)
     free(out->files);
 }
 
+/* The smaller one for what stays, the quicker one for what will be merged again, or is of no table
+ * and soon gone. */
+static enum sst_codec choose_codec(const struct lsm_out *out)
+{
+    const _Atomic uint32_t *level = out->node->config.level;
+    if (!level || atomic_load(level) < LSM_LEVEL_COMPRESSED)
+        return SST_CODEC_NONE;
+    return out->run == 0 && out->schema->home ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
+}
+
 static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
 {
     char path[PATH_BYTES];
     out->number = manifest_file_number(out->node->manifest);
     out->uid = lsm_new_uid(out->node);
     manifest_file_path(out->node->manifest, out->number, path, sizeof path);
+    const struct lsm_node_config *node = &out->node->config;
     struct sst_builder_config config = {
-        .schema = out->schema, .uid = out->uid, .block_bytes = out->block_bytes};
+        .schema = out->schema,
+        .uid = out->uid,
+        .block_bytes = out->large ? node->block_bytes_last : node->block_bytes_upper,
+        .for_scans = out->large,
+        .codec = choose_codec(out)};
     return sst_builder_open(task, path, &config, &out->builder, err);
 }
 

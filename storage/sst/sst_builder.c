@@ -14,7 +14,7 @@
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
 
-enum { WRITE_BYTES = 1 << 20 };
+enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
 
 struct zone_column {
     uint32_t column_id;
@@ -48,6 +48,10 @@ struct sst_builder {
     struct sst_info info;
     uint64_t hash;
     struct arena scratch;
+    struct buf body; /* of the block that is being finished */
+    struct sst_compressor compressor;
+    struct sst_piece *pieces; /* [n_cols] of the body: its chunks of bytes */
+    size_t n_pieces;
 };
 
 bool sst_schema_in_key(const struct kv_schema *schema, uint16_t i)
@@ -82,6 +86,7 @@ static void set_up_columns(struct sst_builder *b)
     const struct kv_schema *s = b->config.schema;
     b->n_cols = (uint16_t)(s->n_columns + 2);
     b->cols = mem_zalloc(b->n_cols, sizeof *b->cols);
+    b->pieces = mem_zalloc(b->n_cols, sizeof *b->pieces);
     b->source = mem_zalloc(s->n_columns, sizeof *b->source);
     b->zone_cols = mem_zalloc(s->n_columns, sizeof *b->zone_cols);
     b->in_key = mem_zalloc(s->n_columns, sizeof *b->in_key);
@@ -124,6 +129,7 @@ int sst_builder_open(struct task *task, const char *path, const struct sst_build
     struct sst_builder *b = mem_zalloc(1, sizeof *b);
     b->config = *config;
     b->file = file;
+    b->compressor.codec = config->codec;
     b->info =
         (struct sst_info){.uid = config->uid, .generation = config->generation, .min_ts = HLC_MAX};
     arena_init(&b->scratch, NULL);
@@ -141,10 +147,12 @@ static void free_builder(struct sst_builder *b)
         buf_done(&b->zone_cols[i].zones);
     struct buf *bufs[] = {&b->out,      &b->first_bits, &b->deleted_bits, &b->block_first_key,
                           &b->last_key, &b->index,      &b->index_keys,   &b->hashes,
-                          &b->min_key};
+                          &b->min_key,  &b->body};
     for (size_t i = 0; i < sizeof bufs / sizeof *bufs; i++)
         buf_done(bufs[i]);
     arena_done(&b->scratch);
+    sst_compressor_done(&b->compressor);
+    free(b->pieces);
     free(b->cols);
     free(b->source);
     free(b->zone_cols);
@@ -175,6 +183,20 @@ static int flush_out(struct task *task, struct sst_builder *b, size_t keep, stru
 static struct sst_place place_at(const struct sst_builder *b, size_t at)
 {
     return (struct sst_place){b->config.uid, b->written + at, b->config.generation};
+}
+
+/* A data or blob block behind what is written; returns where it begins in b->out. */
+static size_t put_block(struct sst_builder *b, uint8_t type, const uint8_t *body, size_t len,
+                        const struct sst_piece *pieces, size_t n_pieces)
+{
+    size_t at = sst_block_begin(&b->out);
+    if (sst_compress(&b->compressor, body, len, pieces, n_pieces, &b->out))
+        sst_block_mark_compressed(&b->out, at);
+    else
+        buf_put(&b->out, body, len);
+    struct sst_place place = place_at(b, at);
+    sst_block_seal(&b->out, at, type, &place);
+    return at;
 }
 
 /* ---- row hashes ---- */
@@ -318,8 +340,9 @@ static int verify_block(struct sst_builder *b, size_t at, struct err *err)
     uint8_t *copy = mem_alloc(size);
     memcpy(copy, b->out.data + at, size);
     struct sst_block *block = NULL;
-    if (sst_block_check(copy, size, SST_BLOCK_DATA, &place, &body, &body_len))
-        block = sst_block_parse(copy, size, body, body_len, b->keys);
+    if (sst_block_check(copy, size, SST_BLOCK_DATA, &place, &body, &body_len) &&
+        sst_block_expand(&copy, &body, &body_len))
+        block = sst_block_parse(copy, body_len, body, body_len, b->keys);
     else
         free(copy);
     if (!block)
@@ -419,12 +442,15 @@ static void encode_body(struct sst_builder *b, struct buf *body, uint32_t n_rows
         put_bits(body, &b->deleted_bits);
     }
     uint16_t at = 0;
+    b->n_pieces = 0;
     for (uint16_t i = 0; i < b->n_cols; i++) {
         if (b->cols[i].column_id == SST_COLUMN_MOVED && !b->any_moved)
             continue;
         struct enc_dir dir;
         enc_build_finish(&b->cols[i], body, &dir);
         write_dir(body->data + SST_DATA_HEADER_BYTES + (size_t)at++ * SST_DIR_BYTES, &dir);
+        if (dir.kind == PHYS_BYTES)
+            b->pieces[b->n_pieces++] = (struct sst_piece){dir.offset, dir.size_bytes};
     }
 }
 
@@ -461,19 +487,13 @@ static int finish_block(struct task *task, struct sst_builder *b, struct err *er
     if (n_rows == 0)
         return 0;
     bool settled = !b->any_repeat && !b->any_deleted;
-    struct buf body = {0};
-    encode_body(b, &body, n_rows, settled);
-    if (body.len > UINT32_MAX / 2) {
-        buf_done(&body);
+    buf_reset(&b->body);
+    encode_body(b, &b->body, n_rows, settled);
+    if (b->body.len > UINT32_MAX / 2)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "versions of one key exceed 2 GiB");
-    }
     for (uint16_t i = 0; i < b->config.schema->n_columns; i++)
         add_zone(&b->zone_cols[i], &b->cols[i]);
-    size_t at = sst_block_begin(&b->out);
-    buf_put(&b->out, body.data, body.len);
-    buf_done(&body);
-    struct sst_place place = place_at(b, at);
-    sst_block_seal(&b->out, at, SST_BLOCK_DATA, &place);
+    size_t at = put_block(b, SST_BLOCK_DATA, b->body.data, b->body.len, b->pieces, b->n_pieces);
     add_index_entry(b, at, n_rows, settled);
     int code = verify_block(b, at, err);
     reset_block(b);
@@ -525,10 +545,7 @@ static int write_blob(struct task *task, struct sst_builder *b, const struct dat
         .crc = crc32c(0, data, len)};
     for (uint64_t done = 0; done < len; done += SST_BLOB_CHUNK_BYTES) {
         uint64_t n = len - done < SST_BLOB_CHUNK_BYTES ? len - done : SST_BLOB_CHUNK_BYTES;
-        size_t at = sst_block_begin(&b->out);
-        buf_put(&b->out, data + done, n);
-        struct sst_place place = place_at(b, at);
-        sst_block_seal(&b->out, at, SST_BLOCK_BLOB, &place);
+        put_block(b, SST_BLOCK_BLOB, data + done, n, &(struct sst_piece){0, (uint32_t)n}, 1);
         int code = flush_out(task, b, WRITE_BYTES, err);
         if (code)
             return code;
@@ -601,16 +618,25 @@ static void note_row(struct sst_builder *b, const struct sst_row *row, bool repe
     }
 }
 
+static bool is_block_full(const struct sst_builder *b)
+{
+    size_t rows = b->first_bits.len, bytes = b->config.block_bytes;
+    if (rows >= SST_BLOCK_ROWS_MAX || b->block_bytes >= BLOCK_STRETCH * bytes)
+        return true;
+    bool may_stretch = b->config.for_scans && rows >= BATCH_ROWS / BLOCK_STRETCH;
+    return b->block_bytes >= bytes && (!may_stretch || rows % BATCH_ROWS == 0);
+}
+
 int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_row *row,
                     struct err *err)
 {
     const struct kv_schema *s = b->config.schema;
-    bool repeat = b->info.row_count &&
-                  key_compare(b->last_key.data, b->last_key.len, row->key, row->key_len) == 0;
-    assert(!b->info.row_count || repeat ||
-           key_compare(b->last_key.data, b->last_key.len, row->key, row->key_len) < 0);
-    if (!repeat &&
-        (b->block_bytes >= b->config.block_bytes || b->first_bits.len >= SST_BLOCK_ROWS_MAX)) {
+    int order = b->info.row_count
+                    ? key_compare(b->last_key.data, b->last_key.len, row->key, row->key_len)
+                    : -1;
+    bool repeat = order == 0;
+    assert(order <= 0);
+    if (!repeat && is_block_full(b)) {
         int code = finish_block(task, b, err);
         if (code)
             return code;

@@ -14,6 +14,7 @@
 #include "base/env.h"
 #include "base/hlc.h"
 #include "storage/kv.h"
+#include "storage/sst/sst_compress.h"
 
 struct sst_builder;
 
@@ -24,6 +25,8 @@ struct sst_builder_config {
     uint64_t uid;
     uint32_t generation;
     uint32_t block_bytes; /* of unencoded values, about */
+    bool for_scans;       /* blocks grow up to fourfold where that makes whole batches of rows */
+    enum sst_codec codec; /* of text and long values */
 };
 
 struct sst_row {

@@ -610,7 +610,11 @@ int sst_file_block_uncached(struct task *task, struct sst_file *f,
     int code = read_block(task, f, e, SST_BLOCK_DATA, NULL, &data, &body, &len, err);
     if (code)
         return code;
-    struct sst_block *b = sst_block_parse(data, entry->size, body, len, atomic_load(&f->keys));
+    if (!sst_block_expand(&data, &body, &len)) {
+        free(data);
+        return damaged(f, entry->offset, err);
+    }
+    struct sst_block *b = sst_block_parse(data, len, body, len, atomic_load(&f->keys));
     if (!b)
         return damaged(f, entry->offset, err);
     atomic_store(&b->cached.refs, 1);
@@ -746,7 +750,7 @@ int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref
 {
     struct sst_blob_ref ref;
     if (!sst_blob_ref_read(view_data(&ref_datum->u.bytes), ref_datum->u.bytes.len, &ref) ||
-        ref.len > f->size_bytes)
+        ref.blocks > f->size_bytes / SST_BLOCK_HEADER_BYTES)
         return damaged(f, 0, err);
     uint8_t *data = arena_try_alloc(arena, ref.len);
     if (!data)
@@ -755,14 +759,17 @@ int sst_file_blob(struct task *task, struct sst_file *f, const struct datum *ref
     uint32_t crc = 0;
     while (done < ref.len) {
         uint64_t n = ref.len - done < SST_BLOB_CHUNK_BYTES ? ref.len - done : SST_BLOB_CHUNK_BYTES;
-        struct sst_extent e = {at, (SST_BLOCK_HEADER_BYTES + n + 7) & ~(uint64_t)7};
+        /* A block that is compressed is shorter, by how much its header says. */
+        uint64_t left = at < f->size_bytes ? f->size_bytes - at : 0;
+        struct sst_extent e = {at, sst_block_size(n) < left ? sst_block_size(n) : left};
         uint8_t *block = NULL;
         const uint8_t *body = NULL;
         size_t len = 0;
         int code = read_block(task, f, e, SST_BLOCK_BLOB, reads, &block, &body, &len, err);
         if (code)
             return code;
-        if (len != n) {
+        e.size = sst_block_size(len);
+        if (!sst_block_expand(&block, &body, &len) || len != n) {
             free(block);
             return damaged(f, at, err);
         }

@@ -1,6 +1,9 @@
 #include "storage/sst/sst_format.h"
 
+#include <stdlib.h>
+
 #include "base/crc32c.h"
+#include "storage/sst/sst_compress.h"
 
 static const char head_magic[8] = "CAIRNSST", tail_magic[8] = "CAIRNEND";
 
@@ -31,16 +34,34 @@ void sst_block_seal(struct buf *out, size_t at, uint8_t type, const struct sst_p
         buf_put_u8(out, 0);
 }
 
+void sst_block_mark_compressed(struct buf *out, size_t at)
+{
+    out->data[at + 9] = 1;
+}
+
 bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struct sst_place *place,
                      const uint8_t **body, size_t *body_len)
 {
-    if (size < SST_BLOCK_HEADER_BYTES || data[8] != type || data[9] != 0)
+    bool may_be_compressed = type == SST_BLOCK_DATA || type == SST_BLOCK_BLOB;
+    if (size < SST_BLOCK_HEADER_BYTES || data[8] != type || data[9] > may_be_compressed)
         return false;
     size_t len = load_le32(data + 4);
     if (len > size - SST_BLOCK_HEADER_BYTES || load_le32(data) != checksum(data, len, place))
         return false;
     *body = data + SST_BLOCK_HEADER_BYTES;
     *body_len = len;
+    return true;
+}
+
+bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len)
+{
+    if (!(*data)[9])
+        return true;
+    uint8_t *expanded = sst_expand(*body, *body_len, body_len);
+    if (!expanded)
+        return false;
+    free(*data);
+    *body = *data = expanded;
     return true;
 }
 

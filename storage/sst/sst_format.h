@@ -15,8 +15,9 @@
  *      0  u32 crc32c of uid (u64), file offset of the block (u64), generation (u32), bytes 4 .. 16
  *         + body
  *      4  u32 body_bytes
- *      8  u8 type   9 u8 compression (0 none)   10 u16 0   12 u32 0
- *     16  body, zero-padded to 8 (the padding is not summed)
+ *      8  u8 type   9 u8 1: the body is compressed (sst_compress.h; data and blob blocks), else 0
+ *     10  u16 0    12 u32 0
+ *     16  body as it is stored, zero-padded to 8 (the padding is not summed)
  * uid, not the file's name, is in the checksum: a copy on another node is the same bytes.
  *
  * Data block body (enc.h has the chunks):
@@ -123,9 +124,20 @@ size_t sst_block_begin(struct buf *out);
 /* Completes the block that begins at out->data[at]: header, checksum, padding. place->offset:
  * of the block. */
 void sst_block_seal(struct buf *out, size_t at, uint8_t type, const struct sst_place *place);
-/* data[0..size): a block read from its place. False: damaged. *body points into data. */
+/* Before the seal: what was appended behind the header is a compressed body. */
+void sst_block_mark_compressed(struct buf *out, size_t at);
+/* data[0..size): a block read from its place, and perhaps more. False: damaged. *body points into
+ * data, and is as it is stored. */
 bool sst_block_check(const uint8_t *data, size_t size, uint8_t type, const struct sst_place *place,
                      const uint8_t **body, size_t *body_len);
+/* *data: a malloc'ed block that was checked. If its body is compressed, the expanded one takes the
+ * place of all three. False: damaged; nothing has changed. */
+bool sst_block_expand(uint8_t **data, const uint8_t **body, size_t *body_len);
+/* What a block takes in its file. */
+static inline uint64_t sst_block_size(uint64_t stored_body_len)
+{
+    return (SST_BLOCK_HEADER_BYTES + stored_body_len + 7) & ~(uint64_t)7;
+}
 
 void sst_header_write(uint64_t uid, uint32_t generation, uint8_t out[SST_HEADER_BYTES]);
 bool sst_header_read(const uint8_t in[SST_HEADER_BYTES], uint64_t *uid, uint32_t *generation);

@@ -57,6 +57,7 @@ static int open_engines(struct task *task, struct store *store, struct err *err)
         return rc;
     struct lsm_node_config lsm = {.block_cache_bytes = store->config.block_cache_bytes,
                                   .memtable_bytes_max = store->config.memtable_bytes_max,
+                                  .level = &store->level,
                                   .on_fatal = fail_from_below,
                                   .fatal_arg = store};
     return lsm_node_open(task, store->dir->path, &lsm, &store->lsm, err);

@@ -1,5 +1,5 @@
-/* Fuzzes data blocks behind their checksum: a body that is accepted is read in every way
- * without harm, and every way agrees with every other. */
+/* Fuzzes data blocks behind their checksum, compressed or not: a body that is accepted is read in
+ * every way without harm, and every way agrees with every other. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -8,6 +8,7 @@
 #include "storage/sst/enc_test.h"
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
+#include "storage/sst/sst_compress.h"
 #include "tests/fuzz/fuzz_main.h"
 
 enum { COLS = 4, ROWS_MAX = 20000 };
@@ -71,7 +72,25 @@ static void check_column(const struct enc_chunk *c, uint64_t *mask, uint64_t *sc
     }
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void check_round_trip(enum sst_codec codec, const uint8_t *body, size_t len)
+{
+    struct sst_compressor c = {.codec = codec};
+    const struct sst_piece pieces[] = {{0, (uint32_t)len / 3},
+                                       {(uint32_t)len / 2, (uint32_t)len / 2}};
+    struct buf out = {0};
+    size_t again_len = 0;
+    if (sst_compress(&c, body, len, pieces, 2, &out)) {
+        uint8_t *again = sst_expand(out.data, out.len, &again_len);
+        assert(again && again_len == len && out.len < len && memcmp(again, body, len) == 0);
+        free(again);
+    } else {
+        assert(out.len == 0);
+    }
+    buf_done(&out);
+    sst_compressor_done(&c);
+}
+
+static void check_body(const uint8_t *data, size_t size)
 {
     (void)sst_bloom_may_have(data, size, 12345);
     struct sst_blob_ref ref;
@@ -104,6 +123,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (b)
         b->cached.destroy(&b->cached);
     free(keys);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    size_t len = 0;
+    uint8_t *body = sst_expand(data, size, &len);
+    check_body(body ? body : data, body ? len : size);
+    check_round_trip(size % 2 ? SST_CODEC_LZ4 : SST_CODEC_ZSTD, data, size);
+    free(body);
     return 0;
 }
 
@@ -123,7 +151,7 @@ static void draw_column(struct prng *p, struct enc_build *b, uint32_t i)
     enc_build_put(b, &d);
 }
 
-void fuzz_draw(struct prng *p, struct buf *out)
+static void draw_body(struct prng *p, struct buf *out)
 {
     static const struct {
         uint32_t id;
@@ -155,4 +183,16 @@ void fuzz_draw(struct prng *p, struct buf *out)
         store_le32(at + 20, dir.null_count);
         store_le32(at + 24, dir.count);
     }
+}
+
+void fuzz_draw(struct prng *p, struct buf *out)
+{
+    struct sst_compressor c = {.codec = (enum sst_codec)prng_below(p, 3)};
+    struct buf body = {0};
+    draw_body(p, &body);
+    uint32_t from = (uint32_t)prng_below(p, 64), len = (uint32_t)body.len - from;
+    if (!sst_compress(&c, body.data, body.len, &(struct sst_piece){from, len}, 1, out))
+        buf_put(out, body.data, body.len);
+    buf_done(&body);
+    sst_compressor_done(&c);
 }

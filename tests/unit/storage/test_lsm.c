@@ -593,6 +593,9 @@ static void open_node(struct task *task, const char *dir, struct env_of *e, stru
                                      .open_files_max = 3};
     if (m->prng.s[0] % 2)
         config.block_bytes_last = 4 << 10;
+    static const _Atomic uint32_t level = LSM_LEVEL_COMPRESSED;
+    if (m->prng.s[0] % 4) /* files of both kinds meet in one tablet */
+        config.level = &level;
     if (m->calm) {
         config.block_bytes_upper = 32 << 10;
         config.block_bytes_last = 256 << 10;

@@ -453,6 +453,34 @@ static void body_spared(struct task *task, void *arg)
     row_done(&r);
 }
 
+/* What is loaded in key order is written once; a row among the others ends that. */
+static void body_ordered(struct task *task, void *arg)
+{
+    struct err err;
+    struct lsm_node *node;
+    struct lsm_stats stats;
+    open_in(task, "n", &node);
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
+    for (int64_t i = 0; i < 12; i++) {
+        fill(lsm, 1000 * i, 1000 * (i + 1), 5, 1 + (uint64_t)i);
+        rt_ok(lsm_flush(task, lsm, &err), &err);
+    }
+    lsm_stats_get(lsm, &stats);
+    rt_check(stats.runs == 1 && !stats.compactions && stats.bytes_flushed == stats.file_bytes);
+    fill(lsm, 11999, 13000, 6, 20);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    lsm_stats_get(lsm, &stats);
+    rt_check(stats.runs == 2);
+    rt_check(count_all(task, lsm, 5) == 12000 && count_all(task, lsm, 6) == 13000);
+    lsm_close(task, lsm);
+    lsm_node_close(task, node);
+}
+
+static void test_ordered(void **state)
+{
+    rt_test_run(body_ordered, NULL);
+}
+
 static size_t sst_count(struct task *task, const char *dir)
 {
     struct err err;
@@ -649,7 +677,7 @@ int main(void)
         cmocka_unit_test(test_sample), cmocka_unit_test(test_spared),
         cmocka_unit_test(test_drop),   cmocka_unit_test(test_drop_full),
         cmocka_unit_test(test_budget), cmocka_unit_test(test_cores),
-        cmocka_unit_test(test_mend),
+        cmocka_unit_test(test_mend),   cmocka_unit_test(test_ordered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,12 +46,13 @@ struct built {
 };
 
 /* Keys 0, 2, 4 .. with one version at ts 10, every tenth with three (30, 20 deleted, 10). */
-static void build(struct task *task, struct built *b, int n, const struct datum *text)
+static void build(struct task *task, struct built *b, int n, const struct datum *text,
+                  enum sst_codec codec)
 {
     struct err err;
     struct sst_builder *builder;
     struct sst_builder_config config = {
-        .schema = &schema, .uid = 99, .generation = 3, .block_bytes = 4096};
+        .schema = &schema, .uid = 99, .generation = 3, .block_bytes = 4096, .codec = codec};
     arena_init(&b->arena, NULL);
     rt_ok(sst_builder_open(task, "f.sst", &config, &builder, &err), &err);
     struct buf key = {0};
@@ -132,7 +133,7 @@ static void body_points(struct task *task, void *arg)
     struct err err;
     struct built b;
     struct datum text = datum_bytes("a text of medium size for the column", 36);
-    build(task, &b, 3000, &text);
+    build(task, &b, 3000, &text, SST_CODEC_NONE);
     rt_check(b.info.row_count == 3600 && b.info.key_count == 3000 && b.info.delete_count == 300);
     rt_check(b.info.min_ts == 10 && b.info.max_ts == 30);
     int64_t got;
@@ -157,13 +158,16 @@ static void body_blobs(struct task *task, void *arg)
 {
     struct err err;
     struct built b;
-    for (int big = 0; big < 2; big++) {
-        uint32_t len = big ? 50 << 20 : 3000;
+    for (int round = 0; round < 6; round++) {
+        bool big = round % 2;
+        enum sst_codec codec = (enum sst_codec)(round / 2);
+        uint32_t len = !big ? 3000 : codec ? 1 << 20 : 50 << 20;
         uint8_t *data = malloc(len);
         for (uint32_t i = 0; i < len; i++)
-            data[i] = (uint8_t)(i * 2654435761u >> 13);
+            data[i] = (uint8_t)((codec ? i % 700 : i) * 2654435761u >> 13);
         struct datum text = datum_bytes(data, len);
-        build(task, &b, big ? 1 : 40, &text);
+        build(task, &b, big ? 1 : 40, &text, codec);
+        rt_check(!codec || b.info.size_bytes < b.info.raw_bytes / 2);
         struct buf key = {0};
         make_key(0, &key);
         struct sst_found found;
@@ -206,7 +210,7 @@ static void body_damage(struct task *task, void *arg)
     prng_init(&p, 4);
     uint8_t *big = calloc(1, 3000);
     struct datum text = datum_bytes(big, 3000);
-    build(task, &b, 200, &text);
+    build(task, &b, 200, &text, SST_CODEC_LZ4);
     uint8_t *data = malloc(b.info.size_bytes);
     size_t got_bytes;
     rt_ok(sst_file_pread(task, b.file, data, b.info.size_bytes, 0, &got_bytes, &err), &err);
@@ -261,7 +265,7 @@ static void body_refused(struct task *task, void *arg)
     struct built b;
     struct datum text = datum_bytes("x", 1);
     int64_t got;
-    build(task, &b, 200, &text);
+    build(task, &b, 200, &text, SST_CODEC_NONE);
     const struct env_ops *real_ops = task->env->ops;
     struct env_ops ops = *real_ops;
     ops.file_open = refuse_open;
