@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "types/expr/word.h"
 #include "types/type/numeric_vec.h"
 #include "types/type/user_type.h"
 
@@ -17,6 +18,7 @@ struct node {
     struct node *args;
     struct datum value; /* a constant; or where the call above has this argument */
     struct call *call;
+    const struct word_code *word; /* tried first; NULL = none */
 };
 
 struct call {
@@ -86,7 +88,7 @@ static void bind_call(struct expr_scalar *x, const struct expr *e, struct expr_h
 }
 
 static void make_node(struct expr_scalar *x, const struct expr *e, struct expr_host *host,
-                      struct arena *arena, struct node *node)
+                      struct arena *arena, bool within_word, struct node *node)
 {
     while (e->op == EXPR_RELABEL)
         e = e->args[0];
@@ -98,8 +100,9 @@ static void make_node(struct expr_scalar *x, const struct expr *e, struct expr_h
                           .n_args = e->n_args,
                           .args = arena_array(arena, struct node, e->n_args + 1),
                           .value = e->value};
+    node->word = e->n_args && !within_word ? word_compile(e, NULL, arena) : NULL;
     for (uint32_t i = 0; i < e->n_args; i++)
-        make_node(x, e->args[i], host, arena, &node->args[i]);
+        make_node(x, e->args[i], host, arena, within_word || node->word, &node->args[i]);
     if (e->op == EXPR_FUNC)
         bind_call(x, e, host, arena, node);
 }
@@ -133,7 +136,7 @@ int expr_scalar_create(struct expr *e, uint32_t n_inputs, struct expr_host *host
 {
     struct expr_scalar *x = arena_new(arena, struct expr_scalar);
     if (can_walk(e, 0))
-        make_node(x, e, host, arena, &x->root);
+        make_node(x, e, host, arena, false, &x->root);
     else if (make_program(x, e, n_inputs, host, arena, err))
         return err->code;
     *out = x;
@@ -230,6 +233,11 @@ static int run_case(struct expr_scalar *x, struct node *node, struct datum *out)
 static int run_node(struct expr_scalar *x, struct node *node, struct datum *out)
 {
     int rc = 0;
+    int64_t word;
+    if (node->word && word_run(node->word, x->inputs, &word)) {
+        word_put(word, node->kind, out);
+        return 0;
+    }
     switch (node->op) {
     case EXPR_FUNC:
         return run_call(x, node, out);

@@ -30,6 +30,10 @@ uint32_t text_chars(const uint8_t *data, size_t len)
 size_t text_offset(const uint8_t *data, size_t len, uint64_t chars)
 {
     const uint8_t *p = data, *end = data + len;
+    /* A word of ASCII is eight characters. Long texts go on below, where they give way. */
+    for (; chars >= 8 && end - p >= 8 && p - data < 65536 && !(load_le64(p) & 0x8080808080808080u);
+         chars -= 8)
+        p += 8;
     while (p < end && chars > 0) {
         p += text_char_len(p, end);
         if (compute_byte(chars--))

@@ -47,6 +47,18 @@ static const struct type_info types[] = {
 
 enum { N_TYPES = sizeof types / sizeof *types };
 
+/* By OID, one more than the place in `types`: asked for each element of each array. */
+enum {
+#define TYPE(NAME, ...) PLACE_OF_##NAME,
+#include "types/type/type.def"
+#undef TYPE
+};
+static const uint16_t places[] = {
+#define TYPE(NAME, oid, ...) [oid] = PLACE_OF_##NAME + 1,
+#include "types/type/type.def"
+#undef TYPE
+};
+
 const struct type_env type_env_default = {0};
 
 const struct type_info *type_table(uint32_t *count)
@@ -59,15 +71,7 @@ const struct type_info *type_info(uint32_t oid)
 {
     if (type_is_user(oid))
         return user_type_info(oid);
-    uint32_t lo = 0, hi = N_TYPES;
-    while (lo < hi) {
-        uint32_t mid = (lo + hi) / 2;
-        if (types[mid].oid < oid)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo < N_TYPES && types[lo].oid == oid ? &types[lo] : NULL;
+    return oid < sizeof places / sizeof *places && places[oid] ? &types[places[oid] - 1] : NULL;
 }
 
 const struct type_info *type_by_name(const char *name, size_t len)

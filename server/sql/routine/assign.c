@@ -224,6 +224,8 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
     }
     if (!step)
         return slot_assign(f, slot, value, err);
+    if (step->subscript && !step->next && quick_put_element(f, slot, step->subscript, value))
+        return 0;
     struct value whole = slot->value;
     int rc = update(f, &whole, step, value, err);
     return rc ? rc : slot_assign(f, slot, &whole, err);

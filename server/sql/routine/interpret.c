@@ -22,9 +22,20 @@ static int count_step(struct frame *f, struct err *err)
     return task_check(f->task, err) ? err->code : mem_check(&f->s->routines->account, err);
 }
 
+static inline void clear_scratch(struct frame *f)
+{
+    if (f->scratch.at == f->scratch_start && f->scratch.total_bytes == f->scratch_bytes)
+        return;
+    arena_reset(&f->scratch);
+    f->scratch_start = f->scratch.at;
+    f->scratch_bytes = f->scratch.total_bytes;
+}
+
 static int test(struct frame *f, const struct pl_sql *condition, bool *holds, struct err *err)
 {
     struct datum value;
+    if (quick_test(f, condition, holds))
+        return 0;
     int rc = evaluate_as(f, condition, TYPE_BOOL, &value, err);
     *holds = !rc && !value.null && value.u.b;
     return rc;
@@ -138,11 +149,12 @@ static int run_branch(struct frame *f, const struct pl_stmt *stmt, struct err *e
 /* ---- loops ---- */
 
 /* One turn; *more false: the loop is left, perhaps with others around it. */
-static int run_turn(struct frame *f, const struct pl_stmt *loop, bool *more, struct err *err)
+static inline int run_turn(struct frame *f, const struct pl_stmt *loop, bool *more, struct err *err)
 {
     int rc = count_step(f, err);
-    if (!rc)
-        rc = run_statements(f, loop->body, err);
+    const struct pl_stmt *rest = rc ? NULL : quick_run(f, loop->body);
+    if (rest)
+        rc = run_statements(f, rest, err);
     *more = false;
     if (rc)
         return rc;
@@ -158,7 +170,7 @@ static int run_loop(struct frame *f, const struct pl_stmt *loop, struct err *err
 {
     int rc = 0;
     for (bool more = true; more;) {
-        arena_reset(&f->scratch);
+        clear_scratch(f);
         if (loop->value)
             rc = test(f, loop->value, &more, err);
         if (more)
@@ -455,9 +467,9 @@ static int run_deeper(void *arg)
 
 static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
-    for (; stmt && f->flow == FLOW_NEXT; stmt = stmt->next) {
+    for (; stmt && f->flow == FLOW_NEXT && (stmt = quick_run(f, stmt)); stmt = stmt->next) {
         f->stmt = stmt;
-        arena_reset(&f->scratch);
+        clear_scratch(f);
         /* Loops over rows and handlers take much stack for each level. */
         int rc = stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,
                                                &(struct deeper){f, stmt, err}, err)

@@ -96,6 +96,8 @@ struct frame {
     struct task *task;
     struct frame *caller; /* of an idle one: the next */
     struct arena arena, scratch;
+    const void *scratch_start; /* and its size, when it was last emptied */
+    size_t scratch_bytes;
     struct slot *slots;
     struct site *sites; /* by pl_sql.number */
     struct cast *casts;
@@ -103,6 +105,7 @@ struct frame {
     struct session_host host;
     uint64_t stamp, key; /* session.view_stamp and session_view_key it was last brought up to */
     uint64_t typed_key;  /* the key that the slots' types are of; 0: it has changed since */
+    uint64_t n_declared; /* times that a variable was given a type */
     /* Of the run. */
     uint32_t read_seq; /* kv_read.read_seq that its statements share; 0: each has its own */
     bool may_commit;
@@ -221,12 +224,16 @@ void casts_drop(struct frame *f);
 int frame_refresh(struct frame *f, struct err *err) MUST_CHECK;
 void frame_planner_options(struct frame *f, struct planner_options *out);
 
-static inline int frame_sync(struct frame *f, struct err *err)
+static inline bool frame_is_in_sync(const struct frame *f)
 {
     const struct session *s = f->s;
-    bool same =
-        f->stamp == s->view_stamp && s->settings == s->view_settings && s->role_oid == s->view_role;
-    return same ? 0 : frame_refresh(f, err);
+    return f->stamp == s->view_stamp && s->settings == s->view_settings &&
+           s->role_oid == s->view_role;
+}
+
+static inline int frame_sync(struct frame *f, struct err *err)
+{
+    return frame_is_in_sync(f) ? 0 : frame_refresh(f, err);
 }
 
 /* ---- site.c: a piece of SQL with the variables it names ---- */
@@ -244,8 +251,12 @@ struct site {
     uint64_t key;
     struct site_param *params;
     struct datum *values;
-    struct formula *formula; /* NULL: it is a statement */
-    const char *name;        /* of the formula's column */
+    struct formula *formula;      /* NULL: it is a statement */
+    const char *name;             /* of the formula's column */
+    const struct word_code *word; /* the formula again, over frame.slots; NULL: it cannot be */
+    uint32_t word_type;
+    uint8_t word_kind;
+    uint64_t n_declared; /* the frame's, when the variables' types were last compared */
 };
 
 /* The site, good for what its variables and names mean now, with their values. */
@@ -255,6 +266,16 @@ int site_get(struct frame *f, const struct pl_sql *sql, struct site **out,
 void site_add_tables(const struct frame *f, struct prepared *pr,
                      struct planner_variables *variables);
 void site_drop(struct site *site);
+
+/* ---- quick.c: shortcuts; false: not taken ---- */
+
+void quick_compile(struct frame *f, struct site *site, const struct expr *e);
+bool quick_evaluate(struct frame *f, const struct pl_sql *sql, struct value *out);
+bool quick_test(struct frame *f, const struct pl_sql *sql, bool *holds);
+/* Runs statements of the list as long as it can; gives the first that is left to do, or NULL. */
+const struct pl_stmt *quick_run(struct frame *f, const struct pl_stmt *stmt);
+bool quick_put_element(struct frame *f, struct slot *slot, const struct pl_sql *subscript,
+                       const struct value *value);
 
 /* ---- run_query.c: running SQL ---- */
 

@@ -347,6 +347,8 @@ static int evaluate_query(struct frame *f, struct site *site, struct value *out,
 int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out, struct err *err)
 {
     struct site *site;
+    if (quick_evaluate(f, sql, out))
+        return 0;
     if (site_get(f, sql, &site, err))
         return err->code;
     return site->formula ? formula_run(f, site->formula, site->values, out, err)

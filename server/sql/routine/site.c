@@ -168,6 +168,8 @@ static int compile(struct frame *f, struct site *site, struct err *err)
     int rc = plan_expression(pr->node, &options, &pr->arena, &e, &site->name, err);
     if (!rc && e)
         rc = formula_create(f, e, pr->n_types, &pr->arena, &site->formula, err);
+    if (!rc && e)
+        quick_compile(f, site, e);
     compute_close(f->task, computes);
     return rc;
 }

@@ -227,6 +227,7 @@ static void set_type(struct slot *slot, uint32_t type, int32_t typmod, uint32_t 
 /* The fields keep their memory: what they held may be what they are about to be given. */
 void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape)
 {
+    f->n_declared++;
     if (shape->n > slot->n_fields) {
         struct slot *fields = arena_array(&f->arena, struct slot, shape->n);
         if (slot->n_fields)
@@ -245,6 +246,7 @@ void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *sh
 int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t typmod,
                  struct err *err)
 {
+    f->n_declared++;
     uint32_t type = catalog_type_base(&f->s->view, declared, &typmod);
     set_type(slot, type, typmod, type == declared ? 0 : declared);
     slot->is_row = type_is_record(type);
