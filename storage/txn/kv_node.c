@@ -76,7 +76,7 @@ static bool lull(void *machine, bool on)
         if (txn && txn->phase == LOCK_ACTIVE && (!txn->kept || txn->gated))
             return false;
     }
-    return true;
+    return list_is_empty(&g->serial.open); /* marks are in no log (V7) */
 }
 
 const struct group_machine_ops kv_machine_ops = {

@@ -37,6 +37,8 @@ txn lost-prepare 100
 txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
+txn stamps-unawaited 100
+txn marks-forgiven 200
 cluster newer-unchecked 512 2
 if [ "${2:-all}" = all ]; then
     for bug in lease_from_receipt ignore_support snapshot_regresses append_aba grant_after_boot lease_after_transfer \

@@ -30,6 +30,8 @@ static const struct {
     {"spill-unseen", TXN_FAULT_SPILL_UNSEEN},
     {"gates-in-memory", TXN_FAULT_GATES_IN_MEMORY},
     {"writers-passed", TXN_FAULT_WRITERS_PASSED},
+    {"marks-forgiven", TXN_FAULT_MARKS_FORGIVEN},
+    {"stamps-unawaited", TXN_FAULT_STAMPS_UNAWAITED},
 };
 enum { BUGS = sizeof bugs / sizeof *bugs };
 

@@ -65,6 +65,7 @@ static void set_identity(struct store_identity *id, void *arg)
     id->complete = true;
     for (uint32_t i = 0; i < id->n_nodes; i++)
         id->nodes[i].id = i + 1;
+    id->level = RPC_LEVEL;
 }
 
 static void note_fatal(void *arg, const struct err *err)

@@ -6,7 +6,7 @@
 
 #include "base/core.h"
 #include "base/env.h"
-#include "tests/support/kv_rows.h"
+#include "tests/sim/kv_skew.h"
 
 #define WORK_MS UINT64_C(1000000)
 
@@ -52,6 +52,7 @@ struct kv_work {
     uint32_t n_made;
     struct made made[MADE_MAX];
     struct kv_rows_table accounts, journal, counters, parents, children, notes, locks;
+    struct kv_skew skew;
     uint32_t owner_next;
     struct keep keeps[KEEPS];
     bool ready, stop, checking, checked;
@@ -423,6 +424,15 @@ static void do_count(struct client *c)
     kv_rows_done(&rows);
 }
 
+static void do_skew(struct client *c)
+{
+    struct kv_txn *txn = begin(c, KV_SERIALIZABLE);
+    bool *committed;
+    int code = kv_skew_play(c->task, c->kv, txn, &c->w->skew, c->prng, &committed, &c->err);
+    if (finish(c, txn, code, "skew") == OP_COMMITTED && committed)
+        *committed = true;
+}
+
 /* ---- kept locks ----------------------------------------------------------------------------- */
 
 static uint64_t world_now(const struct client *c)
@@ -699,6 +709,8 @@ static int set_up_rows(struct client *c, struct kv_txn *txn)
         code = put(c, txn, &w->parents, KV_INSERT, i, 0, 0, 0);
     for (int64_t i = 0; i < KEEPS && !code; i++)
         code = put(c, txn, &w->locks, KV_INSERT, i, 0, 0, 0);
+    for (int64_t i = 0; i < SKEW_ROWS && !code; i++)
+        code = put(c, txn, &w->skew.table, KV_INSERT, i, 0, 0, 0);
     return code;
 }
 
@@ -707,14 +719,14 @@ static void set_up(struct client *c)
     struct kv_work *w = c->w;
     struct kv_rows_table *tables[] = {&w->accounts, &w->journal,  &w->counters,
                                       &w->parents,  &w->children, &w->notes,
-                                      &w->locks};
+                                      &w->locks, &w->skew.table};
     struct arena arena;
     arena_init(&arena, NULL);
     while (!w->ready && !c->result->failed) {
         struct kv_read read;
         struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
         int code = kv_stmt_begin(c->task, txn, NULL, 0, NULL, &read, &c->err);
-        for (uint32_t i = 0; i < 7 && !code; i++) {
+        for (uint32_t i = 0; i < sizeof tables / sizeof(void *) && !code; i++) {
             code = kv_storage_create(c->task, txn, &tables[i]->schema, false, &arena, &c->err);
             for (uint32_t s = 0; s < tables[i]->schema.n_shards && !code; s++)
                 tables[i]->groups[s] = tables[i]->schema.groups[s];
@@ -727,7 +739,7 @@ static void set_up(struct client *c)
     arena_done(&arena);
 }
 
-/* Shares of a hundred; each run has one of these mixes. */
+/* Shares of a hundred; each run has one of these mixes, each seventh behind kv_skew.h. */
 static const struct {
     uint8_t transfer, count, sum, look_up, repeat, child, parent, keep, lock, make, use;
 } mixes[] = {
@@ -742,7 +754,9 @@ static void do_one(struct client *c)
 {
     uint32_t mix = c->w->world.seed % (sizeof mixes / sizeof *mixes);
     uint32_t dice = (uint32_t)draw(c, 100), sum = 0;
-    if (dice < (sum += mixes[mix].transfer))
+    if (c->w->world.seed % 7 == 0 && chance(c, 0.9))
+        do_skew(c);
+    else if (dice < (sum += mixes[mix].transfer))
         do_transfer(c);
     else if (dice < (sum += mixes[mix].count))
         do_count(c);
@@ -840,6 +854,7 @@ struct kv_work *kv_work_create(const struct kv_work_world *world)
     kv_rows_table_init(&w->children, 20005, 2, 3);
     kv_rows_table_init(&w->notes, 20006, 2, 1);
     kv_rows_table_init(&w->locks, 20007, 2, 1);
+    kv_rows_table_init(&w->skew.table, 20008, 2, 3);
     return w;
 }
 
@@ -964,6 +979,8 @@ static void run_check(struct task *task, void *arg)
     }
     for (uint32_t i = 0; i < 5; i++)
         kv_rows_done(&rows[i]);
+    if (kv_skew_find_circle(&c.w->skew))
+        kv_work_fail(c.w, "SERIALIZABLE transactions depend on each other in a circle");
     c.w->checked = true;
 }
 

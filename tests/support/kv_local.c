@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "storage/kv_level.h"
+#include "storage/kv_serial.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"
 
@@ -303,6 +304,10 @@ static void open_gates(struct kv_txn *txn, uint32_t since)
             *at = (*at)->next;
         else
             at = &(*at)->next;
+}
+
+void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)
+{
 }
 
 int kv_level_known(struct task *task, struct kv *kv, uint32_t level, const char *what,

@@ -8,9 +8,10 @@
 
 static const char *isolation_word(const struct session *s)
 {
-    return s->txn.isolation == KV_REPEATABLE_READ ? "repeatable read"
-           : s->txn.uncommitted                   ? "read uncommitted"
-                                                  : "read committed";
+    return s->txn.isolation == KV_SERIALIZABLE      ? "serializable"
+           : s->txn.isolation == KV_REPEATABLE_READ ? "repeatable read"
+           : s->txn.uncommitted                     ? "read uncommitted"
+                                                    : "read committed";
 }
 
 /* What the transaction or the session's role, not a setting, answers. NULL: an ordinary setting. */

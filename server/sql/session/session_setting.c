@@ -316,12 +316,6 @@ static int spell_value(struct session_settings *s, enum setting which, const cha
             return err_detail(err, "List syntax is invalid.");
         }
         break;
-    case SETTING_ID_default_transaction_isolation:
-    case SETTING_ID_transaction_isolation:
-        if (strcasecmp(value, "serializable") == 0)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                           "isolation level SERIALIZABLE is not supported");
-        break;
     case SETTING_ID_cost_model:
         if (strcasecmp(value, "default") == 0 || strcasecmp(value, "local") == 0)
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cost model \"%s\" is not supported",

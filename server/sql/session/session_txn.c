@@ -4,10 +4,11 @@
 #include <strings.h>
 
 #include "server/sql/session/session.h"
+#include "storage/kv_serial.h"
 
 static uint8_t isolation_of(int choice) /* of the setting's words */
 {
-    return choice >= 2 ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
+    return choice == 3 ? KV_SERIALIZABLE : choice == 2 ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
 }
 
 void txn_enter(struct session *s, bool implicit_block)
@@ -41,6 +42,15 @@ struct kv_txn_options session_kv_options(struct session *s)
         .class_ = TASK_TXN};
 }
 
+/* ROLLBACK TO and RELEASE bring the mode of their savepoint back. */
+static bool stays_read_only(const struct session_txn *t)
+{
+    for (const struct session_savepoint *sp = t->savepoints; sp; sp = sp->outer)
+        if (!sp->read_only)
+            return false;
+    return t->read_only;
+}
+
 struct kv_txn *session_kv(struct session *s)
 {
     struct session_txn *t = &s->txn;
@@ -48,10 +58,13 @@ struct kv_txn *session_kv(struct session *s)
     if (t->kv) {
         kv_txn_set_deadline(t->kv, options.deadline_ns, options.lock_timeout_ns);
         kv_txn_set_deadlock(t->kv, options.deadlock_ns);
-        return t->kv;
+    } else {
+        options.isolation = (enum kv_isolation)t->isolation;
+        t->kv = kv_txn_begin(s->node->kv, &options);
     }
-    options.isolation = (enum kv_isolation)t->isolation;
-    return t->kv = kv_txn_begin(s->node->kv, &options);
+    if (t->isolation == KV_SERIALIZABLE)
+        kv_txn_declare(t->kv, stays_read_only(t), t->deferrable);
+    return t->kv;
 }
 
 char session_status(const struct session *s)
@@ -83,19 +96,18 @@ static const char *const_text(const struct ast_node *arg)
 
 static int set_isolation(struct session *s, const char *word, bool of_session, struct err *err)
 {
-    if (strcasecmp(word, "serializable") == 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "isolation level SERIALIZABLE is not supported");
     if (of_session)
         return session_setting_set(s, "default_transaction_isolation", word, false, err);
-    bool repeatable = strcasecmp(word, "repeatable read") == 0;
-    if (!repeatable && strcasecmp(word, "read committed") && strcasecmp(word, "read uncommitted")) {
+    uint8_t level = strcasecmp(word, "serializable") == 0      ? KV_SERIALIZABLE
+                    : strcasecmp(word, "repeatable read") == 0 ? KV_REPEATABLE_READ
+                                                               : KV_READ_COMMITTED;
+    if (level == KV_READ_COMMITTED && strcasecmp(word, "read committed") &&
+        strcasecmp(word, "read uncommitted")) {
         err_set(err, ERR_INVALID_PARAMETER_VALUE,
                 "invalid value for parameter \"transaction_isolation\": \"%s\"", word);
         return err_hint(err, "Available values: serializable, repeatable read, read committed, "
                              "read uncommitted.");
     }
-    uint8_t level = repeatable ? KV_REPEATABLE_READ : KV_READ_COMMITTED;
     if (level != s->txn.isolation) {
         if (!s->txn.ran_statement && s->txn.savepoints)
             return err_set(
@@ -136,6 +148,13 @@ int txn_set_modes(struct session *s, const struct ast_list *options, bool of_ses
         } else if (of_session) {
             rc = session_setting_set(s, "default_transaction_deferrable", on ? "on" : "off", false,
                                      err);
+        } else if (s->txn.savepoints) {
+            rc = err_set(
+                err, ERR_ACTIVE_SQL_TRANSACTION,
+                "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction");
+        } else if (s->txn.ran_statement) {
+            rc = err_set(err, ERR_ACTIVE_SQL_TRANSACTION,
+                         "SET TRANSACTION [NOT] DEFERRABLE must be called before any query");
         } else {
             s->txn.deferrable = on;
         }

@@ -42,6 +42,7 @@
  *     KEEP     nothing: the transaction's locks go to the log
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
  *     SCAN     txn_scan.h
+ *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
@@ -79,6 +80,10 @@ enum txn_op {
     TXN_OP_DRAIN,
     TXN_OP_HISTORY,
     TXN_OP_COPY,
+    TXN_OP_ENROLL,
+    TXN_OP_CERTIFY,
+    TXN_OP_DEFER,
+    TXN_OP_END,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

@@ -27,6 +27,8 @@ enum txn_fault {
     TXN_FAULT_WRITERS_PASSED = 1 << 17,   /* a table lock does not wait for who has written */
     TXN_FAULT_COPY_KEEPS_DELETED = 1 << 18, /* rows deleted beside a copy stay in it */
     TXN_FAULT_HISTORY_UNWAITED = 1 << 19,   /* a backup reads past commits that are under way */
+    TXN_FAULT_MARKS_FORGIVEN = 1 << 20,     /* who has lost his marks with a leader goes on */
+    TXN_FAULT_STAMPS_UNAWAITED = 1 << 21,   /* a larger stamp is judged beside a smaller one */
 };
 
 #endif

@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "base/mem.h"
-#include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/gateway/kv_certify.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
  * A commit in flight has a slot of its gateway to itself; its outcome stays in the slot until the
@@ -370,22 +370,16 @@ static int fail_commit(struct commit *c, struct err *err)
     return c->reason.code;
 }
 
-int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
+static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     struct kv_core *core = txn->core;
     struct commit c = {.txn = txn, .epoch = 1};
     int code = 0;
-    if (commit_ts)
-        *commit_ts = 0;
-    if (!has_to_decide(txn)) { /* locks alone leave nothing to decide */
-        bool stood = release_locks(task, txn, NULL, true);
-        kv_txn_free(txn);
-        return stood ? 0 : fail_locks_lost(err);
-    }
+    if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
+        return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
     list_parts(&c);
     if (!c.n || txn->doomed) {
         release_locks(task, txn, NULL, false);
-        kv_txn_free(txn);
         return fail_locks_lost(err);
     }
     assert(!txn->committing && is_listed(&c, c.anchor)); /* C3: the record is one of its parts */
@@ -403,12 +397,27 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
         give_slot(core, c.session);
     if (c.outcome == TXN_COMMITTED) {
         hlc_merge_trusted(txn->kv->hlc, c.ts);
-        if (commit_ts)
-            *commit_ts = c.ts;
+        *commit_ts = c.ts;
     } else {
         code = fail_commit(&c, err);
     }
-    kv_txn_free(txn);
+    return code;
+}
+
+int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
+{
+    hlc_time ts = 0;
+    int code = txn->serial ? kv_serial_certify(task, txn, err) : 0;
+    if (code) {
+        kv_abort(task, txn);
+    } else {
+        code = commit(task, txn, &ts, err);
+        if (txn->serial && code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
+            kv_serial_end(task, txn, !code, ts);
+        kv_txn_free(txn);
+    }
+    if (commit_ts)
+        *commit_ts = ts;
     return code;
 }
 
@@ -417,6 +426,8 @@ void kv_abort(struct task *task, struct kv_txn *txn)
     struct err err;
     assert(!txn->committing); /* what was sent is for the logs to decide (O1) */
     task_mask(task);
+    if (txn->serial)
+        kv_serial_end(task, txn, false, 0);
     for (uint32_t i = 0; txn->kept && i < txn->n_parts; i++)
         txn_drop_kept(txn->core, &txn->id, txn->parts[i].group);
     for (struct kv_private *p = txn->privates; p; p = p->next)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/txn/gateway/kv_certify.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
@@ -124,6 +125,8 @@ int kv_scan_open(struct task *task, struct kv *kv, struct kv_txn *txn, const str
     scan->streams = arena_array(&scan->arena, struct kv_stream, n);
     if (txn)
         txn->retry = KV_RETRY_NONE;
+    if (txn && txn->serial)
+        kv_serial_use(txn, spec->schema);
     const uint32_t *order = order_spans(scan);
     for (uint32_t i = 0; i < n; i++)
         add_stream(scan, spec->shards ? spec->shards[i] : (uint16_t)i, order);

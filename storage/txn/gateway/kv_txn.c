@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "storage/kv_whole.h"
+#include "storage/txn/gateway/kv_certify.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
 {
@@ -14,6 +15,7 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     txn->kv = kv;
     txn->core = core;
     txn->options = *options;
+    kv_txn_set_isolation(txn, options->isolation);
     kv_txn_set_deadlock(txn, options->deadlock_ns);
     txn->id = (struct kv_txn_id){
         .gateway = kv->self,
@@ -80,7 +82,8 @@ bool kv_txn_set_isolation(struct kv_txn *txn, enum kv_isolation level)
 {
     if (txn->statements)
         return false;
-    txn->options.isolation = level;
+    txn->serializable = level == KV_SERIALIZABLE;
+    txn->options.isolation = txn->serializable ? KV_REPEATABLE_READ : level; /* kv_certify.h */
     return true;
 }
 
@@ -223,7 +226,19 @@ static int open_group(struct task *task, struct opening *o, struct err *err)
         call.body = o->txn->named.data;
         call.body_len = o->txn->named.len;
     }
+    struct buf body = {0};
+    bool enrolls = o->names && o->txn->serial;
+    if (enrolls) {
+        buf_put_u8(&body, o->txn->only_reads);
+        buf_put(&body, call.body, call.body_len);
+        call.op = TXN_OP_ENROLL;
+        call.body = body.data;
+        call.body_len = body.len;
+    }
     int code = txn_send(task, o->txn->kv, &call, true, &result, err);
+    if (enrolls && !code)
+        o->txn->serial->groups[o->group].ticket = result.incarnation;
+    buf_done(&body);
     o->retry = code ? result.retry : KV_RETRY_NONE;
     o->clock = result.clock;
     o->pending = result.body;
@@ -350,6 +365,8 @@ static int choose_snapshot(struct task *task, struct kv_txn *txn, bool names, bo
                            struct err *err)
 {
     uint32_t max = count_groups(txn, schemas, n_schemas);
+    if (names && txn->serializable && kv_serial_begin(task, txn, max, err))
+        return err->code;
     uint32_t groups[max];
     bool all = whole || txn->options.isolation != KV_READ_COMMITTED;
     uint32_t n = list_groups(txn, all, schemas, n_schemas, groups, max);
@@ -446,17 +463,21 @@ static int begin_statement(struct task *task, struct kv_txn *txn, bool whole,
                            const struct kv_schema *const *schemas, uint32_t n_schemas,
                            const uint8_t *modes, struct kv_read *read, struct err *err)
 {
-    if (txn->options.isolation == KV_SERIALIZABLE)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "isolation level SERIALIZABLE is not supported");
     txn->retry = KV_RETRY_NONE;
     txn->statements++;
     name_storages(txn, schemas, n_schemas, modes);
-    if (txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts) {
+    for (bool again = txn->options.isolation == KV_READ_COMMITTED || !txn->read_ts; again;) {
         int code = choose_snapshot(task, txn, true, whole, schemas, n_schemas, err);
+        again = false;
+        if (!code && txn->serial && txn->defers)
+            code = kv_serial_defer(task, txn, &again, err);
+        if (code && txn->serial)
+            txn->read_ts = 0; /* whoever goes on after the error has no snapshot yet */
         if (code)
             return code;
     }
+    for (uint32_t i = 0; txn->serial && i < n_schemas; i++)
+        kv_serial_use(txn, schemas[i]);
     txn->seq++;
     fill_read(txn, txn->seq, read);
     return 0;

@@ -149,6 +149,9 @@ struct kv_txn {
     struct kv_core *core;
     struct arena arena;
     struct kv_txn_options options;
+    bool serializable;        /* as asked for; kv_certify.h says what `options` has */
+    bool only_reads, defers;  /* kv_txn_declare */
+    struct kv_serial *serial; /* while it is enrolled */
     struct kv_txn *next_of_client, **link_of_client;
     struct kv_txn_id id;
     enum kv_retry retry;

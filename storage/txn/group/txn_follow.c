@@ -12,6 +12,8 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
     struct lock_txn *txn = lock_table_txn(&g->locks, id);
     if (!txn || txn->settling || (unprepared_only && txn->phase != LOCK_ACTIVE))
         return;
+    if (outcome_ts && txn->isolation == KV_SERIALIZABLE)
+        serial_note_applied(&g->serial, id, outcome_ts);
     if (outcome_ts && txn->spill_batches) {
         lock_txn_settle(&g->locks, txn, outcome_ts);
         txn_settle_start(g, id);
@@ -46,6 +48,8 @@ static void follow_apply(struct txn_group *g, const struct txn_command *c,
     hlc_time ts = answer->verdict == TXN_COMMITTED ? answer->ts : 0;
     bool aborted = answer->verdict == TXN_ABORTED || answer->verdict == TXN_FORBIDDEN ||
                    answer->verdict == TXN_GONE;
+    if ((c->kind == TXN_COMMIT || c->kind == TXN_PREPARE) && c->flags & TXN_FREES)
+        serial_table_raise(&g->serial, c->ts); /* marks on what goes meet no writer any more (V8) */
     switch ((enum txn_kind)c->kind) {
     case TXN_COMMIT:
         if (ts || aborted)
@@ -225,6 +229,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->leading = true;
     g->term = term;
     g->read_floor = group_read_floor(g->group);
+    serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
     g->traces_old = g->traces_mark_ns = 0;
     group_state_seek(g->group, &it, "Y", 1, NULL, 0);
     while (group_state_next(&it, &item))
@@ -241,6 +246,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     while (group_state_next(&it, &item))
         if (txn_command_decode(item.value, item.value_len, &c))
             load_prepared(g, &c, txn_prepared_from(item.value, item.value_len));
+    g->inherited = g->locks.incarnation_next;
     struct txn_held held;
     struct kv_txn_id id;
     group_state_seek(g->group, &it, "H", 1, NULL, 0);

@@ -24,6 +24,8 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     g->kv = kv;
     g->group = group;
     lock_table_init(&g->locks);
+    serial_table_init(&g->serial);
+    wait_queue_init(&g->serial_news);
     g->locks.waiter_woken = wake_waiter;
     g->locks.watch_woken = wake_watch;
     return g;
@@ -31,6 +33,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
 
 static void drop_reads(struct txn_group *g)
 {
+    serial_table_clear(&g->serial);
     free(g->outcomes);
     g->outcomes = NULL;
     if (g->reads) {
@@ -82,6 +85,7 @@ void txn_group_stopped(struct txn_group *g)
     g->leading = false;
     lock_table_clear(&g->locks, TXN_WAIT_LOST);
     assert(!g->locks.txns.count); /* invariant 1 */
+    wait_queue_wake_all(&g->serial_news);
     drop_reads(g);
 }
 

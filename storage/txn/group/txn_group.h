@@ -31,6 +31,7 @@
 #include "storage/txn/group/kv_core.h"
 #include "storage/txn/group/lock_table.h"
 #include "storage/txn/group/read_cache.h"
+#include "storage/txn/group/serial_table.h"
 
 enum { TXN_OUTCOMES = 4096, TXN_OPEN_PENDING = 64 };
 
@@ -48,6 +49,9 @@ struct txn_group {
     bool lull;            /* the lead is about to move: nobody begins to lock here */
     struct lock_table locks;
     struct read_cache *reads; /* NULL until something is read */
+    struct serial_table serial;
+    struct wait_queue serial_news; /* woken when one of `serial` ends or takes another stamp */
+    uint64_t inherited;            /* incarnations below it came from the log; 0: all have ended */
     hlc_time read_floor;
     hlc_time young;               /* no storage appeared later, as far as a snapshot could tell */
     hlc_time newest_ts;           /* of what was committed here since the node started */

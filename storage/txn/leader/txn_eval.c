@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_serial.h"
 
 static int eval_propose(struct task *task, struct txn_group *g, const struct txn_call *call,
                         struct txn_result *result, struct err *err)
@@ -60,6 +61,26 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         buf_put_le32(&result->body, txn->id.boot_epoch);
         buf_put_le64(&result->body, txn->id.number);
     }
+    return 0;
+}
+
+static int eval_enroll(struct task *task, struct txn_group *g, const struct txn_call *call,
+                       struct txn_result *result, struct err *err)
+{
+    struct txn_call open = *call;
+    raft_term term = g->term;
+    int code = txn_serial_admit(task, g, call, result, err);
+    if (code || result->status != TXN_OK)
+        return code;
+    open.body++;
+    open.body_len--;
+    code = eval_open(task, g, &open, result, err);
+    if (code || result->status != TXN_OK)
+        return code;
+    if (!txn_group_is_leading(g, term))
+        txn_result_elsewhere(g, result);
+    else if (txn_is_serving(g, result))
+        txn_serial_enroll(g, call, result);
     return 0;
 }
 
@@ -123,6 +144,8 @@ static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
 {
     bool locks = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
                  call->op == TXN_OP_GATE;
+    if (g->lull && call->op == TXN_OP_ENROLL)
+        return !serial_find(&g->serial, &call->txn);
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
 }
 
@@ -171,6 +194,14 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return 0;
     case TXN_OP_HISTORY:
         return txn_eval_history(task, g, call, result, err);
+    case TXN_OP_ENROLL:
+        return eval_enroll(task, g, call, result, err);
+    case TXN_OP_CERTIFY:
+        return txn_eval_certify(task, g, call, result, err);
+    case TXN_OP_DEFER:
+        return txn_eval_defer(task, g, call, result, err);
+    case TXN_OP_END:
+        return txn_eval_end(g, call, err);
     case TXN_OP_SCAN:
         break;
     }

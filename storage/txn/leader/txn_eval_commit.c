@@ -169,10 +169,9 @@ static struct lock_txn *find_locks(const struct committing *c)
     return txn;
 }
 
-/* A leader that took over writes nothing at or below what its predecessor may have served: its
- * clock passes that point by itself within max_clock_offset. A point further ahead is left from a
- * clock that was wrong; then ours takes it over. */
-static int wait_for_floor(struct task *task, struct txn_group *g, struct err *err)
+/* Its clock passes the floor by itself within max_clock_offset. A point further ahead is left from
+ * a clock that was wrong; then ours takes it over. */
+int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err)
 {
     uint64_t wait_us = 2 * store_max_clock_offset_us(g->kv->store);
     mono_ns limit = env_mono_ns(g->kv->env) + wait_us * 1000;
@@ -232,7 +231,7 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
     raft_term term = g->term;
     int code = decode_body(&c, err);
     if (!code && g->read_floor)
-        code = wait_for_floor(task, g, err);
+        code = txn_wait_for_floor(task, g, err);
     if (code)
         return code;
     if (!txn_group_is_leading(g, term)) {

@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_serial.h"
 
 /* A request for rows of one storage, being served. */
 struct serving {
@@ -173,6 +174,23 @@ static int spill_if_big(struct serving *s, struct err *err)
 
 /* ---- writing -------------------------------------------------------------------------------- */
 
+/* V2. met: the version of a row that was in the way of an insert; 0: the span is written. */
+static int mark_span(struct serving *s, struct kv_span span, hlc_time met, struct err *err)
+{
+    if (s->call->isolation != KV_SERIALIZABLE)
+        return 0;
+    struct txn_touch touch = {&s->call->txn, s->call->read_ts, s->storage, &span, 1, !met};
+    return met ? txn_serial_meet_row(s->g, &touch, met, s->result, err)
+               : txn_serial_mark(s->g, &touch, s->result, err);
+}
+
+static int mark_row(struct serving *s, const uint8_t *key, uint32_t key_len, hlc_time met,
+                    struct err *err)
+{
+    return mark_span(s, (struct kv_span){.start = key, .start_len = key_len, .point = true}, met,
+                     err);
+}
+
 /* Somebody else holds the row without having written it. Then a committed row is there to stay, as
  * far as a unique key can know, and nobody has to wait to hear that it exists. Nor does who has
  * written it himself. */
@@ -196,7 +214,7 @@ static int meet_locked_row(struct serving *s, uint16_t shard, const uint8_t *key
               row_link) if (h->spilled) return 0; /* what it wrote is in its side tablet */
     int code = find_newest(s, key, key_len, &info, NULL, err);
     *exists = !code && s->result->status == TXN_OK && info.found && !info.deleted;
-    return code;
+    return *exists ? mark_row(s, key, key_len, info.ts, err) : code;
 }
 
 /* False: the row has left the table, what there is to undo must be deleted. */
@@ -241,11 +259,14 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
         *answer = KV_ROW_EXISTS;
         if (fresh && !row->writer)
             lock_release(&s->g->locks, s->txn, row);
-        return 0;
+        return own ? 0 : mark_row(s, key, key_len, info.ts, err);
     }
     if (op != KV_INSERT && !own && s->call->isolation != KV_READ_COMMITTED && info.found &&
         info.ts > s->call->read_ts && !(s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED))
         return fail_concurrent(s, key, key_len, info.deleted, err);
+    code = mark_row(s, key, key_len, 0, err);
+    if (code)
+        return code;
     enum lock_op done = op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE;
     if (s->block)
         lock_value_take(&s->g->locks, s->txn, row, s->call->seq, done, s->block, data_len);
@@ -507,6 +528,9 @@ int txn_eval_change(struct task *task, struct txn_group *g, const struct txn_cal
         return err_set(err, ERR_DUPLICATE_OBJECT, "storage %llu already exists",
                        (unsigned long long)s.storage);
     assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && !(row->writer && row->writer != s.txn));
+    code = op == LOCK_OP_DROP ? mark_span(&s, (struct kv_span){0}, 0, err) : 0;
+    if (code)
+        return code;
     /* A storage this transaction made is still made by its commit, in its newest form. */
     const struct lock_value *own =
         row->writer == s.txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void) : NULL;

@@ -32,6 +32,9 @@ int txn_eval_history(struct task *task, struct txn_group *g, const struct txn_ca
 int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err) MUST_CHECK;
 
+/* A leader that took over writes nothing at or below what its predecessor may have served. */
+int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err) MUST_CHECK;
+
 /* txn_gate.c. Its answer is the number of the transaction's table locks here. */
 int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;

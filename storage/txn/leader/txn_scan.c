@@ -7,6 +7,7 @@
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_serial.h"
 
 /* A provisional row of the reading transaction, copied. */
 struct own_row {
@@ -401,6 +402,21 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
     return lsm_scan_open(task, scan->snapshot, &scan->lsm_spec, &scan->lsm, err);
 }
 
+/* R2, V2 */
+static int note_reading(struct txn_group *g, const struct kv_read *read,
+                        const struct txn_scan_spec *spec, struct txn_result *result,
+                        struct err *err)
+{
+    for (uint32_t i = 0; i < spec->n_spans; i++)
+        txn_group_note_read(g, spec->schema->id, spec->shard, &spec->spans[i], read->read_ts,
+                            &read->txn);
+    if (read->isolation != KV_SERIALIZABLE)
+        return 0;
+    struct txn_touch touch = {&read->txn, read->read_ts, spec->schema->id, spec->spans,
+                              spec->n_spans};
+    return txn_serial_mark(g, &touch, result, err);
+}
+
 int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *read,
                   const struct txn_scan_spec *spec, struct txn_scan **out,
                   struct txn_result *result, struct err *err)
@@ -426,10 +442,9 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
         code = txn_check_schema(task, g, &use, &lsm, result, err);
     if (code || result->status != TXN_OK)
         return code;
-    for (uint32_t i = 0; i < spec->n_spans; i++)
-        txn_group_note_read(g, spec->schema->id, spec->shard, &spec->spans[i], read->read_ts,
-                            &read->txn);
-    code = wait_out_writers(task, g, read, spec, limit, result, err);
+    code = note_reading(g, read, spec, result, err);
+    if (!code)
+        code = wait_out_writers(task, g, read, spec, limit, result, err);
     if (code || result->status != TXN_OK)
         return code;
     if (lsm && !(lsm = group_tablet(g->group, spec->schema->id, spec->shard)))

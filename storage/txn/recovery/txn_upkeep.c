@@ -2,6 +2,7 @@
  *
  *   - unprepared locks of gateways that died, or that do not know the transaction any more
  *   - prepared transactions left open: recovery
+ *   - SERIALIZABLE transactions whose end was not told
  *   - records decided long ago whose groups were perhaps not all told: told again, then dropped
  *   - markers whose record is gone
  *   - bulk rows and spilled rows of transactions that are no more
@@ -123,6 +124,39 @@ static void tend_prepared(struct txn_group *g)
             txn->published_ns = now;
         if (is_gateway_gone(g->kv, &ids[i]) || now - txn->published_ns > 2 * UPKEEP_NS)
             txn_recover_start(g, txn);
+    }
+}
+
+static uint32_t list_enrolled(struct txn_group *g, struct kv_txn_id *ids)
+{
+    uint64_t now = env_mono_ns(g->kv->env);
+    uint32_t n = 0;
+    list_each(struct serial_txn, txn, &g->serial.open, link)
+    {
+        uint64_t patience_ns = txn->phase == SERIAL_STAMPED ? UPKEEP_NS / 2 : LOCK_ASK_NS;
+        if (!txn->asked_ns)
+            txn->asked_ns = now;
+        if (n == UPKEEP_BATCH ||
+            (now - txn->asked_ns < patience_ns && !is_gateway_gone(g->kv, &txn->id)))
+            continue;
+        txn->asked_ns = now;
+        ids[n++] = txn->id;
+    }
+    return n;
+}
+
+/* V6. While it has locks here it may yet commit rows here. */
+static void tend_enrolled(struct task *task, struct txn_group *g, raft_term term)
+{
+    struct kv_txn_id ids[UPKEEP_BATCH];
+    uint32_t n = list_enrolled(g, ids);
+    for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
+        bool keep = !is_gateway_gone(g->kv, &ids[i]) && txn_gateway_knows(task, g->kv, &ids[i]);
+        struct serial_txn *txn = keep ? NULL : serial_find(&g->serial, &ids[i]);
+        if (!txn || lock_table_txn(&g->locks, &ids[i]))
+            continue;
+        serial_abandon(&g->serial, txn, hlc_now(g->kv->hlc));
+        wait_queue_wake_all(&g->serial_news);
     }
 }
 
@@ -424,6 +458,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
         kv_sizes_tell(g, task_core(task));
     tend_prepared(g);
     tend_locks(task, g, term);
+    tend_enrolled(task, g, term);
     tend_spilled(task, g, term);
     if (turn % 8 || !txn_group_is_leading(g, term))
         return;

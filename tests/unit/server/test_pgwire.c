@@ -93,7 +93,7 @@ static void test_blocks(void **state)
     check_query(&c, "rollback to b", "E:3B001 Z:E");
     check_query(&c, "rollback to a", "C:ROLLBACK Z:T");
     check_query(&c, "release a; commit", "C:RELEASE C:COMMIT Z:I");
-    check_query(&c, "begin isolation level serializable", "E:0A000 Z:I");
+    check_query(&c, "begin isolation level serializable; rollback", "C:BEGIN C:ROLLBACK Z:I");
     check_query(&c, "begin isolation level repeatable read, read only", "C:BEGIN Z:T");
     check_query(&c, "show transaction_isolation", "T D:repeatable read C:SHOW Z:T");
     check_query(&c, "commit and chain", "C:COMMIT Z:T");

@@ -76,8 +76,7 @@ static void test_spelling(void **state)
     check_set(&s, "extra_float_digits", "0", "0");
     assert_int_equal(s->env.float_digits_less, 1);
     check_set(&s, "synchronous_commit", "true", "on");
-    assert_int_equal(with(&s, "default_transaction_isolation", "serializable"),
-                     ERR_FEATURE_NOT_SUPPORTED);
+    check_set(&s, "default_transaction_isolation", "SERIALIZABLE", "serializable");
     assert_int_equal(with(&s, "nosuch", "1"), ERR_UNDEFINED_OBJECT);
     assert_int_equal(with(&s, "server_version", "1"), ERR_CANT_CHANGE_RUNTIME_PARAM);
     session_settings_unref(s);

@@ -1,0 +1,358 @@
+#include "storage/txn/group/serial_table.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+enum {
+    SEEN_KEPT = 32,  /* ended ones that everybody has seen stay, so that the floor is seldom felt */
+    EARLY_TXNS = 64, /* a look before the commit is left out where it would cost more */
+    EARLY_RANGES = 64,
+};
+#define STILL_RUNNING (SERIAL_NEVER - 1) /* the place of a writer that has no stamp yet */
+
+static hlc_time earlier(hlc_time a, hlc_time b)
+{
+    return a < b ? a : b;
+}
+
+static hlc_time later(hlc_time a, hlc_time b)
+{
+    return a > b ? a : b;
+}
+
+static struct serial_txn *txn_at(const struct list *list, const struct list_node *node)
+{
+    return node == &list->head ? NULL : container_of(node, struct serial_txn, link);
+}
+
+static struct serial_txn *last_ended(const struct serial_table *table)
+{
+    return txn_at(&table->ended, table->ended.head.prev);
+}
+
+static struct serial_txn *ended_before(const struct serial_table *table, const struct serial_txn *t)
+{
+    return txn_at(&table->ended, t->link.prev);
+}
+
+static size_t weigh(const struct serial_txn *txn)
+{
+    return sizeof *txn + span_set_bytes(&txn->reads) + span_set_bytes(&txn->writes);
+}
+
+static void destroy(struct serial_txn *txn)
+{
+    list_remove(&txn->link);
+    span_set_done(&txn->reads);
+    span_set_done(&txn->writes);
+    free(txn);
+}
+
+void serial_table_init(struct serial_table *table)
+{
+    *table = (struct serial_table){0};
+    hashmap_init(&table->txns);
+    list_init(&table->open);
+    list_init(&table->ended);
+}
+
+void serial_table_clear(struct serial_table *table)
+{
+    list_splice_back(&table->ended, &table->open);
+    list_each_safe(struct serial_txn, txn, &table->ended, link) destroy(txn);
+    hashmap_done(&table->txns);
+    serial_table_init(table);
+}
+
+void serial_table_raise(struct serial_table *table, hlc_time floor)
+{
+    table->floor = later(table->floor, floor);
+}
+
+struct serial_txn *serial_find(const struct serial_table *table, const struct kv_txn_id *id)
+{
+    return hashmap_get(&table->txns, id, sizeof *id);
+}
+
+struct serial_txn *serial_enroll(struct serial_table *table, const struct kv_txn_id *id,
+                                 bool read_only, hlc_time now)
+{
+    struct serial_txn *txn = serial_find(table, id);
+    if (!txn) {
+        txn = mem_zalloc(1, sizeof *txn);
+        *txn = (struct serial_txn){.id = *id, .ticket = now};
+        hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
+        list_push_back(&table->open, &txn->link);
+    }
+    if (txn->phase == SERIAL_ENROLLED) {
+        txn->read_only = read_only;
+        txn->snapshot = SERIAL_NEVER;
+    }
+    return txn;
+}
+
+/* ---- judging -------------------------------------------------------------------------------- */
+
+struct meeting {
+    bool reads_other; /* it read keys that the other wrote */
+    bool read_by_other, both_write, any;
+};
+
+static struct meeting meet(const struct serial_txn *txn, const struct serial_txn *other)
+{
+    struct meeting m = {span_sets_meet(&txn->reads, &other->writes),
+                        span_sets_meet(&txn->writes, &other->reads),
+                        span_sets_meet(&txn->writes, &other->writes), false};
+    m.any = m.reads_other || m.read_by_other || m.both_write;
+    return m;
+}
+
+static hlc_time place_of(const struct serial_txn *txn)
+{
+    if (txn->read_only)
+        return earlier(txn->snapshot, STILL_RUNNING);
+    return txn->phase == SERIAL_ENROLLED ? STILL_RUNNING : txn->stamp;
+}
+
+/* Of two that meet, the smaller stamp is judged and ends first (V4). */
+static enum serial_verdict meet_open(const struct serial_table *table, const struct serial_txn *txn,
+                                     struct serial_edges *edges)
+{
+    enum serial_verdict verdict = SERIAL_DONE;
+    list_each(struct serial_txn, other, &table->open, link)
+    {
+        struct meeting m = other == txn ? (struct meeting){0} : meet(txn, other);
+        if (m.read_by_other)
+            edges->in = later(edges->in, place_of(other));
+        if (m.reads_other && txn->phase == SERIAL_ENROLLED && other->end > txn->snapshot)
+            edges->out = earlier(edges->out, other->stamp);
+        if (!m.any || txn->phase != SERIAL_STAMPED || other->phase != SERIAL_STAMPED)
+            continue;
+        if (other->stamp >= txn->stamp && other->judged)
+            return SERIAL_AGAIN;
+        if (other->stamp < txn->stamp && !other->read_only)
+            verdict = SERIAL_WAIT;
+    }
+    return verdict;
+}
+
+static enum serial_verdict meet_ended(const struct serial_table *table,
+                                      const struct serial_txn *txn, struct serial_edges *edges)
+{
+    const struct serial_txn *other = last_ended(table);
+    for (; other && other->end > txn->snapshot; other = ended_before(table, other)) {
+        struct meeting m = meet(txn, other);
+        if (m.any && txn->phase == SERIAL_STAMPED && other->stamp >= txn->stamp)
+            return SERIAL_AGAIN;
+        if (m.read_by_other || m.both_write)
+            edges->in = later(edges->in, other->place);
+        if (!m.reads_other)
+            continue;
+        edges->out = earlier(edges->out, other->first_stamp);
+        edges->ahead = earlier(edges->ahead, other->out);
+        if (other->vague)
+            edges->in = later(edges->in, earlier(other->place, txn->snapshot));
+    }
+    /* Those it has seen count where its snapshot fell between a stamp and its commit. */
+    for (uint32_t n = 0; other && other->end > edges->in; other = ended_before(table, other))
+        if (++n > SEEN_KEPT)
+            edges->in = other->end;
+        else if (meet(txn, other).any)
+            edges->in = later(edges->in, other->place);
+    return SERIAL_DONE;
+}
+
+static enum serial_verdict find_edges(const struct serial_table *table,
+                                      const struct serial_txn *txn, struct serial_edges *edges)
+{
+    *edges = SERIAL_NO_EDGES;
+    edges->in = table->floor;
+    enum serial_verdict verdict = meet_open(table, txn, edges);
+    return verdict == SERIAL_DONE ? meet_ended(table, txn, edges) : verdict;
+}
+
+void serial_edges_add(struct serial_edges *to, const struct serial_edges *edges)
+{
+    to->in = later(to->in, edges->in);
+    to->out = earlier(to->out, edges->out);
+    to->ahead = earlier(to->ahead, edges->ahead);
+}
+
+bool serial_edges_are_dangerous(const struct serial_edges *edges, hlc_time snapshot, bool read_only)
+{
+    hlc_time place = read_only ? snapshot : STILL_RUNNING;
+    return edges->out <= earlier(edges->in, place) || edges->ahead <= place;
+}
+
+bool serial_is_doomed(const struct serial_table *table, const struct serial_txn *txn)
+{
+    struct serial_edges edges;
+    bool precedes = false;
+    uint32_t n = 0;
+    if (txn->phase != SERIAL_ENROLLED || txn->reads.n + txn->writes.n > EARLY_RANGES)
+        return false;
+    for (const struct serial_txn *other = last_ended(table); other && other->end > txn->snapshot;
+         other = ended_before(table, other)) {
+        if (++n > EARLY_TXNS)
+            return false;
+        precedes = precedes || span_sets_meet(&txn->reads, &other->writes);
+    }
+    if (table->n_applied)
+        list_each(struct serial_txn, other, &table->open, link) precedes =
+            precedes || (other->end > txn->snapshot && span_sets_meet(&txn->reads, &other->writes));
+    return precedes && find_edges(table, txn, &edges) == SERIAL_DONE &&
+           serial_edges_are_dangerous(&edges, txn->snapshot, !txn->writes.n);
+}
+
+static bool wrote_unseen(const struct serial_txn *writer, const struct serial_txn *txn,
+                         storage_id storage, const struct kv_span *key)
+{
+    return writer->end > txn->snapshot && span_set_has(&writer->writes, storage, key) &&
+           span_sets_meet(&txn->reads, &writer->writes);
+}
+
+bool serial_precedes_writer(const struct serial_table *table, const struct serial_txn *txn,
+                            storage_id storage, const struct kv_span *key)
+{
+    for (const struct serial_txn *other = last_ended(table); other && other->end > txn->snapshot;
+         other = ended_before(table, other))
+        if (wrote_unseen(other, txn, storage, key))
+            return true;
+    list_each(struct serial_txn, other, &table->open, link)
+    {
+        if (wrote_unseen(other, txn, storage, key))
+            return true;
+    }
+    return false;
+}
+
+void serial_note_applied(struct serial_table *table, const struct kv_txn_id *id, hlc_time end)
+{
+    struct serial_txn *txn = serial_find(table, id);
+    if (!txn || txn->end)
+        return;
+    txn->end = end;
+    table->n_applied++;
+}
+
+void serial_stamp(struct serial_txn *txn, hlc_time snapshot, hlc_time stamp, bool read_only)
+{
+    assert(txn->phase != SERIAL_ENDED && stamp >= txn->stamp);
+    txn->judged &= stamp == txn->stamp;
+    txn->phase = SERIAL_STAMPED;
+    txn->snapshot = snapshot;
+    txn->stamp = txn->first_stamp = stamp;
+    txn->read_only = read_only;
+}
+
+enum serial_verdict serial_judge(const struct serial_table *table, struct serial_txn *txn,
+                                 struct serial_edges *edges)
+{
+    assert(txn->phase == SERIAL_STAMPED);
+    if (txn->writes.n && txn->stamp <= table->floor)
+        return SERIAL_AGAIN;
+    enum serial_verdict verdict = find_edges(table, txn, edges);
+    txn->judged |= verdict == SERIAL_DONE;
+    return verdict;
+}
+
+enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_time snapshot,
+                                          struct kv_txn_id *others, uint32_t max, uint32_t *n)
+{
+    *n = 0;
+    for (const struct serial_txn *other = last_ended(table); other && other->end > snapshot;
+         other = ended_before(table, other))
+        if (other->writes.n && other->out <= snapshot)
+            return SERIAL_AGAIN;
+    list_each(struct serial_txn, other, &table->open, link)
+    {
+        if (!other->read_only && other->ticket < snapshot && *n < max)
+            others[(*n)++] = other->id;
+    }
+    return *n ? SERIAL_WAIT : SERIAL_DONE;
+}
+
+/* ---- ends ----------------------------------------------------------------------------------- */
+
+static void drop_ended(struct serial_table *table, struct serial_txn *txn)
+{
+    table->n_ended--;
+    table->ended_bytes -= weigh(txn);
+    destroy(txn);
+}
+
+static void absorb_next(struct serial_table *table, struct serial_txn *txn)
+{
+    struct serial_txn *next = txn_at(&table->ended, txn->link.next);
+    table->ended_bytes -= weigh(txn);
+    span_set_add_all(&txn->reads, &next->reads);
+    span_set_add_all(&txn->writes, &next->writes);
+    table->ended_bytes += weigh(txn);
+    txn->vague = true;
+    txn->stamp = later(txn->stamp, next->stamp);
+    txn->first_stamp = earlier(txn->first_stamp, next->first_stamp);
+    txn->place = later(txn->place, next->place);
+    txn->out = earlier(txn->out, next->out);
+    txn->end = next->end;
+    drop_ended(table, next);
+}
+
+static void forget_some(struct serial_table *table)
+{
+    const struct serial_txn *oldest = txn_at(&table->open, table->open.head.next);
+    hlc_time seen = oldest ? oldest->ticket : SERIAL_NEVER;
+    while (table->n_ended > 1) {
+        struct serial_txn *first = txn_at(&table->ended, table->ended.head.next);
+        bool full = table->ended_bytes > SERIAL_ENDED_BYTES;
+        if (first->end <= seen && (full || table->n_ended > SEEN_KEPT)) {
+            serial_table_raise(table, first->stamp);
+            drop_ended(table, first);
+        } else if (full) {
+            absorb_next(table, first);
+        } else {
+            return;
+        }
+    }
+}
+
+static void close_txn(struct serial_table *table, struct serial_txn *txn)
+{
+    hashmap_remove(&table->txns, &txn->id, sizeof txn->id);
+    table->n_applied -= txn->end != 0;
+}
+
+void serial_abort(struct serial_table *table, struct serial_txn *txn)
+{
+    close_txn(table, txn);
+    destroy(txn);
+    forget_some(table);
+}
+
+void serial_commit(struct serial_table *table, struct serial_txn *txn, hlc_time end, hlc_time out)
+{
+    if (txn->phase != SERIAL_STAMPED || (!txn->reads.n && !txn->writes.n)) {
+        serial_abort(table, txn); /* it had nothing to do with this group */
+        return;
+    }
+    close_txn(table, txn);
+    list_remove(&txn->link);
+    txn->phase = SERIAL_ENDED;
+    txn->place = place_of(txn);
+    txn->end = later(end, txn->stamp);
+    txn->out = txn->read_only ? SERIAL_NEVER : out;
+    struct serial_txn *before = last_ended(table);
+    while (before && before->end > txn->end)
+        before = ended_before(table, before);
+    list_insert_before(before ? before->link.next : table->ended.head.next, &txn->link);
+    table->n_ended++;
+    table->ended_bytes += weigh(txn);
+    forget_some(table);
+}
+
+void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time now)
+{
+    txn->vague = true;
+    serial_commit(table, txn, now, 1); /* it may precede anybody */
+}

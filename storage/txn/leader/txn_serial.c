@@ -1,0 +1,211 @@
+#include "storage/txn/leader/txn_serial.h"
+
+#include "storage/txn/leader/txn_leader.h"
+
+int txn_fail_dependencies(struct err *err)
+{
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not serialize access due to read/write dependencies among transactions");
+    return err_hint(err, "The transaction might succeed if retried.");
+}
+
+int txn_fail_marks_lost(struct err *err)
+{
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not serialize access: what the transaction has read is not known any more");
+    return err_hint(err,
+                    "The leader of a group changed, or the node of the session was not heard of. "
+                    "The transaction might succeed if retried.");
+}
+
+static int fail_malformed(struct err *err)
+{
+    return err_set(err, ERR_PROTOCOL_VIOLATION,
+                   "request of a serializable transaction is malformed");
+}
+
+/* ---- enrolling ------------------------------------------------------------------------------ */
+
+static struct lock_txn *find_inherited(const struct txn_group *g)
+{
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->phase != LOCK_ACTIVE && !txn->settling && txn->incarnation < g->inherited)
+            return txn;
+    }
+    return NULL;
+}
+
+/* The marks of what an earlier leader prepared are gone, so every snapshot has to see it (V7). */
+int txn_serial_admit(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
+{
+    struct lock_txn *other;
+    if (!call->body_len)
+        return fail_malformed(err);
+    while (g->inherited && !(g->kv->faults & TXN_FAULT_MARKS_FORGIVEN) &&
+           (other = find_inherited(g))) {
+        bool ended;
+        hlc_time outcome_ts;
+        int code = txn_wait_end(task, g, other, call->deadline_ns, &ended, &outcome_ts, err);
+        if (code)
+            return code;
+        if (!ended) {
+            txn_result_elsewhere(g, result);
+            return 0;
+        }
+    }
+    g->inherited = 0;
+    return 0;
+}
+
+void txn_serial_enroll(struct txn_group *g, const struct txn_call *call, struct txn_result *result)
+{
+    result->incarnation =
+        serial_enroll(&g->serial, &call->txn, call->body[0], result->clock)->ticket;
+}
+
+/* ---- marks ---------------------------------------------------------------------------------- */
+
+int txn_serial_mark(struct txn_group *g, const struct txn_touch *touch, struct txn_result *result,
+                    struct err *err)
+{
+    if (touch->storage < PLACE_SYSTEM_STORAGES)
+        return 0;
+    struct serial_txn *txn = serial_find(&g->serial, touch->txn);
+    if (!txn && g->kv->faults & TXN_FAULT_MARKS_FORGIVEN)
+        return 0;
+    if (!txn) {
+        result->retry = KV_RETRY_TXN;
+        return txn_fail_marks_lost(err);
+    }
+    if (touch->read_ts < txn->snapshot) /* foreign keys are looked up at later times */
+        txn->snapshot = touch->read_ts;
+    for (uint32_t i = 0; i < touch->n_spans; i++)
+        span_set_add(touch->writes ? &txn->writes : &txn->reads, touch->storage, &touch->spans[i]);
+    if (!serial_is_doomed(&g->serial, txn))
+        return 0;
+    result->retry = KV_RETRY_TXN;
+    return txn_fail_dependencies(err);
+}
+
+int txn_serial_meet_row(struct txn_group *g, const struct txn_touch *touch, hlc_time version,
+                        struct txn_result *result, struct err *err)
+{
+    const struct serial_txn *txn = serial_find(&g->serial, touch->txn);
+    if (!txn || version <= txn->snapshot ||
+        !serial_precedes_writer(&g->serial, txn, touch->storage, touch->spans))
+        return txn_serial_mark(g, touch, result, err);
+    result->retry = KV_RETRY_TXN;
+    return txn_fail_dependencies(err);
+}
+
+/* ---- the end -------------------------------------------------------------------------------- */
+
+static struct serial_txn *find_by_ticket(const struct txn_group *g, const struct txn_call *call,
+                                         hlc_time ticket)
+{
+    struct serial_txn *txn = serial_find(&g->serial, &call->txn);
+    return txn && txn->ticket == ticket ? txn : NULL;
+}
+
+/* Until a transaction ends here or takes another stamp, for TXN_EDGE_NS at most. */
+static int wait_for_news(struct task *task, struct txn_group *g, const struct txn_call *call,
+                         struct txn_result *result, struct err *err)
+{
+    raft_term term = g->term;
+    uint64_t now = env_mono_ns(g->kv->env);
+    if (call->deadline_ns && now >= call->deadline_ns)
+        return err_set(err, ERR_QUERY_CANCELED, "canceling statement due to statement timeout");
+    if (wait_queue_wait(task, &g->serial_news, now + TXN_EDGE_NS) == PARK_CANCELED)
+        return task_cancel_error(task, err);
+    if (!txn_group_is_leading(g, term))
+        txn_result_elsewhere(g, result);
+    return 0;
+}
+
+int txn_eval_certify(struct task *task, struct txn_group *g, const struct txn_call *call,
+                     struct txn_result *result, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    hlc_time ticket = buf_take_le64(&in), snapshot = buf_take_le64(&in), stamp = buf_take_le64(&in);
+    bool read_only = buf_take_u8(&in);
+    struct kv_read read = {.txn = call->txn, .read_ts = stamp, .deadline_ns = call->deadline_ns};
+    struct serial_edges edges = SERIAL_NO_EDGES;
+    enum serial_verdict verdict = SERIAL_WAIT;
+    if (in.bad)
+        return fail_malformed(err);
+    int code = g->read_floor && !read_only ? txn_wait_for_floor(task, g, err) : 0;
+    if (!code) /* the floor of the next leader lies above the stamp */
+        code = txn_check_reading(task, g, &read, result, err);
+    while (!code && result->status == TXN_OK && verdict == SERIAL_WAIT) {
+        struct serial_txn *txn = find_by_ticket(g, call, ticket);
+        if (!txn || stamp < txn->stamp) {
+            verdict = g->kv->faults & TXN_FAULT_MARKS_FORGIVEN ? SERIAL_DONE : SERIAL_LOST;
+            break;
+        }
+        if (txn->stamp && stamp > txn->stamp)
+            wait_queue_wake_all(&g->serial_news);
+        serial_stamp(txn, snapshot, stamp, read_only);
+        verdict = serial_judge(&g->serial, txn, &edges);
+        if (verdict == SERIAL_WAIT && g->kv->faults & TXN_FAULT_STAMPS_UNAWAITED)
+            verdict = SERIAL_DONE;
+        if (verdict == SERIAL_WAIT)
+            code = wait_for_news(task, g, call, result, err);
+    }
+    result->clock = hlc_now(g->kv->hlc); /* the next stamp, and the commit, lie above all here */
+    buf_put_u8(&result->body, (uint8_t)verdict);
+    buf_put_le64(&result->body, edges.in);
+    buf_put_le64(&result->body, edges.out);
+    buf_put_le64(&result->body, edges.ahead);
+    return code;
+}
+
+int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call *call,
+                   struct txn_result *result, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    hlc_time ticket = buf_take_le64(&in), snapshot = buf_take_le64(&in);
+    struct kv_read read = {.txn = call->txn, .read_ts = snapshot, .deadline_ns = call->deadline_ns};
+    struct kv_txn_id others[TXN_EDGES_MAX];
+    enum serial_verdict verdict = SERIAL_WAIT;
+    uint32_t n = 0;
+    if (in.bad)
+        return fail_malformed(err);
+    /* Who is enrolled from now on, here or by a later leader, has a later snapshot. */
+    int code = txn_check_reading(task, g, &read, result, err);
+    for (int turn = 0; !code && result->status == TXN_OK && verdict == SERIAL_WAIT && turn < 2;
+         turn++) {
+        verdict = find_by_ticket(g, call, ticket)
+                      ? serial_check_snapshot(&g->serial, snapshot, others, TXN_EDGES_MAX, &n)
+                      : SERIAL_LOST;
+        if (verdict == SERIAL_WAIT && !turn)
+            code = wait_for_news(task, g, call, result, err);
+    }
+    buf_put_u8(&result->body, (uint8_t)verdict);
+    for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++) {
+        buf_put_le32(&result->body, others[i].gateway);
+        buf_put_le32(&result->body, others[i].boot_epoch);
+        buf_put_le64(&result->body, others[i].number);
+    }
+    return code;
+}
+
+int txn_eval_end(struct txn_group *g, const struct txn_call *call, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    hlc_time end = buf_take_le64(&in), out = buf_take_le64(&in);
+    struct serial_txn *txn = serial_find(&g->serial, &call->txn);
+    if (in.bad)
+        return fail_malformed(err);
+    if (!txn)
+        return 0;
+    if (end) {
+        hlc_merge_trusted(g->kv->hlc, end); /* who is enrolled from now on sees it */
+        serial_commit(&g->serial, txn, end, out);
+    } else {
+        serial_abort(&g->serial, txn);
+    }
+    wait_queue_wake_all(&g->serial_news);
+    return 0;
+}

@@ -1,0 +1,366 @@
+/* serial_explorer: SERIALIZABLE (docs/transactions.md, V1 to V9).
+ *
+ * Three transactions over keys that each lie in a group of their own. They take a snapshot, leave
+ * their marks, draw a stamp, are judged group by group in any order, commit, and tell each group.
+ * One leader may change. Those that have committed must have no circle of dependencies, and neither
+ * may a DEFERRABLE reader with them. A commit is two steps here, prepared and resolved:
+ * txn_explorer searches it. Records that are forgotten or joined for room are left out.
+ */
+#include <string.h>
+
+#include "tests/model/explorer.h"
+
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
+enum { TXNS = 3, GROUPS = 3, NEVER = 255, RUNNING = 254, X = 1, Y = 2, Z = 4 };
+
+enum rule { PIVOT, AHEAD, SEEN, AWAITED, LATE, TICKET, FLOOR, INHERITED, SAFE, RULES };
+static const struct rule_words rules[RULES] = {
+    {"pivot", "V5", "who precedes a smaller stamp, and follows a place not before that, fails"},
+    {"ahead", "V5", "who precedes somebody that precedes a smaller stamp fails"},
+    {"seen", "V5", "those whose rows a transaction has seen come before it too"},
+    {"awaited", "V4", "of two that meet the larger stamp waits for the end of the smaller"},
+    {"late", "V4", "who meets a larger stamp that was judged already draws another"},
+    {"ticket", "V7", "who is not enrolled any more where he has marks fails"},
+    {"floor", "V7", "a new leader takes everybody to follow the stamps its predecessor judged"},
+    {"inherited", "V7", "a new leader enrolls nobody while what it found prepared is open"},
+    {"safe", "V9", "a DEFERRABLE reader waits for the writers with older snapshots"},
+};
+
+enum violation { NONE, CIRCLE, STUCK };
+static const char *const violations[] = {"none", "committed transactions depend in a circle",
+                                         "stuck"};
+
+struct scenario {
+    struct world world;
+    struct {
+        uint8_t reads, writes;
+        bool defers;
+    } plan[TXNS];
+    uint8_t may_fail; /* the group whose leader may change */
+};
+
+static const struct scenario scenarios[] = {
+    {{"skew", "write skew; a leader changes", true, true, 3231}, {{X, Y}, {Y, X}}, X},
+    {{"ring", "each reads what the next writes", true, true, 157765}, {{X, Y}, {Y, Z}, {Z, X}}, 0},
+    {{"report", "a reader closes the circle", true, true, 73058}, {{X, Y}, {0, X}, {X | Y, 0}}, 0},
+    {{"report-fails", "the same; a leader changes", false, true, 390828},
+     {{X, Y}, {0, X}, {X | Y, 0}},
+     Y},
+    {{"window", "a snapshot between a stamp and its commit; a leader changes", false, true, 711229},
+     {{X, Y}, {0, X | Z}, {Y | Z, 0}},
+     X},
+    {{"defer", "the reader is DEFERRABLE; a leader changes", false, true, 21062},
+     {{X, Y}, {0, X}, {X | Y, 0, true}},
+     Y},
+    {{"blind", "two overwrite a key that nobody reads", true, true, 25050},
+     {{X, Y}, {0, X | Z}, {Y, Z}},
+     0},
+};
+
+struct model {
+    const struct scenario *scenario;
+    const bool *on;
+};
+
+enum phase { NEW, BEGUN, MARKED, STAMPED, PREPARED, COMMITTED, GONE };
+
+/* Sets of groups are bits. */
+struct txn {
+    uint8_t phase, snapshot, stamp, end;
+    uint8_t known, stamped, judged, told;
+    uint8_t in, out, ahead;
+};
+
+struct state {
+    uint8_t violation, clock;
+    uint8_t floor; /* of the group that may fail; 0: it has not */
+    struct txn txns[TXNS];
+};
+
+static uint8_t least(uint8_t a, uint8_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint8_t most(uint8_t a, uint8_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint8_t reads(const struct model *m, int t)
+{
+    return m->scenario->plan[t].reads;
+}
+
+static uint8_t writes(const struct model *m, int t)
+{
+    return m->scenario->plan[t].writes;
+}
+
+static bool comes_before(const struct model *m, const struct state *s, int t, int u)
+{
+    const struct txn *a = &s->txns[t], *b = &s->txns[u];
+    return t != u && a->phase == COMMITTED && b->phase == COMMITTED &&
+           ((reads(m, t) & writes(m, u) && b->end > a->snapshot) ||
+            (writes(m, t) & reads(m, u) && a->end <= b->snapshot) ||
+            (writes(m, t) & writes(m, u) && a->end < b->end));
+}
+
+/* Only the order of times counts: they are numbered anew, so that equal states are equal bytes. */
+static void renumber(struct state *s)
+{
+    uint8_t *times[2 + 6 * TXNS] = {&s->clock, &s->floor}, rank[2 + 6 * TXNS + 2] = {0};
+    int n = 2;
+    for (struct txn *x = s->txns; x < s->txns + TXNS; x++) {
+        uint8_t *own[] = {&x->snapshot, &x->stamp, &x->end, &x->in, &x->out, &x->ahead};
+        memcpy(times + n, own, sizeof own);
+        n += COUNT(own);
+    }
+    for (int i = 0; i < n; i++)
+        if (*times[i] && *times[i] < RUNNING)
+            rank[*times[i]] = 1;
+    for (int i = 1; i < COUNT(rank); i++)
+        rank[i] += rank[i - 1];
+    for (int i = 0; i < n; i++)
+        if (*times[i] < RUNNING)
+            *times[i] = rank[*times[i]];
+}
+
+static void take(const struct model *m, struct taker *taker, struct state next, const char *what)
+{
+    for (int t = 0; t < TXNS; t++)
+        for (int u = 0; u < TXNS; u++)
+            if (t != u && comes_before(m, &next, t, u) &&
+                (comes_before(m, &next, u, t) ||
+                 (comes_before(m, &next, u, 3 - t - u) && comes_before(m, &next, 3 - t - u, t))))
+                next.violation = CIRCLE;
+    renumber(&next);
+    taker->take(taker, &next, what);
+}
+
+static void fail(const struct model *m, const struct state *s, int t, struct taker *taker,
+                 const char *why)
+{
+    struct state next = *s;
+    next.txns[t] = (struct txn){.phase = GONE};
+    take(m, taker, next, why);
+}
+
+static void draw_stamp(struct state *s, int t)
+{
+    struct txn *x = &s->txns[t];
+    *x = (struct txn){.phase = STAMPED, .snapshot = x->snapshot, .known = x->known};
+    x->stamp = ++s->clock;
+    x->out = x->ahead = NEVER;
+}
+
+enum verdict { DONE, WAIT, AGAIN };
+
+static enum verdict meet(const struct model *m, struct state *s, int t, int u, uint8_t group)
+{
+    struct txn *x = &s->txns[t];
+    const struct txn *other = &s->txns[u];
+    bool reads_other = reads(m, t) & writes(m, u) & group;
+    bool follows = writes(m, t) & (reads(m, u) | writes(m, u)) & group;
+    bool stamped = other->stamped & group, ended = other->told & group;
+    uint8_t place = !writes(m, u) ? other->snapshot : stamped ? other->stamp : RUNNING;
+    if (u == t || other->phase < MARKED || !(other->known & group) || (!reads_other && !follows))
+        return DONE;
+    if (m->on[LATE] && other->judged & group && other->stamp > x->stamp)
+        return AGAIN;
+    if (m->on[AWAITED] && stamped && !ended && other->stamp < x->stamp && writes(m, u))
+        return WAIT;
+    bool seen = ended && other->end <= x->snapshot;
+    if (seen ? m->on[SEEN] : follows)
+        x->in = most(x->in, place);
+    if (ended && !seen && reads_other) {
+        x->out = least(x->out, other->stamp);
+        x->ahead = least(x->ahead, other->out);
+    }
+    return DONE;
+}
+
+static void judge(const struct model *m, const struct state *s, int t, uint8_t group,
+                  struct taker *taker)
+{
+    struct state next = *s;
+    uint8_t floor = m->on[FLOOR] && group == m->scenario->may_fail ? s->floor : 0;
+    enum verdict verdict = writes(m, t) & group && s->txns[t].stamp <= floor ? AGAIN : DONE;
+    if (m->on[TICKET] && !(s->txns[t].known & group)) {
+        fail(m, s, t, taker, "one is not known to a leader");
+        return;
+    }
+    for (int u = 0; u < TXNS; u++)
+        verdict = most(verdict, meet(m, &next, t, u, group));
+    next.txns[t].in = most(next.txns[t].in, floor);
+    next.txns[t].judged |= group;
+    if (verdict != DONE)
+        next = *s;
+    next.txns[t].stamped |= group;
+    if (verdict == AGAIN)
+        draw_stamp(&next, t);
+    if (verdict != WAIT || !(s->txns[t].stamped & group))
+        take(m, taker, next, verdict == AGAIN ? "a stamp comes late" : "a group hears of a stamp");
+}
+
+static void decide(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    struct txn *x = &next.txns[t];
+    uint8_t place = writes(m, t) ? RUNNING : x->snapshot;
+    if ((m->on[PIVOT] && x->out <= least(x->in, place)) || (m->on[AHEAD] && x->ahead <= place)) {
+        fail(m, s, t, taker, "one fails for its dependencies");
+    } else if (writes(m, t) & ~x->known) {
+        fail(m, s, t, taker, "one has lost its locks");
+    } else {
+        x->phase = PREPARED;
+        x->in = x->ahead = 0;
+        take(m, taker, next, "one is prepared");
+    }
+}
+
+static void defer(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    const struct txn *x = &s->txns[t];
+    bool again = x->known != (X | Y | Z);
+    for (int u = 0; u < TXNS && m->on[SAFE]; u++) {
+        const struct txn *other = &s->txns[u];
+        if (other->known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
+            return;
+        again |= other->told & other->known & writes(m, u) && other->end > x->snapshot &&
+                 other->out <= x->snapshot;
+    }
+    next.txns[t] = (struct txn){.phase = again ? NEW : COMMITTED};
+    next.txns[t].snapshot = again ? 0 : x->snapshot;
+    take(m, taker, next, again ? "a snapshot is not safe" : "a snapshot is safe");
+}
+
+static void begin(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    for (int u = 0; u < TXNS && m->on[INHERITED]; u++)
+        if (s->txns[u].phase == PREPARED && writes(m, u) & ~s->txns[u].known)
+            return;
+    next.txns[t] = (struct txn){.phase = BEGUN, .snapshot = ++next.clock, .known = X | Y | Z};
+    take(m, taker, next, "one takes a snapshot");
+}
+
+/* Row locks, and the first committer wins (L2). */
+static void mark(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    for (int u = 0; u < TXNS; u++) {
+        const struct txn *other = &s->txns[u];
+        if (u == t || !(writes(m, t) & writes(m, u)) || other->phase < MARKED)
+            continue;
+        if (other->phase < COMMITTED)
+            return;
+        if (other->end > s->txns[t].snapshot) {
+            fail(m, s, t, taker, "one meets a newer version");
+            return;
+        }
+    }
+    next.txns[t].phase = MARKED;
+    take(m, taker, next, "one reads and writes");
+}
+
+static void move_txn(const struct model *m, const struct state *s, int t, struct taker *taker)
+{
+    struct state next = *s;
+    struct txn *x = &next.txns[t];
+    uint8_t used = reads(m, t) | writes(m, t);
+    if (x->phase == NEW) {
+        begin(m, s, t, taker);
+    } else if (x->phase == BEGUN) {
+        (m->scenario->plan[t].defers ? defer : mark)(m, s, t, taker);
+    } else if (x->phase == MARKED) {
+        draw_stamp(&next, t);
+        take(m, taker, next, "one draws a stamp");
+    } else if (x->phase == STAMPED && x->judged == used) {
+        decide(m, s, t, taker);
+    } else if (x->phase == PREPARED) {
+        x->phase = COMMITTED;
+        x->end = writes(m, t) ? ++next.clock : x->stamp;
+        take(m, taker, next, "one commits");
+    }
+    for (uint8_t group = X; group <= Z; group *= 2) {
+        next = *s;
+        if (x->phase == STAMPED && used & ~x->judged & group)
+            judge(m, s, t, group, taker);
+        if (x->phase == COMMITTED && used & x->known & ~x->told & group) {
+            x->told |= group;
+            take(m, taker, next, "a group hears of an end");
+        }
+    }
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const struct model *m = model;
+    struct state next = *(const struct state *)from;
+    for (int t = 0; t < TXNS; t++)
+        move_txn(m, from, t, taker);
+    if (next.floor || !m->scenario->may_fail)
+        return;
+    next.floor = ++next.clock;
+    for (int t = 0; t < TXNS; t++)
+        next.txns[t].known &= (uint8_t)~m->scenario->may_fail;
+    take(m, taker, next, "a leader changes");
+}
+
+static void start(const void *model, void *state)
+{
+    struct state *s = memset(state, 0, sizeof *s);
+    for (int t = 0; t < TXNS; t++)
+        s->txns[t].phase = reads(model, t) | writes(model, t) ? NEW : GONE;
+}
+
+static bool is_at_rest(const void *model, const void *state)
+{
+    for (int t = 0; t < TXNS; t++)
+        if (((const struct state *)state)->txns[t].phase < COMMITTED)
+            return false;
+    return true;
+}
+
+static int violation_of(const void *state)
+{
+    return ((const struct state *)state)->violation;
+}
+
+static struct world world_at(int i)
+{
+    return scenarios[i].world;
+}
+
+static void search(int i, const bool *on, uint64_t states_max, bool live,
+                   struct search_result *result)
+{
+    struct model model = {&scenarios[i], on};
+    struct machine machine = {&model,     sizeof(struct state), start,
+                              make_moves, is_at_rest,           violation_of};
+    search_run(&machine, states_max, live, result);
+}
+
+static const struct planted planted[] = {
+    {"skew", {"pivot"}, CIRCLE},   {"report", {"ahead"}, CIRCLE},   {"window", {"seen"}, CIRCLE},
+    {"skew", {"awaited"}, CIRCLE}, {"skew", {"late"}, CIRCLE},      {"skew", {"ticket"}, CIRCLE},
+    {"skew", {"floor"}, CIRCLE},   {"skew", {"inherited"}, CIRCLE}, {"defer", {"safe"}, CIRCLE},
+};
+
+int main(int argc, char **argv)
+{
+    const struct protocol protocol = {.program = "serial_explorer",
+                                      .rules = rules,
+                                      .n_rules = RULES,
+                                      .n_worlds = COUNT(scenarios),
+                                      .n_planted = COUNT(planted),
+                                      .violations = violations,
+                                      .stuck = STUCK,
+                                      .planted = planted,
+                                      .world = world_at,
+                                      .search = search};
+    return explorer_main(&protocol, argc, argv);
+}
