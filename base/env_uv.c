@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/cpu_clock.h"
+
 #include "base/env_uv_int.h"
 #include "base/mem.h"
 #include "base/stack_int.h"
@@ -30,6 +32,11 @@ static uint64_t read_clock(clockid_t which)
     struct timespec ts;
     clock_gettime(which, &ts);
     return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+}
+
+uint64_t env_thread_cpu_ns(const struct env *env)
+{
+    return env->ops->mono_ns == env_uv_ops.mono_ns ? read_clock(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
 static uint64_t get_mono_ns(struct env *env)

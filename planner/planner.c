@@ -59,7 +59,7 @@ static int plan_here(void *arg)
         rc = plan_query(&p, q, false, &root, err);
     else
         rc = plan_dml(&p, q, &root, err);
-    return rc ? rc : emit_plan(&p, q, root, a->out, err);
+    return rc ? rc : emit_plan(&p, q, narrow_plan(&p, root), a->out, err);
 }
 
 /* Rewriting and optimizing recurse over queries and joins without asking for the stack that is

@@ -38,6 +38,7 @@ struct planner_options {
     bool unnest;        /* setting */
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */
     bool tables_only;   /* secondary indexes may be younger than the snapshot */
+    uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
     /* Estimated rows and bytes of a storage. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
     /* What is known of a table's columns; NULL = nothing. Constant while a statement is planned. */

@@ -14,10 +14,10 @@
  * So the planner's search, EXPLAIN and the record of what really happened (actual.h) ask one
  * function, and the error of a prediction can be split into that of the rows and that of the model.
  *
- * The formulas are linear in rows but for sorting (n log n) and for hash tables, whose rows cost
- * more once the table leaves the caches. Their constants are in cost.def, each with its unit and
- * what it stands for. They need to rank plans, not to tell the time: the trained model is to learn
- * ln(actual / analytic) from the recorded rows (pipeline.h).
+ * CPU time is a sum of amounts (rows built, values gathered, comparisons), each times a constant of
+ * cost.def, so the constants can be fitted to measured times. Amounts are linear in rows but for
+ * sorting (n log n) and for hash tables, whose rows cost more as the table leaves the caches. What
+ * the formulas miss, ln(actual / analytic), is left to the trained model.
  *
  * Invariants
  * 1. Pure: no clock, no state; the same input gives the same bits on every node.
@@ -35,6 +35,19 @@ struct cost_time {
     double cpu, storage, network; /* microseconds */
 };
 
+enum cost_item {
+#define COST(name, value, fitted, meaning) COST_##name,
+#include "planner/cost/cost.def"
+#undef COST
+    COST_COUNT
+};
+struct cost_constant {
+    const char *name;
+    double us;
+    bool fitted;
+};
+extern const struct cost_constant cost_constants[COST_COUNT];
+
 /* Rows of one operator over all its runs. */
 struct cost_rows {
     double in[2];   /* from its children */
@@ -48,6 +61,9 @@ struct cost_rows {
  * must have first, part of the pipeline that feeds it (cost_is_breaker). */
 void cost_op(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
              struct cost_time *run, struct cost_time *build);
+/* Adds the amounts that the CPU time of one of the two is made of. */
+void cost_op_amounts(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
+                     bool of_build, float amounts[COST_COUNT]);
 
 /* Bytes that looking at one row of a table brings from disk, for what the block cache cannot hold.
  */

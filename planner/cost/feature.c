@@ -33,7 +33,6 @@ static void add_build(struct features *f, const struct plan_op *op, const struct
         add(f, COST_FEATURE_KEYS, r->in[0] * w->keys);
         break;
     case PLAN_OP_AGGREGATE:
-    case PLAN_OP_DISTINCT:
         add(f, COST_FEATURE_GROUP_BUILD, r->in[0]);
         add(f, COST_FEATURE_KEYS, r->in[0] * w->keys);
         add(f, COST_FEATURE_CALLS, r->in[0] * w->calls);
@@ -108,7 +107,7 @@ static void add_run(struct features *f, const struct plan_op *op, const struct c
                  {PLAN_OP_PROJECT_SET, COST_FEATURE_PROJECT_IN, true},
                  {PLAN_OP_SORT, COST_FEATURE_SORT_OUT, false},
                  {PLAN_OP_AGGREGATE, COST_FEATURE_GROUP_OUT, false},
-                 {PLAN_OP_DISTINCT, COST_FEATURE_GROUP_OUT, false},
+                 {PLAN_OP_DISTINCT, COST_FEATURE_SET_IN, true},
                  {PLAN_OP_WINDOW, COST_FEATURE_WINDOW_OUT, false},
                  {PLAN_OP_SETOP, COST_FEATURE_SET_IN, true},
                  {PLAN_OP_INSERT, COST_FEATURE_WRITE_IN, true},

@@ -330,6 +330,23 @@ static void add_spans(struct planner *p, struct pnode *n, const struct search *s
             !a->may_fail && !bounds[i]->loose && !(row && i >= a->n_eq);
 }
 
+/* What storage compares the column with; NULL: it cannot. A numeric of up to 18 digits lies there
+ * as an integer, in its own order. */
+static struct expr *tested_value(struct planner *p, const struct bound *b)
+{
+    const struct rel_column *c = b->column;
+    struct datum d;
+    struct err ignored;
+    if (type_is_tested(c->type, c->typmod, b->op != STRATEGY_EQ))
+        return b->value;
+    if (c->type != TYPE_NUMERIC || b->value->op != EXPR_CONST || b->value->value.null ||
+        type_storage(c->type, c->typmod).kind != PHYS_INT64 ||
+        type_store(c->type, c->typmod, &b->value->value, p->arena, &d, &ignored))
+        return NULL;
+    d = datum_i64(d.u.i64);
+    return expr_const(p->arena, TYPE_INT8, -1, &d);
+}
+
 static void push_tests(struct planner *p, struct pnode *n, const struct search *s, bool *consumed)
 {
     static const uint8_t ops[] = {[STRATEGY_LT] = PLAN_TEST_LT,
@@ -341,18 +358,21 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
     n->tests = arena_array(p->arena, struct ptest, s->n_terms + 1);
     for (uint32_t t = 0; t < s->n_terms; t++) {
         uint32_t id;
-        /* A test may not overtake a term that can fail for rows the test would drop only later. */
-        if (!consumed[t] && (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE)))
-            break;
+        struct expr *stored;
         while (b < end && b->term < t)
             b++;
-        if (consumed[t] || b == end || b->term != t || !b->column || !b->value || b->each ||
-            b->loose || b->may_fail || b->collation ||
-            !type_is_tested(b->column->type, b->column->typmod, b->op != STRATEGY_EQ) ||
-            !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id))
+        if (consumed[t])
             continue;
+        if (b == end || b->term != t || !b->column || !b->value || b->each || b->loose ||
+            b->may_fail || b->collation || !(stored = tested_value(p, b)) ||
+            !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id)) {
+            /* A test may not overtake a term that can fail for rows it would drop only later. */
+            if (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE))
+                break;
+            continue;
+        }
         n->tests[n->n_tests++] =
-            (struct ptest){.column_id = id, .op = ops[b->op], .value = b->value};
+            (struct ptest){.column_id = id, .op = ops[b->op], .value = stored, .written = b->value};
         consumed[t] = true;
     }
 }
@@ -526,6 +546,7 @@ static double cost_in_order(struct planner *p, struct pnode *n, const struct exp
 struct choice {
     struct pnode *best;
     double cost;
+    uint32_t n_offered;
     double row_cost; /* of terms that inverted indexes answer, for who asks them of each row */
 };
 
@@ -537,6 +558,7 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
     if (taken > 0 && taken < n->rows && (!s->n_order || n->n_order))
         rows_asked *= taken / n->rows;
     cost += rows_asked * choice->row_cost;
+    cost *= price_noise(p, (uint64_t)s->rel->number << 32 | choice->n_offered++);
     if (choice->best && cost >= choice->cost)
         return false;
     choice->best = n;

@@ -71,6 +71,26 @@ static struct expr *narrow_or_null(struct planner *p, struct expr *value, uint32
     return e->args[0] && e->args[1] ? e : NULL;
 }
 
+static struct expr *fold(struct planner *p, struct expr *e)
+{
+    struct err ignored;
+    return e && !expr_fold(p->arena, e, p->opt->env, false, &e, &ignored) && e->op == EXPR_CONST &&
+                   !e->value.null
+               ? e
+               : NULL;
+}
+
+/* A constant that loses nothing in the narrower type: a midnight, a numeric of few digits. */
+static struct expr *narrow_constant(struct planner *p, struct expr *value,
+                                    const struct expr *subject)
+{
+    if (value->op != EXPR_CONST)
+        return NULL;
+    struct expr *narrow = fold(p, cast(p, value, subject->type, subject->typmod));
+    struct expr *same = fold(p, operate(p, narrow, "=", value));
+    return same && same->value.u.b ? narrow : NULL;
+}
+
 struct expr *fit_exactly(struct planner *p, struct expr *value, const struct expr *subject,
                          bool equal)
 {
@@ -83,7 +103,11 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
                                                                   : cast(p, value, to, -1);
     /* Without a scale every numeric has its key bytes. */
     if (from == TYPE_NUMERIC && to == TYPE_NUMERIC)
-        return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE ? value : NULL;
+        return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE
+                   ? value
+                   : narrow_constant(p, value, subject);
+    if (from == TYPE_TIMESTAMP && to == TYPE_DATE)
+        return narrow_constant(p, value, subject);
     bool widens = (from == TYPE_DATE && (to == TYPE_TIMESTAMP || to == TYPE_TIMESTAMPTZ)) ||
                   (from == TYPE_TIMESTAMP && to == TYPE_TIMESTAMPTZ) ||
                   (from == TYPE_FLOAT4 && to == TYPE_FLOAT8);

@@ -341,7 +341,7 @@ static void add_tests(struct planner *p, const struct pnode *n, struct buf *out)
         const struct cat_column *c =
             cat_column_at(n->rel->object->relation, (int32_t)n->tests[i].column_id);
         buf_printf(out, "%s(%s %s ", i ? " AND " : "", c ? c->name : "?", ops[n->tests[i].op]);
-        expr_print(p, n->tests[i].value, out);
+        expr_print(p, n->tests[i].written, out);
         buf_put_text(out, ")");
     }
 }

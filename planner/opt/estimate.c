@@ -1,10 +1,11 @@
 /* estimate.c: how many rows, how many values, how wide: expressions over the relations' statistics.
  *
- * The number of rows a set of relations gives does not depend on how they are joined: every join
- * method asks join_rows. Conditions on different columns are taken as independent; two bounds on
+ * Conditions on different columns are independent unless the sample says otherwise; two bounds on
  * one column are one range. A predicate over one column that no formula knows (LIKE, a function) is
  * tried on the column's most common values and the bounds of its histogram.
  */
+#include "planner/opt/estimate.h"
+
 #include <math.h>
 #include <string.h>
 
@@ -54,10 +55,10 @@ static const struct rel_column *base_column(struct planner *p, const struct expr
         *rel = r;
         if (r->kind == REL_TABLE && e->index < r->n_columns)
             return &r->columns[e->index];
-        if (r->kind != REL_SUBQUERY || !r->query || r->query->set ||
-            e->index >= r->query->n_targets)
+        const struct query *q = r->kind == REL_CTE ? r->cte->query : r->query;
+        if (!q || q->command != PLAN_SELECT || q->set || e->index >= q->n_targets)
             return NULL;
-        e = r->query->targets[e->index].expr;
+        e = q->targets[e->index].expr;
     }
     return NULL;
 }
@@ -84,6 +85,19 @@ static const struct stat_column *column_stats(struct planner *p, const struct re
     *room = s ? *s : (struct stat_column){.attnum = c->attnum, .type = c->type};
     room->distinct = -(1 - room->null_frac);
     return room;
+}
+
+bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
+{
+    const struct rel_column *c = base_column(p, e, &out->rel);
+    if (!c || out->rel->object->relation->system)
+        return false;
+    struct stat_column room;
+    const struct stat_column *s = column_stats(p, out->rel, c, &room);
+    out->stats = s ? *s : (struct stat_column){.attnum = c->attnum, .type = c->type};
+    out->rows = rel_known(p, out->rel)->rows;
+    out->distinct = stat_distinct(s, out->rows, out->rows);
+    return true;
 }
 
 struct distinct_of {
@@ -118,6 +132,8 @@ double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, dou
     struct distinct_of d = {.p = p, .rows = rows, .n = 1};
     for (uint32_t i = 0; i < n && d.n < rows; i++)
         expr_walk(es[i], multiply_distinct, &d);
+    double together = columns_distinct(p, es, n);
+    d.n = together > 0 && together < d.n ? together : d.n;
     return d.n < 1 ? 1 : d.n > rows && rows >= 1 ? rows : d.n;
 }
 
@@ -145,17 +161,7 @@ double expr_width(struct planner *p, const struct expr *e)
 
 /* ---- one condition ---- */
 
-/* A comparison of a table's column with a value. */
-struct comparison {
-    const struct rel *rel;
-    const struct rel_column *column;
-    enum opclass_strategy op;
-    bool negated;              /* <> */
-    const struct expr *value;  /* the other side */
-    const struct datum *known; /* its value, of the column's type; NULL = not known now */
-};
-
-static const struct datum *value_of(struct planner *p, const struct expr *e, uint32_t type)
+const struct datum *known_value(struct planner *p, const struct expr *e, uint32_t type)
 {
     e = strip(e);
     if (e->op != EXPR_CONST && !(expr_traits(e) & (EXPR_HAS_COLUMN | EXPR_HAS_PARAM))) {
@@ -178,7 +184,7 @@ static const struct datum *value_of(struct planner *p, const struct expr *e, uin
     return fitted->op == EXPR_CONST ? &fitted->value : NULL;
 }
 
-static bool read_comparison(struct planner *p, const struct expr *e, struct comparison *out)
+bool read_comparison(struct planner *p, const struct expr *e, struct comparison *out)
 {
     if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2)
         return false;
@@ -197,7 +203,7 @@ static bool read_comparison(struct planner *p, const struct expr *e, struct comp
             continue;
         out->column = c;
         out->value = value;
-        out->known = value_of(p, value, c->type);
+        out->known = known_value(p, value, c->type);
         if (side == 1)
             out->op = flip_strategy(out->op);
         return true;
@@ -265,7 +271,8 @@ static double try_values(struct planner *p, struct expr *e)
 {
     enum {
         CANNOT = EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_PARAM | EXPR_HAS_OUTER |
-                 EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS
+                 EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS |
+                 EXPR_HAS_AGG | EXPR_HAS_WINDOW
     };
     struct probe b = {.p = p};
     const struct rel *rel;
@@ -325,7 +332,7 @@ static double in_share(struct planner *p, const struct expr *e)
         const struct stat_column *s = column_stats(p, rel, c, &room);
         nulls = s ? s->null_frac : 0;
         for (uint32_t i = 1; i < e->n_args; i++)
-            share += stat_equal(s, rel_known(p, rel)->rows, value_of(p, e->args[i], c->type));
+            share += stat_equal(s, rel_known(p, rel)->rows, known_value(p, e->args[i], c->type));
     }
     share = share < 1 - nulls ? share : 1 - nulls;
     return e->sub ? 1 - nulls - share : share;
@@ -365,13 +372,15 @@ static double function_share(struct planner *p, struct expr *e)
     if (share >= 0)
         return share;
     enum opclass_strategy s = e->oper ? oper_strategy(e->oper) : STRATEGY_NONE;
-    if (s == STRATEGY_EQ) { /* of two columns, or of computed values */
+    const struct oper_info *o = e->oper ? oper_info(e->oper) : NULL;
+    bool differs = o && o->negator && oper_strategy(o->negator) == STRATEGY_EQ;
+    if (s == STRATEGY_EQ || differs) { /* of two columns, or of computed values */
         double distinct = 1;
         for (uint32_t i = 0; i < e->n_args; i++) {
             double d = exprs_distinct(p, &e->args[i], 1, HUGE_VAL);
             distinct = d > distinct ? d : distinct;
         }
-        return 1 / distinct;
+        return differs ? 1 - 1 / (distinct + 1) : 1 / distinct;
     }
     return s == STRATEGY_NONE && e->oper ? STAT_DEFAULT_MATCH * 10 : STAT_DEFAULT_RANGE;
 }
@@ -437,41 +446,14 @@ static bool take_range(struct planner *p, struct expr *const *terms, uint32_t n,
 double terms_selectivity(struct planner *p, struct expr *const *terms, uint32_t n)
 {
     bool *taken = arena_array(p->arena, bool, n + 1);
-    double share = 1, one;
+    double share = 1, least = 1, one;
     for (uint32_t i = 0; i < n; i++) {
         if (taken[i])
             continue;
         if (!take_range(p, terms, n, i, taken, &one))
             one = term_selectivity(p, terms[i]);
         share *= one;
+        least = one < least ? one : least;
     }
-    return share;
-}
-
-/* ---- joins ---- */
-
-/* Rows of a join of `left` with `right` rows by equality of keys and further terms. */
-double join_rows(struct planner *p, const struct join_size *j, uint8_t type)
-{
-    double left = j->left, right = j->right, rows = left * right, match = 1;
-    if (j->n_keys) {
-        double dl = exprs_distinct(p, j->left_keys, j->n_keys, left),
-               dr = exprs_distinct(p, j->right_keys, j->n_keys, right);
-        rows /= dl > dr ? dl : dr;
-        match = dr < dl ? dr / dl : 1; /* left rows that find someone */
-    }
-    double rest = terms_selectivity(p, j->terms, j->n_terms);
-    rows *= rest;
-    if (type == PLAN_JOIN_SEMI || type == PLAN_JOIN_ANTI) {
-        if (rows < left * match)
-            match = left > 0 ? rows / left : 0;
-        rows = left * (type == PLAN_JOIN_SEMI ? match : 1 - match);
-    }
-    if ((type == PLAN_JOIN_LEFT || type == PLAN_JOIN_FULL) && rows < left)
-        rows = left;
-    if (type == PLAN_JOIN_FULL && rows < right)
-        rows = right;
-    if (type == PLAN_JOIN_SINGLE)
-        rows = left;
-    return rows < 1 ? 1 : rows;
+    return n > 1 ? fmin(share * terms_dependence(p, terms, n), least) : share;
 }

@@ -29,7 +29,7 @@ struct pspan {
 struct ptest {
     uint32_t column_id;
     uint8_t op; /* enum plan_test_op */
-    struct expr *value;
+    struct expr *value, *written;
 };
 
 struct pnode {
@@ -212,6 +212,19 @@ double join_rows(struct planner *p, const struct join_size *j, uint8_t type);
 void node_price(struct planner *p, struct pnode *n);
 /* Cost when only the first `rows` rows are taken. */
 double cost_of_part(const struct pnode *n, double rows);
+/* Sets work alone. */
+void node_work(struct planner *p, struct pnode *n);
+/* What the cost of one way is multiplied by to get other plans than the best: 1 without a seed. */
+double price_noise(const struct planner *p, uint64_t way);
+
+/* narrow.c: the plan without the columns that nothing reads any more. */
+struct pnode *narrow_plan(struct planner *p, struct pnode *root);
+
+/* exists.c: an EXISTS that `asked` rows ask, as a set of keys and what is looked for in it; NULL:
+ * it is better asked for each. exists_answer makes its value of that set's. */
+struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
+                               struct expr ***tests);
+struct expr *exists_answer(struct planner *p, struct expr *in);
 
 /* access.c: the way to one relation's rows. needed: columns (rel->columns positions) wanted. order:
  * wanted, may be NULL. */
@@ -241,6 +254,8 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
                   struct pnode **rows, struct err *err);
 
 /* join.c */
+/* Few tables and nothing else: those may be planned twice; a subquery is changed by it. *n: 0. */
+bool has_tables_only(const struct planner *p, const struct join_node *j, uint32_t *n);
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,
               const struct expr_order *order, uint32_t n_order, struct pnode **out,
               struct err *err);

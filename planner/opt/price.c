@@ -5,16 +5,27 @@
  */
 #include <math.h>
 
+#include "base/hash.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/opt.h"
 
-enum {
-    SUBQUERY_TERMS = 200 /* an expression subquery, in simple operations, when nothing is known */
+/* In simple operations: a subquery that is run for a row, when nothing is known of it; a search in
+ * a set of values. */
+enum { SUBQUERY_TERMS = 2000, SET_TERMS = 4 };
+
+struct counts {
+    uint32_t terms, texts;
 };
+
+static bool is_text(const struct expr *e)
+{
+    const struct type_info *t = type_info(e->type);
+    return !t || (t->phys == PHYS_BYTES && e->type != TYPE_NUMERIC);
+}
 
 static bool count_node(const struct expr *e, void *arg, bool *stop)
 {
-    uint32_t *n = arg;
+    struct counts *n = arg;
     switch (e->op) {
     case EXPR_CONST:
     case EXPR_COLUMN:
@@ -25,15 +36,15 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
     case EXPR_AGG:
     case EXPR_WINDOW:
         return false; /* computed below, here a column */
-    case EXPR_IN:
-        *n += e->n_args - 1;
-        return true;
     case EXPR_SUBQUERY:
     case EXPR_SUBPLAN:
-        *n += SUBQUERY_TERMS;
+        n->terms += !e->n_args                                           ? 1
+                    : e->extra && ((struct sub_link *)e->extra)->is_in ? 4 * SET_TERMS
+                                                                         : SUBQUERY_TERMS;
         return true;
     default:
-        *n += 1;
+        n->terms += e->op == EXPR_IN ? SET_TERMS : 1;
+        n->texts += e->n_args && is_text(e->args[0]);
         return true;
     }
 }
@@ -49,91 +60,131 @@ static uint16_t limited(double x)
     return (uint16_t)(x < UINT16_MAX ? x : UINT16_MAX);
 }
 
-static uint32_t count_nodes(struct expr *const *es, uint32_t n)
+static uint8_t few(double x)
+{
+    return (uint8_t)(x < UINT8_MAX ? x : UINT8_MAX);
+}
+
+static uint8_t count_texts(struct expr *const *es, uint32_t n)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < n; i++)
-        expr_walk(es[i], count_node, &count);
-    return count;
+        count += is_text(es[i]);
+    return few(count);
 }
 
 /* What is computed anew: an output the child has already is only passed on. */
-static uint32_t count_computed(const struct pnode *n)
+static void fill_terms(const struct pnode *n, struct plan_work *w)
 {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < n->n_outs; i++)
+    struct counts count = {0};
+    for (uint32_t i = 0; i < n->n_terms; i++)
+        expr_walk(n->terms[i], count_node, &count);
+    for (uint32_t i = 0; n->kind == PLAN_OP_PROJECT && i < n->n_outs; i++)
         if (n->defs[i]->op != EXPR_COLUMN && node_find(n->child[0], n->defs[i]) < 0)
             expr_walk(n->defs[i], count_node, &count);
-    return count;
+    w->terms = limited(count.terms);
+    w->text_terms = few(count.texts);
 }
 
-static float outs_width(struct planner *p, const struct pnode *n)
+static void fill_outs(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];
-    if (l && r && n->n_outs == l->n_outs + r->n_outs)
-        return l->work.width + r->work.width;
-    if (l && n->outs == l->outs && n->n_outs == l->n_outs)
-        return l->work.width;
-    double width = 0;
-    for (uint32_t i = 0; i < n->n_outs; i++)
+    w->columns = few(n->n_outs);
+    if (l && r && n->n_outs == l->n_outs + r->n_outs) {
+        w->width = l->work.width + r->work.width;
+        w->texts = few(l->work.texts + r->work.texts);
+        return;
+    }
+    bool has_left =
+        l && n->n_outs >= l->n_outs && (n->outs == l->outs || n->kind == PLAN_OP_LOOKUP_JOIN);
+    uint32_t first = has_left ? l->n_outs : 0;
+    double width = has_left ? (double)l->work.width : 0;
+    for (uint32_t i = first; i < n->n_outs; i++)
         width += expr_width(p, n->outs[i]);
-    return (float)width;
+    w->width = (float)width;
+    w->texts =
+        few((has_left ? l->work.texts : 0) + count_texts(n->outs + first, n->n_outs - first));
+}
+
+static void fill_keys(struct expr *const *keys, uint32_t n, struct plan_work *w)
+{
+    w->keys = few(n);
+    w->text_keys = count_texts(keys, n);
+}
+
+static void fill_sort(const struct pnode *n, struct plan_work *w)
+{
+    w->keys = few(n->n_sort);
+    for (uint32_t i = 0; i < w->keys; i++)
+        w->text_keys += is_text(n->sort[i].expr);
 }
 
 /* The storages an insert or update of the relation writes. */
-static uint16_t count_storages(const struct rel *rel)
+static uint8_t count_storages(const struct rel *rel)
 {
     uint32_t n = 1;
     for (uint32_t i = 0; rel && i < rel->object->relation->n_indexes; i++)
         n += !rel->object->relation->indexes[i].primary;
-    return limited(n);
+    return few(n);
+}
+
+/* An index is narrower than its table. */
+static uint8_t stored_width(struct planner *p, const struct pnode *n)
+{
+    enum { SCANNED_LEAST = 100 };
+    const struct known *k = rel_known(p, n->rel);
+    uint64_t rows = 0, bytes = 0;
+    if (n->kind == PLAN_OP_SCAN && n->scanned >= SCANNED_LEAST && n->index && !n->index->primary &&
+        p->opt->size_est)
+        p->opt->size_est(p->opt->ctx, n->schema, &rows, &bytes);
+    return few(rows ? (double)bytes / (double)rows : k->bytes / k->rows);
 }
 
 static void fill_storage(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
-    w->columns = limited(n->n_ids);
-    w->tests = limited(n->n_tests);
+    w->columns = few(n->n_ids);
+    w->tests = few(n->n_tests);
     w->spans = limited(count_spans(n));
     w->tablets = n->schema ? n->schema->n_shards : 1;
-    if (!n->rel->object->relation->system)
-        w->cold = (float)cost_cold_bytes(rel_known(p, n->rel)->bytes, rel_known(p, n->rel)->rows);
     w->flags |= p->opt->remote && n->schema ? PLAN_WORK_REMOTE : 0;
+    if (n->rel->object->relation->system)
+        return;
+    w->cold = (float)cost_cold_bytes(rel_known(p, n->rel)->bytes, rel_known(p, n->rel)->rows);
+    w->stored = stored_width(p, n);
 }
 
-static void fill_work(struct planner *p, const struct pnode *n, struct plan_work *w)
+void node_work(struct planner *p, struct pnode *n)
 {
-    *w = (struct plan_work){.width = outs_width(p, n),
-                            .scanned = (float)n->scanned,
-                            .terms = limited(count_nodes(n->terms, n->n_terms))};
+    struct plan_work *w = &n->work;
+    *w = (struct plan_work){.scanned = (float)n->scanned};
+    fill_outs(p, n, w);
+    fill_terms(n, w);
+    w->calls = few(n->n_calls);
     switch (n->kind) {
     case PLAN_OP_SCAN:
     case PLAN_OP_KEY_SCAN:
     case PLAN_OP_CATALOG_SCAN:
-        fill_storage(p, n, w);
-        break;
     case PLAN_OP_LOOKUP_JOIN:
         fill_storage(p, n, w);
-        w->keys = limited(n->n_keys);
+        w->keys = few(n->n_keys);
         w->calls = n->through;
         break;
-    case PLAN_OP_PROJECT:
-        w->terms = limited(count_computed(n));
-        break;
     case PLAN_OP_SORT:
-        w->keys = limited(n->n_sort);
+    case PLAN_OP_WINDOW:
+        fill_sort(n, w);
         w->flags = n->limit ? PLAN_WORK_TOP_N : 0;
         break;
     case PLAN_OP_HASH_JOIN:
-        w->keys = limited(n->n_keys);
+        fill_keys(n->left_keys, n->n_keys, w);
         break;
     case PLAN_OP_AGGREGATE:
-    case PLAN_OP_WINDOW:
-        w->keys = limited(n->kind == PLAN_OP_WINDOW ? n->n_sort : n->n_group);
-        w->calls = limited(n->n_calls);
+        fill_keys(n->group, n->n_group, w);
+        for (uint32_t i = 0; i < w->calls; i++)
+            w->distinct_calls += n->calls[i]->agg->distinct;
         break;
     case PLAN_OP_DISTINCT:
     case PLAN_OP_SETOP:
-        w->keys = limited(n->n_group ? n->n_group : n->n_outs);
+        fill_keys(n->n_group ? n->group : n->outs, n->n_group ? n->n_group : n->n_outs, w);
         break;
     case PLAN_OP_INSERT:
     case PLAN_OP_MODIFY:
@@ -142,6 +193,14 @@ static void fill_work(struct planner *p, const struct pnode *n, struct plan_work
     default:
         break;
     }
+}
+
+double price_noise(const struct planner *p, uint64_t way)
+{
+    enum { DOUBLINGS = 4, STEPS = 1024 };
+    if (!p->opt->seed)
+        return 1;
+    return exp2(((double)(hash_combine(p->opt->seed, way) % STEPS) * 2 / STEPS - 1) * DOUBLINGS);
 }
 
 void node_price(struct planner *p, struct pnode *n)
@@ -153,7 +212,7 @@ void node_price(struct planner *p, struct pnode *n)
         .in_width = {l ? (double)l->work.width : 0, r ? (double)r->work.width : 0},
         .scanned = n->scanned,
         .out = n->rows};
-    fill_work(p, n, &n->work);
+    node_work(p, n);
     cost_op(n->kind, &n->work, &rows, &run, &build);
     n->startup = cost_sum(&build);
     n->cost = n->startup + cost_sum(&run);

@@ -1,4 +1,5 @@
 /* slots.c: an expression over relations to one over the columns of an operator's input. */
+#include <math.h>
 #include <string.h>
 
 #include "base/compute.h"
@@ -95,7 +96,7 @@ static int add_subplan(struct planner *p, const struct sub_link *link, uint32_t 
     bool fragment = p->in_fragment;
     p->pipeline = p->n_pipelines++;
     if (rc == 0)
-        rc = emit_node(p, root, &off, err);
+        rc = emit_node(p, narrow_plan(p, root), &off, err);
     p->pipeline = pipeline;
     p->in_fragment = fragment;
     if (rc)
@@ -137,6 +138,8 @@ static int map_here(void *arg)
     struct expr *copy = expr_clone(a->p->arena, e), **tests = NULL;
     struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL,
                     *set = link ? make_set(a->p, link, e->n_args, &tests) : NULL;
+    if (link && !set && a->left)
+        set = exists_as_set(a->p, link, fmax(a->left->rows, a->left->scanned), &tests);
     for (uint32_t i = 0; i < e->n_args; i++) {
         int rc =
             map_expr(a->p, a->left, a->right, set ? tests[i] : e->args[i], &copy->args[i], a->err);
@@ -149,7 +152,7 @@ static int map_here(void *arg)
         if (rc)
             return rc;
     }
-    *a->out = copy;
+    *a->out = set && link->kind == PLAN_SUB_EXISTS ? exists_answer(a->p, copy) : copy;
     return 0;
 }
 

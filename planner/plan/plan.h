@@ -173,13 +173,18 @@ struct plan_work {
     float cold;       /* bytes from disk for a row looked at */
     float scanned;    /* rows looked at in storage, estimated */
     uint16_t terms;   /* expression nodes computed for a row */
-    uint16_t keys;    /* columns hashed, compared or sorted by; writes: storages written */
-    uint16_t calls;   /* aggregates or window functions */
-    uint16_t columns; /* columns read from storage */
-    uint16_t tests;   /* tests pushed to storage */
-    uint16_t spans;   /* key spans */
+    uint8_t keys;     /* columns hashed, compared or sorted by; writes: storages written */
+    uint8_t text_keys;
+    uint8_t calls; /* aggregates or window functions */
+    uint8_t distinct_calls;
+    uint8_t columns; /* read from storage; of other operators: put into an output row */
+    uint8_t texts;   /* those of them whose values have a length */
+    uint8_t tests;   /* tests pushed to storage */
+    uint8_t text_terms;
+    uint16_t spans; /* key spans */
     uint16_t tablets;
-    uint16_t flags; /* enum plan_work_flags */
+    uint8_t flags;  /* enum plan_work_flags */
+    uint8_t stored; /* bytes of a row in storage */
 };
 
 /* Every operator starts with this. */

@@ -161,3 +161,43 @@ double stat_less(const struct stat_column *c, const struct datum *value, bool or
     share += rest * (c->n_bounds ? below_in_histogram(c, value) : STAT_DEFAULT_RANGE);
     return clamp(share);
 }
+
+/* ---- classes ---- */
+
+static uint32_t find_common(const struct stat_column *c, const struct datum *value)
+{
+    uint32_t i = 0;
+    while (i < c->n_common && type_compare(c->type, value, &c->common[i]) != 0)
+        i++;
+    return i;
+}
+
+uint8_t stat_class_of(const struct stat_column *c, const struct datum *value)
+{
+    if (value->null)
+        return STAT_CLASS_NULL;
+    uint32_t at = find_common(c, value);
+    if (at < c->n_common)
+        return (uint8_t)at;
+    double buckets = c->n_bounds ? c->n_bounds - 1 : 1;
+    double bucket = c->n_bounds ? below_in_histogram(c, value) * buckets : 0;
+    return (uint8_t)(STAT_COMMON_MAX + fmin(bucket, buckets - 1));
+}
+
+bool stat_classes_equal(const struct stat_column *c, const struct datum *value, float *passes)
+{
+    uint32_t at = value && !value->null ? find_common(c, value) : c->n_common;
+    if (at < c->n_common)
+        passes[at] = 1;
+    return at < c->n_common;
+}
+
+void stat_classes_less(const struct stat_column *c, const struct datum *value, bool or_equal,
+                       float *passes)
+{
+    for (uint32_t i = 0; i < c->n_common; i++)
+        passes[i] = type_compare(c->type, &c->common[i], value) < (int)or_equal;
+    double below = c->n_bounds ? below_in_histogram(c, value) * (c->n_bounds - 1) : 0.5;
+    for (uint32_t i = 0; i < STAT_BUCKETS_MAX; i++)
+        passes[STAT_COMMON_MAX + i] = (float)clamp(below - i);
+}

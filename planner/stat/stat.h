@@ -7,6 +7,9 @@
  * common values with their shares, and an equi-depth histogram of the others (bounds of buckets
  * with equally many rows).
  *
+ * Some rows of the sample are kept too, a byte a value: its class, which is one of the common
+ * values, a bucket, or null. They tell which values of different columns come together.
+ *
  * Counts are kept as shares and, where a column is nearly unique, as "grows with the table", so
  * that they hold while the table grows; the number of rows itself is asked anew for every plan.
  *
@@ -28,6 +31,9 @@ enum {
     STAT_COMMON_MAX = 50,  /* most common values kept a column */
     STAT_BUCKETS_MAX = 50, /* of a histogram */
     STAT_WIDTH_MAX = 1024, /* longer values are counted, not kept */
+    STAT_ROWS_KEPT = 1024, /* of the sample, as classes */
+    STAT_CLASS_NULL = STAT_COMMON_MAX + STAT_BUCKETS_MAX,
+    STAT_CLASSES
 };
 
 struct stat_column {
@@ -41,6 +47,8 @@ struct stat_column {
     float *common_frac;   /* of all rows */
     uint32_t n_bounds;    /* 0 or >= 2 */
     struct datum *bounds; /* ascending */
+    uint32_t n_classes;   /* rows kept: the same ones in each column that has any */
+    uint8_t *classes;
 };
 
 struct stat_table {
@@ -61,6 +69,9 @@ struct stat_sample {
     uint32_t type;
     uint32_t n;           /* rows of the sample, in the table's order */
     struct datum *values; /* [n]; nulls included */
+    /* [n]: rows that are no neighbours of the row before; NULL: none is anybody's neighbour */
+    const bool *starts;
+    bool keeps_rows;
 };
 /* rows: of the whole table. Copies what it keeps into the arena. */
 void stat_build(const struct stat_sample *sample, double rows, struct arena *arena,
@@ -79,6 +90,13 @@ double stat_distinct(const struct stat_column *c, double table_rows, double rows
 double stat_equal(const struct stat_column *c, double table_rows, const struct datum *value);
 /* Share of all rows with column < value (or <=). */
 double stat_less(const struct stat_column *c, const struct datum *value, bool or_equal);
+
+/* How much of each class passes, into passes[STAT_CLASSES]. equal: marks the one of the value,
+ * false if it has none of its own. */
+bool stat_classes_equal(const struct stat_column *c, const struct datum *value, float *passes);
+void stat_classes_less(const struct stat_column *c, const struct datum *value, bool or_equal,
+                       float *passes);
+uint8_t stat_class_of(const struct stat_column *c, const struct datum *value);
 
 /* Without statistics, as PostgreSQL assumes. */
 #define STAT_DEFAULT_EQUAL 0.005

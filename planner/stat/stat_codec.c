@@ -4,6 +4,7 @@
  *     u32 attnum   u32 type   f64 share of nulls, width, distinct
  *     u32 n common values   u32 n bounds   u32 bytes of the row that follows
  *     row (base/row.h): value i under id i, the common ones first   f32 share of each common one
+ *     then, for each column again: u32 n classes, their bytes. This part may be missing or lost.
  */
 #include <string.h>
 
@@ -52,6 +53,10 @@ void stat_encode(const struct stat_table *t, struct buf *out)
         buf_put(out, c->common_frac, c->n_common * sizeof *c->common_frac);
         buf_done(&row);
     }
+    for (uint32_t i = 0; i < t->n_columns; i++) {
+        buf_put_le32(out, t->columns[i].n_classes);
+        buf_put(out, t->columns[i].classes, t->columns[i].n_classes);
+    }
 }
 
 static bool read_values(const uint8_t *row, uint32_t len, struct arena *arena,
@@ -97,6 +102,23 @@ static size_t read_column(const uint8_t *at, size_t left, struct arena *arena,
     return COLUMN_BYTES + len + c->n_common * sizeof *c->common_frac;
 }
 
+static bool read_classes(const uint8_t *at, size_t left, struct arena *arena, struct stat_table *t)
+{
+    for (uint32_t i = 0; left && i < t->n_columns; i++) {
+        uint32_t n = left >= 4 ? load_le32(at) : UINT32_MAX;
+        if (n > STAT_ROWS_KEPT || n > left - 4)
+            return false;
+        for (uint32_t k = 0; k < n; k++)
+            if (at[4 + k] >= STAT_CLASSES)
+                return false;
+        t->columns[i].n_classes = n;
+        t->columns[i].classes = arena_memdup(arena, at + 4, n);
+        at += 4 + n;
+        left -= 4 + n;
+    }
+    return true;
+}
+
 struct stat_table *stat_decode(const uint8_t *data, size_t len, struct arena *arena)
 {
     if (len < HEAD_BYTES || data[0] != STAT_FORMAT)
@@ -109,12 +131,13 @@ struct stat_table *stat_decode(const uint8_t *data, size_t len, struct arena *ar
     if (n > len / COLUMN_BYTES)
         return NULL;
     t->columns = arena_array(arena, struct stat_column, n + 1);
-    for (size_t at = HEAD_BYTES; t->n_columns < n;) {
+    size_t at = HEAD_BYTES;
+    while (t->n_columns < n) {
         size_t used = read_column(data + at, len - at, arena, &t->columns[t->n_columns]);
         if (!used)
             return NULL;
         at += used;
         t->n_columns++;
     }
-    return t;
+    return read_classes(data + at, len - at, arena, t) ? t : NULL;
 }

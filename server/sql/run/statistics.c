@@ -15,7 +15,9 @@
 #include "server/sql/run/run.h"
 #include "types/type/type.h"
 
-enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 2000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
+enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
+/* Rows of the sample are kept of so many columns, of a table that has so many rows. */
+enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
 
 struct entry {
     struct arena arena;
@@ -80,6 +82,7 @@ struct sampling {
     struct arena *arena; /* of the values */
     uint32_t n_columns, rows, capacity;
     struct stat_sample *columns;
+    bool *starts;             /* stat_sample's */
     uint64_t scanned, stride; /* by a scan: rows met; one run in so many is taken */
 };
 
@@ -100,7 +103,9 @@ static void take_rows(struct sampling *s, struct batch *b, uint32_t first, uint3
 
 static int take_batch(void *ctx, struct batch *b, struct err *err)
 {
-    take_rows(ctx, b, 0, batch_count(b));
+    struct sampling *s = ctx;
+    s->starts[s->rows] = true;
+    take_rows(s, b, 0, batch_count(b));
     batch_destroy(b);
     return 0;
 }
@@ -192,6 +197,7 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
     arena_init(&scratch, &s->account);
     struct sampling sampling = {.arena = &scratch, .capacity = rows_max + BATCH_ROWS};
     uint32_t *ids = arena_array(&scratch, uint32_t, r->n_columns + 1);
+    sampling.starts = arena_array(&scratch, bool, sampling.capacity + 1);
     sampling.columns = arena_array(&scratch, struct stat_sample, r->n_columns + 1);
     for (uint32_t i = 0; i < r->n_columns; i++) {
         const struct cat_column *c = &r->columns[i];
@@ -200,6 +206,7 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
         sampling.columns[sampling.n_columns++] = (struct stat_sample){
             .attnum = c->attnum,
             .type = c->type_oid,
+            .starts = sampling.starts,
             .values = arena_alloc(&scratch, sampling.capacity * sizeof(struct datum))};
     }
     int rc = sampling.n_columns
@@ -211,6 +218,8 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
     if (!rc && may_scan && sampling.n_columns && !sampling.rows) {
         sampling.stride = rows / rows_max / 2 + 1;
         rc = sample_by_scan(task, s, r->schema, ids, &sampling, err);
+        for (uint32_t at = 0; at < sampling.rows; at += RUN_ROWS)
+            sampling.starts[at] = true;
         rows = sampling.scanned > rows ? sampling.scanned : rows;
     }
     *out = (struct stat_table){.rows = rows,
@@ -218,6 +227,7 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
                                .columns = arena_array(arena, struct stat_column, r->n_columns + 1)};
     for (uint32_t i = 0; !rc && sampling.rows && i < sampling.n_columns; i++) {
         struct stat_column *c = &out->columns[out->n_columns++];
+        sampling.columns[i].keeps_rows = i < KEPT_COLUMNS_MAX && rows >= KEPT_ROWS_LEAST;
         stat_build(&sampling.columns[i], (double)rows, arena, c);
         widen_bounds(task, s, r, c, arena);
         task_tick(task, 4 * sampling.rows);

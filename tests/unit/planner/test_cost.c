@@ -106,6 +106,7 @@ static void make_column(struct column *c)
     struct stat_sample s = {.attnum = 1,
                             .type = TYPE_INT4,
                             .n = SAMPLE,
+                            .keeps_rows = true,
                             .values = arena_array(&c->arena, struct datum, SAMPLE)};
     for (int i = 0; i < SAMPLE; i++) {
         int32_t v = c->values[prng_below(&p, ROWS)];
@@ -165,6 +166,30 @@ static void test_unique_column(void **state)
     arena_done(&arena);
 }
 
+/* Each value fills `length` rows that lie side by side; the sample is 60 parts of neighbours. */
+static void test_clustered_column(void **state)
+{
+    enum { PART = SAMPLE / 60 };
+    static const int lengths[] = {1, 4, 19, 300};
+    for (size_t k = 0; k < sizeof lengths / sizeof *lengths; k++) {
+        struct arena arena;
+        struct stat_column c;
+        struct datum values[SAMPLE];
+        bool starts[SAMPLE];
+        arena_init(&arena, NULL);
+        for (int i = 0; i < SAMPLE; i++) {
+            values[i] = int4((i / PART * (ROWS / 60) + i % PART) / lengths[k]);
+            starts[i] = i % PART == 0;
+        }
+        struct stat_sample s = {.type = TYPE_INT4, .n = SAMPLE, .values = values, .starts = starts};
+        stat_build(&s, ROWS, &arena, &c);
+        double off = stat_distinct(&c, ROWS, ROWS) * lengths[k] / ROWS;
+        assert_true(off > 0.5 && off < 2);
+        assert_int_equal(c.n_common, 0);
+        arena_done(&arena);
+    }
+}
+
 static void test_empty_and_constant(void **state)
 {
     struct arena arena;
@@ -196,8 +221,9 @@ static void test_stored_form(void **state)
     stat_encode(back, &again);
     assert_int_equal(bytes.len, again.len);
     assert_memory_equal(bytes.data, again.data, bytes.len);
+    size_t without_classes = bytes.len - 4 - c.stat.n_classes; /* as earlier versions wrote it */
     for (size_t len = 0; len < bytes.len; len++)
-        assert_null(stat_decode(bytes.data, len, &c.arena));
+        assert_int_equal(stat_decode(bytes.data, len, &c.arena) != NULL, len == without_classes);
     buf_done(&bytes);
     buf_done(&again);
     arena_done(&c.arena);
@@ -208,6 +234,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_never_costs_less), cmocka_unit_test(test_choices),
         cmocka_unit_test(test_skewed_column),         cmocka_unit_test(test_unique_column),
-        cmocka_unit_test(test_empty_and_constant),    cmocka_unit_test(test_stored_form)};
+        cmocka_unit_test(test_empty_and_constant),    cmocka_unit_test(test_stored_form),
+        cmocka_unit_test(test_clustered_column)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

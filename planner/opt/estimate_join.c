@@ -1,0 +1,123 @@
+/* estimate_join.c: how many rows a join gives.
+ *
+ * Keys are compared as the whole tables have them: the most common values with each other, the rest
+ * evenly. Conditions on other columns are taken to drop rows whatever their keys, so the share of
+ * pairs that an equality keeps is the same wherever in a plan it stands. */
+#include <math.h>
+
+#include "planner/opt/estimate.h"
+
+/* An anti-join that is expected to keep nothing would make everything above it look free. */
+#define ANTI_SHARE_LEAST 0.02
+
+/* The rows that have none of the common values. */
+static double rest_share(const struct stat_column *c)
+{
+    double rest = 1 - c->null_frac;
+    for (uint32_t i = 0; i < c->n_common; i++)
+        rest -= (double)c->common_frac[i];
+    return fmax(rest, 0);
+}
+
+static double columns_share(const struct column_facts *a, const struct column_facts *b)
+{
+    const struct stat_column *x = &a->stats, *y = &b->stats;
+    double present = (1 - x->null_frac) * (1 - y->null_frac);
+    if (!x->n_common || !y->n_common || x->type != y->type)
+        return present / fmax(a->distinct, b->distinct);
+    double share = 0, left_x = 1 - x->null_frac, left_y = 1 - y->null_frac, matched = 0;
+    for (uint32_t i = 0; i < x->n_common; i++) {
+        for (uint32_t k = 0; k < y->n_common; k++) {
+            if (type_compare(x->type, &x->common[i], &y->common[k]) != 0)
+                continue;
+            share += (double)(x->common_frac[i] * y->common_frac[k]);
+            left_x -= (double)x->common_frac[i];
+            left_y -= (double)y->common_frac[k];
+            matched++;
+            break;
+        }
+    }
+    double others = fmax(fmax(a->distinct, b->distinct) - matched, 1);
+    return fmax(share + fmax(left_x, 0) * fmax(left_y, 0) / others, 1 / (a->rows * b->rows));
+}
+
+/* Values that nothing is known of are taken to be among those of the other side. */
+static double key_share(struct planner *p, const struct join_size *j, uint32_t k)
+{
+    struct column_facts l, r;
+    bool knows_l = column_facts_of(p, j->left_keys[k], &l);
+    bool knows_r = column_facts_of(p, j->right_keys[k], &r);
+    if (knows_l && knows_r)
+        return columns_share(&l, &r);
+    if (knows_l || knows_r)
+        return 1 / (knows_l ? l.distinct : r.distinct);
+    return 1 / fmax(k ? 10 : fmin(j->left, j->right), 1);
+}
+
+/* Rows of the one table that all keys are columns of; 0: there is none. */
+static double rows_behind(struct planner *p, struct expr *const *keys, uint32_t n)
+{
+    struct column_facts first, next;
+    if (!column_facts_of(p, keys[0], &first))
+        return 0;
+    for (uint32_t k = 1; k < n; k++)
+        if (!column_facts_of(p, keys[k], &next) || next.rel != first.rel)
+            return 0;
+    return first.rows;
+}
+
+double keys_share(struct planner *p, const struct join_size *j)
+{
+    double share = 1, least = 1;
+    for (uint32_t k = 0; k < j->n_keys; k++) {
+        double one = key_share(p, j, k);
+        share *= one;
+        least = fmin(least, one);
+    }
+    if (j->n_keys < 2)
+        return share;
+    /* A key of several columns has no more values than the smaller table has rows. */
+    double l = rows_behind(p, j->left_keys, j->n_keys);
+    double r = rows_behind(p, j->right_keys, j->n_keys);
+    double values = l > 0 && r > 0 ? fmin(l, r) : fmax(fmax(l, r), fmin(j->left, j->right));
+    return fmin(least, fmax(share, 1 / fmax(values, 1)));
+}
+
+double key_skew(struct planner *p, const struct expr *column, double rows)
+{
+    struct column_facts f;
+    if (!column_facts_of(p, column, &f) || !f.stats.n_common || rows >= f.distinct)
+        return 1;
+    uint32_t n = rows < f.stats.n_common ? (uint32_t)ceil(rows) : f.stats.n_common;
+    double most = fmax(rows - n, 0) * rest_share(&f.stats) / fmax(f.distinct - f.stats.n_common, 1);
+    for (uint32_t i = 0; i < n; i++)
+        most += (double)f.stats.common_frac[i];
+    return fmax(most * f.distinct / ceil(rows), 1);
+}
+
+/* The left rows that have a partner. */
+static double share_matched(struct planner *p, const struct join_size *j, double equal, double rest)
+{
+    double values = 1;
+    struct column_facts ignored;
+    if (j->n_keys)
+        values = column_facts_of(p, j->right_keys[0], &ignored)
+                     ? exprs_distinct(p, j->right_keys, j->n_keys, j->right)
+                     : j->right;
+    return fmin(values * equal, 1) * (1 - pow(1 - rest, fmax(j->right / values, 1)));
+}
+
+double join_rows(struct planner *p, const struct join_size *j, uint8_t type)
+{
+    double equal = keys_share(p, j), rest = terms_selectivity(p, j->terms, j->n_terms);
+    double rows = j->left * j->right * equal * rest;
+    if (type == PLAN_JOIN_SEMI)
+        rows = j->left * share_matched(p, j, equal, rest);
+    if (type == PLAN_JOIN_ANTI)
+        rows = j->left * fmax(1 - share_matched(p, j, equal, rest), ANTI_SHARE_LEAST);
+    if (type == PLAN_JOIN_LEFT || type == PLAN_JOIN_FULL)
+        rows = fmax(rows, j->left);
+    if (type == PLAN_JOIN_FULL)
+        rows = fmax(rows, j->right);
+    return fmax(type == PLAN_JOIN_SINGLE ? j->left : rows, 1);
+}

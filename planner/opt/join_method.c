@@ -1,0 +1,530 @@
+/* join_method.c: the ways to join two units, and the best of them.
+ *
+ * A look-up costs by the rows it is asked for, a hash join by the tables: where keys are skewed,
+ * the first may be asked for far more rows than was estimated. It is therefore chosen only if it
+ * wins by more at the estimate than it loses at the bound, which is to price it halfway between. */
+#include <math.h>
+#include <string.h>
+
+#include "base/compute.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "planner/opt/join_int.h"
+#include "types/expr/imply.h"
+
+enum { KEYS_MAX = 16, EXCESS_MAX = 10000 };
+
+bool reads_only(const struct expr *e, const struct relset *of)
+{
+    struct relset s = relset_of(e);
+    return relset_subset(&s, of);
+}
+
+bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
+                 const struct relset *right, struct expr **l, struct expr **r)
+{
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+        oper_strategy(term->oper) != STRATEGY_EQ)
+        return false;
+    struct expr *a = term->args[0], *b = term->args[1];
+    struct relset sa = relset_of(a), sb = relset_of(b);
+    if (relset_empty(&sa) || relset_empty(&sb))
+        return false;
+    if (relset_subset(&sb, left) && relset_subset(&sa, right)) {
+        struct expr *t = a;
+        a = b;
+        b = t;
+    } else if (!(relset_subset(&sa, left) && relset_subset(&sb, right))) {
+        return false;
+    }
+    /* A key that can fail is computed for every row its own side's terms leave, as in PostgreSQL.
+     */
+    if ((expr_traits(a) | expr_traits(b)) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+        return false;
+    if (a->type != b->type) {
+        struct expr *pair[2] = {a, b};
+        uint32_t type;
+        struct err ignored;
+        if (coerce_common(p->b, pair, 2, "=", &type, &ignored) != 0 ||
+            coerce_to(p->b, a, type, -1, COERCE_IMPLICIT, &a, &ignored) != 0 ||
+            coerce_to(p->b, b, type, -1, COERCE_IMPLICIT, &b, &ignored) != 0)
+            return false;
+    }
+    *l = a;
+    *r = b;
+    return true;
+}
+
+struct join_terms {
+    struct expr **hash_left, **hash_right;
+    uint32_t n_hash;
+    struct expr **rest;
+    uint32_t n_rest;
+    double rows; /* the join gives, whatever its method */
+};
+
+static void sort_terms(struct planner *p, struct expr **terms, uint32_t n,
+                       const struct relset *left, const struct relset *right,
+                       struct join_terms *out)
+{
+    out->hash_left = arena_array(p->arena, struct expr *, n + 1);
+    out->hash_right = arena_array(p->arena, struct expr *, n + 1);
+    out->rest = arena_array(p->arena, struct expr *, n + 1);
+    out->n_hash = out->n_rest = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        struct expr *l, *r;
+        if (out->n_hash < KEYS_MAX && as_hash_key(p, terms[i], left, right, &l, &r)) {
+            out->hash_left[out->n_hash] = l;
+            out->hash_right[out->n_hash++] = r;
+        } else {
+            out->rest[out->n_rest++] = terms[i];
+        }
+    }
+}
+
+static double unit_rows(struct planner *p, const struct unit *l, const struct unit *r,
+                        const struct join_terms *t, uint8_t type)
+{
+    struct join_size size = {.left = l->node->rows,
+                             .right = r->node->rows,
+                             .left_keys = t->hash_left,
+                             .right_keys = t->hash_right,
+                             .n_keys = t->n_hash,
+                             .terms = t->rest,
+                             .n_terms = t->n_rest};
+    return join_rows(p, &size, type);
+}
+
+double share_tested(struct planner *p, const struct unit *left, const struct unit *right)
+{
+    enum { MANY = 1000000000 }; /* so that no share is rounded to a row */
+    struct join_terms t;
+    struct pnode many = {.rows = MANY};
+    sort_terms(p, right->tests->terms, right->tests->n_terms, &left->rels, &right->rels, &t);
+    return unit_rows(p, &(struct unit){.node = &many}, right, &t, right->tests->type) / MANY;
+}
+
+static void set_join_outs(struct planner *p, struct pnode *n, struct pnode *l, struct pnode *r)
+{
+    bool semi = n->join_type == PLAN_JOIN_SEMI || n->join_type == PLAN_JOIN_ANTI;
+    uint32_t count = l->n_outs + (semi ? 0 : r->n_outs);
+    n->outs = arena_array(p->arena, struct expr *, count + 1);
+    memcpy(n->outs, l->outs, l->n_outs * sizeof *n->outs);
+    if (!semi)
+        memcpy(n->outs + l->n_outs, r->outs, r->n_outs * sizeof *n->outs);
+    n->n_outs = count;
+}
+
+static struct pnode *hash_join(struct planner *p, const struct unit *l, const struct unit *r,
+                               const struct join_terms *t, uint8_t type)
+{
+    struct pnode *left = node_with(p, l->node, t->hash_left, t->n_hash);
+    struct pnode *right = node_with(p, r->node, t->hash_right, t->n_hash);
+    struct pnode *n = node_new(p, PLAN_OP_HASH_JOIN, left, right);
+    n->join_type = type;
+    n->left_keys = t->hash_left;
+    n->right_keys = t->hash_right;
+    n->n_keys = t->n_hash;
+    n->terms = t->rest;
+    n->n_terms = t->n_rest;
+    n->n_order = 0; /* what goes to disk comes back in another order */
+    set_join_outs(p, n, left, right);
+    n->rows = t->rows;
+    node_price(p, n);
+    return n;
+}
+
+static struct pnode *nested_join(struct planner *p, const struct unit *l, const struct unit *r,
+                                 struct expr **terms, uint32_t n_terms, const struct join_terms *t,
+                                 uint8_t type)
+{
+    struct pnode *n = node_new(p, PLAN_OP_NESTED_JOIN, l->node, r->node);
+    n->join_type = type;
+    n->terms = terms;
+    n->n_terms = n_terms;
+    set_join_outs(p, n, l->node, r->node);
+    n->rows = t->rows;
+    node_price(p, n);
+    return n;
+}
+
+/* Rows the look-ups find: by the key columns' values, before the rest of the condition. */
+static double rows_found(struct planner *p, const struct rel *rel, const struct cat_index *index,
+                         uint32_t n_keys, bool unique, double left)
+{
+    double rows = rel_known(p, rel)->rows;
+    struct expr **keys = arena_array(p->arena, struct expr *, n_keys + 1);
+    uint32_t n = 0;
+    for (uint32_t k = 0; k < n_keys && k < index->n_keys; k++) {
+        rows *= index->keys[k].attnum ? 1 : STAT_DEFAULT_EQUAL;
+        for (uint32_t i = 0; i < rel->n_columns; i++)
+            if (rel->columns[i].attnum == index->keys[k].attnum)
+                keys[n++] = expr_column(p->arena, rel->number, i, rel->columns[i].type,
+                                        rel->columns[i].typmod);
+    }
+    return unique ? left : left * rows / exprs_distinct(p, keys, n, rows);
+}
+
+static bool has_fixed_part(const struct lookup_way *w)
+{
+    for (uint32_t k = 0; k < w->n_keys; k++)
+        if (!(expr_traits(w->keys[k]) & EXPR_HAS_COLUMN))
+            return true;
+    return false;
+}
+
+static struct pnode *lookup_join(struct planner *p, const struct unit *l, const struct unit *r,
+                                 struct expr **terms, uint32_t n_terms, double rows, uint8_t type)
+{
+    if (!r->rel || (type != PLAN_JOIN_INNER && type != PLAN_JOIN_LEFT && type != PLAN_JOIN_SEMI &&
+                    type != PLAN_JOIN_ANTI))
+        return NULL;
+    uint32_t n = n_terms + r->n_terms;
+    struct expr **all = arena_array(p->arena, struct expr *, n + 1);
+    struct lookup_way ways[LOOKUP_WAYS];
+    struct pnode *best = NULL;
+    memcpy(all, r->terms, r->n_terms * sizeof *all);
+    memcpy(all + r->n_terms, terms, n_terms * sizeof *all);
+    find_lookups(p, r->rel, all, n, &l->rels, ways);
+    for (const struct lookup_way *w = ways; w < ways + LOOKUP_WAYS; w++) {
+        if (!w->index)
+            continue;
+        struct pnode *node =
+            make_lookup(p, l->node, r->rel, w->index, w->keys, w->n_keys, w->unique, type);
+        node->terms = arena_array(p->arena, struct expr *, n + 1);
+        for (uint32_t i = 0; i < n; i++)
+            if (!w->consumed[i])
+                node->terms[node->n_terms++] = all[i];
+        node->scanned = rows_found(p, r->rel, w->index, w->n_keys, w->unique, l->node->rows);
+        if (type == PLAN_JOIN_INNER && !w->unique)
+            node->scanned = fmax(node->scanned, rows * rel_known(p, r->rel)->rows / r->node->rows *
+                                                    !has_fixed_part(w));
+        node->rows = rows;
+        node_price(p, node);
+        best = !best || node->cost < best->cost ? node : best;
+    }
+    return best;
+}
+
+/* a IN (SELECT b ...) the other way round: each b once, and the rows that have it are looked up. */
+static struct pnode *lookup_members(struct planner *p, const struct unit *l, const struct unit *r,
+                                    struct expr **terms, const struct join_terms *t)
+{
+    struct expr **values = arena_array(p->arena, struct expr *, t->n_hash);
+    for (uint32_t i = 0; i < t->n_hash; i++) {
+        if (!type_is_equal_alike(terms[i]->args[0]->type, terms[i]->args[1]->type))
+            return NULL;
+        values[i] = terms[i]->args[reads_only(terms[i]->args[0], &r->rels) ? 0 : 1];
+    }
+    struct unit members = {.rels = r->rels};
+    members.node = node_new(p, PLAN_OP_DISTINCT, node_project(p, r->node, values, t->n_hash), NULL);
+    members.node->n_order = 0;
+    members.node->rows = exprs_distinct(p, values, t->n_hash, r->node->rows);
+    node_price(p, members.node);
+    struct pnode *n = lookup_join(p, &members, l, terms, t->n_hash, t->rows, PLAN_JOIN_INNER);
+    uint32_t n_left = n ? n->child[0]->n_outs : 0;
+    return n ? node_project(p, n, n->outs + n_left, n->n_outs - n_left) : NULL;
+}
+
+static struct pnode *apply_join(struct planner *p, const struct unit *l, const struct unit *r,
+                                struct expr **terms, uint32_t n_terms, uint8_t type)
+{
+    struct expr **from = arena_array(p->arena, struct expr *, r->n_params + 1);
+    for (uint32_t i = 0; i < r->n_params; i++)
+        from[i] = r->params[i].from;
+    struct pnode *left = node_with(p, l->node, from, r->n_params);
+    struct pnode *n = node_new(p, PLAN_OP_APPLY, left, r->node);
+    n->join_type = type;
+    n->params = r->params;
+    n->n_params = r->n_params;
+    n->terms = terms;
+    n->n_terms = n_terms;
+    set_join_outs(p, n, left, r->node);
+    n->rows =
+        type == PLAN_JOIN_INNER || type == PLAN_JOIN_LEFT ? left->rows * r->node->rows : left->rows;
+    n->rows *= terms_selectivity(p, terms, n_terms);
+    n->rows = n->rows < 1 ? 1 : n->rows;
+    node_price(p, n);
+    return n;
+}
+
+bool is_lateral(const struct unit *u)
+{
+    for (uint32_t i = 0; i < u->n_params; i++) {
+        struct relset s = relset_of(u->params[i].from);
+        if (!relset_empty(&s))
+            return true;
+    }
+    return false;
+}
+
+/* What `l` gives of what `r` reads is fed by their join; the rest of both is for who joins them. */
+static struct unit split_params(struct planner *p, const struct unit *l, const struct unit *r,
+                                struct unit *out)
+{
+    struct unit fed = *r;
+    fed.params = arena_array(p->arena, struct query_param, r->n_params + 1);
+    fed.n_params = 0;
+    out->params = arena_array(p->arena, struct query_param, l->n_params + r->n_params + 1);
+    out->n_params = 0;
+    for (uint32_t i = 0; i < l->n_params; i++)
+        out->params[out->n_params++] = l->params[i];
+    for (uint32_t i = 0; i < r->n_params; i++) {
+        struct relset s = relset_of(r->params[i].from);
+        if (relset_subset(&s, &l->rels))
+            fed.params[fed.n_params++] = r->params[i];
+        else
+            out->params[out->n_params++] = r->params[i];
+    }
+    return fed;
+}
+
+static bool reads_relation(struct expr *const *terms, uint32_t n)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < n; i++) {
+        struct relset s = relset_of(terms[i]);
+        any |= !relset_empty(&s);
+    }
+    return any;
+}
+
+/* Is it null in a row that found no partner, as its columns are? A constant is not. */
+static bool turns_null(const struct expr *e)
+{
+    struct relset s = relset_of(e);
+    bool null = e->op == EXPR_COLUMN;
+    for (uint32_t i = 0; i < REL_MAX && !null && e->type != TYPE_BOOL; i++)
+        null = relset_has(&s, i) && expr_strict_in(e, i);
+    return null;
+}
+
+/* What was computed below an outer join, for a key, is not what the same words mean above it:
+ * coalesce(x, 0) is 0 there and not null. It ends here. */
+static struct pnode *forget_computed(struct planner *p, struct pnode *join)
+{
+    uint32_t first = join->join_type == PLAN_JOIN_FULL ? 0 : join->child[0]->n_outs, n = 0;
+    if (join->join_type != PLAN_JOIN_LEFT && join->join_type != PLAN_JOIN_FULL)
+        return join;
+    struct expr **outs = arena_array(p->arena, struct expr *, join->n_outs + 1);
+    for (uint32_t i = 0; i < join->n_outs; i++)
+        if (i < first || turns_null(join->outs[i]))
+            outs[n++] = join->outs[i];
+    return n < join->n_outs ? node_project(p, join, outs, n) : join;
+}
+
+/* ---- a range of an index for each row ---- */
+
+struct outer_values {
+    struct planner *p;
+    const struct rel *rel;
+    struct unit *fed;
+    uint32_t cap;
+};
+
+static struct expr *take_from_outer(struct expr *e, void *arg, struct err *err)
+{
+    struct outer_values *o = arg;
+    struct unit *fed = o->fed;
+    if (e->op != EXPR_COLUMN || e->rel == o->rel->number)
+        return e;
+    uint32_t at = 0;
+    while (at < fed->n_params && !expr_equal(fed->params[at].from, e))
+        at++;
+    if (at == fed->n_params) {
+        fed->params = bind_grow(o->p->b, fed->params, at, &o->cap, sizeof *fed->params);
+        fed->params[fed->n_params++] = (struct query_param){o->p->b->n_outer++, e};
+    }
+    struct expr *value = expr_new(o->p->arena, EXPR_OUTER, e->type, e->typmod, 0);
+    value->index = fed->params[at].slot;
+    value->collation = e->collation;
+    return value;
+}
+
+static bool is_indexed(const struct rel *rel, const struct expr *e)
+{
+    const struct cat_relation *r = rel->object->relation;
+    e = expr_bare(e);
+    for (uint32_t i = 0; e->op == EXPR_COLUMN && e->rel == rel->number && i < r->n_indexes; i++)
+        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
+            if (r->indexes[i].keys[k].attnum == rel->columns[e->index].attnum)
+                return true;
+    return false;
+}
+
+/* Is some term no equality, and about a column of an index? */
+static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < ask->n_terms; i++) {
+        const struct expr *e = ask->terms[i];
+        if (expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+            return false;
+        if (e->op == EXPR_ANY_ARRAY ||
+            (e->op == EXPR_FUNC && e->oper && e->n_args == 2 &&
+             oper_strategy(e->oper) != STRATEGY_NONE && oper_strategy(e->oper) != STRATEGY_EQ))
+            any |= is_indexed(rel, e->args[0]) || is_indexed(rel, e->args[1]);
+    }
+    return any;
+}
+
+/* The table is planned as if the values of the left row were parameters. */
+static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
+                                const struct join_ask *ask, double rows)
+{
+    if (!r->rel || ask->type == PLAN_JOIN_FULL || !may_bound_index(r->rel, ask))
+        return NULL;
+    struct unit fed = {0};
+    struct outer_values values = {.p = p, .rel = r->rel, .fed = &fed};
+    struct expr **all = arena_array(p->arena, struct expr *, r->n_terms + ask->n_terms);
+    struct expr *limit = p->limit, *offset = p->offset;
+    struct err ignored;
+    uint32_t n = 0, slots = p->b->n_outer;
+    int rc = 0;
+    for (; n < r->n_terms; n++)
+        all[n] = r->terms[n];
+    for (uint32_t i = 0; !rc && i < ask->n_terms; i++)
+        rc = expr_rewrite(p->arena, ask->terms[i], take_from_outer, &values, &all[n++], &ignored);
+    p->limit = p->offset = NULL;
+    rc = rc ? rc : plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored);
+    p->limit = limit;
+    p->offset = offset;
+    if (rc || fed.node->cost >= r->node->cost) {
+        p->b->n_outer = slots;
+        return NULL;
+    }
+    struct pnode *join = apply_join(p, l, &fed, NULL, 0, ask->type);
+    join->n_order = 0;
+    join->rows = fmin(join->rows, rows);
+    node_price(p, join);
+    return join;
+}
+
+/* ---- the choice ---- */
+
+struct choice {
+    struct planner *p;
+    const struct join_ask *ask;
+    struct unit *best; /* has all but its node and risk */
+    uint32_t n_offered;
+};
+
+static void keep_rival(struct rivals *r, const struct unit *u)
+{
+    uint32_t at = r->n;
+    for (; at && unit_score(u) < unit_score(&r->units[at - 1]); at--)
+        if (at < RIVALS_MAX)
+            r->units[at] = r->units[at - 1];
+    if (at < RIVALS_MAX)
+        r->units[at] = *u;
+    r->n += r->n < RIVALS_MAX;
+}
+
+/* l and r: the units whose plans run; r is NULL where its table is looked up. */
+static void offer(struct choice *c, struct pnode *n, const struct unit *l, const struct unit *r)
+{
+    c->n_offered++;
+    if (!n)
+        return;
+    struct unit u = *c->best;
+    double own = n->cost - l->node->cost - (r ? r->node->cost : 0);
+    n->null_aware = c->ask->null_aware;
+    u.node = forget_computed(c->p, n);
+    u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
+    uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
+    u.risk += own * (price_noise(c->p, way) - 1);
+    if (c->ask->other)
+        keep_rival(c->ask->other, &u);
+    if (!c->best->node || unit_score(&u) < unit_score(c->best))
+        *c->best = u;
+}
+
+static void offer_hash_joins(struct choice *c, const struct unit *l, const struct unit *r,
+                             const struct join_terms *t)
+{
+    struct join_terms swapped = *t;
+    swapped.hash_left = t->hash_right;
+    swapped.hash_right = t->hash_left;
+    offer(c, hash_join(c->p, l, r, t, c->ask->type), l, r);
+    if (c->ask->type == PLAN_JOIN_INNER)
+        offer(c, hash_join(c->p, r, l, &swapped, PLAN_JOIN_INNER), r, l);
+}
+
+static void offer_lookups(struct choice *c, const struct unit *l, const struct unit *r,
+                          const struct join_terms *t)
+{
+    const struct join_ask *a = c->ask;
+    offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
+    if (t->n_rest)
+        offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
+    if (a->type == PLAN_JOIN_INNER)
+        offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
+    if (a->type == PLAN_JOIN_INNER && t->n_rest)
+        offer(c, range_join(c->p, r, l, a, t->rows), r, NULL);
+    if (a->type == PLAN_JOIN_SEMI && l->rel && t->n_hash && !t->n_rest)
+        offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);
+}
+
+/* The few rows of one side may hold the most frequent keys of the other. */
+static double find_excess(struct planner *p, const struct unit *l, const struct unit *r,
+                          const struct join_terms *t, uint8_t type)
+{
+    if (type == PLAN_JOIN_SEMI || type == PLAN_JOIN_ANTI)
+        return l->excess;
+    bool few_left = l->node->rows < r->node->rows;
+    double skew = t->n_hash == 1 ? key_skew(p, few_left ? *t->hash_right : *t->hash_left,
+                                            fmin(l->node->rows, r->node->rows))
+                                 : 1;
+    return fmin((1 + l->excess) * (1 + r->excess) * skew - 1, EXCESS_MAX);
+}
+
+/* Under a LIMIT rows that come in order stay in it. */
+static void offer_in_order(struct choice *c, const struct unit *l, const struct unit *r,
+                           double rows)
+{
+    const struct join_ask *a = c->ask;
+    if (l->leads)
+        offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, rows, a->type), l, NULL);
+    else if (r->leads && a->type == PLAN_JOIN_INNER)
+        offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, rows, a->type), r, NULL);
+    c->best->leads = c->best->node != NULL;
+}
+
+int join_units(struct planner *p, const struct unit *l, const struct unit *r,
+               const struct join_ask *ask, struct unit *out, struct err *err)
+{
+    struct join_terms t;
+    struct choice c = {.p = p, .ask = ask, .best = out};
+    int rc = compute_check(100, err);
+    if (!rc)
+        rc = mem_check(p->arena->account, err);
+    if (rc)
+        return rc;
+    *out = (struct unit){.rels = l->rels, .members = l->members | r->members};
+    if (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI)
+        relset_join(&out->rels, &r->rels);
+    struct unit fed = split_params(p, l, r, out);
+    if (is_lateral(&fed)) {
+        out->node = forget_computed(p, apply_join(p, l, &fed, ask->terms, ask->n_terms, ask->type));
+        return 0;
+    }
+    sort_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
+    t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
+    out->excess = find_excess(p, l, r, &t, ask->type);
+    if (!ask->null_aware)
+        offer_in_order(&c, l, r, t.rows);
+    if (out->leads)
+        return 0;
+    if (t.n_hash)
+        offer_hash_joins(&c, l, r, &t);
+    /* As PostgreSQL has it; the operator could. */
+    if (!t.n_hash && ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "FULL JOIN is only supported with merge-joinable or hash-joinable join "
+                       "conditions");
+    if (!t.n_hash)
+        offer(&c, nested_join(p, l, r, ask->terms, ask->n_terms, &t, ask->type), l, r);
+    if (!ask->null_aware)
+        offer_lookups(&c, l, r, &t);
+    return 0;
+}

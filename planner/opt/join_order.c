@@ -1,0 +1,219 @@
+/* join_order.c: the order in which the units of a group are joined.
+ *
+ * By dynamic programming over subsets (Selinger) up to DP_MAX units: bushy where the pairs to look
+ * at are few, which is counted beforehand, else one unit at a time. Greedily up to SEARCH_MAX, as
+ * written above; within a group with lateral units the written order is kept. No search takes more
+ * than some milliseconds. */
+#include <string.h>
+
+#include "planner/opt/join_int.h"
+
+/* PAIRS_MAX: ways to join two sets that a search may look at; one by more than TERMS_CHEAP terms
+ * counts as several. A chain of ten needs 165, a star 2,304, seven that all hang together 966. */
+enum { PAIRS_MAX = 2400, TERMS_CHEAP = 16 };
+
+/* What the greedy search charges for a row that later joins will have to carry, microseconds. */
+#define ROW_CARRIED 0.05
+
+static bool may_join(const struct unit *l, const struct unit *r)
+{
+    if (l->tests)
+        return !r->tests && relset_subset(&l->needs, &r->rels);
+    return !r->tests || relset_subset(&r->needs, &l->rels);
+}
+
+/* rows: of the join, if they are known. */
+static int join_pair(struct planner *p, const struct group *g, const struct unit *l,
+                     const struct unit *r, struct join_ask ask, struct unit *out, struct err *err)
+{
+    if (l->tests)
+        return join_pair(p, g, r, l, ask, out, err);
+    struct join_ask how = r->tests ? *r->tests : (struct join_ask){.type = PLAN_JOIN_INNER};
+    if (!r->tests)
+        how.n_terms = terms_between(p, g, l, r, &how.terms);
+    how.rows = ask.rows > 0 || !g->graph ? ask.rows : graph_rows(g->graph, l->members | r->members);
+    how.other = ask.other;
+    return join_units(p, l, r, &how, out, err);
+}
+
+/* ---- dynamic programming ---- */
+
+struct subsets {
+    const struct group *g;
+    struct unit *best; /* by set */
+    uint16_t *near;    /* by set: its neighbours */
+    bool bushy, crosses;
+    struct rivals *rivals;
+};
+
+static bool is_one(uint32_t set)
+{
+    return !(set & (set - 1));
+}
+
+static bool is_tried(const struct subsets *s, uint32_t left, uint32_t right)
+{
+    return left > right && (s->bushy || is_one(left) || is_one(right)) &&
+           (s->crosses || (s->near[left] & right));
+}
+
+static bool is_affordable(const struct subsets *s, uint32_t all)
+{
+    bool made[1 << DP_MAX] = {0};
+    uint32_t pairs = 0, most = PAIRS_MAX / (1 + s->g->n_terms / (s->g->n_units * TERMS_CHEAP));
+    for (uint32_t set = 1; set <= all && pairs <= most; set++) {
+        made[set] = is_one(set);
+        for (uint32_t left = (set - 1) & set; left; left = (left - 1) & set) {
+            if (made[left] && made[set & ~left] && is_tried(s, left, set & ~left)) {
+                made[set] = true;
+                pairs++;
+            }
+        }
+    }
+    return pairs <= most;
+}
+
+/* A table that is looked up is not read; everything else is. */
+static double least_score(const struct unit *l, const struct unit *r)
+{
+    double a = unit_score(l), b = unit_score(r);
+    return l->rel && r->rel ? 0 : l->rel ? b : r->rel ? a : a + b;
+}
+
+static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct rivals *rivals,
+                    struct err *err)
+{
+    struct unit *best = &s->best[set];
+    struct join_ask ask = {.other = rivals};
+    for (uint32_t left = (set - 1) & set; left; left = (left - 1) & set) {
+        const struct unit *l = &s->best[left], *r = &s->best[set & ~left];
+        if (!l->node || !r->node || !is_tried(s, left, set & ~left) || !may_join(l, r))
+            continue;
+        if (best->node && !p->limit && !rivals && least_score(l, r) >= unit_score(best))
+            continue;
+        struct unit joined = {0};
+        ask.rows = ask.rows > 0 ? ask.rows : graph_rows(s->g->graph, set);
+        int rc = join_pair(p, s->g, l, r, ask, &joined, err);
+        if (rc)
+            return rc;
+        if (!best->node || joined.leads > best->leads ||
+            (joined.leads == best->leads && unit_score(&joined) < unit_score(best)))
+            *best = joined;
+    }
+    return 0;
+}
+
+/* Connected pairs first, cross products only where nothing connects. out->node stays NULL for a
+ * group that is too densely connected. */
+static int order_by_dp(struct planner *p, const struct group *g, struct unit *out, struct err *err)
+{
+    uint32_t all = (1u << g->n_units) - 1;
+    struct subsets s = {.g = g, .near = arena_array(p->arena, uint16_t, all + 1)};
+    for (uint32_t set = 1; set <= all; set++)
+        s.near[set] = (uint16_t)graph_neighbours(g->graph, set);
+    for (int crosses = 0; crosses < 2 && !out->node; crosses++) {
+        s.crosses = crosses;
+        s.bushy = true;
+        s.bushy = is_affordable(&s, all);
+        if (!s.bushy && !is_affordable(&s, all))
+            return 0;
+        s.best = s.best ? s.best : arena_array(p->arena, struct unit, all + 1);
+        for (uint32_t set = 1; set <= all; set++) {
+            int rc = is_one(set) ? 0 : join_set(p, &s, set, set == all ? s.rivals : NULL, err);
+            if (rc)
+                return rc;
+            if (is_one(set))
+                s.best[set] = g->units[__builtin_ctz(set)];
+        }
+        *out = s.best[all];
+    }
+    return 0;
+}
+
+/* ---- greedily ---- */
+
+static double greedy_score(const struct unit *u)
+{
+    return unit_score(u) + u->node->rows * ROW_CARRIED;
+}
+
+/* The best of the pairs that something connects, or of the others. */
+static int find_next(struct planner *p, const struct group *g, struct unit *trials, bool connected,
+                     uint32_t *out, struct err *err)
+{
+    uint32_t n = g->n_units;
+    for (uint32_t at = 0; at < n * n; at++) {
+        const struct unit *l = &g->units[at / n], *r = &g->units[at % n];
+        if (l >= r || !l->node || !r->node || !may_join(l, r) ||
+            (connected && !(graph_neighbours(g->graph, l->members) & r->members)))
+            continue;
+        int rc =
+            trials[at].node ? 0 : join_pair(p, g, l, r, (struct join_ask){0}, trials + at, err);
+        if (rc)
+            return rc;
+        if (!*out || greedy_score(&trials[at]) < greedy_score(&trials[*out]))
+            *out = at;
+    }
+    return 0;
+}
+
+/* Cheapest next join first. Trials are remembered: a join changes only those of its own unit, which
+ * takes the place of the left one. */
+static int order_greedily(struct planner *p, struct group *g, struct unit *out, struct err *err)
+{
+    uint32_t n = g->n_units;
+    struct unit *trials = arena_array(p->arena, struct unit, (size_t)n * n);
+    for (uint32_t left = n; left > 1; left--) {
+        uint32_t at = 0;
+        int rc = find_next(p, g, trials, true, &at, err);
+        if (!rc && !at)
+            rc = find_next(p, g, trials, false, &at, err);
+        if (rc || bug_if(!at, err))
+            return err->code;
+        uint32_t l = at / n;
+        g->units[l] = trials[at];
+        g->units[at % n].node = NULL;
+        for (uint32_t i = 0; i < n; i++)
+            trials[i * n + l].node = trials[l * n + i].node = NULL;
+    }
+    *out = g->units[0];
+    return 0;
+}
+
+/* ---- without a search ---- */
+
+/* One after another as written. may_skip: whoever connects comes before who does not. */
+static int order_as_written(struct planner *p, struct group *g, bool may_skip, struct unit *out,
+                            struct err *err)
+{
+    *out = g->units[0];
+    for (uint32_t n = g->n_units - 1; n; n--) {
+        struct unit *rest = &g->units[1], joined = {0};
+        struct expr **terms;
+        uint32_t r = 0;
+        while (may_skip && r < n && !terms_between(p, g, out, &rest[r], &terms))
+            r++;
+        r = r < n ? r : 0;
+        int rc = join_pair(p, g, out, &rest[r], (struct join_ask){0}, &joined, err);
+        if (rc)
+            return rc;
+        *out = joined;
+        memmove(&rest[r], &rest[r + 1], (n - r - 1) * sizeof *rest);
+    }
+    return 0;
+}
+
+int order_group(struct planner *p, struct group *g, struct unit *out, struct err *err)
+{
+    bool lateral = false;
+    for (uint32_t i = 0; i < g->n_units; i++)
+        lateral |= is_lateral(&g->units[i]);
+    if (lateral || g->n_units == 1 || g->n_units > SEARCH_MAX)
+        return order_as_written(p, g, !lateral, out, err);
+    for (uint32_t i = 0; i < g->n_units; i++)
+        g->units[i].members = (uint64_t)1 << i;
+    g->graph = graph_build(p, g);
+    out->node = NULL;
+    int rc = g->n_units <= DP_MAX ? order_by_dp(p, g, out, err) : 0;
+    return rc || out->node ? rc : order_greedily(p, g, out, err);
+}
