@@ -109,18 +109,29 @@ void vec_const(struct vec *v, const struct datum *value, uint32_t n, struct aren
     v->n = n;
 }
 
+static inline __attribute__((always_inline)) void
+expand_width(const struct vec *v, char *out, const uint16_t *sel, uint32_t count, size_t width)
+{
+    const char *from = v->form == VEC_CONST ? v->data : v->dict->data;
+    const uint16_t *codes = v->form == VEC_CONST ? NULL : v->codes;
+    const uint64_t *valid = codes ? v->valid : NULL;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t row = sel ? sel[i] : i;
+        if (!valid || bit_get(valid, row))
+            memcpy(out + row * width, from + (codes ? codes[row] : 0) * width, width);
+    }
+}
+
 /* Repeats row 0 of a CONST vector, or gathers a DICT vector's entries, for the rows asked for. */
 static void expand_rows(const struct vec *v, void *out, const uint16_t *sel, uint32_t n_sel)
 {
-    size_t width = phys_width[v->kind];
-    const char *from = v->form == VEC_CONST ? v->data : v->dict->data;
     uint32_t count = sel ? n_sel : v->n;
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t row = sel ? sel[i] : i;
-        if (v->form == VEC_DICT && v->valid && !bit_get(v->valid, row))
-            continue;
-        size_t at = v->form == VEC_CONST ? 0 : v->codes[row];
-        memcpy((char *)out + row * width, from + at * width, width);
+    switch (phys_width[v->kind]) {
+    case 1: expand_width(v, out, sel, count, 1); break;
+    case 2: expand_width(v, out, sel, count, 2); break;
+    case 4: expand_width(v, out, sel, count, 4); break;
+    case 8: expand_width(v, out, sel, count, 8); break;
+    default: expand_width(v, out, sel, count, 16); break;
     }
 }
 

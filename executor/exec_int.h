@@ -24,6 +24,9 @@ struct op_vtable {
     int (*next)(struct op *op, uint32_t rows_max, struct batch **out, struct err *err);
     void (*rewind)(struct op *op); /* own state only; children are rewound by op_rewind */
     void (*close)(struct op *op);  /* NULL: nothing beside the arena */
+    /* For who looks at what lies below, before the first row is asked for. */
+    /* EXCHANGE: its fragment's tree when all of it runs here, until the next rewind; else NULL. */
+    struct op *(*in_place)(struct op *op);
 };
 
 struct program {
@@ -142,6 +145,11 @@ int key_put_null(struct buf *out, const struct plan_key_part *part);
  * arena. */
 void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
                 struct arena *arena);
+/* to[i] = from[sel[i]] (sel NULL: from[i]) for n values of `width` bytes. */
+void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
+/* Some rows of b, in its memory, with vectors of their own: flattening them for these rows leaves
+ * b's as they are. */
+struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel);
 /* A batch without rows, columns as the operator declares. */
 struct batch *batch_for(struct exec *x, uint32_t n_cols);
 /* Live rows [from, from + n) as a batch of its own. */
@@ -151,6 +159,8 @@ void batch_cut(struct batch *b, uint32_t n);
 /* Dense copy with long bytes copied; numeric forms kept. NULL and err set when memory is out. */
 struct batch *batch_keep(struct exec *x, const struct batch *b, const char *what, struct err *err);
 int exec_no_memory(struct exec *x, const char *what, struct err *err);
+/* Long texts piece by piece, giving way. Only nodes of one build compare such hashes. */
+uint64_t hash_text(const uint8_t *p, size_t len);
 /* Hash of rows' key columns (canonical form) and their equality. */
 void keys_hash(const struct vec *keys, uint32_t n_keys, uint32_t n_rows, uint64_t *hashes);
 bool keys_equal(const struct vec *a, uint32_t i, const struct vec *b, uint32_t j, uint32_t n_keys,
@@ -176,7 +186,7 @@ void batch_list_clear(struct batch_list *s);
 /* Everything a child gives. */
 int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err);
 
-/* ---- hash table from key rows to numbers ---- */
+/* ---- hash table from key rows to numbers, asked row by row (batches: key_table.h) ---- */
 struct row_table {
     uint32_t *slots; /* entry + 1 */
     uint32_t mask;
@@ -189,6 +199,8 @@ struct row_table {
 };
 /* `used` bytes of `old` in a new array of `bytes`; old is freed. */
 void *grow_array(void *old, size_t used, size_t bytes);
+/* To be given back by free(); every byte is `fill`. Gives way. */
+void *alloc_filled(size_t bytes, uint8_t fill);
 void row_table_init(struct row_table *t, uint32_t n_keys, struct arena *arena);
 void row_table_done(struct row_table *t);
 /* Entry of a row's key (nulls equal), made when absent and `add`; UINT32_MAX when absent. *added

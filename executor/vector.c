@@ -41,34 +41,70 @@ static struct bytes_view copy_view(const struct bytes_view *v, struct arena *are
     return compute_copy_datum(&d, arena).u.bytes;
 }
 
+#define INLINED static inline __attribute__((always_inline))
+
+INLINED void select_width(char *to, const char *from, const uint16_t *sel, uint32_t n, size_t width)
+{
+    for (size_t i = 0; i < n; i++)
+        memcpy(to + i * width, from + sel[i] * width, width);
+}
+
+void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n)
+{
+    if (!sel)
+        memcpy(to, from, n * width);
+    else if (width == 4)
+        select_width(to, from, sel, n, 4);
+    else if (width == 8)
+        select_width(to, from, sel, n, 8);
+    else if (width == 16)
+        select_width(to, from, sel, n, 16);
+    else
+        select_width(to, from, sel, n, width);
+}
+
+/* False: it met UINT32_MAX, and gave up. */
+INLINED bool gather_width(char *to, const char *from, const uint32_t *idx, uint32_t n, size_t width)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (idx[i] == UINT32_MAX)
+            return false;
+        memcpy(to + i * width, from + idx[i] * width, width);
+    }
+    return true;
+}
+
+INLINED void gather_any(struct vec *dst, const struct vec *src, const uint32_t *idx, size_t width,
+                        struct arena *arena)
+{
+    char *to = dst->data;
+    const char *from = src->data;
+    if (!src->valid && gather_width(to, from, idx, dst->n, width))
+        return;
+    for (uint32_t i = 0, n = dst->n; i < n; i++) {
+        if (idx[i] != UINT32_MAX && (!src->valid || bit_get(src->valid, idx[i]))) {
+            memcpy(to + i * width, from + idx[i] * width, width);
+            continue;
+        }
+        memset(to + i * width, 0, width);
+        vec_set_null(dst, i, arena);
+    }
+}
+
 void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
                 struct arena *arena)
 {
     size_t width = phys_width[src->kind];
-    vec_alloc(dst, (enum phys_kind)src->kind, n, arena);
-    dst->dec_scale = src->dec_scale;
-    const char *from = src->data;
-    char *to = dst->data;
-    for (uint32_t i = 0; i < n; i++) {
-        if (idx[i] == UINT32_MAX || (src->valid && !bit_get(src->valid, idx[i]))) {
-            vec_set_null(dst, i, arena);
-            continue;
-        }
-        switch (width) {
-        case 4:
-            memcpy(to + i * 4, from + (size_t)idx[i] * 4, 4);
-            break;
-        case 8:
-            memcpy(to + i * 8, from + (size_t)idx[i] * 8, 8);
-            break;
-        case 16:
-            memcpy(to + i * 16, from + (size_t)idx[i] * 16, 16);
-            break;
-        default:
-            memcpy(to + i * width, from + (size_t)idx[i] * width, width);
-            break;
-        }
-    }
+    *dst = (struct vec){.kind = src->kind, .form = VEC_FLAT, .dec_scale = src->dec_scale, .n = n};
+    dst->data = arena_alloc(arena, width * n);
+    if (width == 4)
+        gather_any(dst, src, idx, 4, arena);
+    else if (width == 8)
+        gather_any(dst, src, idx, 8, arena);
+    else if (width == 16)
+        gather_any(dst, src, idx, 16, arena);
+    else
+        gather_any(dst, src, idx, width, arena);
     compute_tick(1 + n / 32);
     if (src->kind != PHYS_BYTES || !copy)
         return;
@@ -102,6 +138,15 @@ struct batch *batch_slice(struct exec *x, const struct batch *b, uint32_t from, 
         vec_gather(&out->cols[c], &flat, idx, n, true, out->arena);
     }
     return out;
+}
+
+struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel)
+{
+    struct batch view = *b;
+    view.sel = sel;
+    view.n_sel = n_sel;
+    view.cols = arena_memdup(b->arena, b->cols, b->n_cols * sizeof *b->cols);
+    return view;
 }
 
 void batch_cut(struct batch *b, uint32_t n)
@@ -173,8 +218,7 @@ int batch_list_fill(struct batch_list *s, struct op *child, const char *what, st
 
 /* ---- hashing ---- */
 
-/* Long texts piece by piece, giving way. Only nodes of one build compare such hashes. */
-static uint64_t hash_text(const uint8_t *p, size_t len)
+uint64_t hash_text(const uint8_t *p, size_t len)
 {
     enum { PIECE = 64 * 1024 };
     uint64_t h = 3;
@@ -274,6 +318,18 @@ void *grow_array(void *old, size_t used, size_t bytes)
     return bigger;
 }
 
+void *alloc_filled(size_t bytes, uint8_t fill)
+{
+    enum { PIECE = 128 * 1024 };
+    char *memory = mem_alloc(bytes ? bytes : 1);
+    for (size_t at = 0, n; at < bytes; at += n) {
+        n = bytes - at < PIECE ? bytes - at : PIECE;
+        memset(memory + at, fill, n);
+        compute_tick(COMPUTE_BYTES(n));
+    }
+    return memory;
+}
+
 /* The table grew: its account learns of it. */
 static void charge_table(struct row_table *t)
 {
@@ -302,15 +358,9 @@ void row_table_done(struct row_table *t)
 
 static void grow_table(struct row_table *t)
 {
-    enum { CLEARED = 64 * 1024 };
     free(t->slots);
     t->mask = t->mask * 2 + 1;
-    t->slots = mem_alloc(((size_t)t->mask + 1) * sizeof *t->slots);
-    for (uint32_t at = 0, n; at <= t->mask; at += n) {
-        n = t->mask + 1 - at < CLEARED ? t->mask + 1 - at : CLEARED;
-        memset(t->slots + at, 0, n * sizeof *t->slots);
-        compute_tick(COMPUTE_BYTES(n * sizeof *t->slots));
-    }
+    t->slots = alloc_filled(((size_t)t->mask + 1) * sizeof *t->slots, 0);
     for (uint32_t e = 0; e < t->n; e++) {
         if (e % 1024 == 1023)
             compute_tick(300);

@@ -7,29 +7,34 @@
 #include <string.h>
 
 #include "executor/exec_int.h"
+#include "executor/key_table.h"
 #include "executor/spill.h"
 
 struct distinct_op {
     struct op op;
     bool ordered;
     uint32_t n_keys;
-    uint32_t *cols, *types;
-    struct row_table table;
-    struct arena arena;
+    uint32_t *cols;
+    struct key_codec codec;
+    struct key_table table;
     bool full; /* no new keys: their rows are put off */
     struct spill_parts off;
 };
 
 static uint64_t held_bytes(const struct distinct_op *d)
 {
-    return d->arena.total_bytes + d->table.charged_bytes;
+    return key_table_bytes(&d->table);
+}
+
+/* What the next batch may take at once. */
+static uint64_t growth(const struct distinct_op *d)
+{
+    return d->table.n + BATCH_ROWS > d->table.cap ? d->table.charged_bytes : 0;
 }
 
 static void forget_keys(struct distinct_op *d)
 {
-    row_table_done(&d->table);
-    arena_reset(&d->arena);
-    row_table_init(&d->table, d->n_keys, &d->arena);
+    key_table_clear(&d->table);
     d->full = false;
 }
 
@@ -48,31 +53,35 @@ static int next_input(struct distinct_op *d, uint32_t rows_max, struct batch **o
     }
 }
 
+/* Rows of unknown keys go to their parts; none stays. */
+static int put_off_new(struct distinct_op *d, struct batch *b, struct err *err)
+{
+    uint32_t live = batch_count(b), n_off = 0;
+    uint32_t *entries = arena_alloc(b->arena, live * sizeof *entries);
+    uint16_t *off = arena_alloc(b->arena, live * sizeof *off);
+    struct key_rows keys;
+    int rc = key_rows_of(&d->codec, b, d->cols, &keys, err);
+    if (rc)
+        return rc;
+    key_table_find(&d->table, &keys, entries);
+    for (uint32_t i = 0; i < live; i++)
+        if (entries[i] == KEY_NONE)
+            off[n_off++] = (uint16_t)i;
+    rc = n_off ? spill_parts_put(&d->off, d->op.x, b, keys.hashes, off, n_off, err) : 0;
+    batch_cut(b, 0);
+    return rc;
+}
+
 /* Keeps the rows whose keys are new. */
 static int keep_new(struct distinct_op *d, struct batch *b, struct err *err)
 {
-    uint32_t live = batch_count(b), n_sel = 0, n_off = 0;
-    struct vec *keys = arena_array(b->arena, struct vec, d->n_keys + 1);
-    uint64_t *hashes = arena_array(b->arena, uint64_t, live + 1);
-    uint16_t *sel = arena_array(b->arena, uint16_t, live + 1);
-    uint16_t *off = arena_array(b->arena, uint16_t, live + 1);
-    bool added;
-    keys_canon(d->op.x, b, d->cols, d->types, d->n_keys, keys, b->arena);
-    keys_hash(keys, d->n_keys, live, hashes);
-    for (uint32_t i = 0; i < live; i++) {
-        if (row_table_find(&d->table, keys, i, hashes[i], !d->full, &added) == UINT32_MAX)
-            off[n_off++] = (uint16_t)i;
-        else if (added)
-            sel[n_sel++] = (uint16_t)batch_row(b, i);
-    }
-    if (d->ordered) {
-        forget_keys(d);
-        row_table_find(&d->table, keys, live - 1, hashes[live - 1], true, &added);
-    }
-    int rc = n_off ? spill_parts_put(&d->off, d->op.x, b, hashes, off, n_off, err) : 0;
-    b->sel = sel;
-    b->n_sel = n_sel;
-    return rc;
+    uint16_t last_row = (uint16_t)batch_row(b, batch_count(b) - 1);
+    struct batch last = batch_view(b, &last_row, 1);
+    int rc = d->full ? put_off_new(d, b, err) : key_table_keep_new(&d->table, b, d->cols, err);
+    if (rc || !d->ordered)
+        return rc;
+    forget_keys(d);
+    return key_table_keep_new(&d->table, &last, d->cols, err);
 }
 
 static int next_distinct(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -84,7 +93,7 @@ static int next_distinct(struct op *op, uint32_t rows_max, struct batch **out, s
     rc = keep_new(d, *out, err);
     if (held_bytes(d) > op->actual.memory_bytes)
         op->actual.memory_bytes = held_bytes(d);
-    if (!d->ordered && spill_wanted(op->x, held_bytes(d), 0))
+    if (!d->ordered && spill_wanted(op->x, held_bytes(d), growth(d)))
         d->full = d->off.now.level < SPILL_LEVEL_MAX;
     return rc;
 }
@@ -96,15 +105,7 @@ static void rewind_distinct(struct op *op)
     forget_keys(d);
 }
 
-static void close_distinct(struct op *op)
-{
-    struct distinct_op *d = (struct distinct_op *)op;
-    rewind_distinct(op);
-    row_table_done(&d->table);
-    arena_done(&d->arena);
-}
-
-static const struct op_vtable distinct_vtable = {next_distinct, rewind_distinct, close_distinct};
+static const struct op_vtable distinct_vtable = {next_distinct, rewind_distinct, rewind_distinct};
 
 int op_plan_distinct(struct exec *x, const struct plan_distinct *plan, struct op **out,
                      struct err *err)
@@ -117,12 +118,12 @@ int op_plan_distinct(struct exec *x, const struct plan_distinct *plan, struct op
     d->ordered = plan->ordered;
     d->n_keys = plan->columns.n ? plan->columns.n : plan->op.n_cols;
     d->cols = op_alloc(x, sizeof *d->cols * (d->n_keys + 1));
-    d->types = op_alloc(x, sizeof *d->types * (d->n_keys + 1));
+    uint32_t *types = op_alloc(x, sizeof *types * (d->n_keys + 1));
     for (uint32_t i = 0; i < d->n_keys; i++) {
         d->cols[i] = plan->columns.n ? plan_list_get(&x->plan->plan, plan->columns, i) : i;
-        d->types[i] = cols[d->cols[i]].type_oid;
+        types[i] = cols[d->cols[i]].type_oid;
     }
-    arena_init(&d->arena, x->env.account);
-    row_table_init(&d->table, d->n_keys, &d->arena);
+    key_codec_init(&d->codec, types, d->n_keys, true, &x->arena);
+    key_table_init(&d->table, &d->codec, x->env.account);
     return 0;
 }

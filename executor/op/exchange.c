@@ -138,25 +138,48 @@ static struct source *add_source(struct exchange_op *e)
     return s;
 }
 
-static int open_sources(struct exchange_op *e, struct err *err)
+/* Where the fragment would run now, and room for as many sources; 0: all of it here. */
+static uint32_t find_places(struct exchange_op *e, struct remote_place *places)
 {
     struct exec *x = e->op.x;
-    const struct plan_fragment *f = fragment_of(e);
-    struct remote_place places[REMOTE_NODES_MAX];
-    uint32_t n = x->env.remote
-                     ? remote_places(x->env.remote, x->env.kv, x->plan->schemas[f->place], places)
-                     : 0;
-    bool all_here = n == 0 || (n == 1 && places[0].node == kv_self(x->env.kv));
+    const struct kv_schema *schema = x->plan->schemas[fragment_of(e)->place];
+    uint32_t n = x->env.remote ? remote_places(x->env.remote, x->env.kv, schema, places) : 0;
     if (!e->cap || n > e->cap) {
         e->cap = n ? n : 1;
         e->sources = op_alloc(x, sizeof *e->sources * e->cap);
     }
-    if (all_here) {
-        int rc = e->local ? 0 : op_create(x, f->root, &e->local, err);
-        add_source(e)->local = e->local;
-        e->opened = true;
+    return n == 1 && places[0].node == kv_self(x->env.kv) ? 0 : n;
+}
+
+static int open_in_place(struct exchange_op *e, struct err *err)
+{
+    struct op *local = e->local;
+    int rc = local ? 0 : op_create(e->op.x, fragment_of(e)->root, &local, err);
+    if (rc)
         return rc;
-    }
+    add_source(e)->local = e->local = local;
+    e->opened = true;
+    return 0;
+}
+
+/* What fails here fails again when rows are asked for. */
+static struct op *find_in_place(struct op *op)
+{
+    struct exchange_op *e = (struct exchange_op *)op;
+    struct remote_place places[REMOTE_NODES_MAX];
+    struct err err;
+    if (!e->opened && (find_places(e, places) || open_in_place(e, &err)))
+        return NULL;
+    return e->sources[0].local;
+}
+
+static int open_sources(struct exchange_op *e, struct err *err)
+{
+    struct exec *x = e->op.x;
+    struct remote_place places[REMOTE_NODES_MAX];
+    uint32_t n = find_places(e, places);
+    if (!n)
+        return open_in_place(e, err);
     for (uint32_t i = 0; i < n; i++) {
         struct source *s = add_source(e);
         int rc = remote_start(x->env.task, x->env.remote, x, e->plan->fragment, &places[i],
@@ -328,7 +351,8 @@ static void close_exchange(struct op *op)
     op_close(e->local);
 }
 
-static const struct op_vtable exchange_vtable = {next_exchange, rewind_exchange, close_exchange};
+static const struct op_vtable exchange_vtable = {next_exchange, rewind_exchange, close_exchange,
+                                                 .in_place = find_in_place};
 
 int op_plan_exchange(struct exec *x, const struct plan_exchange *plan, struct op **out,
                      struct err *err)

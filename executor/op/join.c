@@ -1,8 +1,13 @@
 /* join.c: HASH_JOIN and NESTED_JOIN.
  *
- * The right side is kept; left batches are matched against it. Pairs (left row, right row) gather
- * up to a batch, are checked by the residual condition together, and what matched is remembered per
- * left row (and, for FULL, per right row).
+ * The right side is kept (join_table.h); left batches are matched against it. Each left row has a
+ * cursor in the chain of its key. Pairs (left row, right row) gather up to a batch and are checked
+ * by the residual condition together; what matched is remembered per left row and, for the joins
+ * that give right rows without a partner or without its columns, per right row. Where no key comes
+ * twice on the right, the left batch itself goes on, with more columns and nothing copied.
+ *
+ * A hash join that drops left rows without a partner tells the scans below what keys it has
+ * (key_filter.h), and with none it does not read its left side.
  *
  * When the right side of a hash join is more than the statement's memory holds, both sides are cut
  * into parts by their keys' hash (../spill.h), and each pair of parts is joined by itself.
@@ -13,68 +18,72 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "executor/exec_int.h"
+#include "executor/op/join_table.h"
+#include "executor/op/scan.h"
 #include "executor/spill.h"
-#include "types/type/type.h"
 
-enum { NO_ROW = UINT32_MAX, LEFT = 0, RIGHT = 1 };
-/* A build row costs its entry, two slots, its hash, and its keys once more. */
-enum { ROW_BYTES = 48, KEY_BYTES = 16 };
+enum { LEFT = 0, RIGHT = 1 };
+#define NO_ROW KEY_NONE
 
-struct build_row {
-    uint32_t batch, row;
-    uint32_t next; /* of the same slot; NO_ROW */
-    uint64_t hash;
-    bool matched;
+struct pairs {
+    uint32_t *left;  /* live row numbers */
+    uint32_t *right; /* build rows; NO_ROW = null-extended */
+    uint32_t n;
 };
 
 struct join_op {
     struct op op;
     uint8_t type;
     bool null_aware, hash;
-    uint32_t n_keys, n_left, n_right;
-    uint32_t *cols[2], *types;
+    uint32_t n_keys, n_cols[2];
+    const uint32_t *cols[2];
+    const struct plan_col *declared[2];
     struct program residual;
-    bool value_condition; /* null-aware nested join: the condition's null counts */
+    bool *needed; /* by column of a pair: the residual or the consumer reads it */
     /* build side */
     bool built;
-    struct batch_list store;
-    struct arena arena;
-    struct vec **keys; /* by batch */
-    struct build_row *rows;
-    uint32_t n_rows, mask;
-    uint32_t *slots;
+    struct join_table *table;
     bool has_null_key, has_right; /* of the whole right side */
     struct spill_parts parts[2];
+    uint32_t marks_at; /* build rows from here on are still to be given, or not, by their mark */
     /* probe side */
     struct batch *left;
-    struct vec *left_keys;
-    uint64_t *hashes;
-    bool *matched;
-    uint32_t at;     /* next live row of left */
-    uint32_t cursor; /* next build row for it; NO_ROW = start it */
-    bool row_started;
+    uint32_t *cursors; /* by live left row: its next candidate */
+    bool *matched;     /* likewise */
+    uint32_t at;       /* live rows before it have no candidates left */
+    uint32_t tries;    /* SEMI, ANTI: candidates of a row that are looked at together */
     bool left_done;
-    uint32_t unmatched_at; /* FULL: build rows still to be looked at */
+    struct pairs pairs;
     struct arena probe;
 };
 
-/* ---- sides ---- */
-
-/* Keys and hashes of the batch's live rows. */
-static void hash_rows(struct join_op *j, int side, struct batch *b, struct arena *arena,
-                      struct vec **keys, uint64_t **hashes)
+static bool gives_left(const struct join_op *j)
 {
-    uint32_t live = batch_count(b);
-    *keys = arena_array(arena, struct vec, j->n_keys + 1);
-    *hashes = arena_array(arena, uint64_t, live + 1);
-    keys_canon(j->op.x, b, j->cols[side], j->types, j->n_keys, *keys, arena);
-    keys_hash(*keys, j->n_keys, live, *hashes);
+    return j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI;
 }
 
-static bool key_is_null(const struct join_op *j, const struct vec *keys, uint32_t row)
+static bool gives_right(const struct join_op *j)
+{
+    return j->type == PLAN_JOIN_RIGHT_SEMI || j->type == PLAN_JOIN_RIGHT_ANTI;
+}
+
+static bool has_marks(const struct join_op *j)
+{
+    return gives_right(j) || j->type == PLAN_JOIN_FULL;
+}
+
+/* A left row without a partner is of no consequence. */
+static bool drops_left(const struct join_op *j)
+{
+    return gives_right(j) || j->type == PLAN_JOIN_INNER || j->type == PLAN_JOIN_SEMI;
+}
+
+/* ---- sides ---- */
+
+static bool has_null_key(const struct join_op *j, int side, const struct batch *b, uint32_t i)
 {
     for (uint32_t k = 0; k < j->n_keys; k++)
-        if (vec_is_null(&keys[k], row))
+        if (vec_is_null(&b->cols[j->cols[side][k]], batch_row(b, i)))
             return true;
     return false;
 }
@@ -92,15 +101,16 @@ static int pull_side(struct join_op *j, int side, uint32_t rows_max, struct batc
 
 /* ---- parts ---- */
 
-static int put_off(struct join_op *j, int side, struct batch *b, struct err *err)
+static int put_off(struct join_op *j, int side, struct batch *take_batch, struct err *err)
 {
-    struct vec *keys;
-    uint64_t *hashes;
-    uint32_t live = batch_count(b);
-    hash_rows(j, side, b, b->arena, &keys, &hashes);
-    for (uint32_t i = 0; side == RIGHT && i < live && !j->has_null_key; i++)
-        j->has_null_key = key_is_null(j, keys, i);
-    return spill_parts_put(&j->parts[side], j->op.x, b, hashes, NULL, live, err);
+    struct key_rows keys;
+    int rc = key_rows_of(&j->table->codec, take_batch, j->cols[side], &keys, err);
+    if (!rc) {
+        j->has_null_key |= side == RIGHT && keys.null;
+        rc = spill_parts_put(&j->parts[side], j->op.x, take_batch, keys.hashes, NULL, keys.n, err);
+    }
+    batch_destroy(take_batch);
+    return rc;
 }
 
 static int put_off_rest(struct join_op *j, int side, struct err *err)
@@ -111,7 +121,6 @@ static int put_off_rest(struct join_op *j, int side, struct err *err)
         if (rc || !b)
             return rc;
         rc = put_off(j, side, b, err);
-        batch_destroy(b);
         if (rc)
             return rc;
     }
@@ -121,22 +130,21 @@ static bool must_cut(const struct join_op *j)
 {
     const struct exec *x = j->op.x;
     uint32_t level = j->parts[RIGHT].now.level;
-    uint64_t more = j->store.rows * (ROW_BYTES + KEY_BYTES * j->n_keys);
     if (!j->hash || level == SPILL_LEVEL_MAX || (x->env.spill && x->env.spill->always && level))
         return false;
-    return spill_wanted(x, j->store.bytes, more);
+    return spill_wanted(x, join_table_bytes(j->table), join_table_growth(j->table));
 }
 
-/* Everything goes to parts: what is in the store, then the rest of both sides. */
+/* Everything goes to parts: what is in the table, then the rest of both sides. */
 static int cut_sides(struct join_op *j, struct err *err)
 {
+    const struct row_store *rows = &j->table->rows;
     int rc = 0;
-    for (uint32_t b = 0; b < j->store.n && !rc; b++) {
-        rc = put_off(j, RIGHT, j->store.batches[b], err);
-        batch_destroy(j->store.batches[b]);
-        j->store.batches[b] = NULL;
+    for (uint32_t first = 0; first < rows->n && !rc; first += BATCH_ROWS) {
+        uint32_t n = rows->n - first < BATCH_ROWS ? rows->n - first : BATCH_ROWS;
+        rc = put_off(j, RIGHT, row_store_batch(rows, first, n, false, j->op.x->env.account), err);
     }
-    batch_list_clear(&j->store);
+    join_table_clear(j->table);
     if (!rc)
         rc = put_off_rest(j, RIGHT, err);
     if (!rc)
@@ -149,7 +157,14 @@ static int cut_sides(struct join_op *j, struct err *err)
 
 /* ---- build ---- */
 
-static int fill_store(struct join_op *j, struct err *err)
+static int check_memory(struct join_op *j, struct err *err)
+{
+    if (mem_is_over(j->op.x->env.account) || j->table->rows.n > ROW_STORE_ROWS_MAX - BATCH_ROWS)
+        return exec_no_memory(j->op.x, j->hash ? "a hash join" : "a nested loop", err);
+    return 0;
+}
+
+static int fill_table(struct join_op *j, struct err *err)
 {
     for (;;) {
         struct batch *b;
@@ -157,319 +172,381 @@ static int fill_store(struct join_op *j, struct err *err)
         if (rc || !b)
             return rc;
         j->has_right = true;
-        rc = batch_list_add(j->op.x, &j->store, b, j->hash ? "a hash join" : "a nested loop", err);
+        row_store_add(&j->table->rows, b, NULL);
         batch_destroy(b);
-        if (rc)
-            return rc;
         if (must_cut(j))
             return cut_sides(j, err);
+        rc = check_memory(j, err);
+        if (rc)
+            return rc;
     }
 }
 
-static int build_keys(struct join_op *j, struct err *err)
+static void pass_on_filters(struct join_op *j)
 {
-    j->keys = arena_array(&j->arena, struct vec *, j->store.n + 1);
-    j->rows = arena_alloc(&j->arena, (j->store.rows + 1) * sizeof *j->rows);
-    j->mask = 63;
-    while (j->mask < j->store.rows * 2)
-        j->mask = j->mask * 2 + 1;
-    j->slots = arena_alloc(&j->arena, ((size_t)j->mask + 1) * sizeof *j->slots);
-    for (uint32_t s = 0; s <= j->mask; s++) {
-        j->slots[s] = NO_ROW;
-        if (compute_byte(s))
-            return compute_check(0, err);
+    for (uint32_t k = 0; k < j->n_keys; k++) {
+        uint32_t column = j->cols[LEFT][k];
+        struct op *scan =
+            j->table->filters[k].kind ? key_filter_target(j->op.child[LEFT], &column) : NULL;
+        if (scan)
+            scan_add_filter(scan, column, &j->table->filters[k]);
     }
-    for (uint32_t b = 0; b < j->store.n; b++) {
-        struct batch *batch = j->store.batches[b];
-        uint64_t *hashes;
-        hash_rows(j, RIGHT, batch, &j->arena, &j->keys[b], &hashes);
-        for (uint32_t i = 0; i < batch->n_rows; i++) {
-            struct build_row *r = &j->rows[j->n_rows];
-            *r = (struct build_row){.batch = b, .row = i, .next = NO_ROW, .hash = hashes[i]};
-            bool null = key_is_null(j, j->keys[b], i);
-            j->has_null_key |= null;
-            if (!null && j->hash) {
-                uint32_t *slot = &j->slots[hashes[i] & j->mask];
-                r->next = *slot;
-                *slot = j->n_rows;
-            }
-            j->n_rows++;
-        }
-        int rc = compute_check(1 + batch->n_rows / 4, err);
-        if (rc)
-            return rc;
-    }
-    /* Chains were made newest first: turn them, so that matches come in the build side's order. */
-    for (uint32_t s = 0; s <= j->mask; s++) {
-        if (compute_byte(s))
-            return compute_check(0, err);
-        uint32_t prev = NO_ROW, at = j->slots[s];
-        while (at != NO_ROW) {
-            uint32_t next = j->rows[at].next;
-            j->rows[at].next = prev;
-            prev = at;
-            at = next;
-        }
-        j->slots[s] = prev;
-    }
-    struct mem_account *m = j->op.x->env.account;
-    if (mem_is_over(m))
-        return exec_no_memory(j->op.x, "a hash join", err);
-    return 0;
 }
 
 static int build(struct join_op *j, struct err *err)
 {
-    int rc = fill_store(j, err);
-    if (rc == 0)
-        rc = build_keys(j, err);
-    j->built = rc == 0;
-    if (j->arena.total_bytes > j->op.actual.memory_bytes)
-        j->op.actual.memory_bytes = j->arena.total_bytes;
+    struct op *left = j->op.child[LEFT];
+    int rc = fill_table(j, err);
+    if (!rc)
+        rc = join_table_link(j->table, has_marks(j), (double)left->plan->rows_est, err);
+    if (!rc)
+        rc = check_memory(j, err);
+    if (rc)
+        return rc;
+    j->built = true;
+    j->has_null_key |= j->table->has_null_key;
+    if (join_table_bytes(j->table) > j->op.actual.memory_bytes)
+        j->op.actual.memory_bytes = join_table_bytes(j->table);
+    if (!drops_left(j) || j->left_done)
+        return 0;
+    if (!j->table->rows.n)
+        j->left_done = !left->in_turn && (j->hash || left->pure);
+    else if (!j->parts[LEFT].now.level)
+        pass_on_filters(j);
+    return 0;
+}
+
+/* ---- left batches ---- */
+
+/* Before any other of their columns is decoded. */
+static void drop_lonely(struct join_op *j)
+{
+    struct batch *b = j->left;
+    uint32_t live = batch_count(b), n = 0, *cursors = j->cursors;
+    uint16_t *sel = arena_alloc(b->arena, live * sizeof *sel);
+    for (uint32_t i = 0; i < live; i++) {
+        uint32_t cursor = cursors[i];
+        sel[n] = (uint16_t)batch_row(b, i);
+        cursors[n] = cursor;
+        n += cursor != NO_ROW;
+    }
+    if (n == live)
+        return;
+    b->sel = sel;
+    b->n_sel = n;
+}
+
+static int begin_left(struct join_op *j, struct batch *take_batch, struct err *err)
+{
+    uint32_t live = batch_count(take_batch);
+    arena_reset(&j->probe);
+    j->left = take_batch;
+    j->cursors = arena_alloc(&j->probe, live * sizeof *j->cursors);
+    j->matched = arena_array(&j->probe, bool, live);
+    j->pairs = (struct pairs){0};
+    j->at = 0;
+    j->tries = 1;
+    int rc = join_table_find(j->table, j->left, j->cols[LEFT], j->cursors, err);
+    if (!rc && drops_left(j))
+        drop_lonely(j);
     return rc;
 }
 
-/* ---- probe ---- */
-
-static int load_left(struct join_op *j, uint32_t rows_max, struct err *err)
+static struct batch *take_left(struct join_op *j)
 {
-    batch_destroy(j->left);
+    struct batch *b = j->left;
     j->left = NULL;
-    arena_reset(&j->probe);
-    int rc = pull_side(j, LEFT, op_want(j->op.child[LEFT], rows_max), &j->left, err);
-    if (rc)
-        return rc;
-    if (!j->left) {
-        j->left_done = true;
-        return 0;
-    }
-    uint32_t live = batch_count(j->left);
-    j->matched = arena_array(&j->probe, bool, live + 1);
-    hash_rows(j, LEFT, j->left, &j->probe, &j->left_keys, &j->hashes);
-    for (uint32_t c = 0; c < j->n_left; c++)
-        vec_flatten(&j->left->cols[c], j->left->sel, j->left->n_sel, j->left->arena);
-    j->at = 0;
-    j->row_started = false;
-    return 0;
-}
-
-static uint32_t first_candidate(const struct join_op *j, uint32_t live_row)
-{
-    if (!j->hash)
-        return j->n_rows ? 0 : NO_ROW;
-    if (key_is_null(j, j->left_keys, live_row))
-        return NO_ROW;
-    return j->slots[j->hashes[live_row] & j->mask];
-}
-
-static uint32_t next_candidate(const struct join_op *j, uint32_t row)
-{
-    if (j->hash)
-        return j->rows[row].next;
-    return row + 1 < j->n_rows ? row + 1 : NO_ROW;
-}
-
-static bool is_match(const struct join_op *j, uint32_t live_row, const struct build_row *r)
-{
-    return !j->hash ||
-           (r->hash == j->hashes[live_row] &&
-            keys_equal(j->left_keys, live_row, j->keys[r->batch], r->row, j->n_keys, false));
-}
-
-struct pairs {
-    uint32_t left[BATCH_ROWS];  /* live row numbers */
-    uint32_t right[BATCH_ROWS]; /* build rows; NO_ROW = null-extended */
-    uint32_t n;
-};
-
-/* Candidates up to `max` pairs; returns with j->at at the end of the batch or in the middle of a
- * row. */
-static void collect_pairs(struct join_op *j, struct pairs *p, uint32_t max)
-{
-    uint32_t live = batch_count(j->left);
-    p->n = 0;
-    while (j->at < live && p->n < max) {
-        if (!j->row_started) {
-            j->cursor = first_candidate(j, j->at);
-            j->row_started = true;
-        }
-        while (j->cursor != NO_ROW && p->n < max) {
-            if (is_match(j, j->at, &j->rows[j->cursor])) {
-                p->left[p->n] = j->at;
-                p->right[p->n++] = j->cursor;
-            }
-            j->cursor = next_candidate(j, j->cursor);
-        }
-        if (j->cursor == NO_ROW) {
-            j->at++;
-            j->row_started = false;
-        }
-    }
-}
-
-static void gather_right(struct join_op *j, const struct pairs *p, uint32_t c, struct vec *out,
-                         struct arena *arena)
-{
-    const struct plan_col *cols =
-        plan_at(&j->op.x->plan->plan, j->op.child[1]->plan->cols, struct plan_col);
-    const struct vec *model = j->store.n ? &j->store.batches[0]->cols[c] : NULL;
-    vec_alloc(out, model ? (enum phys_kind)model->kind : (enum phys_kind)cols[c].kind, p->n, arena);
-    out->dec_scale = model ? model->dec_scale : -1;
-    compute_tick(1 + p->n / 16);
-    for (uint32_t i = 0; i < p->n; i++) {
-        if (p->right[i] == NO_ROW) {
-            vec_set_null(out, i, arena);
-            continue;
-        }
-        const struct build_row *r = &j->rows[p->right[i]];
-        const struct vec *v = &j->store.batches[r->batch]->cols[c];
-        if (v->kind == out->kind && v->dec_scale == out->dec_scale) {
-            if (v->valid && !bit_get(v->valid, r->row))
-                vec_set_null(out, i, arena);
-            else
-                memcpy((char *)out->data + (size_t)i * phys_width[v->kind],
-                       (char *)v->data + (size_t)r->row * phys_width[v->kind], phys_width[v->kind]);
-        } else {
-            struct datum d = vec_datum(v, r->row);
-            vec_put_value(out, i, cols[c].type_oid, &d, arena);
-        }
-    }
-}
-
-static struct batch *make_batch(struct join_op *j, const struct pairs *p)
-{
-    struct batch *b = batch_for(j->op.x, j->n_left + j->n_right);
-    uint32_t *idx = arena_alloc(b->arena, (p->n + 1) * sizeof *idx);
-    b->n_rows = p->n;
-    for (uint32_t i = 0; i < p->n; i++)
-        idx[i] = p->left[i] == NO_ROW ? NO_ROW : batch_row(j->left, p->left[i]);
-    const struct plan_col *cols =
-        plan_at(&j->op.x->plan->plan, j->op.child[0]->plan->cols, struct plan_col);
-    for (uint32_t c = 0; c < j->n_left; c++) {
-        if (j->left) {
-            vec_gather(&b->cols[c], &j->left->cols[c], idx, p->n, true, b->arena);
-        } else {
-            struct datum null = datum_null((enum phys_kind)cols[c].kind);
-            vec_const(&b->cols[c], &null, p->n, b->arena);
-        }
-    }
-    for (uint32_t c = 0; c < j->n_right; c++)
-        gather_right(j, p, c, &b->cols[j->n_left + c], b->arena);
     return b;
 }
 
-/* Notes matches; for NOT IN's nested form a null condition counts as one. Keeps in p only pairs
- * that pass. */
-static int check_residual(struct join_op *j, struct pairs *p, struct batch **out, struct err *err)
+static int load_left(struct join_op *j, uint32_t rows_max, struct err *err)
 {
-    *out = NULL;
-    if (p->n == 0)
-        return 0;
-    struct batch *b = j->residual.exec || (j->type != PLAN_JOIN_SEMI && j->type != PLAN_JOIN_ANTI)
-                          ? make_batch(j, p)
-                          : NULL;
-    if (j->residual.exec && j->value_condition) {
-        struct vec v;
-        uint32_t n_ok, kept = 0;
-        int rc = expr_eval(j->op.x->env.task, j->residual.exec, b, p->n, &v, b->arena, &n_ok, err);
-        if (rc) {
-            batch_destroy(b);
-            return rc;
-        }
-        for (uint32_t i = 0; i < p->n; i++) {
-            struct datum d = vec_datum(&v, i);
-            if (!d.null && !d.u.b)
-                continue;
-            p->left[kept] = p->left[i];
-            p->right[kept++] = p->right[i];
-        }
-        p->n = kept;
-    } else if (j->residual.exec) {
-        uint32_t seen;
-        int rc = program_filter(j->op.x, &j->residual, b, BATCH_ROWS, &seen, err);
-        if (rc) {
-            batch_destroy(b);
-            return rc;
-        }
-        for (uint32_t i = 0; i < b->n_sel; i++) {
-            p->left[i] = p->left[b->sel[i]];
-            p->right[i] = p->right[b->sel[i]];
-        }
-        p->n = b->n_sel;
-    }
-    for (uint32_t i = 0; i < p->n; i++) {
-        j->matched[p->left[i]] = true;
-        j->rows[p->right[i]].matched = true;
-    }
-    *out = b;
-    return 0;
+    struct batch *b;
+    int rc = pull_side(j, LEFT, gives_right(j) ? BATCH_ROWS : op_want(j->op.child[LEFT], rows_max),
+                       &b, err);
+    j->left_done = !rc && !b;
+    return rc || !b ? rc : begin_left(j, b, err);
 }
 
-/* SEMI, ANTI, and the null-extended rows of LEFT and FULL: decided when a left batch was looked
- * through. */
-static int finish_left(struct join_op *j, struct batch **out)
+/* ---- pairs ---- */
+
+static struct pairs *start_pairs(struct join_op *j)
+{
+    struct pairs *p = &j->pairs;
+    if (!p->left) {
+        p->left = arena_alloc(&j->probe, BATCH_ROWS * sizeof *p->left);
+        p->right = arena_alloc(&j->probe, BATCH_ROWS * sizeof *p->right);
+    }
+    p->n = 0;
+    return p;
+}
+
+/* Up to `max` candidates, row after row. A right row that is only to be marked is tried until it
+ * is. */
+static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
+{
+    const struct join_table *table = j->table;
+    uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
+    bool once = gives_right(j);
+    for (; at < live; at++) {
+        uint32_t row = j->cursors[at];
+        for (; row != NO_ROW && n < max && steps < 8 * BATCH_ROWS; steps++) {
+            p->left[n] = at;
+            p->right[n] = row;
+            n += !once || !join_table_is_marked(table, row);
+            row = join_table_next(table, row);
+        }
+        j->cursors[at] = row;
+        if (row != NO_ROW)
+            break;
+    }
+    j->at = at;
+    p->n = n;
+}
+
+/* SEMI, ANTI: a few candidates of each row that has no partner yet, twice as many each time. */
+static void collect_some(struct join_op *j, struct pairs *p)
 {
     uint32_t live = batch_count(j->left), n = 0;
-    uint16_t *sel = arena_alloc(j->left->arena, (live + 1) * sizeof *sel);
-    bool want = j->type == PLAN_JOIN_SEMI;
-    for (uint32_t i = 0; i < live; i++) {
-        bool keep = j->matched[i] == want;
-        if (keep && j->null_aware && j->hash && j->has_right &&
-            (j->has_null_key || key_is_null(j, j->left_keys, i)))
-            keep = false;
-        if (keep)
-            sel[n++] = (uint16_t)batch_row(j->left, i);
+    while (j->at < live && (j->matched[j->at] || j->cursors[j->at] == NO_ROW))
+        j->at++;
+    for (uint32_t i = j->at; i < live && n < BATCH_ROWS; i++) {
+        uint32_t row = j->matched[i] ? NO_ROW : j->cursors[i];
+        for (uint32_t k = 0; row != NO_ROW && k < j->tries && n < BATCH_ROWS; k++) {
+            p->left[n] = i;
+            p->right[n++] = row;
+            row = join_table_next(j->table, row);
+        }
+        j->cursors[i] = row;
     }
-    if (j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI) {
-        j->left->sel = sel;
-        j->left->n_sel = n;
-        *out = j->left;
-        j->left = NULL;
-        return 0;
+    j->tries = j->tries < BATCH_ROWS ? 2 * j->tries : j->tries;
+    p->n = n;
+}
+
+static void put_nulls(struct join_op *j, int side, uint32_t c, uint32_t n, struct vec *out,
+                      struct arena *arena)
+{
+    struct datum null = datum_null((enum phys_kind)j->declared[side][c].kind);
+    vec_const(out, &null, n, arena);
+}
+
+static void gather_right(struct join_op *j, const uint32_t *rows, uint32_t n, struct vec *out,
+                         struct arena *arena)
+{
+    const struct row_store *store = &j->table->rows;
+    for (uint32_t c = 0; c < j->n_cols[RIGHT]; c++) {
+        if (store->n && j->needed[j->n_cols[LEFT] + c])
+            vec_gather(&out[c], &store->cols[c].values, rows, n, false, arena);
+        else
+            put_nulls(j, RIGHT, c, n, &out[c], arena);
     }
-    struct pairs *p = arena_new(&j->probe, struct pairs);
-    for (uint32_t i = 0; i < live; i++) {
-        if (j->matched[i])
+}
+
+/* Without a left batch its columns are null. */
+static struct batch *make_batch(struct join_op *j, const struct pairs *p)
+{
+    struct batch *b = batch_for(j->op.x, j->n_cols[LEFT] + j->n_cols[RIGHT]), *left = j->left;
+    uint32_t *rows = arena_alloc(b->arena, p->n * sizeof *rows);
+    bool leaves = !gives_left(j) && !gives_right(j); /* and so outlives the left batch */
+    b->n_rows = p->n;
+    for (uint32_t i = 0; left && i < p->n; i++)
+        rows[i] = batch_row(left, p->left[i]);
+    for (uint32_t c = 0; c < j->n_cols[LEFT]; c++) {
+        if (!left || !j->needed[c]) {
+            put_nulls(j, LEFT, c, p->n, &b->cols[c], b->arena);
             continue;
-        p->left[p->n] = i;
-        p->right[p->n++] = NO_ROW;
+        }
+        vec_flatten(&left->cols[c], left->sel, left->n_sel, left->arena);
+        vec_gather(&b->cols[c], &left->cols[c], rows, p->n, leaves, b->arena);
     }
-    *out = p->n ? make_batch(j, p) : NULL;
-    batch_destroy(j->left);
-    j->left = NULL;
+    gather_right(j, p->right, p->n, b->cols + j->n_cols[LEFT], b->arena);
+    return b;
+}
+
+/* NOT IN's nested form: a null condition counts as a match. */
+static int keep_not_false(struct join_op *j, struct batch *b, struct err *err)
+{
+    struct vec v;
+    uint32_t n_ok, kept = 0;
+    uint16_t *sel = arena_alloc(b->arena, b->n_rows * sizeof *sel);
+    int rc = expr_eval(j->op.x->env.task, j->residual.exec, b, b->n_rows, &v, b->arena, &n_ok, err);
+    for (uint32_t i = 0; !rc && i < b->n_rows; i++) {
+        struct datum d = vec_datum(&v, i);
+        if (d.null || d.u.b)
+            sel[kept++] = (uint16_t)i;
+    }
+    b->sel = sel;
+    b->n_sel = kept;
+    return rc;
+}
+
+/* Keeps in p and b the pairs that pass, and notes the matches. */
+static int check_pairs(struct join_op *j, struct pairs *p, struct batch *b, struct err *err)
+{
+    uint32_t seen;
+    int rc = !j->residual.exec ? 0
+             : j->null_aware && !j->hash
+                 ? keep_not_false(j, b, err)
+                 : program_filter(j->op.x, &j->residual, b, p->n, &seen, err);
+    if (rc)
+        return rc;
+    if (j->type == PLAN_JOIN_INNER)
+        return 0;
+    for (uint32_t i = 0; i < batch_count(b); i++) {
+        uint32_t pair = batch_row(b, i);
+        if (j->type == PLAN_JOIN_SINGLE && j->matched[p->left[pair]])
+            return err_set(err, ERR_CARDINALITY_VIOLATION,
+                           "more than one row returned by a subquery used as an expression");
+        j->matched[p->left[pair]] = true;
+        if (has_marks(j))
+            join_table_mark(j->table, p->right[pair]);
+    }
     return 0;
 }
 
-/* FULL: build rows nobody matched. */
-static void finish_right(struct join_op *j, struct batch **out)
+/* Rows of one key are marked together, the first one first. */
+static void match_by_keys(struct join_op *j)
 {
-    struct pairs *p = arena_new(&j->probe, struct pairs);
-    while (j->unmatched_at < j->n_rows && p->n < BATCH_ROWS) {
-        uint32_t r = j->unmatched_at++;
-        if (j->rows[r].matched)
-            continue;
-        p->left[p->n] = NO_ROW;
-        p->right[p->n++] = r;
+    uint32_t live = batch_count(j->left);
+    for (uint32_t i = 0; gives_left(j) && i < live; i++)
+        j->matched[i] = j->cursors[i] != NO_ROW;
+    for (uint32_t i = 0, marked = 0; gives_right(j) && i < live; i++) {
+        uint32_t row = j->cursors[i];
+        for (; row != NO_ROW && !join_table_is_marked(j->table, row); marked++) {
+            join_table_mark(j->table, row);
+            row = join_table_next(j->table, row);
+            if (marked % 1024 == 1023)
+                compute_tick(200);
+        }
     }
-    *out = p->n ? make_batch(j, p) : NULL;
-    arena_reset(&j->probe);
+    j->at = live;
 }
 
-static int report_second_row(struct err *err)
+/* Can the left batch go on as it is, each row with one partner at most? Not when few of its rows
+ * are left: every vector made for it is as long as all of them. */
+static bool may_extend(const struct join_op *j, uint32_t rows_max)
 {
-    return err_set(err, ERR_CARDINALITY_VIOLATION,
-                   "more than one row returned by a subquery used as an expression");
+    uint32_t live = batch_count(j->left);
+    if (j->table->next || j->at || live < j->left->n_rows / 2)
+        return false;
+    if (j->type == PLAN_JOIN_INNER)
+        return !j->residual.exec || j->op.pure || live <= rows_max;
+    return (j->type == PLAN_JOIN_LEFT || j->type == PLAN_JOIN_SINGLE) && !j->residual.exec;
 }
+
+static int extend_left(struct join_op *j, struct batch **out, struct err *err)
+{
+    struct batch *b = *out = take_left(j);
+    uint32_t *rows = j->cursors, seen;
+    if (b->sel) {
+        rows = arena_array(&j->probe, uint32_t, b->n_rows);
+        for (uint32_t i = 0; i < b->n_sel; i++)
+            rows[b->sel[i]] = j->cursors[i];
+    }
+    struct vec *cols = arena_alloc(b->arena, (j->n_cols[LEFT] + j->n_cols[RIGHT]) * sizeof *cols);
+    memcpy(cols, b->cols, j->n_cols[LEFT] * sizeof *cols);
+    gather_right(j, rows, b->n_rows, cols + j->n_cols[LEFT], b->arena);
+    b->cols = cols;
+    b->n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
+    return j->residual.exec ? program_filter(j->op.x, &j->residual, b, BATCH_ROWS, &seen, err) : 0;
+}
+
+/* A step through the left batch's candidates. */
+static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    bool gives_pairs = !gives_left(j) && !gives_right(j);
+    if (!gives_pairs && !j->residual.exec) {
+        match_by_keys(j);
+        return 0;
+    }
+    if (may_extend(j, rows_max))
+        return extend_left(j, out, err);
+    struct pairs *p = start_pairs(j);
+    if (gives_left(j))
+        collect_some(j, p);
+    else
+        collect_all(j, p, j->op.pure || !gives_pairs ? BATCH_ROWS : rows_max);
+    int rc = compute_check(50 + p->n / 16, err);
+    if (rc || !p->n)
+        return rc;
+    struct batch *b = make_batch(j, p);
+    rc = check_pairs(j, p, b, err);
+    if (rc || !gives_pairs || !batch_count(b))
+        batch_destroy(b);
+    else
+        *out = b;
+    return rc;
+}
+
+/* ---- rows by whether they matched ---- */
+
+static void select_left(struct join_op *j)
+{
+    struct batch *b = j->left;
+    uint32_t live = batch_count(b), n = 0;
+    uint16_t *sel = arena_alloc(b->arena, live * sizeof *sel);
+    bool want = j->type == PLAN_JOIN_SEMI, unknown = j->null_aware && j->hash && j->has_right;
+    for (uint32_t i = 0; i < live; i++) {
+        sel[n] = (uint16_t)batch_row(b, i);
+        n +=
+            j->matched[i] == want && !(unknown && (j->has_null_key || has_null_key(j, LEFT, b, i)));
+    }
+    b->sel = sel;
+    b->n_sel = n;
+}
+
+/* The left batch was looked through. */
+static struct batch *finish_left(struct join_op *j)
+{
+    struct batch *out = NULL;
+    if (gives_left(j)) {
+        select_left(j);
+        return take_left(j);
+    }
+    if (!drops_left(j)) {
+        struct pairs *p = start_pairs(j);
+        for (uint32_t i = 0; i < batch_count(j->left); i++) {
+            p->left[p->n] = i;
+            p->right[p->n] = NO_ROW;
+            p->n += !j->matched[i];
+        }
+        out = p->n ? make_batch(j, p) : NULL;
+    }
+    batch_destroy(take_left(j));
+    return out;
+}
+
+/* All left rows were: the next of the build rows, by their marks. */
+static struct batch *finish_right(struct join_op *j)
+{
+    const struct row_store *store = &j->table->rows;
+    struct pairs *p = start_pairs(j);
+    bool want = j->type == PLAN_JOIN_RIGHT_SEMI;
+    uint32_t end =
+        store->n - j->marks_at < 16 * BATCH_ROWS ? store->n : j->marks_at + 16 * BATCH_ROWS;
+    for (; j->marks_at < end && p->n < BATCH_ROWS; j->marks_at++) {
+        p->right[p->n] = j->marks_at;
+        p->n += join_table_is_marked(j->table, j->marks_at) == want;
+    }
+    if (j->type == PLAN_JOIN_FULL)
+        return make_batch(j, p);
+    struct batch *b = batch_for(j->op.x, store->n_cols);
+    b->n_rows = p->n;
+    for (uint32_t c = 0; c < store->n_cols; c++)
+        vec_gather(&b->cols[c], &store->cols[c].values, p->right, p->n, false, b->arena);
+    return b;
+}
+
+/* ---- the operator ---- */
 
 static void clear_table(struct join_op *j)
 {
-    batch_destroy(j->left);
-    j->left = NULL;
-    batch_list_clear(&j->store);
-    arena_reset(&j->arena);
+    batch_destroy(take_left(j));
+    join_table_clear(j->table);
     arena_reset(&j->probe);
+    j->pairs = (struct pairs){0};
     j->built = j->left_done = false;
-    j->n_rows = j->at = j->unmatched_at = 0;
+    j->marks_at = 0;
 }
 
 static bool next_part(struct join_op *j)
@@ -483,49 +560,21 @@ static bool next_part(struct join_op *j)
 static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct join_op *j = (struct join_op *)op;
-    bool pairs_wanted = j->type != PLAN_JOIN_SEMI && j->type != PLAN_JOIN_ANTI;
-    struct pairs *p = mem_alloc(sizeof *p);
     int rc = 0;
-    while (rc == 0 && !*out) {
-        if (!j->built) {
+    while (!rc && !*out) {
+        if (!j->built)
             rc = build(j, err);
-            continue;
-        }
-        if (!j->left && j->left_done) {
-            if (j->type == PLAN_JOIN_FULL && j->unmatched_at < j->n_rows)
-                finish_right(j, out);
-            else if (!next_part(j))
-                break;
-            continue;
-        }
-        if (!j->left) {
+        else if (j->left && j->at < batch_count(j->left))
+            rc = match_left(j, rows_max, out, err);
+        else if (j->left)
+            *out = finish_left(j);
+        else if (!j->left_done)
             rc = load_left(j, rows_max, err);
-            continue;
-        }
-        if (j->at < batch_count(j->left)) {
-            struct batch *b;
-            collect_pairs(j, p, op->pure ? BATCH_ROWS : rows_max);
-            rc = check_residual(j, p, &b, err);
-            if (rc == 0 && j->type == PLAN_JOIN_SINGLE)
-                for (uint32_t i = 1; i < p->n && rc == 0; i++)
-                    if (p->left[i] == p->left[i - 1])
-                        rc = report_second_row(err);
-            if (rc || !pairs_wanted || (b && batch_count(b) == 0)) {
-                batch_destroy(b);
-                b = NULL;
-            }
-            *out = b;
-            task_tick(op->x->env.task, 50);
-            continue;
-        }
-        if (j->type == PLAN_JOIN_INNER) {
-            batch_destroy(j->left);
-            j->left = NULL;
-            continue;
-        }
-        rc = finish_left(j, out);
+        else if (has_marks(j) && j->marks_at < j->table->rows.n)
+            *out = finish_right(j);
+        else if (!next_part(j))
+            break;
     }
-    free(p);
     return rc;
 }
 
@@ -542,24 +591,53 @@ static void close_join(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
     rewind_join(op);
-    arena_done(&j->arena);
     arena_done(&j->probe);
 }
 
 static const struct op_vtable join_vtable = {next_join, rewind_join, close_join};
 
-static int open_join(struct exec *x, const struct plan_op *plan, plan_off residual, struct op **out,
-                     struct err *err)
+static void find_needed(struct join_op *j, plan_off residual)
+{
+    uint32_t n = j->n_cols[LEFT] + j->n_cols[RIGHT], len;
+    struct expr_program_info info;
+    j->needed = op_alloc(j->op.x, n + 1);
+    memset(j->needed, !gives_left(j) && !gives_right(j), n);
+    const void *code = residual ? plan_program_code(&j->op.x->plan->plan, residual, &len) : NULL;
+    if (!code || !expr_program_info(code, len, &info))
+        return;
+    for (uint32_t i = 0; i < info.n_columns; i++)
+        if (info.columns[i] < n)
+            j->needed[info.columns[i]] = true;
+}
+
+/* A nested join is one without keys. */
+static int open_join(struct exec *x, const struct plan_op *plan, const struct plan_hash_join *as,
+                     struct op **out, struct err *err)
 {
     int rc = op_new(x, plan, sizeof(struct join_op), &join_vtable, out, err);
     if (rc)
         return rc;
     struct join_op *j = (struct join_op *)*out;
-    j->n_left = j->op.child[0]->plan->n_cols;
-    j->n_right = j->op.child[1]->plan->n_cols;
-    arena_init(&j->arena, x->env.account);
+    const struct plan *bytes = &x->plan->plan;
+    j->type = (uint8_t)as->join_type;
+    j->null_aware = as->null_aware;
+    j->hash = plan->kind == PLAN_OP_HASH_JOIN;
+    j->n_keys = as->left_keys.n;
+    j->cols[LEFT] = plan_at(bytes, as->left_keys.at, uint32_t);
+    j->cols[RIGHT] = plan_at(bytes, as->right_keys.at, uint32_t);
+    for (int side = LEFT; side <= RIGHT; side++) {
+        const struct plan_op *child = plan_at(bytes, plan->children[side], struct plan_op);
+        j->n_cols[side] = child->n_cols;
+        j->declared[side] = plan_at(bytes, child->cols, struct plan_col);
+    }
+    uint32_t *types = op_alloc(x, sizeof *types * (j->n_keys + 1));
+    for (uint32_t k = 0; k < j->n_keys; k++)
+        types[k] = j->declared[LEFT][j->cols[LEFT][k]].type_oid;
+    j->table = op_alloc(x, sizeof *j->table);
+    join_table_init(j->table, j->n_cols[RIGHT], j->cols[RIGHT], types, j->n_keys, &x->arena);
     arena_init(&j->probe, x->env.account);
-    rc = program_open(x, residual, &j->residual, err);
+    find_needed(j, as->residual);
+    rc = program_open(x, as->residual, &j->residual, err);
     op_runs(&j->op, &j->residual);
     return rc;
 }
@@ -567,36 +645,13 @@ static int open_join(struct exec *x, const struct plan_op *plan, plan_off residu
 int op_plan_hash_join(struct exec *x, const struct plan_hash_join *plan, struct op **out,
                       struct err *err)
 {
-    int rc = open_join(x, &plan->op, plan->residual, out, err);
-    if (rc)
-        return rc;
-    struct join_op *j = (struct join_op *)*out;
-    const struct plan_col *in =
-        plan_at(&x->plan->plan, j->op.child[0]->plan->cols, struct plan_col);
-    j->type = (uint8_t)plan->join_type;
-    j->null_aware = plan->null_aware;
-    j->hash = true;
-    j->n_keys = plan->left_keys.n;
-    j->cols[LEFT] = op_alloc(x, sizeof *j->cols[LEFT] * (j->n_keys + 1));
-    j->cols[RIGHT] = op_alloc(x, sizeof *j->cols[RIGHT] * (j->n_keys + 1));
-    j->types = op_alloc(x, sizeof *j->types * (j->n_keys + 1));
-    for (uint32_t k = 0; k < j->n_keys; k++) {
-        j->cols[LEFT][k] = plan_list_get(&x->plan->plan, plan->left_keys, k);
-        j->cols[RIGHT][k] = plan_list_get(&x->plan->plan, plan->right_keys, k);
-        j->types[k] = in[j->cols[LEFT][k]].type_oid;
-    }
-    return 0;
+    return open_join(x, &plan->op, plan, out, err);
 }
 
 int op_plan_nested_join(struct exec *x, const struct plan_nested_join *plan, struct op **out,
                         struct err *err)
 {
-    int rc = open_join(x, &plan->op, plan->condition, out, err);
-    if (rc)
-        return rc;
-    struct join_op *j = (struct join_op *)*out;
-    j->type = (uint8_t)plan->join_type;
-    j->null_aware = plan->null_aware;
-    j->value_condition = plan->null_aware;
-    return 0;
+    struct plan_hash_join as = {
+        .join_type = plan->join_type, .null_aware = plan->null_aware, .residual = plan->condition};
+    return open_join(x, &plan->op, &as, out, err);
 }

@@ -1,5 +1,7 @@
 /* scan.c: rows of a storage: spans from programs, tests in storage, the filter on what comes back,
- * columns decoded as needed. */
+ * columns decoded as needed. Joins above add what they know of their keys (../key_filter.h). */
+#include "executor/op/scan.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +18,18 @@ struct span_programs {
     bool low_incl, high_incl;
 };
 
+enum {
+    KEY_FILTERS_MAX = 4,
+    KEY_FILTER_ROWS_MIN = 1000, /* a scan of fewer gains nothing */
+    KEY_FILTER_TRIAL_ROWS = 32 * 1024,
+};
+
+struct scan_filter {
+    const struct key_filter *keys;
+    uint32_t column;
+    uint64_t tested, passed;
+};
+
 struct scan_op {
     struct op op;
     const struct plan_scan *plan;
@@ -30,6 +44,8 @@ struct scan_op {
     bool empty, may_fail;
     uint32_t page_rows; /* of the next batch, while they grow under a LIMIT; 0 = all it holds */
     struct batch *held; /* filtered up to some row only */
+    struct scan_filter filters[KEY_FILTERS_MAX];
+    uint32_t n_filters;
 };
 
 /* One span as offsets into scan->bytes, made pointers when all are known. */
@@ -227,12 +243,25 @@ static int make_spans(struct scan_op *s, struct err *err)
     return 0;
 }
 
+/* Two for each key filter. */
+static void add_bounds(const struct scan_op *s, struct kv_test *tests, struct datum *values)
+{
+    for (uint32_t i = 0; i < 2 * s->n_filters; i++) {
+        const struct scan_filter *f = &s->filters[i / 2];
+        values[i] = key_filter_bound(f->keys, i % 2);
+        tests[i] = (struct kv_test){.column_id = s->spec.column_ids[f->column],
+                                    .op = i % 2 ? KV_LE : KV_GE,
+                                    .n_values = 1,
+                                    .values = &values[i]};
+    }
+}
+
 static int make_tests(struct scan_op *s, struct err *err)
 {
     static const uint8_t ops[] = {KV_EQ, KV_LT, KV_LE, KV_GT, KV_GE, KV_IS_NULL, KV_NOT_NULL};
-    uint32_t n = s->plan->tests.n;
-    struct kv_test *tests = arena_array(&s->arena, struct kv_test, n + 1);
-    struct datum *values = arena_array(&s->arena, struct datum, n + 1);
+    uint32_t n = s->plan->tests.n, n_all = n + 2 * s->n_filters;
+    struct kv_test *tests = arena_array(&s->arena, struct kv_test, n_all + 1);
+    struct datum *values = arena_array(&s->arena, struct datum, n_all + 1);
     const struct plan *plan = &s->op.x->plan->plan;
     for (uint32_t i = 0; i < n; i++) {
         const struct plan_test *t =
@@ -247,8 +276,9 @@ static int make_tests(struct scan_op *s, struct err *err)
         if (values[i].null)
             s->empty = true;
     }
+    add_bounds(s, tests + n, values + n);
     s->spec.tests = tests;
-    s->spec.n_tests = (uint16_t)n;
+    s->spec.n_tests = (uint16_t)n_all;
     return 0;
 }
 
@@ -268,11 +298,48 @@ static int open_scan(struct scan_op *s, struct err *err)
     return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
 }
 
+void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    const struct kv_schema *schema = s->spec.schema;
+    if (s->scan || s->plan->locks || s->n_filters == KEY_FILTERS_MAX ||
+        column >= s->spec.n_columns || op->plan->work.scanned < KEY_FILTER_ROWS_MIN)
+        return;
+    for (uint32_t c = 0; c < schema->n_columns; c++)
+        if (schema->columns[c].id == s->spec.column_ids[column] &&
+            schema->columns[c].kind == filter->kind)
+            s->filters[s->n_filters++] = (struct scan_filter){.keys = filter, .column = column};
+}
+
+static bool passes_fewer(const struct scan_filter *a, const struct scan_filter *b)
+{
+    return (double)a->passed * (double)b->tested < (double)b->passed * (double)a->tested;
+}
+
+/* Those that pass few rows move to the front; one that passes nearly all is given up. */
+static void apply_filters(struct scan_op *s, struct batch *b)
+{
+    for (uint32_t i = 0; i < s->n_filters && batch_count(b); i++) {
+        struct scan_filter *f = &s->filters[i];
+        uint32_t before = batch_count(b);
+        if (f->tested > KEY_FILTER_TRIAL_ROWS && f->passed > f->tested - f->tested / 4)
+            continue;
+        key_filter_apply(f->keys, b, f->column);
+        f->tested += before;
+        f->passed += batch_count(b);
+        if (i && passes_fewer(f, f - 1)) {
+            struct scan_filter better = *f;
+            *f = f[-1];
+            f[-1] = better;
+        }
+    }
+}
+
 static int filter_held(struct scan_op *s, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct batch *b = s->held;
     uint32_t live = batch_count(b), seen;
-    if (!s->filter.exec) {
+    if (!s->filter.exec || !live) {
         s->held = NULL;
         *out = b;
         return 0;
@@ -344,6 +411,7 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
             op->ended = true;
             return 0;
         }
+        apply_filters(s, s->held);
     }
     return filter_held(s, op->pure ? BATCH_ROWS : rows_max, out, err);
 }
@@ -353,6 +421,7 @@ static void rewind_scan(struct op *op)
     struct scan_op *s = (struct scan_op *)op;
     batch_destroy(s->held);
     s->held = NULL;
+    s->n_filters = 0;
     close_scan(s);
 }
 

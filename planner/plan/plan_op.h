@@ -208,6 +208,10 @@ struct plan_window {
 
 /* ---- joins ---------------------------------------------------------------------------------- */
 
+/* Beside enum plan_join_type, for HASH_JOIN alone: the rows of children[1] with a partner, or
+ * without one, in their order; its columns only. Never null_aware. */
+enum { PLAN_JOIN_RIGHT_SEMI = PLAN_JOIN_SINGLE + 1, PLAN_JOIN_RIGHT_ANTI };
+
 /* children[0] probes, children[1] is built. LEFT: rows of children[0] are kept. FULL: both.
  * SEMI/ANTI: output is children[0]'s columns only. null_aware: NOT IN's rule for nulls. SINGLE: at
  * most one match, else 21000, when the row is consumed. */

@@ -71,23 +71,6 @@ void bitpack_pack(const uint64_t *values, uint32_t n, uint32_t width, uint8_t *o
     }
 }
 
-uint64_t bitpack_get(const uint8_t *in, uint32_t n, uint32_t width, uint32_t i)
-{
-    if (width > 32)
-        return load_le64(in + (size_t)i * (width / 8)) & mask_of(width);
-    uint32_t g = i / BITPACK_GROUP, k = i % BITPACK_GROUP;
-    const uint8_t *at = in + (size_t)g * width * 16;
-    if (g == n / BITPACK_GROUP) {
-        uint32_t bit = k * width;
-        return load_le64(at + bit / 8) >> (bit % 8) & mask_of(width);
-    }
-    uint32_t lane = k % 4, bit = k / 4 * width, word = bit / 32, shift = bit % 32;
-    uint64_t v = load_le32(at + (word * 4 + lane) * 4);
-    if (shift + width > 32)
-        v |= (uint64_t)load_le32(at + ((word + 1) * 4 + lane) * 4) << 32;
-    return v >> shift & mask_of(width);
-}
-
 /* The p-th vector (values 4p .. 4p+3) of a full group; W is a constant wherever this is
  * inlined. */
 static inline __attribute__((always_inline)) v4u take_vector(const uint8_t *in, uint32_t p,

@@ -24,6 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buf.h"
+
 enum { BITPACK_GROUP = 128, BITPACK_SLACK = 8 };
 
 /* The width to use for values up to `max` (0 for max == 0: nothing needs to be stored). */
@@ -33,7 +35,21 @@ size_t bitpack_size(uint32_t n, uint32_t width);
 /* values: n of them, each below 2^width. out: bitpack_size bytes. */
 void bitpack_pack(const uint64_t *values, uint32_t n, uint32_t width, uint8_t *out);
 
-uint64_t bitpack_get(const uint8_t *in, uint32_t n, uint32_t width, uint32_t i);
+static inline uint64_t bitpack_get(const uint8_t *in, uint32_t n, uint32_t width, uint32_t i)
+{
+    uint64_t mask = UINT64_MAX >> (64 - width);
+    if (width > 32)
+        return load_le64(in + (size_t)i * (width / 8)) & mask;
+    uint32_t g = i / BITPACK_GROUP, k = i % BITPACK_GROUP;
+    const uint8_t *at = in + (size_t)g * width * 16;
+    if (g == n / BITPACK_GROUP)
+        return load_le64(at + k * width / 8) >> (k * width % 8) & mask;
+    /* The word where it begins and the one where it ends: often the same, but no branch asks. */
+    size_t bit = (size_t)k / 4 * width, lane = k % 4;
+    uint64_t low = load_le32(at + bit / 32 * 16 + lane * 4);
+    uint64_t high = load_le32(at + (bit + width - 1) / 32 * 16 + lane * 4);
+    return (low | high << 32) >> bit % 32 & mask;
+}
 /* Group g (rows g * 128 ...) into out[128]; rows behind n are left alone. */
 void bitpack_unpack_group(const uint8_t *in, uint32_t n, uint32_t width, uint32_t g, uint64_t *out);
 /* The same for width <= 32. */

@@ -344,18 +344,45 @@ static void widen(uint8_t kind, int128 base, const uint64_t *off, uint32_t count
     }
 }
 
-static void widen32(uint8_t kind, int64_t b, const uint32_t *off, uint32_t count, void *out)
+#define INLINED static inline __attribute__((always_inline))
+
+INLINED void add_base(uint8_t kind, int64_t b, const uint32_t *restrict off, uint32_t count,
+                      void *restrict out)
 {
     if (kind == PHYS_INT64) {
         int64_t *to = out;
         for (uint32_t k = 0; k < count; k++)
-            to[k] = b + (int64_t)off[k];
+            to[k] = (int64_t)((uint64_t)b + off[k]);
     } else {
         int32_t *to = out;
         uint32_t base = (uint32_t)b;
         for (uint32_t k = 0; k < count; k++)
             to[k] = (int32_t)(base + off[k]);
     }
+}
+
+/* The compiler uses vector instructions where it knows the count. */
+static void widen32(uint8_t kind, int64_t b, const uint32_t *restrict off, uint32_t count,
+                    void *restrict out)
+{
+    if (count == BITPACK_GROUP)
+        add_base(kind, b, off, BITPACK_GROUP, out);
+    else
+        add_base(kind, b, off, count, out);
+}
+
+/* 4 or 8: its values are that many low bytes of what RLE and DICT store; else 0. */
+static size_t word_width(const struct enc_chunk *c)
+{
+    return phys_width[c->kind] == 4 || phys_width[c->kind] == 8 ? phys_width[c->kind] : 0;
+}
+
+INLINED void put_word(void *data, uint32_t at, uint64_t word, size_t width)
+{
+    if (width == 4)
+        ((uint32_t *)data)[at] = (uint32_t)word;
+    else
+        ((uint64_t *)data)[at] = word;
 }
 
 static void decode_for(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
@@ -379,8 +406,32 @@ static void decode_for(const struct enc_chunk *c, uint32_t first, uint32_t n, vo
     }
 }
 
+/* Short runs are written too long, without asking: the next one overwrites the rest. */
+INLINED void decode_word_runs(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data,
+                              size_t width)
+{
+    enum { AT_ONCE = 8 };
+    for (uint32_t k = 0, run = find_run(c, first); k < n; run++) {
+        uint64_t word = load_le64(c->values + (size_t)run * 8);
+        uint32_t end = c->ends[run] - first < n ? c->ends[run] - first : n;
+        for (; k < end && k + AT_ONCE <= n; k += AT_ONCE)
+            for (size_t i = 0; i < AT_ONCE; i++)
+                put_word((char *)data + k * width, (uint32_t)i, word, width);
+        for (; k < end; k++)
+            put_word(data, k, word, width);
+        k = end;
+    }
+}
+
 static void decode_rle(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
+    if (word_width(c)) {
+        if (word_width(c) == 4)
+            decode_word_runs(c, first, n, data, 4);
+        else
+            decode_word_runs(c, first, n, data, 8);
+        return;
+    }
     uint32_t run = find_run(c, first);
     for (uint32_t k = 0; k < n; run++) {
         struct datum d = load_wide(c, c->values + (size_t)run * 8);
@@ -396,20 +447,39 @@ void enc_decode_codes(const struct enc_chunk *c, uint32_t first, uint32_t n, uin
         uint32_t row = first + done, skip = row % BITPACK_GROUP;
         uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
         bitpack_unpack_group32(c->packed, c->n, c->width, row / BITPACK_GROUP, narrow);
-        for (uint32_t k = 0; k < count; k++)
-            codes[done + k] = (uint16_t)narrow[skip + k];
+        uint16_t *to = codes + done;
+        if (count == BITPACK_GROUP)
+            for (size_t k = 0; k < BITPACK_GROUP; k++)
+                to[k] = (uint16_t)narrow[k];
+        else
+            for (size_t k = 0; k < count; k++)
+                to[k] = (uint16_t)narrow[skip + k];
         done += count;
     }
 }
 
+INLINED void put_entries(const uint8_t *values, const uint32_t *codes, uint32_t n, void *data,
+                         size_t width)
+{
+#pragma GCC unroll 4
+    for (uint32_t k = 0; k < n; k++)
+        put_word(data, k, load_le64(values + (size_t)codes[k] * 8), width);
+}
+
 static void decode_dict(const struct enc_chunk *c, uint32_t first, uint32_t n, void *data)
 {
-    uint16_t codes[BITPACK_GROUP];
+    uint32_t codes[BITPACK_GROUP];
+    size_t width = word_width(c);
     for (uint32_t done = 0; done < n;) {
-        uint32_t count = n - done < BITPACK_GROUP ? n - done : BITPACK_GROUP;
-        enc_decode_codes(c, first + done, count, codes);
-        for (uint32_t k = 0; k < count; k++) {
-            struct datum d = enc_entry(c, codes[k]);
+        uint32_t row = first + done, skip = row % BITPACK_GROUP;
+        uint32_t count = BITPACK_GROUP - skip < n - done ? BITPACK_GROUP - skip : n - done;
+        bitpack_unpack_group32(c->packed, c->n, c->width, row / BITPACK_GROUP, codes);
+        if (width == 4)
+            put_entries(c->values, codes + skip, count, (uint32_t *)data + done, 4);
+        else if (width == 8)
+            put_entries(c->values, codes + skip, count, (uint64_t *)data + done, 8);
+        for (uint32_t k = 0; !width && k < count; k++) {
+            struct datum d = enc_entry(c, codes[skip + k]);
             put_datum(data, done + k, &d);
         }
         done += count;
@@ -474,6 +544,18 @@ static void decode_range(const struct enc_chunk *c, uint32_t first, uint32_t n, 
                (size_t)n * phys_width[c->kind]);
 }
 
+/* FOR and DICT, row by row. */
+INLINED void pick_words(struct enc_chunk c, uint32_t first, const uint16_t *sel, uint32_t n,
+                        void *data, size_t width)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        uint64_t packed = bitpack_get(c.packed, c.n, c.width, first + sel[i]);
+        put_word(data, sel[i],
+                 c.enc == ENC_FOR ? (uint64_t)c.base + packed : load_le64(c.values + packed * 8),
+                 width);
+    }
+}
+
 void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, uint32_t n,
                 void *data)
 {
@@ -488,6 +570,13 @@ void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, 
     if (n * 4u >= last - sel[0] + 1u) {
         decode_range(c, first + sel[0], last - sel[0] + 1u,
                      (char *)data + (size_t)sel[0] * phys_width[c->kind]);
+        return;
+    }
+    if (word_width(c) && (c->enc == ENC_DICT || (c->enc == ENC_FOR && c->kind <= PHYS_INT64))) {
+        if (word_width(c) == 4)
+            pick_words(*c, first, sel, n, data, 4);
+        else
+            pick_words(*c, first, sel, n, data, 8);
         return;
     }
     for (uint32_t i = 0; i < n; i++) {

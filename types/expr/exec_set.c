@@ -170,7 +170,7 @@ static void probe_rows(struct expr_exec *x, const struct program_instr *in,
 static bool probe_dict(struct expr_exec *x, const struct program_instr *in,
                        const struct exec_set *set, const struct vec *v)
 {
-    if (set->has_null || set->n == 0 || !set->wide || v->dict->n > exec_scope(x)->n)
+    if (set->has_null || set->n == 0 || !set->wide)
         return false;
     struct vec *entries = arena_new(x->out_arena, struct vec);
     vec_alloc(entries, PHYS_BOOL, v->dict->n, x->out_arena);
@@ -191,8 +191,14 @@ static void probe_set(struct expr_exec *x, const struct program_instr *in,
     const struct vec *arg = exec_arg(x, in, 0);
     const struct type_info *t = type_info(set->type);
     bool plain = t && (t->flags & TYPE_PHYS_EQUAL);
-    if (arg->form == VEC_DICT && plain && probe_dict(x, in, set, arg))
-        return;
+    if (arg->form == VEC_DICT && arg->dict->n <= exec_scope(x)->n) {
+        struct vec coded = *arg, entries = *arg->dict, canon = entries;
+        if (!plain)
+            type_canon(set->type, -1, &entries, NULL, entries.n, x->out_arena, &canon);
+        coded.dict = &canon;
+        if (probe_dict(x, in, set, &coded))
+            return;
+    }
     struct vec v = exec_flat_arg(x, in, 0);
     if (!plain) {
         const struct exec_scope *s = exec_scope(x);

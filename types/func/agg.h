@@ -51,6 +51,9 @@ struct agg_info {
 const struct agg_info *agg_table(uint32_t *count);  /* OID order */
 const struct agg_info *agg_info(uint32_t func_oid); /* NULL: no aggregate of ours */
 
+/* Over the same rows their states are the same, and neither's final function changes one. */
+bool agg_is_state_alike(const struct agg_info *a, const struct agg_info *b);
+
 void agg_init(const struct agg_call *call, void *state);
 /* args: any form (flattened here in place for rows of sel, in `scratch`). sel NULL = rows 0..n. */
 int agg_step(const struct agg_call *call, struct vec *args, const uint16_t *sel, uint32_t n,

@@ -25,10 +25,9 @@ struct agg_nsum {
     int128 sum;
     struct bytes_view wide; /* num bytes; len 0 = nothing */
     int64_t n;
-    int32_t scale;     /* of sum */
-    int32_t scale_max; /* display scale of the result */
+    int16_t scale;     /* of sum */
+    int16_t scale_max; /* display scale of the result */
     uint8_t nan, inf, neg_inf;
-    uint8_t pad[13];
 };
 struct agg_state_nsum {
     struct agg_nsum x;

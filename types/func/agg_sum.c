@@ -175,7 +175,7 @@ static int raise_scale(struct agg_nsum *s, int32_t scale, struct arena *arena, s
             s->sum = scaled;
         }
     }
-    s->scale = scale;
+    s->scale = (int16_t)scale;
     return 0;
 }
 
@@ -185,7 +185,7 @@ static int nsum_add_i128(struct agg_nsum *s, int128 v, int32_t scale, struct are
     int rc = 0;
     s->n++;
     if (scale > s->scale_max)
-        s->scale_max = scale;
+        s->scale_max = (int16_t)scale;
     if (scale > s->scale)
         rc = raise_scale(s, scale, arena, err);
     else if (scale < s->scale) {
@@ -229,7 +229,7 @@ static int nsum_add_numeric(struct agg_nsum *s, const struct numeric *v, struct 
         if (v->scale <= 38 && v->n <= 2 && numeric_to_i128(v, v->scale, &small))
             return nsum_add_i128(s, small, v->scale, arena, err);
         if (v->scale > s->scale_max)
-            s->scale_max = v->scale;
+            s->scale_max = (int16_t)v->scale;
         s->n++;
         int rc = 0;
         add_wide(s, v, arena, err, &rc);
@@ -314,7 +314,7 @@ static int take_nsum(struct agg_nsum *s, struct buf_reader *r, struct arena *are
     s->inf |= flags >> 1 & 1;
     s->neg_inf |= flags >> 2 & 1;
     if ((int32_t)scale_max > s->scale_max)
-        s->scale_max = (int32_t)scale_max;
+        s->scale_max = (int16_t)scale_max;
     return rc;
 }
 
@@ -332,6 +332,11 @@ static inline int nsum_add_dec(struct agg_nsum *s, int128 v, int32_t scale, stru
         !__builtin_add_overflow(s->sum, v, &sum)) {
         s->sum = sum;
         s->n++;
+        return 0;
+    }
+    if (s->n == 0 && s->scale_max == 0 && s->sum == 0) {
+        *s = (struct agg_nsum){.sum = v, .n = 1, .scale = (int16_t)scale};
+        s->scale_max = s->scale;
         return 0;
     }
     return nsum_add_i128(s, v, scale, arena, err);
@@ -359,6 +364,33 @@ static inline int nsum_add_dec(struct agg_nsum *s, int128 v, int32_t scale, stru
 #include "types/func/agg_step_tmpl.h"
 #undef G_FAMILY
 
+/* 64-bit values without nulls: those of one group cannot overflow 128 bits within a batch. */
+static int step_nsum_dense(const struct agg_call *call, const struct vec *v, const uint16_t *sel,
+                           uint32_t n, uint8_t *const *states, uint32_t at, void *one,
+                           struct err *err)
+{
+    const int64_t *data = v->data;
+    int32_t scale = v->dec_scale < 0 ? 0 : v->dec_scale;
+    int rc = 0;
+    if (!one) {
+        for (uint32_t i = 0; i < n && !rc; i++)
+            rc = nsum_add_dec(agg_state(states, at, i), data[sel ? sel[i] : i], scale, call->arena,
+                              err);
+        return rc;
+    }
+    struct agg_nsum *s = one;
+    int128 sum = 0;
+    for (uint32_t i = 0; i < n; i++)
+        sum += data[sel ? sel[i] : i];
+    s->n += (int64_t)n - 1;
+    return nsum_add_dec(s, sum, scale, call->arena, err);
+}
+
+bool agg_is_state_alike(const struct agg_info *a, const struct agg_info *b)
+{
+    return a->step == agg_step_nsum && b->step == agg_step_nsum;
+}
+
 int agg_step_nsum(const struct agg_call *call, const struct vec *args, const uint16_t *sel,
                   uint32_t n, uint8_t *const *states, uint32_t at, void *one, struct err *err)
 {
@@ -368,6 +400,8 @@ int agg_step_nsum(const struct agg_call *call, const struct vec *args, const uin
     case PHYS_INT32:
         return step_nsum4(call, args, sel, n, states, at, one, err);
     case PHYS_INT64:
+        if (n && args[0].form == VEC_FLAT && !args[0].valid)
+            return step_nsum_dense(call, args, sel, n, states, at, one, err);
         return step_nsum8(call, args, sel, n, states, at, one, err);
     case PHYS_INT128:
         return step_nsum16(call, args, sel, n, states, at, one, err);
@@ -430,9 +464,29 @@ static struct numeric_out start_numeric(struct vec *out, uint32_t n, struct aren
     return (struct numeric_out){.out = out, .arena = arena, .n = n};
 }
 
+/* The common case: all are of one scale and of 18 digits at most. False: they are not. */
+static bool put_short_sums(uint8_t *const *states, uint32_t at, uint32_t n, struct vec *out,
+                           struct arena *arena)
+{
+    const int64_t limit = INT64_C(1000000000000000000);
+    vec_alloc(out, PHYS_INT64, n, arena);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct agg_nsum *s = agg_state(states, at, i);
+        if (s->n == 0 || s->wide.len || s->nan || s->inf || s->neg_inf ||
+            s->scale != s->scale_max || s->scale > NUMERIC_DEC64_DIGITS || s->sum <= -limit ||
+            s->sum >= limit || (i && s->scale != out->dec_scale))
+            return false;
+        out->dec_scale = s->scale;
+        ((int64_t *)out->data)[i] = (int64_t)s->sum;
+    }
+    return n > 0;
+}
+
 int agg_final_nsum(const struct agg_call *call, uint8_t *const *states, uint32_t at, uint32_t n,
                    struct vec *out, struct arena *arena, struct err *err)
 {
+    if (put_short_sums(states, at, n, out, arena))
+        return 0;
     struct numeric_out o = start_numeric(out, n, arena);
     for (uint32_t i = 0; i < n; i++) {
         const struct agg_state_nsum *st = agg_state(states, at, i);

@@ -1,0 +1,264 @@
+#include "executor/key_filter.h"
+
+#include <stdlib.h>
+
+#include "base/compute.h"
+#include "base/mem.h"
+#include "executor/exec_int.h"
+#include "executor/key_table.h"
+#include "types/type/type.h"
+
+#define INLINED static inline __attribute__((always_inline))
+
+enum {
+    SPARSE_WORDS_MAX = 1 << 20, /* of an exact set that only the probe side's length pays for */
+    HASHED_BITS = 16,           /* for each key */
+};
+
+bool key_filter_suits(uint32_t type)
+{
+    const struct type_info *t = type_info(type);
+    return t && (t->flags & TYPE_PHYS_ORDER) && t->phys >= PHYS_INT16 && t->phys <= PHYS_INT64;
+}
+
+INLINED int64_t value_at(const void *data, uint32_t row, size_t width)
+{
+    return width == 2   ? ((const int16_t *)data)[row]
+           : width == 4 ? ((const int32_t *)data)[row]
+                        : ((const int64_t *)data)[row];
+}
+
+/* Without the instruction, which the oldest processors of this architecture lack. */
+INLINED uint32_t count_bits(uint32_t x)
+{
+    x -= x >> 1 & 0x55555555u;
+    x = (x & 0x33333333u) + (x >> 2 & 0x33333333u);
+    return ((x + (x >> 4)) & 0x0f0f0f0fu) * 0x01010101u >> 24;
+}
+
+/* The word of a key and its bits there. Keys out of bounds go to the last word, which has none. */
+INLINED uint32_t find_word(const struct key_filter *filter, int64_t key, bool exact, uint32_t *bits)
+{
+    if (exact) {
+        uint64_t offset = (uint64_t)key - (uint64_t)filter->min;
+        *bits = 1u << offset % 32;
+        return offset / 32 < filter->n_words ? (uint32_t)(offset / 32) : filter->n_words;
+    }
+    uint64_t hash = hash_u64((uint64_t)key, 0);
+    *bits = 1u << hash % 32 | 1u << hash / 32 % 32;
+    return (uint32_t)((hash >> 32) * filter->n_words >> 32);
+}
+
+static bool find_bounds(struct key_filter *filter, const struct vec *keys)
+{
+    size_t width = phys_width[keys->kind];
+    int64_t min = INT64_MAX, max = INT64_MIN;
+    for (uint32_t row = 0; row < keys->n; row++) {
+        int64_t key = value_at(keys->data, row, width);
+        if (row % 4096 == 4095)
+            compute_tick(100);
+        if (keys->valid && !bit_get(keys->valid, row))
+            continue;
+        min = key < min ? key : min;
+        max = key > max ? key : max;
+    }
+    filter->min = min;
+    filter->max = max;
+    return min <= max;
+}
+
+static void set_bits(struct key_filter *filter, const struct vec *keys)
+{
+    size_t width = phys_width[keys->kind];
+    for (uint32_t row = 0; row < keys->n; row++) {
+        uint32_t bits;
+        if (row % 4096 == 4095)
+            compute_tick(200);
+        if (keys->valid && !bit_get(keys->valid, row))
+            continue;
+        uint32_t at = find_word(filter, value_at(keys->data, row, width), filter->exact, &bits);
+        filter->words[at].bits |= bits;
+    }
+    for (uint32_t at = 0; filter->exact && at < filter->n_words; at++) {
+        if (at % 8192 == 8191)
+            compute_tick(100);
+        filter->words[at].before = filter->n_keys;
+        filter->n_keys += count_bits(filter->words[at].bits);
+    }
+}
+
+void key_filter_init(struct key_filter *filter, const struct vec *keys, double rows_probed,
+                     struct mem_account *account)
+{
+    *filter = (struct key_filter){0};
+    if (keys->kind < PHYS_INT16 || keys->kind > PHYS_INT64 || !find_bounds(filter, keys))
+        return;
+    uint64_t words = ((uint64_t)filter->max - (uint64_t)filter->min) / 32 + 1;
+    filter->kind = keys->kind;
+    filter->exact = words <= 2 * (uint64_t)keys->n ||
+                    (words <= SPARSE_WORDS_MAX && (double)words <= rows_probed &&
+                     (!account || !account->limit_bytes ||
+                      words * sizeof *filter->words <= account->limit_bytes / 64));
+    filter->n_words = filter->exact ? (uint32_t)words : keys->n / (32 / HASHED_BITS) + 64;
+    filter->charged_bytes = (filter->n_words + UINT64_C(1)) * sizeof *filter->words;
+    filter->words = alloc_filled(filter->charged_bytes, 0);
+    mem_charge_always(account, filter->charged_bytes);
+    set_bits(filter, keys);
+}
+
+void key_filter_done(struct key_filter *filter, struct mem_account *account)
+{
+    free(filter->words);
+    mem_release(account, filter->charged_bytes);
+    *filter = (struct key_filter){0};
+}
+
+struct datum key_filter_bound(const struct key_filter *filter, bool upper)
+{
+    int64_t value = upper ? filter->max : filter->min;
+    struct datum d = {.kind = filter->kind, .dec_scale = -1};
+    if (filter->kind == PHYS_INT16)
+        d.u.i16 = (int16_t)value;
+    else if (filter->kind == PHYS_INT32)
+        d.u.i32 = (int32_t)value;
+    else
+        d.u.i64 = value;
+    return d;
+}
+
+/* ---- testing ---- */
+
+/* No branch hangs on a value: which rows pass cannot be foretold. */
+INLINED uint32_t select_rows(struct key_filter filter, const void *data, const uint16_t *sel,
+                             uint32_t n, uint16_t *out, bool exact, size_t width)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t row = sel ? sel[i] : i, bits;
+        uint32_t at = find_word(&filter, value_at(data, row, width), exact, &bits);
+        out[kept] = (uint16_t)row;
+        kept += (filter.words[at].bits & bits) == bits;
+    }
+    return kept;
+}
+
+INLINED uint32_t select_by_width(const struct key_filter *filter, const struct vec *v,
+                                 const struct batch *b, uint16_t *out, bool exact)
+{
+    uint32_t n = batch_count(b);
+    if (v->kind == PHYS_INT16)
+        return select_rows(*filter, v->data, b->sel, n, out, exact, 2);
+    if (v->kind == PHYS_INT32)
+        return select_rows(*filter, v->data, b->sel, n, out, exact, 4);
+    return select_rows(*filter, v->data, b->sel, n, out, exact, 8);
+}
+
+/* A null may pass: the join drops it. */
+void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column)
+{
+    struct vec *v = &b->cols[column];
+    if (v->kind != filter->kind)
+        return;
+    uint16_t *sel = arena_alloc(b->arena, batch_count(b) * sizeof *sel);
+    vec_flatten(v, b->sel, b->n_sel, b->arena);
+    compute_tick(1 + batch_count(b) / 64);
+    b->n_sel = filter->exact ? select_by_width(filter, v, b, sel, true)
+                             : select_by_width(filter, v, b, sel, false);
+    b->sel = sel;
+}
+
+INLINED void rank_rows(struct key_filter filter, const void *data, const uint16_t *sel, uint32_t n,
+                       uint32_t *ranks, size_t width)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t bit, at = find_word(&filter, value_at(data, sel ? sel[i] : i, width), true, &bit);
+        struct key_word word = filter.words[at];
+        uint32_t absent = (uint32_t) - !(word.bits & bit);
+        ranks[i] = (word.before + count_bits(word.bits & (bit - 1))) | absent;
+    }
+}
+
+void key_filter_rank(const struct key_filter *filter, const struct vec *keys, uint32_t first,
+                     const uint16_t *sel, uint32_t n, uint32_t *ranks)
+{
+    const char *data = (const char *)keys->data + (size_t)first * phys_width[keys->kind];
+    if (keys->kind == PHYS_INT16)
+        rank_rows(*filter, data, sel, n, ranks, 2);
+    else if (keys->kind == PHYS_INT32)
+        rank_rows(*filter, data, sel, n, ranks, 4);
+    else if (keys->kind == PHYS_INT64)
+        rank_rows(*filter, data, sel, n, ranks, 8);
+    else /* nulls alone may come in any kind */
+        memset(ranks, 0xff, n * sizeof *ranks);
+    for (uint32_t i = 0; keys->valid && i < n; i++)
+        if (!bit_get(keys->valid, first + (sel ? sel[i] : i)))
+            ranks[i] = KEY_NONE;
+    compute_tick(1 + n / 32);
+}
+
+/* ---- where it goes ---- */
+
+static struct op *trace_projection(struct op *op, uint32_t *column)
+{
+    const struct plan *plan = &op->x->plan->plan;
+    const struct plan_project *project = (const struct plan_project *)op->plan;
+    struct expr_program_info info;
+    uint32_t len;
+    const void *code =
+        plan_program_code(plan, plan_list_get(plan, project->programs, *column), &len);
+    /* Loaded and put out. */
+    if (!expr_program_info(code, len, &info) || info.n_instructions != 2 || info.n_columns != 1)
+        return NULL;
+    *column = info.columns[0];
+    return op->child[0];
+}
+
+static struct op *trace_groups(struct op *op, uint32_t *column)
+{
+    const struct plan_aggregate *aggregate = (const struct plan_aggregate *)op->plan;
+    if (aggregate->sets.n || *column >= aggregate->groups.n)
+        return NULL;
+    *column = plan_list_get(&op->x->plan->plan, aggregate->groups, *column);
+    return op->child[0];
+}
+
+static struct op *trace_join(struct op *op, uint16_t type, uint32_t *column)
+{
+    uint32_t n_left = op->child[0]->plan->n_cols;
+    if (type == PLAN_JOIN_RIGHT_SEMI || type == PLAN_JOIN_RIGHT_ANTI)
+        return op->child[1];
+    if (type == PLAN_JOIN_FULL || type == PLAN_JOIN_SINGLE)
+        return NULL;
+    if (*column < n_left)
+        return op->child[0];
+    *column -= n_left;
+    return type == PLAN_JOIN_INNER ? op->child[1] : NULL;
+}
+
+static struct op *trace_column(struct op *op, uint32_t *column)
+{
+    switch (op->plan->kind) {
+    case PLAN_OP_FILTER:
+        return op->child[0];
+    case PLAN_OP_PROJECT:
+        return trace_projection(op, column);
+    case PLAN_OP_AGGREGATE:
+        return trace_groups(op, column);
+    case PLAN_OP_HASH_JOIN:
+        return trace_join(op, ((const struct plan_hash_join *)op->plan)->join_type, column);
+    case PLAN_OP_LOOKUP_JOIN:
+        return trace_join(op, ((const struct plan_lookup_join *)op->plan)->join_type, column);
+    case PLAN_OP_EXCHANGE:
+        return op->vt->in_place(op);
+    default:
+        return NULL;
+    }
+}
+
+struct op *key_filter_target(struct op *op, uint32_t *column)
+{
+    /* Rows left out must not be missed by a call with effects. */
+    while (op && !op->in_turn && op->plan->kind != PLAN_OP_SCAN)
+        op = trace_column(op, column);
+    return op && !op->in_turn ? op : NULL;
+}
