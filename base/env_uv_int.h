@@ -147,6 +147,9 @@ int uv_resolve_own(struct task *task, const char *host, uint16_t port, struct so
 /* ---- env_uv_sock.c ---- */
 int uv_sock_listen(struct task *task, const char *host, uint16_t port, struct listener **out,
                    struct err *err);
+int uv_sock_listen_local(struct task *task, const char *path, struct listener **out,
+                         struct err *err);
+int uv_sock_fd(const struct sock *sock); /* -1: closed */
 uint16_t uv_listener_port(struct listener *listener);
 int uv_listener_accept(struct task *task, struct listener *listener, struct sock **out,
                        struct err *err);

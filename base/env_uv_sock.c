@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include "base/env_local.h"
 #include "base/env_uv_int.h"
 #include "base/mem.h"
 
@@ -22,7 +25,10 @@ enum {
  * TCP's window does the rest. */
 struct uv_sock {
     struct sock sock;
-    uv_tcp_t tcp;
+    union {
+        uv_tcp_t tcp; /* as a handle and a stream, whichever it is */
+        uv_pipe_t pipe;
+    };
     struct core *core;
     struct task *reader;
     char *read_to;
@@ -47,7 +53,10 @@ struct uv_sock {
 
 struct uv_listener {
     struct listener listener;
-    uv_tcp_t tcp;
+    union {
+        uv_tcp_t tcp; /* as a handle and a stream, whichever it is */
+        uv_pipe_t pipe;
+    };
     struct core *core;
     struct list accepted; /* of uv_sock */
     struct task *acceptor;
@@ -339,6 +348,12 @@ const char *uv_sock_peer(const struct sock *sock)
     return sock_of(sock)->peer;
 }
 
+int uv_sock_fd(const struct sock *sock)
+{
+    uv_os_fd_t fd;
+    return uv_fileno((uv_handle_t *)&sock_of(sock)->tcp, &fd) ? -1 : fd;
+}
+
 bool uv_sock_is_surplus(const struct sock *sock)
 {
     return sock_of(sock)->surplus;
@@ -439,13 +454,16 @@ void uv_sock_close(struct sock *sock)
 
 /* ---- making ---- */
 
-static struct uv_sock *make_sock(struct core *core)
+static struct uv_sock *make_sock(struct core *core, uv_handle_type type)
 {
     struct uv_sock *s = mem_zalloc(1, sizeof *s);
     s->sock.env = core->env;
     s->core = core;
     core_timer_init(&s->close_timer, on_close_timer);
-    uv_tcp_init(&uv_core_of(core)->loop, &s->tcp);
+    if (type == UV_NAMED_PIPE)
+        uv_pipe_init(&uv_core_of(core)->loop, &s->pipe, 0);
+    else
+        uv_tcp_init(&uv_core_of(core)->loop, &s->tcp);
     s->tcp.data = s;
     snprintf(s->peer, sizeof s->peer, "peer");
     return s;
@@ -473,6 +491,10 @@ static void describe_peer(struct uv_sock *s)
 
 static void finish_sock(struct uv_sock *s)
 {
+    if (s->tcp.type == UV_NAMED_PIPE) {
+        snprintf(s->peer, sizeof s->peer, LOCAL_PEER);
+        return;
+    }
     uv_tcp_nodelay(&s->tcp, 1);
     describe_peer(s);
 }
@@ -498,7 +520,7 @@ static void on_connected(uv_connect_t *req, int status)
 static int connect_to(struct task *task, const struct sockaddr_storage *address, const char *who,
                       struct sock **out, struct err *err)
 {
-    struct uv_sock *s = make_sock(task->core);
+    struct uv_sock *s = make_sock(task->core, UV_TCP);
     snprintf(s->peer, sizeof s->peer, "%s", who);
     struct connecting *c = mem_zalloc(1, sizeof *c);
     c->task = task;
@@ -565,7 +587,7 @@ static void on_connection(uv_stream_t *stream, int status)
     struct uv_listener *l = stream->data;
     if (status < 0)
         return; /* out of descriptors: the connection stays in the backlog */
-    struct uv_sock *s = make_sock(l->core);
+    struct uv_sock *s = make_sock(l->core, stream->type);
     if (uv_accept(stream, (uv_stream_t *)&s->tcp) != 0) {
         uv_sock_close(&s->sock);
         return;
@@ -667,6 +689,47 @@ int uv_sock_listen(struct task *task, const char *host, uint16_t port, struct li
     return 0;
 }
 
+/* The file of a process that was killed. */
+static void remove_if_stale(const struct sockaddr_un *address)
+{
+    struct stat st;
+    if (lstat(address->sun_path, &st) != 0 || !S_ISSOCK(st.st_mode))
+        return;
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return;
+    if (connect(fd, (const struct sockaddr *)address, sizeof *address) && errno == ECONNREFUSED)
+        unlink(address->sun_path);
+    close(fd);
+}
+
+int uv_sock_listen_local(struct task *task, const char *path, struct listener **out,
+                         struct err *err)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    if (strlen(path) >= sizeof address.sun_path)
+        return set_uv(err, UV_ENAMETOOLONG, "listen on", path);
+    memcpy(address.sun_path, path, strlen(path));
+    remove_if_stale(&address);
+    struct uv_listener *l = mem_zalloc(1, sizeof *l);
+    l->listener.env = task->env;
+    l->core = task->core;
+    list_init(&l->accepted);
+    uv_pipe_init(&uv_core_of(task->core)->loop, &l->pipe, 0);
+    l->pipe.data = l;
+    int rc = uv_pipe_bind(&l->pipe, path);
+    if (!rc)
+        rc = uv_pipe_chmod(&l->pipe, UV_READABLE | UV_WRITABLE);
+    if (!rc)
+        rc = uv_listen((uv_stream_t *)&l->pipe, BACKLOG, on_connection);
+    if (rc) {
+        uv_close((uv_handle_t *)&l->pipe, on_listener_closed);
+        return set_uv(err, rc, "listen on", path);
+    }
+    *out = &l->listener;
+    return 0;
+}
+
 uint16_t uv_listener_port(struct listener *listener)
 {
     return container_of(listener, struct uv_listener, listener)->port;
@@ -721,6 +784,7 @@ void uv_listener_close(struct listener *listener)
 
 struct adopt {
     int fd;
+    uv_handle_type type;
     struct sock *out;
     int rc;
 };
@@ -728,8 +792,8 @@ struct adopt {
 static void adopt_fd(struct task *task, void *arg)
 {
     struct adopt *a = arg;
-    struct uv_sock *s = make_sock(task->core);
-    a->rc = uv_tcp_open(&s->tcp, a->fd);
+    struct uv_sock *s = make_sock(task->core, a->type);
+    a->rc = a->type == UV_TCP ? uv_tcp_open(&s->tcp, a->fd) : uv_pipe_open(&s->pipe, a->fd);
     if (a->rc) {
         close(a->fd);
         uv_sock_close(&s->sock);
@@ -755,10 +819,10 @@ int uv_sock_move(struct task *task, struct sock *sock, struct core *to, struct s
     int copy = rc ? -1 : dup(fd);
     if (!rc && copy < 0)
         rc = -errno;
+    struct adopt a = {.fd = copy, .type = s->tcp.type};
     uv_sock_close(sock);
     if (rc)
         return set_uv(err, rc, "move connection of", peer);
-    struct adopt a = {.fd = copy};
     core_call(task, to, TASK_TXN, adopt_fd, &a);
     if (a.rc)
         return set_uv(err, a.rc, "move connection of", peer);

@@ -32,7 +32,7 @@ const char *rpc_method_name(const struct rpc *rpc, uint16_t method)
     return method < RPC_METHOD_MAX && rpc->methods[method].name ? rpc->methods[method].name : "?";
 }
 
-/* ---- the wire: the seam for TLS ---- */
+/* ---- the wire ---- */
 
 static int wire_queue(struct rpc_conn *conn, const struct file_iov *iov, int iov_count,
                       struct err *err)
@@ -580,6 +580,8 @@ static int greet(struct task *task, struct rpc_conn *conn, struct err *err)
     send_hello(conn, RPC_HELLO, &mine, NULL);
     int rc = read_hello(task, conn, &theirs, err);
     if (!rc)
+        rc = rpc_guard_judge(conn, &theirs, err);
+    if (!rc)
         rc = check_hello(conn->rc->rpc, &mine, &theirs, err);
     if (!rc && conn->remote && !theirs.self)
         rc = err_set(err, ERR_CANNOT_CONNECT_NOW, "%s:%u is starting", conn->host, conn->port);
@@ -604,6 +606,8 @@ static int dial(struct task *task, struct rpc_conn *conn, struct err *err)
     if (rc)
         return rc;
     conn->sock = sock;
+    if (conn->state != RPC_BROKEN && rpc_guard_dial(task, conn, err))
+        return err->code;
     if (conn->state == RPC_BROKEN)
         return err_set(err, ERR_CONNECTION_FAILURE, "given up");
     conn->in = mem_alloc(RPC_READ_BYTES);
@@ -731,6 +735,8 @@ static void adopt_conn(struct task *task, void *arg)
 static int judge_hello(struct rpc_conn *conn, const struct rpc_hello *theirs, struct err *err)
 {
     struct rpc_hello mine;
+    if (rpc_guard_judge(conn, theirs, err))
+        return err->code;
     own_hello(conn->rc->rpc, conn, &mine);
     int rc = check_hello(conn->rc->rpc, &mine, theirs, err);
     if (rc && theirs->target && memcmp(mine.cluster_id, theirs->cluster_id, 16) != 0)
@@ -751,7 +757,14 @@ static void run_greeter(struct task *task, void *arg)
     task_deadline_set(task, env_mono_ns(task->env) + HELLO_TIMEOUT_NS, ERR_CONNECTION_FAILURE,
                       "no hello in time");
     conn->in = mem_alloc(RPC_READ_BYTES);
-    int bad = read_hello(task, conn, &a.hello, &err);
+    bool over = false;
+    int bad = rpc_guard_accept(task, conn, &over, &err);
+    if (over) {
+        end_conn_fiber(task, conn, &err);
+        return;
+    }
+    if (!bad)
+        bad = read_hello(task, conn, &a.hello, &err);
     if (!bad) {
         bad = judge_hello(conn, &a.hello, &err);
         if (bad && conn->state != RPC_BROKEN)

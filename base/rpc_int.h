@@ -2,6 +2,7 @@
  *
  *     rpc.c         set-up, peers, calls, one-way messages
  *     rpc_conn.c    connections: dialling, hello, dispatch, coalesced writing
+ *     rpc_guard.c   TLS before the hello, and whether the certificate bears it out
  *     rpc_read.c    frames out of the byte stream
  *     rpc_stream.c  streams
  *     rpc_frame.c   header, hello and error codecs
@@ -167,6 +168,7 @@ struct rpc {
     struct runtime *runtime;
     struct env *env;
     struct rpc_config config;
+    const struct rpc_guard *guard; /* NULL: everybody is believed */
     _Atomic uint32_t self;
     _Atomic uint64_t cluster_lo, cluster_hi;
     _Atomic uint32_t level_min;
@@ -233,6 +235,14 @@ void rpc_accept_loop(struct task *task, void *arg);
 enum task_class rpc_task_class(uint8_t cls);
 void rpc_fiber_ended(struct rpc_core *rc);
 const char *rpc_method_name(const struct rpc *rpc, uint16_t method);
+
+/* ---- rpc_guard.c ---- */
+/* Each may replace conn->sock. *over: no hello will follow, and nothing is wrong. */
+MUST_CHECK int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct err *err);
+MUST_CHECK int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *over,
+                                struct err *err);
+MUST_CHECK int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
+                               struct err *err);
 
 /* ---- rpc_read.c ---- */
 /* Reads one frame. A small one is left in the read buffer (*body points there until the next call).

@@ -1,5 +1,7 @@
 # The server program. Its small allocations do not fail: base/mem.h.
 RESERVE_LD := -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
+# SASLprep, for passwords.
+LIBS_SYS += -lidn
 $(B)/obj/server/main.o: | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/cairnd: $(B)/obj/server/main.o $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@echo "  LINK  $@"

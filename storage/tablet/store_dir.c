@@ -231,7 +231,8 @@ static bool is_of_fresh_store(const char *name, bool locked_before)
 {
     return strcmp(name, "LOCK") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, "IDENTITY", 8) == 0 || strcmp(name, "RESERVE") == 0 ||
-           strcmp(name, "log") == 0 || (locked_before && strcmp(name, "temp") == 0);
+           strcmp(name, "log") == 0 || strcmp(name, "certs") == 0 ||
+           (locked_before && (strcmp(name, "temp") == 0 || strncmp(name, ".s.PGSQL.", 9) == 0));
 }
 
 /* Before anything is written: a directory that holds something else is not ours to fill. */

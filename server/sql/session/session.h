@@ -78,6 +78,7 @@ struct sql_node {
     struct task *sweeper;      /* statement/temp_sweep.h; core 0's */
     _Atomic bool temp_left;    /* a session with a temporary schema has ended */
     struct notify_node *notify; /* server/sql/notify */
+    struct login_node *login;   /* server/sql/login; NULL: --insecure */
     struct zone_cache *zones;
     struct session_settings *defaults; /* of new sessions */
     struct spill_space spill;          /* temporary files of statements */
@@ -101,7 +102,8 @@ struct sql_core {
     struct cost_log *pipelines; /* what they cost (planner/cost/actual.h) */
     struct mem_account account; /* of all its sessions: node_mem_limit over the cores */
     struct list connections;    /* of pgwire */
-    uint32_t n_connections;
+    struct list strangers;      /* those of them that have not logged in, the oldest first */
+    uint32_t n_connections, n_strangers;
 };
 struct sql_core *sql_core_of(struct core *core);
 
@@ -248,6 +250,7 @@ struct session {
     uint32_t db_oid, role_oid, session_role_oid;
     char database[64], role[64], session_role[64];
     char client_address[64];
+    const struct login_facts *login; /* its client's; NULL: it has none, or --insecure */
     uint64_t connected_us; /* wall clock */
 
     struct session_settings *settings; /* in force: what statements read */

@@ -1,0 +1,342 @@
+#include "server/secure/credentials.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/lock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rpc_guard.h"
+#include "base/sync.h"
+
+enum { PATH_BYTES = 600, WARN_DAYS = 30 };
+
+/* What the directory holds; empty for what it lacks. */
+struct files {
+    struct cert_pair authority, given;
+};
+
+struct credentials {
+    struct credentials_config config;
+    struct env *env;
+    struct tls *tls;
+    char dir[PATH_BYTES - 16];
+    char uri[RPC_URI_BYTES];
+    struct buf hosts;
+    struct mutex changing;
+    int64_t renew_at_s, warned_days;
+    char complaint[sizeof((struct err *)0)->message]; /* the last in the log */
+
+    struct lock lock; /* of what follows: other cores read it */
+    struct files files;
+    struct buf certificate;
+    int64_t until_s;
+    struct token token;
+    int64_t token_until_s;
+};
+
+static int64_t now_of(const struct credentials *c)
+{
+    return (int64_t)(env_wall_us(c->env) / 1000000);
+}
+
+/* ---- files ---- */
+
+static void files_done(struct files *f)
+{
+    cert_pair_done(&f->authority);
+    cert_pair_done(&f->given);
+}
+
+static bool is_same(const struct buf *a, const struct buf *b)
+{
+    return a->len == b->len && (!a->len || memcmp(a->data, b->data, a->len) == 0);
+}
+
+static bool are_same(const struct files *a, const struct files *b)
+{
+    return is_same(&a->authority.cert, &b->authority.cert) &&
+           is_same(&a->authority.key, &b->authority.key) &&
+           is_same(&a->given.cert, &b->given.cert) && is_same(&a->given.key, &b->given.key);
+}
+
+static int read_pair(struct task *task, const struct credentials *c, const char *name,
+                     struct cert_pair *out, struct err *err)
+{
+    char path[PATH_BYTES];
+    enum fs_result result;
+    snprintf(path, sizeof path, "%s/%s.crt", c->dir, name);
+    int rc = file_read_all(task, path, &out->cert, &result, err);
+    if (rc || result != FS_OK)
+        return rc;
+    snprintf(path, sizeof path, "%s/%s.key", c->dir, name);
+    rc = file_read_all(task, path, &out->key, &result, err);
+    /* The store's directory is the node's alone, whatever a copy has made of its files' modes. */
+    if (rc || result != FS_OK || !c->config.certs || c->config.local->is_private(path))
+        return rc;
+    err_set(err, ERR_CONFIG_FILE_ERROR, "private key file \"%.200s\" has group or world access",
+            path);
+    return err_hint(err, "It must have mode 0600, or 0640 if it is root's.");
+}
+
+static int read_files(struct task *task, const struct credentials *c, struct files *out,
+                      struct err *err)
+{
+    int rc = read_pair(task, c, "ca", &out->authority, err);
+    if (!rc)
+        rc = read_pair(task, c, "node", &out->given, err);
+    if (!rc && !out->given.cert.len)
+        rc = read_pair(task, c, "tls", &out->given, err);
+    return rc;
+}
+
+static int mark_store(struct task *task, const struct credentials *c, struct err *err)
+{
+    char path[PATH_BYTES];
+    enum fs_result result;
+    snprintf(path, sizeof path, "%s/certs", c->config.store);
+    int rc = fs_mkdir(task, path, &result, err);
+    return rc || result != FS_OK ? rc : fs_sync_dir(task, c->config.store, err);
+}
+
+static int write_file(struct task *task, const struct credentials *c, const char *name,
+                      const struct buf *text, struct err *err)
+{
+    char path[PATH_BYTES];
+    snprintf(path, sizeof path, "%s/%s", c->dir, name);
+    return file_replace(task, path, text->data, text->len, err);
+}
+
+/* ---- the certificate in use ---- */
+
+static void note_in_use(struct credentials *c, struct files *files, const struct cert_pair *own)
+{
+    struct cert_facts facts = {0}, signer;
+    cert_describe(&own->cert, 0, &facts);
+    c->renew_at_s =
+        own == &files->given ? INT64_MAX : facts.until_s - CERT_NODE_DAYS / 3 * CERT_DAY_S;
+    if (cert_describe(&files->authority.cert, 0, &signer) && own != &files->given &&
+        signer.until_s < facts.until_s)
+        facts.until_s = signer.until_s;
+    lock_take(&c->lock);
+    buf_reset(&c->certificate);
+    buf_put(&c->certificate, own->cert.data, own->cert.len);
+    c->until_s = facts.until_s;
+    struct files old = c->files;
+    c->files = *files;
+    *files = old;
+    lock_give(&c->lock);
+}
+
+/* Afterwards *files holds what is no longer in use, or what could not be used. */
+static int use_files(struct credentials *c, struct files *files, struct err *err)
+{
+    struct cert_pair made = {0};
+    struct cert_wish wish = {.common_name = "Cairn node",
+                             .uri = c->uri,
+                             .hosts = buf_text(&c->hosts),
+                             .now_s = now_of(c),
+                             .days = CERT_NODE_DAYS};
+    const struct cert_pair *own = files->given.cert.len ? &files->given : &made;
+    int rc = 0;
+    if (own == &made && !files->authority.key.len)
+        rc = err_set(err, ERR_CONFIG_FILE_ERROR,
+                     "there is neither a certificate of the node nor a key to sign one");
+    else if (own == &made)
+        rc = cert_issue(&files->authority, &wish, &made, err);
+    if (!rc)
+        rc = tls_set_certificate(c->tls, own, &files->authority.cert, err);
+    if (rc)
+        err_detail(err,
+                   "Looked for ca.crt with ca.key, or with node.crt and node.key, in \"%.200s\".",
+                   c->dir);
+    else
+        note_in_use(c, files, own);
+    cert_pair_done(&made);
+    return rc;
+}
+
+static int load(struct task *task, struct credentials *c, bool *changed, struct err *err)
+{
+    struct files files = {0};
+    int rc = read_files(task, c, &files, err);
+    bool is_wanted = files.authority.cert.len || c->config.certs || tls_has_certificate(c->tls);
+    *changed = !rc && is_wanted && (now_of(c) >= c->renew_at_s || !are_same(&files, &c->files));
+    if (*changed)
+        rc = use_files(c, &files, err);
+    files_done(&files);
+    return rc;
+}
+
+static void warn_of_end(struct credentials *c)
+{
+    int64_t days = credentials_time_left(c) / CERT_DAY_S;
+    if (days < WARN_DAYS - 1 && days != c->warned_days && tls_has_certificate(c->tls))
+        log_event(c->env->log, LOG_WARN, "certificate_runs_out", LOG_I64("days", days),
+                  LOG_TEXT("directory", c->dir));
+    c->warned_days = days;
+}
+
+void credentials_refresh(struct task *task, struct credentials *c)
+{
+    struct err err;
+    bool changed;
+    mutex_lock_always(task, &c->changing);
+    int rc = load(task, c, &changed, &err);
+    mutex_unlock(task, &c->changing);
+    if (rc && strcmp(c->complaint, err.message) != 0)
+        log_event(c->env->log, LOG_ERROR, "certificate_refused", LOG_TEXT("directory", c->dir),
+                  LOG_TEXT("reason", err.message), LOG_TEXT("effect", "the old one stays in use"));
+    snprintf(c->complaint, sizeof c->complaint, "%s", rc ? err.message : "");
+    if (!rc && changed)
+        log_event(c->env->log, LOG_INFO, "certificate_loaded", LOG_TEXT("directory", c->dir),
+                  LOG_I64("days", credentials_time_left(c) / CERT_DAY_S));
+    warn_of_end(c);
+}
+
+int credentials_name(struct task *task, struct credentials *c, const char *uri, struct err *err)
+{
+    bool changed;
+    mutex_lock_always(task, &c->changing);
+    snprintf(c->uri, sizeof c->uri, "%s", uri);
+    c->renew_at_s = 0;
+    int rc = load(task, c, &changed, err);
+    mutex_unlock(task, &c->changing);
+    return rc;
+}
+
+static void open_hour(struct credentials *c)
+{
+    lock_take(&c->lock);
+    c->token_until_s = c->config.is_demo ? INT64_MAX : now_of(c) + TOKEN_LIFE_S;
+    lock_give(&c->lock);
+}
+
+int credentials_adopt(struct task *task, struct credentials *c, const struct cert_pair *authority,
+                      struct err *err)
+{
+    bool changed, is_first = !tls_has_certificate(c->tls);
+    mutex_lock_always(task, &c->changing);
+    int rc = mark_store(task, c, err);
+    if (!rc)
+        rc = write_file(task, c, "ca.key", &authority->key, err);
+    if (!rc)
+        rc = write_file(task, c, "ca.crt", &authority->cert, err);
+    if (!rc)
+        rc = load(task, c, &changed, err);
+    mutex_unlock(task, &c->changing);
+    if (!rc && is_first)
+        open_hour(c);
+    return rc;
+}
+
+/* ---- for any core ---- */
+
+struct tls *credentials_tls(struct credentials *c)
+{
+    return c->tls;
+}
+
+static void copy_text(struct buf *to, const struct buf *from)
+{
+    *to = (struct buf){0};
+    if (from->len)
+        buf_put(to, from->data, from->len);
+}
+
+void credentials_authority(struct credentials *c, struct cert_pair *out)
+{
+    lock_take(&c->lock);
+    copy_text(&out->cert, &c->files.authority.cert);
+    copy_text(&out->key, &c->files.authority.key);
+    lock_give(&c->lock);
+}
+
+void credentials_certificate(struct credentials *c, struct buf *out)
+{
+    lock_take(&c->lock);
+    copy_text(out, &c->certificate);
+    lock_give(&c->lock);
+}
+
+int64_t credentials_time_left(struct credentials *c)
+{
+    lock_take(&c->lock);
+    int64_t until_s = c->until_s;
+    lock_give(&c->lock);
+    return until_s - now_of(c);
+}
+
+/* ---- tokens ---- */
+
+/* One that a cluster has made is good for as long as it says, whoever was started with it. */
+void credentials_set_token(struct credentials *c, const struct token *token)
+{
+    if (load_be32(token->name))
+        return;
+    lock_take(&c->lock);
+    c->token = *token;
+    c->config.token = &c->token;
+    lock_give(&c->lock);
+}
+
+static bool find_token(void *arg, struct token *token)
+{
+    struct credentials *c = arg;
+    int64_t now_s = now_of(c);
+    lock_take(&c->lock);
+    bool is_ours = c->config.token && now_s < c->token_until_s &&
+                   memcmp(token->name, c->token.name, sizeof token->name) == 0;
+    if (is_ours)
+        *token = c->token;
+    bool is_good = is_ours || token_complete(&c->files.authority.key, now_s, token);
+    lock_give(&c->lock);
+    return is_good;
+}
+
+/* ---- life ---- */
+
+int credentials_open(struct task *task, const struct credentials_config *config,
+                     struct credentials **out, struct err *err)
+{
+    struct credentials *c = mem_zalloc(1, sizeof *c);
+    char machine[256];
+    bool changed;
+    c->config = *config;
+    c->config.token = NULL;
+    c->env = task->env;
+    lock_init(&c->lock);
+    mutex_init(&c->changing);
+    c->tls = tls_create(find_token, c);
+    snprintf(c->dir, sizeof c->dir, "%s%s", config->certs ? config->certs : config->store,
+             config->certs ? "" : "/certs");
+    rpc_guard_uri(NULL, 0, c->uri);
+    config->local->host_name(machine, sizeof machine);
+    buf_printf(&c->hosts, "localhost,127.0.0.1,::1,%s,%s", machine, config->hosts);
+    if (config->token)
+        credentials_set_token(c, config->token);
+    int rc = load(task, c, &changed, err);
+    if (!rc && config->certs)
+        rc = mark_store(task, c, err);
+    if (rc) {
+        credentials_close(c);
+        return rc;
+    }
+    if (!tls_has_certificate(c->tls))
+        c->token_until_s = INT64_MAX;
+    else if (config->is_forming || config->is_demo)
+        open_hour(c);
+    *out = c;
+    return 0;
+}
+
+void credentials_close(struct credentials *c)
+{
+    tls_destroy(c->tls);
+    files_done(&c->files);
+    buf_done(&c->certificate);
+    buf_done(&c->hosts);
+    lock_done(&c->lock);
+    free(c);
+}

@@ -1,0 +1,270 @@
+#include "server/secure/scram.h"
+
+#include <assert.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+#include <stringprep.h>
+
+#include "base/utf8.h"
+
+static const char prefix[] = SCRAM_PLAIN "$";
+static const char binding_header[] = "p=tls-server-end-point,";
+
+/* ---- base 64 ---- */
+
+static void encode(struct buf *out, const void *data, size_t len)
+{
+    buf_reserve(out, (len + 2) / 3 * 4 + 1);
+    out->len += (size_t)EVP_EncodeBlock(out->data + out->len, data, (int)len);
+}
+
+bool scram_decode(const char *text, size_t len, uint8_t *out, size_t size, size_t *out_len)
+{
+    size_t padding = len >= 4 ? (text[len - 1] == '=') + (text[len - 2] == '=') : 0;
+    if (!len || len % 4 || len / 4 * 3 - padding > size || memchr(text, '=', len - padding))
+        return false;
+    *out_len = len / 4 * 3 - padding;
+    for (size_t at = 0, to = 0; at < len; at += 4, to += 3) {
+        uint8_t three[3];
+        if (EVP_DecodeBlock(three, (const uint8_t *)text + at, 4) != 3)
+            return false;
+        memcpy(out + to, three, *out_len - to < 3 ? *out_len - to : 3);
+    }
+    return true;
+}
+
+static bool decode_key(const char *text, size_t len, uint8_t out[SCRAM_KEY_BYTES])
+{
+    size_t got;
+    return scram_decode(text, len, out, SCRAM_KEY_BYTES, &got) && got == SCRAM_KEY_BYTES;
+}
+
+/* ---- verifiers ---- */
+
+static void sign(const uint8_t *key, size_t key_len, const void *data, size_t len,
+                 uint8_t out[SCRAM_KEY_BYTES])
+{
+    const uint8_t *made = HMAC(EVP_sha256(), key, (int)key_len, data, len, out, NULL);
+    assert(made);
+}
+
+bool scram_verifier_parse(const char *text, struct scram_verifier *out)
+{
+    struct scram_verifier v = {.is_real = true};
+    if (strncmp(text, prefix, strlen(prefix)) != 0)
+        return false;
+    char *salt;
+    long iterations = strtol(text + strlen(prefix), &salt, 10);
+    const char *stored = *salt == ':' ? strchr(salt, '$') : NULL;
+    const char *server = stored ? strchr(stored, ':') : NULL;
+    if (!server || iterations < 1 || iterations > INT32_MAX ||
+        !scram_decode(salt + 1, (size_t)(stored - salt - 1), v.salt, sizeof v.salt, &v.salt_len) ||
+        !decode_key(stored + 1, (size_t)(server - stored - 1), v.stored_key) ||
+        !decode_key(server + 1, strlen(server + 1), v.server_key))
+        return false;
+    v.iterations = (int)iterations;
+    *out = v;
+    return true;
+}
+
+void scram_verifier_format(const struct scram_verifier *v, struct buf *out)
+{
+    buf_printf(out, "%s%d:", prefix, v->iterations);
+    encode(out, v->salt, v->salt_len);
+    buf_put_u8(out, '$');
+    encode(out, v->stored_key, sizeof v->stored_key);
+    buf_put_u8(out, ':');
+    encode(out, v->server_key, sizeof v->server_key);
+}
+
+void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scram_verifier *out)
+{
+    *out = (struct scram_verifier){.iterations = SCRAM_ITERATIONS, .salt_len = SCRAM_SALT_BYTES};
+    sign(secret, 16, role, strlen(role), out->salt);
+}
+
+/* SASLprep (RFC 4013). What it refuses is taken as it is, as libpq does; NULL then. */
+static char *prepare(const char *password)
+{
+    char *prepared = NULL;
+    size_t len = strlen(password);
+    if (len > SCRAM_MESSAGE_MAX || utf8_valid_prefix(password, len) != len ||
+        stringprep_profile(password, &prepared, "SASLprep", STRINGPREP_NO_UNASSIGNED))
+        return NULL;
+    if (*prepared)
+        return prepared;
+    free(prepared);
+    return NULL;
+}
+
+static void derive_keys(const char *password, struct scram_verifier *v)
+{
+    uint8_t salted[SCRAM_KEY_BYTES], client_key[SCRAM_KEY_BYTES];
+    char *prepared = prepare(password);
+    int ok = PKCS5_PBKDF2_HMAC(prepared ? prepared : password, -1, v->salt, (int)v->salt_len,
+                               v->iterations, EVP_sha256(), sizeof salted, salted);
+    assert(ok);
+    free(prepared);
+    sign(salted, sizeof salted, "Client Key", 10, client_key);
+    sign(salted, sizeof salted, "Server Key", 10, v->server_key);
+    SHA256(client_key, sizeof client_key, v->stored_key);
+    OPENSSL_cleanse(salted, sizeof salted);
+    OPENSSL_cleanse(client_key, sizeof client_key);
+}
+
+void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYTES],
+                         struct scram_verifier *out)
+{
+    *out = (struct scram_verifier){
+        .is_real = true, .iterations = SCRAM_ITERATIONS, .salt_len = SCRAM_SALT_BYTES};
+    memcpy(out->salt, salt, SCRAM_SALT_BYTES);
+    derive_keys(password, out);
+}
+
+bool scram_verifier_fits(const struct scram_verifier *v, const char *password)
+{
+    struct scram_verifier tried = *v;
+    derive_keys(password, &tried);
+    return CRYPTO_memcmp(tried.stored_key, v->stored_key, SCRAM_KEY_BYTES) == 0 && v->is_real;
+}
+
+/* ---- the exchange ---- */
+
+static int refuse(struct err *err, const char *detail)
+{
+    err_set(err, ERR_PROTOCOL_VIOLATION, "malformed SCRAM message");
+    return err_detail(err, "%s", detail);
+}
+
+/* "x=value," at *at; NULL: another attribute stands there. */
+static const char *take_attribute(const char **at, char name, size_t *len)
+{
+    if ((*at)[0] != name || (*at)[1] != '=')
+        return NULL;
+    const char *value = *at + 2;
+    *len = strcspn(value, ",");
+    *at = value + *len + (value[*len] == ',');
+    return value;
+}
+
+static bool copy_message(const char *message, size_t len, char out[SCRAM_MESSAGE_MAX + 1])
+{
+    if (!len || len > SCRAM_MESSAGE_MAX || memchr(message, 0, len))
+        return false;
+    memcpy(out, message, len);
+    out[len] = 0;
+    return true;
+}
+
+/* What the client says of channel binding; *at goes behind it. */
+static int take_header(struct scram *s, bool plus, const char **at, struct err *err)
+{
+    const char *text = *at;
+    if (text[0] == 'y' && !plus && s->binding_len) {
+        err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                "SCRAM channel binding negotiation error");
+        return err_detail(err, "The client supports SCRAM channel binding but thinks the server "
+                               "does not.  However, this server does support channel binding.");
+    }
+    bool fits = plus ? strncmp(text, binding_header, strlen(binding_header)) == 0
+                     : (text[0] == 'n' || text[0] == 'y') && text[1] == ',';
+    if (!fits)
+        return refuse(err, "What it says of channel binding does not fit the mechanism.");
+    size_t len = plus ? strlen(binding_header) : 2;
+    if (text[len] == 'a')
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "client uses authorization identity, but it is not supported");
+    if (text[len] != ',')
+        return refuse(err, "A comma must end its header.");
+    buf_put(&s->header, text, len + 1);
+    if (plus)
+        buf_put(&s->header, s->binding, s->binding_len);
+    *at = text + len + 1;
+    return 0;
+}
+
+int scram_first(struct scram *s, const char *mechanism, const char *message, size_t len,
+                struct buf *answer, struct err *err)
+{
+    char text[SCRAM_MESSAGE_MAX + 1];
+    const char *at = text;
+    bool plus = s->binding_len && strcmp(mechanism, SCRAM_PLUS) == 0;
+    if (!plus && strcmp(mechanism, SCRAM_PLAIN) != 0)
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "client selected an invalid SASL authentication mechanism");
+    if (!copy_message(message, len, text))
+        return refuse(err, "It is empty, too long, or has a NUL in it.");
+    if (take_header(s, plus, &at, err))
+        return err->code;
+    if (*at == 'm')
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "client requires an unsupported SCRAM extension");
+    buf_printf(&s->said, "%s,", at);
+    size_t n;
+    const char *nonce = take_attribute(&at, 'n', &n) ? take_attribute(&at, 'r', &n) : NULL;
+    if (!nonce || !n)
+        return refuse(err, "Expected attributes \"n\" and \"r\".");
+    for (size_t i = 0; i < n; i++)
+        if (nonce[i] < 0x21 || nonce[i] > 0x7e)
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "non-printable characters in SCRAM nonce");
+    buf_put(&s->nonces, nonce, n);
+    encode(&s->nonces, s->nonce, sizeof s->nonce);
+    size_t begin = answer->len;
+    buf_printf(answer, "r=%s,s=", buf_text(&s->nonces));
+    encode(answer, s->verifier.salt, s->verifier.salt_len);
+    buf_printf(answer, ",i=%d", s->verifier.iterations);
+    buf_put(&s->said, answer->data + begin, answer->len - begin);
+    buf_put_u8(&s->said, ',');
+    return 0;
+}
+
+static bool check_proof(const struct scram *s, const uint8_t proof[SCRAM_KEY_BYTES])
+{
+    uint8_t key[SCRAM_KEY_BYTES], stored[SCRAM_KEY_BYTES];
+    sign(s->verifier.stored_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, key);
+    for (size_t i = 0; i < sizeof key; i++)
+        key[i] ^= proof[i];
+    SHA256(key, sizeof key, stored);
+    OPENSSL_cleanse(key, sizeof key);
+    return CRYPTO_memcmp(stored, s->verifier.stored_key, sizeof stored) == 0 && s->verifier.is_real;
+}
+
+int scram_final(struct scram *s, const char *message, size_t len, bool *proved, struct buf *answer,
+                struct err *err)
+{
+    char text[SCRAM_MESSAGE_MAX + 1];
+    uint8_t header[sizeof binding_header + SCRAM_BINDING_MAX], proof[SCRAM_KEY_BYTES];
+    const char *at = text;
+    size_t n, header_len;
+    if (!s->nonces.len || !copy_message(message, len, text))
+        return refuse(err, "It is empty, too long, or has a NUL in it.");
+    const char *value = take_attribute(&at, 'c', &n);
+    if (!value || !scram_decode(value, n, header, sizeof header, &header_len))
+        return refuse(err, "Expected attribute \"c\".");
+    if (header_len != s->header.len || memcmp(header, s->header.data, header_len) != 0)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "SCRAM channel binding check failed");
+    value = take_attribute(&at, 'r', &n);
+    if (!value || n != s->nonces.len || memcmp(value, s->nonces.data, n) != 0)
+        return refuse(err, "Nonce does not match.");
+    const char *last = strrchr(text, ',');
+    if (!last || strncmp(last, ",p=", 3) != 0 || !decode_key(last + 3, strlen(last + 3), proof))
+        return refuse(err, "Malformed proof in client-final-message.");
+    buf_put(&s->said, text, (size_t)(last - text));
+    *proved = check_proof(s, proof);
+    if (!*proved)
+        return 0;
+    sign(s->verifier.server_key, SCRAM_KEY_BYTES, s->said.data, s->said.len, proof);
+    buf_put_text(answer, "v=");
+    encode(answer, proof, sizeof proof);
+    return 0;
+}
+
+void scram_done(struct scram *s)
+{
+    buf_done(&s->header);
+    buf_done(&s->nonces);
+    buf_done(&s->said);
+}
