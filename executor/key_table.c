@@ -100,7 +100,7 @@ INLINED void put_values(const struct key_values *from, uint32_t n, uint64_t *to,
             memcpy(to, value, 16);
             continue;
         }
-        memcpy(&bits, value, width);
+        memcpy(&bits, value, width < sizeof bits ? width : sizeof bits);
         *to |= bits << shift;
     }
 }
