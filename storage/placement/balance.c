@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define SKEW_MAX 1.1
-enum { GAIN_PER_MEAN = 20, ROOM_PER_BYTE = 2 };
+enum { GAIN_PER_MEAN = 20, ROOM_PER_BYTE = 2, LEADS_PERCENT_MAX = 120 /* of the mean */ };
 
 struct scales {
     const struct balance_view *view;
@@ -104,11 +104,19 @@ static bool relieve(const struct scales *s, struct balance_step *step)
     return false;
 }
 
+/* Groups never become fewer. Where nodes have, five groups on four would make one lead two. */
+static bool can_lead_evenly(uint32_t n_groups, uint32_t n_nodes)
+{
+    uint32_t most = (n_groups + n_nodes - 1) / n_nodes;
+    return n_groups >= n_nodes && 100 * most * n_nodes <= LEADS_PERCENT_MAX * n_groups;
+}
+
 static bool add_group(const struct scales *s, struct balance_step *step)
 {
     const struct balance_view *v = s->view;
     node_set holders = 0;
-    if (v->n_groups > node_set_count(v->nodes) || node_set_count(find_takers(v)) < PLACE_REPLICAS)
+    if (node_set_count(find_takers(v)) < PLACE_REPLICAS ||
+        can_lead_evenly(v->n_groups - 1, node_set_count(v->nodes)))
         return false;
     for (uint32_t i = 0; i < PLACE_REPLICAS; i++)
         holders |= node_set_of(find_emptiest(s, find_takers(v) & ~holders));

@@ -4,7 +4,7 @@
  * In this order, each only when those before it have nothing to do:
  *
  *     1  the lead of any group away from a node whose disk is slow
- *     2  a new data group, until there are as many as nodes
+ *     2  a new data group, until there are as many as nodes, and none need lead 1.2 times the mean
  *     3  a copy from a node to one that has two fewer
  *     4  a copy, or two in exchange, where a node holds over 1.1 times the mean of bytes
  *     5  the lead of a data group, until no node could lead two fewer than another

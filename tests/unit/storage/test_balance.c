@@ -104,6 +104,20 @@ static void test_nodes_join(void **state)
     }
 }
 
+static void test_nodes_have_left(void **state)
+{
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (uint32_t n = 3; n < 20; n++)
+        for (uint32_t groups = n; groups < 30; groups++) {
+            draw_groups(&prng, node_set_upto(n), groups, 0);
+            settle();
+            assert_true(view.n_groups - 1 < groups + n);
+            for (uint32_t node = 1; node <= n; node++)
+                assert_true(10 * shares[node].leads * n <= 12 * (view.n_groups - 1));
+        }
+}
+
 /* Groups of which the largest has up to three times the bytes of the smallest. */
 static void test_bytes_even_out_and_stay(void **state)
 {
@@ -191,6 +205,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nodes_join),
+        cmocka_unit_test(test_nodes_have_left),
         cmocka_unit_test(test_bytes_even_out_and_stay),
         cmocka_unit_test(test_drawn_troubles),
         cmocka_unit_test(test_says_why_not),
