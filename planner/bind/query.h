@@ -63,6 +63,7 @@ struct rel {
     struct expr **rows;
     uint8_t lock; /* enum kv_lock_mode asked by FOR UPDATE ..., or of the DML target */
     uint8_t wait;
+    struct rel_access *access;  /* what it takes to use it; NULL: nothing */
     struct write_view *through; /* a DML target that was named by a view (write_view.h) */
     /* TABLE with its partitions (opt/partitioned.h); those that its scan reads, once planned. */
     bool partitioned;
@@ -196,6 +197,7 @@ struct query {
      * for. NULL: WHERE has no subqueries, which rewriting could turn into joins */
     struct expr *recheck;
     bool rewritten;
+    bool is_barrier; /* its conditions hide rows from those of the query around it (leak.h) */
     bool reads_varying; /* a WITH outside of it that changes with an enclosing query's row */
 
     /* DML */

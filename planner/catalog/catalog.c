@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "planner/catalog/catalog_index.h"
+#include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system_table.h"
 
 /* ---- objects ---- */
@@ -235,6 +236,8 @@ const struct cat_object *catalog_view_object(const struct catalog_view *v, uint3
     obj = catalog_find(v->catalog, oid);
     if (!obj)
         obj = system_table_object(oid);
+    if (!obj)
+        obj = role_predefined(oid);
     return obj && is_visible_here(v, obj) ? obj : NULL;
 }
 
@@ -273,6 +276,8 @@ static const struct cat_object *find_by_name(const struct catalog_view *v, uint3
         if (obj)
             return obj;
     }
+    if (class_oid == CLASS_ROLE)
+        return role_predefined_named(name);
     return class_oid == CLASS_RELATION ? system_table_named(ns, name) : NULL;
 }
 

@@ -158,6 +158,7 @@ struct cat_relation {
     bool system;
     bool unpopulated;  /* a materialized view WITH NO DATA */
     bool keys_disabled; /* DISABLE TRIGGER ALL: writing it neither checks foreign keys nor acts */
+    bool row_security, force_row_security; /* policy.h */
     bool hidden_rowid; /* no primary key: keyed by a row id no one sees (column id CATALOG_ROWID) */
     uint32_t n_columns;
     struct cat_column *columns;
@@ -189,7 +190,13 @@ enum {
 };
 
 struct cat_role {
-    bool superuser, login, create_db, create_role;
+    bool superuser, login, create_db, create_role, no_inherit, replication, bypass_rls;
+    bool expires, is_limited;
+    int64_t valid_until;       /* if it expires: of its password, as a timestamptz */
+    uint32_t connection_limit; /* if is_limited */
+    const char *password;      /* a verifier; NULL = none */
+    uint32_t n_memberships;
+    struct cat_membership *memberships; /* role.h */
 };
 
 /* What sessions of a role, or in a database, begin with. */
@@ -223,6 +230,9 @@ struct cat_object {
     struct cat_type *type;         /* CLASS_TYPE */
     struct cat_function *function; /* CLASS_PROC (routine.h) */
     struct cat_trigger *trigger;   /* CLASS_TRIGGER */
+    struct cat_policy *policy;     /* CLASS_POLICY (policy.h) */
+    uint32_t n_acls;
+    struct acl *acls; /* of the object and its columns (acl.h) */
     struct arena *arena;           /* owns it all */
     int32_t refs;                  /* atomic */
 };
@@ -299,6 +309,8 @@ struct catalog_view {
     const struct catalog_overlay *overlay; /* NULL = none */
     uint32_t db_oid;
     uint32_t role_oid;
+    bool refuses_policies; /* row_security = off: a statement that they would filter fails */
+    bool is_trusted; /* the server's own statement: neither privileges on tables nor policies */
     uint32_t temp_oid; /* the session's schema (catalog_temp.h), searched first unless listed */
     uint32_t n_search_path;
     const uint32_t *search_path; /* namespace OIDs; pg_catalog is searched first unless listed */

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
+#include "planner/catalog/acl_codec.h"
 #include "planner/catalog/catalog.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/descriptor.pb-c.h"
@@ -294,6 +295,8 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->hidden_rowid = r->hidden_rowid;
     out->unpopulated = r->unpopulated;
     out->keys_disabled = r->keys_disabled;
+    out->row_security = r->row_security;
+    out->force_row_security = r->force_row_security;
     if (r->statistics) {
         struct buf bytes = {0};
         stat_encode(r->statistics, &bytes);
@@ -338,6 +341,8 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
     rel->hidden_rowid = r->hidden_rowid;
     rel->unpopulated = r->unpopulated;
     rel->keys_disabled = r->keys_disabled;
+    rel->row_security = r->row_security;
+    rel->force_row_security = r->force_row_security;
     rel->n_columns = (uint32_t)r->n_columns;
     rel->columns = arena_array(arena, struct cat_column, r->n_columns);
     for (size_t i = 0; i < r->n_columns; i++)
@@ -475,7 +480,6 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
     pb.column_comments = (char **)obj->column_comments;
     Cairn__CatNamespace ns;
     Cairn__CatDatabase db;
-    Cairn__CatRole role;
     if (obj->relation) {
         pb.body_case = CAIRN__CAT_OBJECT__BODY_RELATION;
         pb.relation = relation_out(&scratch, obj->relation);
@@ -490,15 +494,8 @@ void cat_object_encode(const struct cat_object *obj, struct buf *out)
         cairn__cat_database__init(&db);
         pb.body_case = CAIRN__CAT_OBJECT__BODY_DATABASE;
         pb.database = &db;
-    } else if (obj->role) {
-        cairn__cat_role__init(&role);
-        role.superuser = obj->role->superuser;
-        role.login = obj->role->login;
-        role.create_db = obj->role->create_db;
-        role.create_role = obj->role->create_role;
-        pb.body_case = CAIRN__CAT_OBJECT__BODY_ROLE;
-        pb.role = &role;
     }
+    acl_codec_out(obj, &scratch, &pb);
     routine_body_out(obj, &scratch, &pb);
     size_t size = cairn__cat_object__get_packed_size(&pb);
     cairn__cat_object__pack(&pb, buf_extend(out, size));
@@ -520,15 +517,8 @@ static int object_in(const pb_object *pb, struct cat_object *obj, struct err *er
     obj->column_comments = arena_array(arena, const char *, pb->n_column_comments);
     for (size_t i = 0; i < pb->n_column_comments; i++)
         obj->column_comments[i] = arena_strdup(arena, pb->column_comments[i]);
-    if (routine_body_in(pb, obj, err))
+    if (routine_body_in(pb, obj, err) || acl_codec_in(pb, obj, err))
         return ERR_DATA_CORRUPTED;
-    if (pb->body_case == CAIRN__CAT_OBJECT__BODY_ROLE) {
-        obj->role = arena_new(arena, struct cat_role);
-        obj->role->superuser = pb->role->superuser;
-        obj->role->login = pb->role->login;
-        obj->role->create_db = pb->role->create_db;
-        obj->role->create_role = pb->role->create_role;
-    }
     if (obj->class_oid == CLASS_TYPE)
         return type_in_of(pb->body_case == CAIRN__CAT_OBJECT__BODY_TYPE ? pb->type : NULL, obj,
                           err);

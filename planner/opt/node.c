@@ -1,6 +1,7 @@
 /* node.c: building physical nodes. */
 #include <string.h>
 
+#include "planner/bind/leak.h"
 #include "planner/opt/opt.h"
 #include "types/type/array.h"
 
@@ -86,7 +87,8 @@ struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t
             expr_walk(terms[i], count_call, &cost);
         if (is_for_all(terms[i]))
             cost = -1;
-        for (; at && costs[at - 1] > cost; at--) {
+        bool may_overtake = !p->b->has_guards || term_is_leakproof(terms[i]);
+        for (; may_overtake && at && costs[at - 1] > cost; at--) {
             costs[at] = costs[at - 1];
             out[at] = out[at - 1];
         }

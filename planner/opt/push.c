@@ -5,6 +5,7 @@
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
  * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
  */
+#include "planner/bind/leak.h"
 #include "planner/opt/opt.h"
 
 static bool is_listed(struct expr *const *list, uint32_t n, const struct expr *e)
@@ -32,25 +33,31 @@ struct columns {
     const struct query *q;
     uint32_t rel;
     bool go_in;
+    bool is_hidden; /* behind a barrier */
 };
 
 static bool check_column(const struct expr *e, void *arg, bool *stop)
 {
     struct columns *c = arg;
     if (e->op == EXPR_COLUMN && e->rel == c->rel)
-        c->go_in &= e->index < c->q->n_targets && column_goes_in(c->q, e->index);
+        c->go_in &= e->index < c->q->n_targets && column_goes_in(c->q, e->index) &&
+                    (!c->is_hidden || term_is_leakproof(c->q->targets[e->index].expr));
     return c->go_in;
 }
 
-static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr *term)
+static bool term_goes_in(const struct query *q, uint32_t rel, const struct expr *term,
+                         bool is_hidden)
 {
+    is_hidden |= q->is_barrier;
+    if (is_hidden && !term_is_leakproof(term))
+        return false;
     if (q->command != PLAN_SELECT || q->limit || q->offset || q->set == SET_EXCEPT ||
         q->set == SET_EXCEPT_ALL)
         return false;
     for (uint32_t i = 0; i < q->n_arms; i++)
-        if (!term_goes_in(q->arms[i], rel, term))
+        if (!term_goes_in(q->arms[i], rel, term, is_hidden))
             return false;
-    struct columns columns = {q, rel, true};
+    struct columns columns = {q, rel, true, is_hidden};
     if (!q->set)
         expr_walk(term, check_column, &columns);
     return columns.go_in;
@@ -90,7 +97,7 @@ int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, u
         struct relset s = relset_of(term);
         bool moves = !relset_empty(&s) &&
                      !(expr_traits(term) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
-                     term_goes_in(rel->query, rel->number, term);
+                     term_goes_in(rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
         if (rc)
             return rc;

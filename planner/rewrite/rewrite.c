@@ -207,7 +207,7 @@ static bool is_simple(const struct query *q)
 {
     return q->command == PLAN_SELECT && !q->set && !q->has_agg && !q->having && !q->has_window &&
            !q->has_srf && !q->distinct && !q->limit && !q->offset && !q->n_ctes && !q->locks &&
-           q->from && !q->n_group;
+           q->from && !q->n_group && !q->is_barrier;
 }
 
 static bool targets_allow(const struct query *q, bool plain_columns)

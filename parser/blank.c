@@ -1,0 +1,80 @@
+#include "parser/blank.h"
+
+#include <ctype.h>
+#include <string.h>
+
+static bool is_word_byte(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || (unsigned char)c > 127;
+}
+
+/* Behind the closing quote. */
+static const char *skip_quoted(const char *at, const char *end, bool escapes)
+{
+    char quote = *at++;
+    for (; at < end; at++) {
+        if ((escapes && *at == '\\') || (*at == quote && at + 1 < end && at[1] == quote))
+            at++;
+        else if (*at == quote)
+            return at + 1;
+    }
+    return end;
+}
+
+/* Behind $tag$ ... $tag$; `at` itself where none begins. */
+static const char *skip_dollars(const char *at, const char *end)
+{
+    const char *tag_end = at + 1;
+    while (tag_end < end && is_word_byte(*tag_end))
+        tag_end++;
+    if (tag_end == end || *tag_end != '$' || isdigit((unsigned char)at[1]))
+        return at;
+    size_t len = (size_t)(++tag_end - at);
+    const char *closing = memmem(tag_end, (size_t)(end - tag_end), at, len);
+    return closing ? closing + len : end;
+}
+
+/* Behind a comment; `at` itself where none begins. */
+static const char *skip_comment(const char *at, const char *end)
+{
+    if (end - at > 1 && at[0] == '-' && at[1] == '-') {
+        const char *line_end = memchr(at, '\n', (size_t)(end - at));
+        return line_end ? line_end : end;
+    }
+    for (int depth = 0; end - at > 1;) {
+        int step = (at[0] == '/' && at[1] == '*') - (depth && at[0] == '*' && at[1] == '/');
+        depth += step;
+        at += step ? 2 : depth > 0;
+        if (!depth)
+            return at;
+        if (end - at < 2)
+            return end;
+    }
+    return at;
+}
+
+static const char *skip_word(const char *at, const char *end, bool is_number)
+{
+    for (at++; at < end && (is_word_byte(*at) || *at == (is_number ? '.' : '$'));)
+        at++;
+    return at;
+}
+
+void blank_constants(const char *text, size_t len, struct buf *out)
+{
+    for (const char *at = text, *end = text + len, *next; at < end; at = next) {
+        bool is_number = isdigit((unsigned char)*at);
+        const char *instead = "?";
+        if (*at == '\'') {
+            next = skip_quoted(at, end, at > text && (at[-1] == 'e' || at[-1] == 'E'));
+        } else if ((next = skip_comment(at, end)) != at) {
+            instead = " ";
+        } else if (*at != '$' || (next = skip_dollars(at, end)) == at) {
+            next = *at == '"'                        ? skip_quoted(at, end, false)
+                   : is_word_byte(*at) || *at == '$' ? skip_word(at, end, is_number)
+                                                     : at + 1;
+            instead = is_number ? instead : NULL;
+        }
+        buf_put(out, instead ? instead : at, instead ? 1 : (size_t)(next - at));
+    }
+}

@@ -1,0 +1,14 @@
+/* blank.h: a statement's text without its values.
+ *
+ * It goes by quotes and comments alone, so that it also takes text that does not parse, or is cut
+ * anywhere: what a quote opens and nothing closes is hidden to the end.
+ */
+#ifndef CAIRN_PARSER_BLANK_H
+#define CAIRN_PARSER_BLANK_H
+
+#include "base/buf.h"
+
+/* Appends the text with `?` for each string and number, and without comments. */
+void blank_constants(const char *text, size_t len, struct buf *out);
+
+#endif

@@ -1,0 +1,12 @@
+#include "planner/catalog/cluster_setting.h"
+
+#include <string.h>
+
+const char *cluster_setting(const struct catalog *catalog, const char *name)
+{
+    const struct cat_object *cluster = catalog_find(catalog, OID_CLUSTER);
+    for (uint32_t i = 0; cluster && i < cluster->n_settings; i++)
+        if (strcmp(cluster->settings[i].name, name) == 0)
+            return cluster->settings[i].value;
+    return NULL;
+}

@@ -1,0 +1,113 @@
+#include "planner/catalog/role.h"
+
+#include "base/compute.h"
+
+static const struct cat_role plain = {0};
+
+const struct cat_object *role_next(const struct catalog_view *v, uint64_t *at)
+{
+    if (*at < ROLE_PREDEFINED_COUNT)
+        return role_predefined_nth((*at)++);
+    uint64_t stored = *at - ROLE_PREDEFINED_COUNT;
+    const struct cat_object *role = catalog_view_next(v, CLASS_ROLE, &stored);
+    *at = stored + ROLE_PREDEFINED_COUNT;
+    return role;
+}
+
+const struct cat_role *role_attributes(const struct catalog_view *v, uint32_t role)
+{
+    const struct cat_object *obj = catalog_view_object(v, role);
+    return obj && obj->role ? obj->role : &plain;
+}
+
+const char *role_name(const struct catalog_view *v, uint32_t role)
+{
+    const struct cat_object *obj = catalog_view_object(v, role);
+    return obj && obj->role ? obj->name : NULL;
+}
+
+/* ---- membership ---- */
+
+uint32_t role_set_count(const struct role_set *set)
+{
+    return (uint32_t)(set->oids.len / sizeof(uint32_t));
+}
+
+uint32_t role_set_at(const struct role_set *set, uint32_t i)
+{
+    return load_le32(set->oids.data + i * sizeof(uint32_t));
+}
+
+bool role_set_has(const struct role_set *set, uint32_t role)
+{
+    for (uint32_t i = 0; i < role_set_count(set); i++)
+        if (role_set_at(set, i) == role)
+            return true;
+    return false;
+}
+
+static void add_once(struct role_set *set, uint32_t role)
+{
+    compute_tick(role_set_count(set) / 16);
+    if (!role_set_has(set, role))
+        buf_put_le32(&set->oids, role);
+}
+
+void role_set_init(struct role_set *set, const struct catalog_view *v, uint32_t role,
+                   enum role_reach reach)
+{
+    const struct cat_object *database = catalog_view_object(v, v->db_oid);
+    buf_init(&set->oids);
+    add_once(set, role);
+    for (uint32_t i = 0; i < role_set_count(set); i++) {
+        uint32_t member = role_set_at(set, i);
+        const struct cat_role *attributes = role_attributes(v, member);
+        if (reach == ROLE_ANY_CHAIN || !attributes->no_inherit)
+            for (uint32_t k = 0; k < attributes->n_memberships; k++)
+                add_once(set, attributes->memberships[k].role);
+        if (database && database->owner == member)
+            add_once(set, ROLE_DATABASE_OWNER);
+    }
+}
+
+void role_set_done(struct role_set *set)
+{
+    buf_done(&set->oids);
+}
+
+bool role_reaches(const struct catalog_view *v, uint32_t member, uint32_t role,
+                  enum role_reach reach)
+{
+    struct role_set set;
+    if (member == role)
+        return true;
+    role_set_init(&set, v, member, reach);
+    bool reaches = role_set_has(&set, role);
+    role_set_done(&set);
+    return reaches;
+}
+
+bool role_is_member(const struct catalog_view *v, uint32_t member, uint32_t role)
+{
+    return role_is_superuser(v, member) || role_reaches(v, member, role, ROLE_ANY_CHAIN);
+}
+
+bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role)
+{
+    return member == role || role_is_superuser(v, member) ||
+           role_reaches(v, member, role, ROLE_INHERITED);
+}
+
+bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role)
+{
+    struct role_set set;
+    bool is_admin = role_is_superuser(v, member);
+    role_set_init(&set, v, member, ROLE_ANY_CHAIN);
+    for (uint32_t i = 0; i < role_set_count(&set) && member != role; i++) {
+        const struct cat_role *attributes = role_attributes(v, role_set_at(&set, i));
+        for (uint32_t k = 0; k < attributes->n_memberships; k++)
+            is_admin |= attributes->memberships[k].role == role && attributes->memberships[k].admin;
+    }
+    role_set_done(&set);
+    return is_admin;
+}

@@ -1,0 +1,38 @@
+/* role_predefined.h: the roles that every cluster has, compiled in: pg_monitor and its kin. */
+#ifndef CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
+#define CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct cat_object;
+
+enum {
+    ROLE_PUBLIC = 0,
+    ROLE_MONITOR = 3373,
+    ROLE_READ_ALL_SETTINGS = 3374,
+    ROLE_READ_ALL_STATS = 3375,
+    ROLE_STAT_SCAN_TABLES = 3377,
+    ROLE_SIGNAL_BACKEND = 4200,
+    ROLE_CHECKPOINT = 4544,
+    ROLE_READ_SERVER_FILES = 4569,
+    ROLE_WRITE_SERVER_FILES = 4570,
+    ROLE_EXECUTE_SERVER_PROGRAM = 4571,
+    ROLE_DATABASE_OWNER = 6171,
+    ROLE_READ_ALL_DATA = 6181,
+    ROLE_WRITE_ALL_DATA = 6182,
+};
+
+struct cat_membership {
+    uint32_t role, grantor;
+    bool admin; /* WITH ADMIN OPTION */
+};
+
+/* NULL: there is no such predefined role, or no more. */
+const struct cat_object *role_predefined(uint32_t oid);
+const struct cat_object *role_predefined_named(const char *name);
+const struct cat_object *role_predefined_nth(uint64_t i);
+
+enum { ROLE_PREDEFINED_COUNT = 12 };
+
+#endif
