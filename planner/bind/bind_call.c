@@ -6,6 +6,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/sort_by.h"
 #include "types/type/array.h"
 
 static const char *clause_name(enum clause c)
@@ -97,11 +98,10 @@ static int bind_agg_order(struct binder *b, struct scope *s, const struct ast_fu
         int rc = bind_expr(b, s, item->expr, &o->expr, err);
         if (rc == 0)
             rc = coerce_unknown_text(b, o->expr, &o->expr, err);
+        if (rc == 0)
+            rc = sort_by_bind(b, item, o->expr, &o->desc, &o->nulls_first, err);
         if (rc)
             return rc;
-        o->desc = item->dir == AST_SORT_DESC;
-        o->nulls_first =
-            item->nulls == AST_NULLS_DEFAULT ? o->desc : item->nulls == AST_NULLS_FIRST;
     }
     return 0;
 }
@@ -354,11 +354,12 @@ static int bind_window_order(struct binder *b, struct scope *s, const struct ast
     w->order = arena_array(b->arena, struct expr_order, ast_count(list));
     for (uint32_t i = 0; i < ast_count(list); i++) {
         const struct ast_sort_by *item = ast_to(sort_by, list->items[i]);
-        struct expr_order o = {.desc = item->dir == AST_SORT_DESC};
-        o.nulls_first = item->nulls == AST_NULLS_DEFAULT ? o.desc : item->nulls == AST_NULLS_FIRST;
+        struct expr_order o = {0};
         int rc = bind_expr(b, s, item->expr, &o.expr, err);
         if (rc == 0)
             rc = coerce_unknown_text(b, o.expr, &o.expr, err);
+        if (rc == 0)
+            rc = sort_by_bind(b, item, o.expr, &o.desc, &o.nulls_first, err);
         if (rc)
             return rc;
         bool known = false;

@@ -6,6 +6,7 @@
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/sort_by.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
 #include "storage/kv.h"
@@ -228,15 +229,13 @@ static int bind_order(struct binder *b, struct scope *s, struct query *q,
     q->sort = arena_array(b->arena, struct sort_item, ast_count(list) + 1);
     for (uint32_t i = 0; i < ast_count(list); i++) {
         const struct ast_sort_by *item = ast_to(sort_by, list->items[i]);
-        struct sort_item sort = {.desc = item->dir == AST_SORT_DESC};
-        if (item->dir == AST_SORT_USING)
-            sort.desc =
-                strcmp(ast_string_at(item->using_op, ast_count(item->using_op) - 1), ">") == 0;
-        sort.nulls_first =
-            item->nulls == AST_NULLS_DEFAULT ? sort.desc : item->nulls == AST_NULLS_FIRST;
+        struct sort_item sort = {0};
         int rc = bind_sort_target(b, s, q, item->expr, "ORDER BY", &sort.target, err);
         if (rc == 0)
             rc = bind_check_sortable(b, q->targets[sort.target].expr, item->expr, err);
+        if (rc == 0)
+            rc = sort_by_bind(b, item, q->targets[sort.target].expr, &sort.desc, &sort.nulls_first,
+                              err);
         if (rc)
             return rc;
         bool again = false;
