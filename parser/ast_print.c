@@ -631,7 +631,8 @@ static void print_call_args(struct printer *p, const struct ast_func_call *c)
 static void print_func_call(struct printer *p, const void *node)
 {
     const struct ast_func_call *c = node;
-    if (c->form == AST_FORM_SQL && (print_sql_form(p, c) || print_odd_sql_form(p, c)))
+    if (c->form == AST_FORM_SQL &&
+        (print_xml_form(p, c) || print_sql_form(p, c) || print_odd_sql_form(p, c)))
         return;
     const char *name = ast_string_at(c->name, 0);
     if (c->name->count == 1 && (strcmp(name, "rollup") == 0 || strcmp(name, "cube") == 0))

@@ -36,6 +36,10 @@ void print_object(struct printer *p, enum ast_object_kind kind, const struct ast
 void print_reloptions(struct printer *p, const struct ast_list *options); /* "(a = 1, b)" */
 
 /* The table of each file: tag -> printer, NULL when it is another file's. */
+bool print_xml_form(struct printer *p, const struct ast_func_call *c); /* false: it is none */
+void print_xml_table(struct printer *p, const void *node);
+void print_xml_column(struct printer *p, const void *node);
+
 print_fn *print_query_fn(enum ast_tag tag);
 print_fn *print_table_fn(enum ast_tag tag);
 print_fn *print_stmt_fn(enum ast_tag tag);

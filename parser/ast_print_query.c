@@ -538,6 +538,8 @@ print_fn *print_query_fn(enum ast_tag tag)
         [AST_range_var] = print_range_var,
         [AST_range_subselect] = print_range_subselect,
         [AST_range_function] = print_range_function,
+        [AST_xml_table] = print_xml_table,
+        [AST_xml_column] = print_xml_column,
         [AST_range_function_item] = print_range_function_item,
         [AST_range_table_sample] = print_range_table_sample,
         [AST_join_expr] = print_join_expr,

@@ -660,25 +660,6 @@ struct ast_node *build_unsupported(struct parse_state *ps, struct parse_token to
     return &n->node;
 }
 
-struct ast_node *build_unsupported_on(struct parse_state *ps, struct ast_node *arg,
-                                      const char *name)
-{
-    struct ast_unsupported_expr *n = NEW(unsupported_expr, arg);
-    n->name = name;
-    n->args = LIST1(arg);
-    return &n->node;
-}
-
-struct ast_node *build_unsupported_table(struct parse_state *ps, struct ast_node *expr,
-                                         struct ast_alias *alias, bool lateral)
-{
-    struct ast_range_function *n = NEW(range_function, expr);
-    n->functions = LIST1(build_function_item(ps, expr, NULL));
-    n->alias = alias;
-    n->lateral = lateral;
-    return &n->node;
-}
-
 struct ast_node *build_unsupported_stmt(struct parse_state *ps, uint32_t start, const char *name)
 {
     struct ast_unsupported_stmt *n =

@@ -215,10 +215,6 @@ struct ast_node *build_named_arg(struct parse_state *ps, struct parse_token name
                                  struct ast_node *arg);
 struct ast_node *build_unsupported(struct parse_state *ps, struct parse_token token,
                                    const char *name, struct ast_list *args);
-struct ast_node *build_unsupported_on(struct parse_state *ps, struct ast_node *arg,
-                                      const char *name);
-struct ast_node *build_unsupported_table(struct parse_state *ps, struct ast_node *expr,
-                                         struct ast_alias *alias, bool lateral);
 struct ast_node *build_unsupported_stmt(struct parse_state *ps, uint32_t start, const char *name);
 struct ast_type_name *build_system_type(struct parse_state *ps, uint32_t start, const char *name,
                                         struct ast_list *typmods);

@@ -23,9 +23,11 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "base/compute.h"
 #include "base/mem.h"
 #include "parser/build_int.h"
+#include "parser/build_xml_int.h"
 #define YYNOERRORRECOVERY 1
 #define parse_grammar_ENGINEALWAYSONSTACK 1
 #define YYPARSEFREENEVERNULL 1
@@ -431,8 +433,8 @@ table_ref(A) ::= relation_expr(B) opt_alias_clause(C) tablesample_clause(D). {
     B->alias = C; D->relation = &B->node; D->node.start = B->node.start; A = &D->node; }
 table_ref(A) ::= func_table(B) func_alias_clause(C). { A = build_function_alias(ps, B, &C, false, B->node.start); }
 table_ref(A) ::= LATERAL(L) func_table(B) func_alias_clause(C). { A = build_function_alias(ps, B, &C, true, L.start); }
-table_ref(A) ::= xmltable(B) opt_alias_clause(C). { A = build_unsupported_table(ps, B, C, false); }
-table_ref(A) ::= LATERAL xmltable(B) opt_alias_clause(C). { A = build_unsupported_table(ps, B, C, true); }
+table_ref(A) ::= xmltable(B) opt_alias_clause(C). { B->alias = C; A = &B->node; }
+table_ref(A) ::= LATERAL xmltable(B) opt_alias_clause(C). { B->alias = C; B->lateral = true; A = &B->node; }
 table_ref(A) ::= select_with_parens(B) opt_alias_clause(C). { A = build_subselect(ps, B, C, false, B->node.start); }
 table_ref(A) ::= LATERAL(L) select_with_parens(B) opt_alias_clause(C). { A = build_subselect(ps, B, C, true, L.start); }
 table_ref(A) ::= joined_table(B). { A = &B->node; }
@@ -527,26 +529,31 @@ tablesample_clause(A) ::= TABLESAMPLE(T) func_name(N) LPAREN expr_list(E) RPAREN
 opt_repeatable_clause(A) ::= REPEATABLE LPAREN a_expr(B) RPAREN. { A = B; }
 opt_repeatable_clause(A) ::= . { A = NULL; }
 
-%type xmltable {struct ast_node *}
-xmltable(A) ::= XMLTABLE(X) LPAREN c_expr xmlexists_argument COLUMNS xmltable_column_list RPAREN. {
-    A = build_unsupported(ps, X, "XMLTABLE", NULL); }
-xmltable(A) ::= XMLTABLE(X) LPAREN XMLNAMESPACES LPAREN xml_namespace_list RPAREN COMMA c_expr xmlexists_argument COLUMNS
-                xmltable_column_list RPAREN. { A = build_unsupported(ps, X, "XMLTABLE", NULL); }
-xmltable_column_list ::= xmltable_column_el.
-xmltable_column_list ::= xmltable_column_list COMMA xmltable_column_el.
-xmltable_column_el ::= col_id type_name.
-xmltable_column_el ::= col_id type_name xmltable_column_option_list.
-xmltable_column_el ::= col_id FOR ORDINALITY.
-xmltable_column_option_list ::= xmltable_column_option_el.
-xmltable_column_option_list ::= xmltable_column_option_list xmltable_column_option_el.
-xmltable_column_option_el ::= IDENT b_expr.
-xmltable_column_option_el ::= DEFAULT b_expr.
-xmltable_column_option_el ::= NOT NULL.
-xmltable_column_option_el ::= NULL.
-xml_namespace_list ::= xml_namespace_el.
-xml_namespace_list ::= xml_namespace_list COMMA xml_namespace_el.
-xml_namespace_el ::= b_expr AS col_label.
-xml_namespace_el ::= DEFAULT b_expr.
+%type xmltable {struct ast_xml_table *}
+xmltable(A) ::= XMLTABLE(X) LPAREN c_expr(P) xmlexists_argument(D) COLUMNS xmltable_column_list(C) RPAREN. {
+    A = NEW(xml_table, X); A->path = P; A->document = D; A->columns = C; }
+xmltable(A) ::= XMLTABLE(X) LPAREN XMLNAMESPACES LPAREN xml_namespace_list(N) RPAREN COMMA c_expr(P) xmlexists_argument(D) COLUMNS
+                xmltable_column_list(C) RPAREN. {
+    A = NEW(xml_table, X); A->namespaces = N; A->path = P; A->document = D; A->columns = C; }
+%type xmltable_column_list {struct ast_list *}
+xmltable_column_list(A) ::= xmltable_column_el(C). { A = LIST1(C); }
+xmltable_column_list(A) ::= xmltable_column_list(L) COMMA xmltable_column_el(C). { A = ADD(L, C); }
+%type xmltable_column_el {struct ast_xml_column *}
+xmltable_column_el(A) ::= col_id(N) FOR ORDINALITY. { A = NEW(xml_column, N); A->name = N.text; }
+xmltable_column_el(A) ::= xmltable_column(C). { A = C; }
+%type xmltable_column {struct ast_xml_column *}
+xmltable_column(A) ::= col_id(N) type_name(T). { A = NEW(xml_column, N); A->name = N.text; A->type = T; }
+xmltable_column(A) ::= xmltable_column(C) IDENT(W) b_expr(V). { A = C; build_xml_option(ps, A, W.text, V); }
+xmltable_column(A) ::= xmltable_column(C) DEFAULT b_expr(V). { A = C; build_xml_option(ps, A, NULL, V); }
+xmltable_column(A) ::= xmltable_column(C) NOT NULL. { A = C; A->not_null = true; }
+xmltable_column(A) ::= xmltable_column(C) NULL. { A = C; }
+%type xml_namespace_list {struct ast_list *}
+xml_namespace_list(A) ::= xml_namespace_el(E). { A = E; }
+xml_namespace_list(A) ::= xml_namespace_list(L) COMMA xml_namespace_el(E). { A = ADD(ADD(L, E->items[0]), E->items[1]); }
+%type xml_namespace_el {struct ast_list *}
+xml_namespace_el(A) ::= b_expr(V) AS col_label(N). { A = build_xml_pair(ps, NULL, N.text, V); }
+xml_namespace_el(A) ::= DEFAULT(D) b_expr(V). {
+    build_error(ps, ERR_FEATURE_NOT_SUPPORTED, D.start, "DEFAULT namespace is not supported"); A = build_xml_pair(ps, NULL, "", V); }
 
 /* ==== types ==== */
 
@@ -753,8 +760,8 @@ a_expr(A) ::= a_expr(B) subquery_Op(O) sub_type(T) LPAREN a_expr(C) RPAREN. [OP]
     A = build_op_any_all(ps, T.value == AST_SUB_ANY ? AST_EXPR_OP_ANY : AST_EXPR_OP_ALL, B, O, C); }
 a_expr(A) ::= UNIQUE(U) opt_unique_null_treatment select_with_parens. {
     A = build_unsupported(ps, U, "UNIQUE predicate", NULL); }
-a_expr(A) ::= a_expr(B) IS DOCUMENT. [IS] { A = build_unsupported_on(ps, B, "IS DOCUMENT"); }
-a_expr(A) ::= a_expr(B) IS NOT DOCUMENT. [IS] { A = build_unsupported_on(ps, B, "IS NOT DOCUMENT"); }
+a_expr(A) ::= a_expr(B) IS(O) DOCUMENT. [IS] { A = build_is_document(ps, B, O, false); }
+a_expr(A) ::= a_expr(B) IS(O) NOT DOCUMENT. [IS] { A = build_is_document(ps, B, O, true); }
 a_expr(A) ::= a_expr(B) IS(O) NORMALIZED. [IS] { A = build_is_normalized(ps, B, O, NULL, false); }
 a_expr(A) ::= a_expr(B) IS(O) unicode_normal_form(F) NORMALIZED. [IS] { A = build_is_normalized(ps, B, O, &F, false); }
 a_expr(A) ::= a_expr(B) IS(O) NOT NORMALIZED. [IS] { A = build_is_normalized(ps, B, O, NULL, true); }
@@ -785,8 +792,8 @@ b_expr(A) ::= b_expr(B) IS(O) DISTINCT FROM b_expr(C). [IS] {
     A = build_expr(ps, AST_EXPR_DISTINCT, "=", B, O, LIST2(B, C)); }
 b_expr(A) ::= b_expr(B) IS(O) NOT DISTINCT FROM b_expr(C). [IS] {
     A = build_expr(ps, AST_EXPR_NOT_DISTINCT, "=", B, O, LIST2(B, C)); }
-b_expr(A) ::= b_expr(B) IS DOCUMENT. [IS] { A = build_unsupported_on(ps, B, "IS DOCUMENT"); }
-b_expr(A) ::= b_expr(B) IS NOT DOCUMENT. [IS] { A = build_unsupported_on(ps, B, "IS NOT DOCUMENT"); }
+b_expr(A) ::= b_expr(B) IS(O) DOCUMENT. [IS] { A = build_is_document(ps, B, O, false); }
+b_expr(A) ::= b_expr(B) IS(O) NOT DOCUMENT. [IS] { A = build_is_document(ps, B, O, true); }
 
 /* What needs no precedence: constants, names, calls, anything in brackets. */
 %type c_expr {struct ast_node *}
@@ -893,48 +900,54 @@ func_expr_common_subexpr(A) ::= GREATEST(T) LPAREN expr_list(L) RPAREN. {
     struct ast_min_max_expr *n = NEW(min_max_expr, T); n->args = L; n->kind = AST_GREATEST; A = &n->node; }
 func_expr_common_subexpr(A) ::= LEAST(T) LPAREN expr_list(L) RPAREN. {
     struct ast_min_max_expr *n = NEW(min_max_expr, T); n->args = L; n->kind = AST_LEAST; A = &n->node; }
-func_expr_common_subexpr(A) ::= XMLCONCAT(T) LPAREN expr_list RPAREN. { A = build_unsupported(ps, T, "XMLCONCAT", NULL); }
-func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label RPAREN. {
-    A = build_unsupported(ps, T, "XMLELEMENT", NULL); }
-func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label COMMA xml_attributes RPAREN. {
-    A = build_unsupported(ps, T, "XMLELEMENT", NULL); }
-func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label COMMA expr_list RPAREN. {
-    A = build_unsupported(ps, T, "XMLELEMENT", NULL); }
-func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label COMMA xml_attributes COMMA expr_list RPAREN. {
-    A = build_unsupported(ps, T, "XMLELEMENT", NULL); }
-func_expr_common_subexpr(A) ::= XMLEXISTS(T) LPAREN c_expr xmlexists_argument RPAREN. {
-    A = build_unsupported(ps, T, "XMLEXISTS", NULL); }
-func_expr_common_subexpr(A) ::= XMLFOREST(T) LPAREN xml_attribute_list RPAREN. {
-    A = build_unsupported(ps, T, "XMLFOREST", NULL); }
-func_expr_common_subexpr(A) ::= XMLPARSE(T) LPAREN document_or_content a_expr xml_whitespace_option RPAREN. {
-    A = build_unsupported(ps, T, "XMLPARSE", NULL); }
-func_expr_common_subexpr(A) ::= XMLPI(T) LPAREN NAME col_label RPAREN. { A = build_unsupported(ps, T, "XMLPI", NULL); }
-func_expr_common_subexpr(A) ::= XMLPI(T) LPAREN NAME col_label COMMA a_expr RPAREN. {
-    A = build_unsupported(ps, T, "XMLPI", NULL); }
-func_expr_common_subexpr(A) ::= XMLROOT(T) LPAREN a_expr COMMA xml_root_version opt_xml_root_standalone RPAREN. {
-    A = build_unsupported(ps, T, "XMLROOT", NULL); }
-func_expr_common_subexpr(A) ::= XMLSERIALIZE(T) LPAREN document_or_content a_expr AS simple_typename RPAREN. {
-    A = build_unsupported(ps, T, "XMLSERIALIZE", NULL); }
-xml_root_version ::= VERSION a_expr.
-xml_root_version ::= VERSION NO VALUE.
-opt_xml_root_standalone ::= COMMA STANDALONE YES.
-opt_xml_root_standalone ::= COMMA STANDALONE NO.
-opt_xml_root_standalone ::= COMMA STANDALONE NO VALUE.
-opt_xml_root_standalone ::= .
-xml_attributes ::= XMLATTRIBUTES LPAREN xml_attribute_list RPAREN.
-xml_attribute_list ::= xml_attribute_el.
-xml_attribute_list ::= xml_attribute_list COMMA xml_attribute_el.
-xml_attribute_el ::= a_expr AS col_label.
-xml_attribute_el ::= a_expr.
-document_or_content ::= DOCUMENT.
-document_or_content ::= CONTENT.
+func_expr_common_subexpr(A) ::= XMLCONCAT(T) LPAREN expr_list(L) RPAREN. { A = build_sql_call(ps, T.start, T.start, "xmlconcat", L); }
+func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label(N) RPAREN. { A = build_xml_element(ps, T.start, N.text, NULL, NULL); }
+func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label(N) COMMA xml_attributes(P) RPAREN. {
+    A = build_xml_element(ps, T.start, N.text, P, NULL); }
+func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label(N) COMMA expr_list(L) RPAREN. {
+    A = build_xml_element(ps, T.start, N.text, NULL, L); }
+func_expr_common_subexpr(A) ::= XMLELEMENT(T) LPAREN NAME col_label(N) COMMA xml_attributes(P) COMMA expr_list(L) RPAREN. {
+    A = build_xml_element(ps, T.start, N.text, P, L); }
+func_expr_common_subexpr(A) ::= XMLEXISTS(T) LPAREN c_expr(P) xmlexists_argument(D) RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlexists", LIST2(P, D)); }
+func_expr_common_subexpr(A) ::= XMLFOREST(T) LPAREN xml_attribute_list(P) RPAREN. { A = build_sql_call(ps, T.start, T.start, "xmlforest", P); }
+func_expr_common_subexpr(A) ::= XMLPARSE(T) LPAREN document_or_content(K) a_expr(V) xml_whitespace_option RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlparse", LIST2(V, build_bool_const(ps, K, K.value))); }
+func_expr_common_subexpr(A) ::= XMLPI(T) LPAREN NAME col_label(N) RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlpi", LIST1(build_xml_text(ps, N.start, N.text))); }
+func_expr_common_subexpr(A) ::= XMLPI(T) LPAREN NAME col_label(N) COMMA a_expr(V) RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlpi", LIST2(build_xml_text(ps, N.start, N.text), V)); }
+func_expr_common_subexpr(A) ::= XMLROOT(T) LPAREN a_expr(X) COMMA xml_root_version(V) opt_xml_root_standalone(S) RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlroot", LIST3(X, V, build_xml_text(ps, T.start, S))); }
+func_expr_common_subexpr(A) ::= XMLSERIALIZE(T) LPAREN document_or_content(K) a_expr(V) AS simple_typename(Y) RPAREN. {
+    A = build_sql_call(ps, T.start, T.start, "xmlserialize", LIST2(V, build_bool_const(ps, K, K.value)));
+    if (strcmp(build_last_name(Y->names), "text") != 0) A = build_cast(ps, T.start, T.start, A, Y); }
+%type xml_root_version {struct ast_node *}
+xml_root_version(A) ::= VERSION a_expr(V). { A = V; }
+xml_root_version(A) ::= VERSION NO(N) VALUE. { A = build_null_const(ps, N); }
+%type opt_xml_root_standalone {const char *}
+opt_xml_root_standalone(A) ::= COMMA STANDALONE YES. { A = "yes"; }
+opt_xml_root_standalone(A) ::= COMMA STANDALONE NO. { A = "no"; }
+opt_xml_root_standalone(A) ::= COMMA STANDALONE NO VALUE. { A = "no value"; }
+opt_xml_root_standalone(A) ::= . { A = ""; }
+%type xml_attributes {struct ast_list *}
+xml_attributes(A) ::= XMLATTRIBUTES LPAREN xml_attribute_list(L) RPAREN. { A = L; }
+%type xml_attribute_list {struct ast_list *}
+xml_attribute_list(A) ::= xml_attribute_el(E). { A = E; }
+xml_attribute_list(A) ::= xml_attribute_list(L) COMMA xml_attribute_el(E). { A = ADD(ADD(L, E->items[0]), E->items[1]); }
+%type xml_attribute_el {struct ast_list *}
+xml_attribute_el(A) ::= a_expr(V) AS col_label(N). { A = build_xml_pair(ps, NULL, N.text, V); }
+xml_attribute_el(A) ::= a_expr(V). { A = build_xml_pair(ps, NULL, NULL, V); }
+document_or_content(A) ::= DOCUMENT(B). { A = B; A.value = true; }
+document_or_content(A) ::= CONTENT(B). { A = B; A.value = false; }
 xml_whitespace_option ::= PRESERVE WHITESPACE.
 xml_whitespace_option ::= STRIP WHITESPACE.
 xml_whitespace_option ::= .
-xmlexists_argument ::= PASSING c_expr.
-xmlexists_argument ::= PASSING c_expr xml_passing_mech.
-xmlexists_argument ::= PASSING xml_passing_mech c_expr.
-xmlexists_argument ::= PASSING xml_passing_mech c_expr xml_passing_mech.
+%type xmlexists_argument {struct ast_node *}
+xmlexists_argument(A) ::= PASSING c_expr(D). { A = D; }
+xmlexists_argument(A) ::= PASSING c_expr(D) xml_passing_mech. { A = D; }
+xmlexists_argument(A) ::= PASSING xml_passing_mech c_expr(D). { A = D; }
+xmlexists_argument(A) ::= PASSING xml_passing_mech c_expr(D) xml_passing_mech. { A = D; }
 xml_passing_mech ::= BY REF.
 xml_passing_mech ::= BY VALUE.
 

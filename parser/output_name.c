@@ -1,5 +1,7 @@
 #include "parser/output_name.h"
 
+#include <string.h>
+
 static const char *figure_name(const struct ast_node *node, bool *weak);
 
 /* A scalar subquery's name is that of its column, whatever the column's name is. */
@@ -40,7 +42,8 @@ static const char *figure_name(const struct ast_node *node, bool *weak)
         return last_name(ast_to(column_ref, node)->fields);
     case AST_func_call: {
         const struct ast_list *n = ast_to(func_call, node)->name;
-        return ast_string_at(n, ast_count(n) - 1);
+        const char *name = ast_string_at(n, ast_count(n) - 1);
+        return strcmp(name, "xml_is_document") == 0 ? NULL : name; /* an operator to its writer */
     }
     case AST_type_cast: {
         const char *inner = figure_name(ast_to(type_cast, node)->arg, weak);

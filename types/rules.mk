@@ -1,6 +1,6 @@
 # Generated for types/: the by-name orders of functions and operators, the tables of the encodings, stop words.
 GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset_tables.h \
-                 $(B)/gen/types/search/stop_words.h
+                 $(B)/gen/types/search/stop_words.h $(B)/gen/libxml
 
 $(B)/gen/types/func/func_index.h: tools/types_index.c types/func/func.def types/func/oper.def
 	@mkdir -p $(@D)
@@ -17,7 +17,11 @@ $(B)/gen/types/search/stop_words.h: tools/stop_words.sh
 	@mkdir -p $(@D)
 	@tools/stop_words.sh > $@.new && mv $@.new $@
 
-LIBS_SYS += -licui18n -licuuc
+LIBS_SYS += -licui18n -licuuc -lxml2
+# Its headers name each other from a folder that no compiler searches.
+$(B)/gen/libxml:
+	@mkdir -p $(@D)
+	@ln -sfn /usr/include/libxml2/libxml $@
 
 # Kernels are loops over vectors: the vectorizer pays.
 $(B)/obj/types/func/kern_%.o: CFLAGS_ALL += -O3

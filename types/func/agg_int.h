@@ -89,6 +89,9 @@ struct agg_state_range_union {
 struct agg_state_range_meet {
     struct agg_state_collect value;
 };
+struct agg_state_xml {
+    struct agg_state_collect value;
+};
 struct agg_state_interval {
     struct interval sum;
     int64_t n;
@@ -124,6 +127,7 @@ AGG_FAMILY(interval)
 AGG_FAMILY(json)
 AGG_FAMILY(range_union)
 AGG_FAMILY(range_meet)
+AGG_FAMILY(xml)
 
 AGG_FINAL(count)
 AGG_FINAL(isum)
@@ -165,6 +169,7 @@ AGG_FINAL(arrays)
 AGG_FINAL(json_array)
 AGG_FINAL(json_object)
 AGG_FINAL(ranges)
+AGG_FINAL(xml)
 AGG_FINAL(money)
 AGG_FINAL(isum_interval)
 AGG_FINAL(iavg_interval)

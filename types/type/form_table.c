@@ -14,6 +14,7 @@
 #include "types/type/range.h"
 #include "types/type/shape.h"
 #include "types/type/tsquery.h"
+#include "types/type/xml.h"
 
 const struct type_form *type_form(uint32_t type)
 {
@@ -50,6 +51,8 @@ const struct type_form *type_form(uint32_t type)
         return &citext_form;
     case TYPE_COLLATED:
         return &collated_form;
+    case TYPE_XML:
+        return &xml_form;
     case TYPE_HSTORE:
         return &hstore_form;
     case TYPE_LTREE:

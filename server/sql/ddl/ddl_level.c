@@ -76,6 +76,10 @@ static int check_text(struct ddl *d, const char *bound, bool is_query, struct er
 int ddl_level_check_texts(struct ddl *d, const struct cat_relation *r, struct err *err)
 {
     const struct store *store = d->s->node->store;
+    for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++)
+        if ((c->type_oid == TYPE_XML || c->type_oid == TYPE_XML_ARRAY) &&
+            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store xml", err))
+            return err->code;
     if (!store || store_level(store) >= KV_LEVEL_OBJECTS)
         return 0;
     int rc = check_text(d, r->view_query, true, err);

@@ -1,0 +1,255 @@
+/* XPath 1.0 by libxml2: xpath, xpath_exists and the rows of XMLTABLE. */
+#include <libxml/xpath.h>
+#include <libxml/xpathInternals.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/stack.h"
+#include "types/func/kern_row.h"
+#include "types/type/xml.h"
+
+/* The library cannot give way within one expression: it may take so many steps, and its recursion
+ * needs so much stack at the depth where it stops by itself. */
+enum { STEPS_MAX = 5000000, PATH_BYTES_MAX = 16 << 10, STACK_BYTES = 4 << 20 };
+
+struct search {
+    struct kern_row *r;
+    int (*answer)(struct search *s, xmlXPathObject *found);
+    xmlDoc *doc;
+    xmlXPathContext *context;
+    struct err *err;
+};
+
+static void ignore_error(void *ctx, xmlError *error)
+{
+}
+
+static void ignore_message(void *ctx, const char *format, ...)
+{
+}
+
+static const xmlChar *text_of(const struct search *s, const struct datum *d)
+{
+    return (const xmlChar *)arena_strndup(s->r->arena, (const char *)view_data(&d->u.bytes),
+                                          d->u.bytes.len);
+}
+
+/* {{prefix, uri}, ...} */
+static int add_namespaces(struct search *s, const struct datum *list)
+{
+    struct array pairs = {0};
+    array_open(&list->u.bytes, &pairs);
+    if (pairs.n && (pairs.n_dims != 2 || pairs.dims[1] != 2))
+        return err_set(s->err, ERR_DATA_EXCEPTION, "invalid array for XML namespace mapping");
+    for (struct datum name = {0}, uri = {0};
+         pairs.n && array_next(&pairs, &name) && array_next(&pairs, &uri);) {
+        if (name.null || uri.null)
+            return err_set(s->err, ERR_NULL_VALUE_NOT_ALLOWED,
+                           "neither namespace name nor URI may be null");
+        if (xmlXPathRegisterNs(s->context, text_of(s, &name), text_of(s, &uri)))
+            return err_set(s->err, ERR_DATA_EXCEPTION, "could not register an XML namespace");
+    }
+    return 0;
+}
+
+/* NULL: the error is set. */
+static xmlXPathObject *evaluate(struct search *s, const struct datum *path, xmlNode *at)
+{
+    if (path->null || !path->u.bytes.len || path->u.bytes.len > PATH_BYTES_MAX) {
+        err_set(s->err, path->null ? ERR_NULL_VALUE_NOT_ALLOWED : ERR_DATA_EXCEPTION,
+                "an XPath expression must have 1 to %d bytes", PATH_BYTES_MAX);
+        return NULL;
+    }
+    if (compute_check((uint32_t)(s->context->opCount / 8 + 10), s->err))
+        return NULL;
+    s->context->node = at;
+    s->context->opCount = 0;
+    xmlSetGenericErrorFunc(NULL, ignore_message); /* this thread's */
+    xmlXPathObject *found = xmlXPathEval(text_of(s, path), s->context);
+    if (!found && s->context->opCount >= STEPS_MAX)
+        err_set(s->err, ERR_PROGRAM_LIMIT_EXCEEDED, "XPath expression takes more than %d steps",
+                STEPS_MAX);
+    else if (!found)
+        err_set(s->err, ERR_DATA_EXCEPTION, "invalid XPath expression");
+    return found;
+}
+
+static int run_search(void *arg)
+{
+    struct search *s = arg;
+    struct kern_row *r = s->r;
+    s->context->error = ignore_error;
+    s->context->opLimit = STEPS_MAX;
+    if (r->n_args > 2 && add_namespaces(s, &r->arg[2]))
+        return s->err->code;
+    xmlXPathObject *found = evaluate(s, &r->arg[0], (xmlNode *)s->doc);
+    int rc = found ? s->answer(s, found) : s->err->code;
+    xmlXPathFreeObject(found);
+    return rc;
+}
+
+/* The arguments begin with the path, the document and perhaps the namespaces. */
+static int search(struct kern_row *r, int (*answer)(struct search *, xmlXPathObject *),
+                  struct err *err)
+{
+    void *doc = NULL;
+    if (!row_len(r, 0))
+        return err_set(err, ERR_DATA_EXCEPTION, "empty XPath expression");
+    if (xml_read((const char *)row_data(r, 1), row_len(r, 1), r->arena, &doc, err))
+        return err->code;
+    struct search s = {r, answer, doc, xmlXPathNewContext(doc), err};
+    int rc = s.context ? stack_call_sized(STACK_BYTES, run_search, &s, err)
+                       : err_set(err, ERR_OUT_OF_MEMORY, "out of memory for an XPath expression");
+    xmlXPathFreeContext(s.context);
+    xmlFreeDoc(doc);
+    return rc;
+}
+
+/* ---- what is found, into r->text ---- */
+
+static uint32_t count_nodes(const xmlXPathObject *found)
+{
+    return found->type == XPATH_NODESET && found->nodesetval ? (uint32_t)found->nodesetval->nodeNr
+                                                             : 0;
+}
+
+static void put_string(struct search *s, xmlChar *take_text, bool escapes)
+{
+    const char *text = take_text ? (const char *)take_text : "";
+    if (escapes)
+        xml_put_escaped(text, strlen(text), false, s->r->text);
+    else
+        buf_put_text(s->r->text, text);
+    xmlFree(take_text);
+}
+
+/* A copy declares the namespaces that the node has from around it. */
+static int put_node(struct search *s, xmlNode *node)
+{
+    if (node->type == XML_ATTRIBUTE_NODE || node->type == XML_TEXT_NODE ||
+        node->type == XML_NAMESPACE_DECL) {
+        put_string(s, xmlXPathCastNodeToString(node), true);
+        return form_room(s->r->arena, s->r->text->len, s->err);
+    }
+    bool whole = node->type == XML_DOCUMENT_NODE;
+    xmlNode *copy = whole ? NULL : xmlCopyNode(node, 1);
+    xmlBuffer *made = xmlBufferCreate();
+    for (xmlNode *part = whole ? node->children : copy; made && part; part = part->next) {
+        xmlNodeDump(made, NULL, part, 0, 0);
+        xmlBufferCCat(made, whole ? "\n" : "");
+    }
+    if (made)
+        buf_put(s->r->text, xmlBufferContent(made), (size_t)xmlBufferLength(made));
+    xmlBufferFree(made);
+    xmlFreeNode(copy);
+    return form_room(s->r->arena, s->r->text->len, s->err);
+}
+
+static int put_value(struct search *s, xmlXPathObject *found, bool escapes)
+{
+    struct datum number = {.kind = PHYS_FLOAT64, .dec_scale = -1, .u.f64 = found->floatval};
+    if (found->type == XPATH_NUMBER)
+        return type_out(&type_env_default, TYPE_FLOAT8, &number, s->r->text, s->err);
+    put_string(s, xmlXPathCastToString(found), escapes);
+    return 0;
+}
+
+static int take_text(struct search *s, struct array_builder *into)
+{
+    struct datum item = datum_bytes(s->r->text->data, (uint32_t)s->r->text->len);
+    array_add(into, &item);
+    buf_reset(s->r->text);
+    return form_room(s->r->arena, into->bytes.len, s->err);
+}
+
+static int answer_all(struct search *s, xmlXPathObject *found)
+{
+    struct array_builder items;
+    int rc = 0;
+    array_begin(&items, TYPE_XML);
+    for (uint32_t i = 0; !rc && i < count_nodes(found); i++)
+        if (!(rc = put_node(s, found->nodesetval->nodeTab[i])))
+            rc = take_text(s, &items);
+    if (found->type != XPATH_NODESET && !(rc = put_value(s, found, true)))
+        rc = take_text(s, &items);
+    return give_array(s->r, &items, rc);
+}
+
+static int answer_any(struct search *s, xmlXPathObject *found)
+{
+    return give_bool(s->r, found->type != XPATH_NODESET || count_nodes(found));
+}
+
+ROW_KERNEL(xpath)
+{
+    return search(r, answer_all, err);
+}
+
+ROW_KERNEL(xpath_exists)
+{
+    return search(r, answer_any, err);
+}
+
+/* ---- XMLTABLE ---- */
+
+/* kind: 'x' for a column of type xml, 'n' for a number. */
+static int add_cell(struct search *s, xmlXPathObject *found, uint8_t kind,
+                    struct array_builder *cells)
+{
+    uint32_t n = count_nodes(found);
+    int rc = 0;
+    if (found->type == XPATH_NODESET && n == 0) {
+        struct datum none = datum_null(PHYS_BYTES);
+        array_add(cells, &none);
+        return 0;
+    }
+    if (n > 1 && kind != 'x')
+        return err_set(s->err, ERR_CARDINALITY_VIOLATION,
+                       "more than one value returned by column XPath expression");
+    for (uint32_t i = 0; !rc && kind == 'x' && i < n; i++)
+        rc = put_node(s, found->nodesetval->nodeTab[i]);
+    if (found->type == XPATH_BOOLEAN && kind == 'n')
+        buf_put_text(s->r->text, found->boolval ? "1" : "0");
+    else if (kind != 'x' || n == 0)
+        rc = put_value(s, found, kind == 'x');
+    return rc ? rc : take_text(s, cells);
+}
+
+static int add_row(struct search *s, xmlNode *node, struct array_builder *rows)
+{
+    struct array paths = {0};
+    struct array_builder cells;
+    struct arena arena;
+    int rc = 0;
+    array_open(&s->r->arg[3].u.bytes, &paths);
+    array_begin(&cells, TYPE_TEXT);
+    struct datum path = {0};
+    for (uint32_t i = 0; !rc && i < row_len(s->r, 4) && paths.n && array_next(&paths, &path); i++) {
+        xmlXPathObject *found = evaluate(s, &path, node);
+        rc = found ? add_cell(s, found, row_data(s->r, 4)[i], &cells) : s->err->code;
+        xmlXPathFreeObject(found);
+    }
+    arena_init(&arena, s->r->arena->account);
+    struct datum row = array_end(&cells, &arena);
+    array_add(rows, &row);
+    arena_done(&arena);
+    return rc ? rc : form_room(s->r->arena, rows->bytes.len, s->err);
+}
+
+static int answer_rows(struct search *s, xmlXPathObject *found)
+{
+    struct array_builder rows;
+    int rc = 0;
+    array_begin(&rows, TYPE_TEXT_ARRAY);
+    for (uint32_t i = 0; !rc && i < count_nodes(found); i++)
+        if (found->nodesetval->nodeTab[i]->type != XML_NAMESPACE_DECL)
+            rc = add_row(s, found->nodesetval->nodeTab[i], &rows);
+    return give_array(s->r, &rows, rc);
+}
+
+/* Behind the three arguments of xpath: the columns' paths, and a letter for each. A row is the
+ * array of its cells. */
+ROW_KERNEL(xmltable)
+{
+    return search(r, answer_rows, err);
+}
