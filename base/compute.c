@@ -12,7 +12,7 @@ enum {
     LOOK_UNITS = 100,
     SHORT_BYTES = 4096,
     COPY_BYTES = 256 * 1024,
-    HELD_NS_MAX = 2 * 1000 * 1000
+    HELD_NS_MAX = 500 * 1000
 };
 
 /* Small amounts add up, over all fibers of the thread. Units are estimates: the clock has the last

@@ -516,10 +516,9 @@ int runtime_start(struct env *env, const struct runtime_config *config, task_fn 
     struct runtime *rt = mem_zalloc_apart(sizeof *rt);
     rt->env = env;
     rt->config = *config;
-    if (!rt->config.core_count) {
-        uint32_t cpus = env_cpu_count(env);
-        rt->config.core_count = cpus > 1 ? cpus - 1 : 1;
-    }
+    if (!config->core_count)
+        rt->config.core_count = env_cpu_count(env) > 1 ? env_cpu_count(env) - 1 : 1;
+    rt->serving_count = rt->config.core_count;
     if (!rt->config.stack_depth_max_bytes)
         rt->config.stack_depth_max_bytes = STACK_DEPTH_DEFAULT_BYTES;
     rt->core_count = rt->config.core_count;

@@ -163,7 +163,7 @@ bool core_should_end(struct core *core);
 /* ---- the runtime: the cores of one node ---- */
 
 struct runtime_config {
-    uint32_t core_count;            /* 0: max(1, CPUs - 1) */
+    uint32_t core_count;            /* 0: one a CPU, and the last of several does not serve */
     uint32_t stack_depth_max_bytes; /* 0: STACK_DEPTH_DEFAULT_BYTES */
     uint64_t stall_ns;              /* a fiber that holds the loop longer is reported; 0: 10 ms */
 };
@@ -171,6 +171,9 @@ struct runtime_config {
 struct runtime {
     struct env *env;
     uint32_t core_count;
+    /* Sessions and groups live on the first so many. One beyond them works on long statements only:
+     * else its CPU is the log's and the workers', and no short statement waits for it to wake. */
+    uint32_t serving_count;
     struct core **cores;
     struct runtime_config config;
     struct metrics *metrics;

@@ -378,8 +378,8 @@ static int start_core(struct env *env, struct core *core, struct err *err)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     uc->core = core;
     core->env_core = uc;
-    uint32_t cores = core->runtime->core_count;
-    uc->spins = cores > 1 && cores < of(env)->cpu_count;
+    uint32_t cores = core->runtime->serving_count;
+    uc->spins = cores > 1 && core->index < cores && cores < of(env)->cpu_count;
     int rc = uv_loop_init(&uc->loop);
     if (rc) {
         free(uc);

@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/stack.h"
+#include "executor/lanes.h"
 #include "executor/writers.h"
 
 /* ---- plans ---- */
@@ -87,6 +88,12 @@ void *op_alloc(struct exec *x, size_t bytes)
     return arena_zalloc(&x->arena, bytes);
 }
 
+struct op *op_original(const struct op *op)
+{
+    const struct op *top = op->x->env.lane_of;
+    return top ? top->x->ops[op->plan->id] : NULL;
+}
+
 int op_new(struct exec *x, const struct plan_op *plan, size_t bytes, const struct op_vtable *vt,
            struct op **out, struct err *err)
 {
@@ -95,7 +102,10 @@ int op_new(struct exec *x, const struct plan_op *plan, size_t bytes, const struc
     op->plan = plan;
     op->x = x;
     op->pure = true;
-    for (uint32_t i = 0; i < plan->n_children; i++) {
+    uint32_t n_children = plan->n_children;
+    if (x->env.lane_of) /* a lane has only what streams */
+        n_children = n_children && plan != x->fed;
+    for (uint32_t i = 0; i < n_children; i++) {
         int rc = op_create(x, plan->children[i], &op->child[i], err);
         if (rc)
             return rc;
@@ -188,7 +198,9 @@ static int pull_here(void *arg)
         if (op->ended)
             return 0;
         struct batch *b = NULL;
-        int rc = op->vt->next(op, rows_max, &b, err);
+        int rc = op->drained && !op->lanes_tried ? lanes_try(op, err) : 0;
+        if (!rc)
+            rc = op->lanes ? lanes_next(op, &b, err) : op->vt->next(op, rows_max, &b, err);
         if (rc) {
             batch_destroy(b);
             op->ended = true;
@@ -288,7 +300,8 @@ void op_rewind(struct op *op)
 {
     batch_destroy(op->pending);
     op->pending = NULL;
-    op->ended = op->failed = op->started = false;
+    lanes_close(op);
+    op->ended = op->failed = op->started = op->lanes_tried = false;
     op->actual.loops++;
     if (op->vt->rewind)
         op->vt->rewind(op);
@@ -303,6 +316,7 @@ void op_close(struct op *op)
         return;
     batch_destroy(op->pending);
     op->pending = NULL;
+    lanes_close(op);
     if (op->vt->close)
         op->vt->close(op);
     op_close(op->child[0]);
@@ -326,6 +340,9 @@ static int build(struct exec *x, struct err *err)
     for (uint32_t i = 0; i < p->head->subplans.n; i++)
         x->subplans[i].plan =
             plan_at(&p->plan, plan_list_get(&p->plan, p->head->subplans, i), struct plan_subplan);
+    if (x->env.lane_of)
+        return op_create(x, (plan_off)((const uint8_t *)x->env.lane_of->plan - p->plan.data),
+                         &x->root, err);
     if (x->env.fragment >= p->head->fragments.n)
         return err_set(err, ERR_INTERNAL_ERROR, "the plan has no fragment %u", x->env.fragment);
     const struct plan_fragment *f =
@@ -369,6 +386,8 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
 {
     struct task *task = x->env.task;
     bool computes = compute_open(task);
+    if (!x->root->actual.executed) /* who begins with a few rows may stop there */
+        x->root->drained = rows_max >= BATCH_ROWS && (x->plan->head->flags & PLAN_READ_ONLY);
     int rc = op_next(x->root, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
     if (!rc && !*out && x->writers)
         rc = writers_finish(x, err);

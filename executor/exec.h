@@ -30,6 +30,7 @@
 
 struct exec;
 struct exec_plan;
+struct op;
 struct spill_space; /* executor/spill.h */
 struct trigger_host; /* executor/trigger_host.h */
 struct exec_remote; /* fragments on other nodes: executor/remote.h */
@@ -54,6 +55,12 @@ struct exec_foreign {
     const uint32_t *types;       /* of the values, in the constraint's order */
     const struct datum *key;     /* the referenced key: removed, changed or missing */
     const struct datum *new_key; /* NULL: the row was deleted, or a violation */
+};
+
+/* When a pipeline runs on several cores (executor/lanes.h). All zero: never. */
+struct exec_lanes {
+    uint32_t count_max;
+    uint32_t cost_min; /* microseconds it is expected to take on one */
 };
 
 struct exec_env {
@@ -81,6 +88,8 @@ struct exec_env {
     /* An execution that failed within the source's last batch, because its plan no longer held. The
      * new one goes on from there: count and foreign keys of the batches before become its own. */
     struct exec *before;
+    struct exec_lanes lanes;
+    const struct op *lane_of; /* a lane: run the pipeline that ends in this operator */
     /* A fragment: run this tree on these shards only. */
     uint32_t fragment;
     const uint16_t *shards;

@@ -27,6 +27,13 @@ struct op_vtable {
     /* For who looks at what lies below, before the first row is asked for. */
     /* EXCHANGE: its fragment's tree when all of it runs here, until the next rewind; else NULL. */
     struct op *(*in_place)(struct op *op);
+    /* Joins: takes in the right side. *shared: all of it is in memory for lanes to read, and the
+     * left side is still to be read. */
+    int (*build)(struct op *op, bool *shared, struct err *err);
+    /* SCAN: opens it and cuts it (storage/kv_cut.h); *n_parts 0: it is read whole. */
+    int (*cut)(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err);
+    /* A lane's SCAN: the part of its original that it gives until the next rewind. */
+    void (*set_part)(struct op *op, uint32_t part);
 };
 
 struct program {
@@ -44,6 +51,10 @@ struct op {
     bool in_turn;     /* below or here is a call that minds its turn among others (EXPR_IN_TURN) */
     bool by_row;      /* INSERT, UPDATE: RETURNING wants each row before the next one is computed */
     bool keeps_first; /* children[0] answers the same again: not started over with its parent */
+    bool stays;       /* one of its own programs needs the session: it runs in no lane */
+    bool drained;     /* its consumer will take all its rows */
+    bool lanes_tried;
+    struct lanes *lanes; /* they run it, and what streams into it */
     bool ended;
     uint32_t rows_expected; /* SCAN: a LIMIT above will probably do with so many; 0 = unknown */
     bool rows_suffice;      /* and surely */
@@ -88,6 +99,7 @@ struct exec {
     bool recorded; /* its pipelines go to env.log */
     bool timing;   /* asked for, or recorded */
     struct expr_env expr_env;
+    const struct plan_op *fed; /* a lane: the operator that has no children here */
 };
 
 struct exec_plan {
@@ -112,6 +124,8 @@ static inline uint32_t op_want(const struct op *child, uint32_t rows_max)
     return child->pure ? BATCH_ROWS : rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
 }
 int op_create(struct exec *x, plan_off at, struct op **out, struct err *err);
+/* In a lane: the statement's own operator of the same plan. Else NULL. */
+struct op *op_original(const struct op *op);
 void *op_alloc(struct exec *x, size_t bytes);
 
 /* ---- programs ---- */
@@ -119,6 +133,7 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
 void program_done(struct program *p);
 /* One of the programs an operator runs: what it means for the operator's traits. */
 void op_runs(struct op *op, const struct program *p);
+bool program_stays(const struct program *p);
 bool program_pure(const struct program *p);
 /* Programs over the live rows of a batch, one a column (absent ones leave theirs), as if rows were
  * computed one after another: where calls mind their turn, they are. cols: as many vectors over the

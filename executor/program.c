@@ -34,7 +34,15 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
 void op_runs(struct op *op, const struct program *p)
 {
     op->pure &= program_pure(p);
+    op->stays |= program_stays(p);
     op->in_turn |= p->exec && (p->traits & EXPR_IN_TURN);
+}
+
+bool program_stays(const struct program *p)
+{
+    return p->exec &&
+           (p->traits & (EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_WAITS | EXPR_HAS_OUTER |
+                         EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_HAS_SETTING));
 }
 
 bool program_pure(const struct program *p)

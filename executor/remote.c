@@ -3,7 +3,7 @@
  *   start  := plan hash (8) has_plan (1) [plan length (4) plan] fragment (4)
  *             n_shards (4) shards (2 each)
  *             n_params (4) params (row.h's columns, length-prefixed)
- *             kv_read length (4) kv_read
+ *             kv_read length (4) kv_read lanes at most (4) least cost for them (4)
  *   answer := ('B' batch | 'P' plan unknown, send it)*, 'S' statistics
  */
 #include "executor/remote.h"
@@ -121,6 +121,8 @@ static void encode_start(struct remote_stream *s, struct buf *out)
     kv_read_encode(&x->read, &part);
     buf_put_le32(out, (uint32_t)part.len);
     buf_put(out, part.data, part.len);
+    buf_put_le32(out, x->env.lanes.count_max);
+    buf_put_le32(out, x->env.lanes.cost_min);
     buf_done(&part);
 }
 
@@ -265,6 +267,7 @@ struct start {
     uint16_t *shards;
     struct datum *params;
     struct kv_read read;
+    struct exec_lanes lanes;
     const uint8_t *plan;
     uint32_t plan_len;
 };
@@ -305,6 +308,8 @@ static int decode_start(const struct rpc_in *in, struct arena *arena, struct sta
     const uint8_t *params = buf_take(&r, len);
     uint32_t read_len = buf_take_le32(&r);
     const uint8_t *read = buf_take(&r, read_len);
+    s->lanes.count_max = buf_take_le32(&r);
+    s->lanes.cost_min = buf_take_le32(&r);
     if (r.bad || !decode_params(params, len, arena, s))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed fragment start from node %u",
                        in->from);
@@ -401,6 +406,7 @@ static int run_fragment(struct task *task, struct exec_remote *r, struct exec_pl
                            .account = &account,
                            .timing = true,
                            .log = core_of(r, task)->log,
+                           .lanes = s->lanes,
                            .fragment = s->fragment,
                            .shards = s->shards,
                            .n_shards = (uint16_t)s->n_shards};

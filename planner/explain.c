@@ -55,6 +55,15 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
                    (unsigned long long)a->blocks_pruned, (unsigned long long)a->columns_decoded,
                    (unsigned long long)a->values_decoded, (unsigned long long)a->remote_requests);
     }
+    if (a->key_filtered) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Rows Removed by Join Keys: %llu\n",
+                   (unsigned long long)a->key_filtered);
+    }
+    if (a->lanes) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Lanes: %u\n", a->lanes);
+    }
     if (a->network_bytes) {
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "Network: %llu bytes\n", (unsigned long long)a->network_bytes);

@@ -234,6 +234,10 @@ static void put_actual(struct tree *t, struct group *g, const struct plan_op *op
         put_number(t, g, "Blocks Pruned", 0, (double)a->blocks_pruned);
         put_number(t, g, "Remote Requests", 0, (double)a->remote_requests);
     }
+    if (a->key_filtered)
+        put_number(t, g, "Rows Removed by Join Keys", 0, (double)a->key_filtered);
+    if (a->lanes)
+        put_number(t, g, "Lanes", 0, a->lanes);
     if (a->memory_bytes)
         put_number(t, g, "Peak Memory Usage", 0, (double)((a->memory_bytes + 1023) / 1024));
     if (a->spilled_bytes)

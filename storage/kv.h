@@ -46,10 +46,10 @@
 #include "base/err.h"
 #include "base/hlc.h"
 #include "base/key.h"
+#include "storage/kv_cut.h"
 #include "storage/kv_lock.h"
 
 struct task;
-struct kv_scan;
 struct buf;
 
 typedef uint64_t storage_id; /* never reused within a cluster */

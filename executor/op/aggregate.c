@@ -7,6 +7,9 @@
  * states. Where groups are few the rows are sorted by group instead, and a call steps over those
  * of one group with its state in registers.
  *
+ * Where the input runs in lanes (../lanes.h) each aggregates what it reads, and their groups are
+ * merged at the end, or when memory runs short: the rest is gathered then.
+ *
  * When memory runs short no group is added any more: rows of groups not in the table are put off by
  * their key's hash, and each part is aggregated by itself after the table's groups have left. A
  * group's rows stay together and in their order. A partial aggregation has it easier:
@@ -19,10 +22,11 @@
 #include "base/compute.h"
 #include "executor/exec_int.h"
 #include "executor/key_table.h"
+#include "executor/lanes.h"
 #include "executor/op/agg_order.h"
 #include "executor/row_store.h"
 #include "executor/spill.h"
-#include "types/func/agg.h"
+#include "types/func/agg_combine.h"
 #include "types/type/type.h"
 
 struct agg_one {
@@ -83,6 +87,14 @@ struct grouped {
 static uint8_t *states_of(const struct agg_op *a, uint32_t group)
 {
     return a->pages[group / PAGE_GROUPS] + (size_t)(group % PAGE_GROUPS) * a->state_bytes;
+}
+
+static uint8_t **list_states(const struct agg_op *a, uint32_t from, uint32_t n, struct arena *arena)
+{
+    uint8_t **states = arena_alloc(arena, n * sizeof *states);
+    for (uint32_t i = 0; i < n; i++)
+        states[i] = states_of(a, from + i);
+    return states;
 }
 
 /* Its states are not set. */
@@ -403,12 +415,102 @@ static bool is_short(const struct agg_op *a, bool partial)
     return spill_wanted(a->op.x, held_bytes(a), more);
 }
 
+/* ---- in lanes ---- */
+
+/* Would it come out the same in whatever order and portions rows are taken? Not a sum of floats. */
+static bool may_merge(const struct agg_op *a)
+{
+    for (uint32_t c = 0; c < a->n_calls; c++) {
+        const struct agg_one *one = &a->calls[c];
+        if (one->distinct || one->plan->order.n || program_stays(&one->filter) ||
+            !agg_may_combine(&one->call))
+            return false;
+    }
+    return true;
+}
+
+/* Lane 0 runs on the statement's core, so it steps the operator's own groups. */
+static int take_in_lane(struct task *task, void *ctx, uint32_t lane, struct batch *take,
+                        bool *enough, struct err *err)
+{
+    struct agg_op *a = (struct agg_op *)((struct op **)ctx)[lane];
+    struct task *own = a->op.x->env.task;
+    exec_set_task(a->op.x, task);
+    int rc = take_batch(a, take, err);
+    exec_set_task(a->op.x, own);
+    batch_destroy(take);
+    *enough = lane == 0 && (is_short(a, true) || mem_is_over(a->op.x->env.account));
+    return rc;
+}
+
+static int merge_groups(struct agg_op *a, const struct agg_op *twin, uint32_t first, uint32_t n,
+                        struct err *err)
+{
+    struct batch *keys = row_store_batch(&twin->first, first, n, false, a->op.x->env.account);
+    struct grouped g = {.b = keys};
+    int rc = 0;
+    if (a->n_keys) {
+        g.groups = arena_alloc(keys->arena, n * sizeof *g.groups);
+        rc = add_groups(a, keys, a->in_order, g.groups, err);
+    }
+    uint8_t **from = list_states(twin, first, n, keys->arena);
+    for (uint32_t c = 0; !rc && c < a->n_calls; c++)
+        if (!a->calls[c].shares)
+            rc = agg_combine(&a->calls[c].call, find_states(a, &g), from, a->calls[c].at, n, err);
+    batch_destroy(keys);
+    return rc ? rc : compute_check(1 + n * a->n_calls / 8, err);
+}
+
+static int merge_twin(struct agg_op *a, const struct agg_op *twin, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t first = 0, n; !rc && first < twin->n; first += n) {
+        n = twin->n - first < BATCH_ROWS ? twin->n - first : BATCH_ROWS;
+        rc = merge_groups(a, twin, first, n, err);
+    }
+    return rc;
+}
+
+/* Could the lanes' groups still be merged if they doubled? */
+static bool has_room_to_merge(const struct agg_op *a, const struct lanes *lanes)
+{
+    uint64_t bytes = held_bytes(a) + lanes_bytes(lanes);
+    if (a->plan->mode == PLAN_AGG_PARTIAL && bytes > PARTIAL_BYTES)
+        return false;
+    return !is_short(a, true) && !spill_wanted(a->op.x, bytes, 2 * lanes_bytes(lanes));
+}
+
+static int fill_in_lanes(struct agg_op *a, struct err *err)
+{
+    struct op *child = a->op.child[0];
+    int rc = lanes_try(child, err);
+    if (rc || !child->lanes || !may_merge(a))
+        return rc;
+    uint32_t n = lanes_count(child->lanes);
+    struct op **twins = arena_array(&a->arena, struct op *, n);
+    twins[0] = &a->op;
+    for (uint32_t i = 1; !rc && i < n; i++) {
+        rc = lanes_open_twin(child->lanes, i, &a->op, &twins[i], err);
+        if (!rc && !a->n_keys)
+            start_group((struct agg_op *)twins[i]);
+    }
+    for (bool ended = false; !rc && !ended && has_room_to_merge(a, child->lanes);)
+        rc = lanes_feed(child->lanes, take_in_lane, twins, &ended, err);
+    for (uint32_t i = 1; !rc && i < n; i++) {
+        rc = merge_twin(a, (const struct agg_op *)twins[i], err);
+        lanes_close_twin(child->lanes, i);
+    }
+    return rc;
+}
+
 static int fill(struct agg_op *a, struct err *err)
 {
     bool partial = a->plan->mode == PLAN_AGG_PARTIAL;
     a->again = false;
     if (!a->n_keys) /* its one group exists without rows */
         start_group(a);
+    if (!a->op.child[0]->lanes_tried && fill_in_lanes(a, err))
+        return err->code;
     for (;;) {
         struct batch *b;
         int rc = next_input(a, &b, err);
@@ -446,14 +548,6 @@ static void put_grouping(const struct agg_op *a, const struct vec *sets, struct 
         for (uint32_t k = 0; k < a->n_groups && k < 63; k++)
             if (!set_has(a, (uint32_t)((const int64_t *)sets->data)[i], k))
                 ((int64_t *)bitmap->data)[i] |= (int64_t)1 << k;
-}
-
-static uint8_t **list_states(const struct agg_op *a, uint32_t from, uint32_t n, struct arena *arena)
-{
-    uint8_t **states = arena_alloc(arena, n * sizeof *states);
-    for (uint32_t i = 0; i < n; i++)
-        states[i] = states_of(a, from + i);
-    return states;
 }
 
 static int put_results(struct agg_op *a, uint32_t from, uint32_t n, struct batch **out,
@@ -636,8 +730,10 @@ int op_plan_aggregate(struct exec *x, const struct plan_aggregate *plan, struct 
     if (rc)
         return rc;
     struct agg_op *a = (struct agg_op *)*out;
-    const struct plan_col *in =
-        plan_at(&x->plan->plan, a->op.child[0]->plan->cols, struct plan_col);
+    const struct plan_op *child = plan_at(&x->plan->plan, plan->op.children[0], struct plan_op);
+    const struct plan_col *in = plan_at(&x->plan->plan, child->cols, struct plan_col);
+    if (a->op.child[0])
+        a->op.child[0]->drained = true;
     a->plan = plan;
     a->n_groups = plan->groups.n;
     a->n_calls = plan->calls.n;

@@ -18,6 +18,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "executor/exec_int.h"
+#include "executor/lanes.h"
 #include "executor/op/join_table.h"
 #include "executor/op/scan.h"
 #include "executor/spill.h"
@@ -42,7 +43,7 @@ struct join_op {
     bool *needed; /* by column of a pair: the residual or the consumer reads it */
     /* build side */
     bool built;
-    struct join_table *table;
+    struct join_table *table;     /* in a lane: the original's */
     bool has_null_key, has_right; /* of the whole right side */
     struct spill_parts parts[2];
     uint32_t marks_at; /* build rows from here on are still to be given, or not, by their mark */
@@ -214,6 +215,15 @@ static int build(struct join_op *j, struct err *err)
     else if (!j->parts[LEFT].now.level)
         pass_on_filters(j);
     return 0;
+}
+
+static int build_for_lanes(struct op *op, bool *shared, struct err *err)
+{
+    struct join_op *j = (struct join_op *)op;
+    int rc = j->built ? 0 : build(j, err);
+    op->actual.executed = true;
+    *shared = !rc && !j->left_done;
+    return rc;
 }
 
 /* ---- left batches ---- */
@@ -478,6 +488,36 @@ static int match_left(struct join_op *j, uint32_t rows_max, struct batch **out, 
     return rc;
 }
 
+/* ---- marking in lanes ---- */
+
+static int mark_in_lane(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
+                        bool *enough, struct err *err)
+{
+    struct join_op *twin = (struct join_op *)((struct op **)ctx)[lane];
+    struct batch *none = NULL;
+    int rc = begin_left(twin, take_batch, err);
+    while (!rc && twin->at < batch_count(twin->left))
+        rc = match_left(twin, BATCH_ROWS, &none, err);
+    batch_destroy(take_left(twin));
+    return rc;
+}
+
+/* RIGHT SEMI, RIGHT ANTI: where the left side runs in lanes, nothing of it need leave them. */
+static int mark_in_lanes(struct join_op *j, struct err *err)
+{
+    struct op *left = j->op.child[LEFT];
+    int rc = lanes_try(left, err);
+    if (rc || !left->lanes || j->op.stays)
+        return rc;
+    uint32_t n = lanes_count(left->lanes);
+    struct op **twins = arena_array(&j->probe, struct op *, n);
+    for (uint32_t i = 0; !rc && i < n; i++)
+        rc = lanes_open_twin(left->lanes, i, &j->op, &twins[i], err);
+    for (bool ended = false; !rc && !ended;)
+        rc = lanes_feed(left->lanes, mark_in_lane, twins, &ended, err);
+    return rc;
+}
+
 /* ---- rows by whether they matched ---- */
 
 static void select_left(struct join_op *j)
@@ -568,6 +608,8 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
             rc = match_left(j, rows_max, out, err);
         else if (j->left)
             *out = finish_left(j);
+        else if (!j->left_done && gives_right(j) && !op->child[LEFT]->lanes_tried)
+            rc = mark_in_lanes(j, err);
         else if (!j->left_done)
             rc = load_left(j, rows_max, err);
         else if (has_marks(j) && j->marks_at < j->table->rows.n)
@@ -581,6 +623,11 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
 static void rewind_join(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
+    if (op->x->env.lane_of) {
+        batch_destroy(take_left(j));
+        j->left_done = false;
+        return;
+    }
     clear_table(j);
     spill_parts_drop(&j->parts[LEFT]);
     spill_parts_drop(&j->parts[RIGHT]);
@@ -594,7 +641,8 @@ static void close_join(struct op *op)
     arena_done(&j->probe);
 }
 
-static const struct op_vtable join_vtable = {next_join, rewind_join, close_join};
+static const struct op_vtable join_vtable = {next_join, rewind_join, close_join,
+                                             .build = build_for_lanes};
 
 static void find_needed(struct join_op *j, plan_off residual)
 {
@@ -608,6 +656,26 @@ static void find_needed(struct join_op *j, plan_off residual)
     for (uint32_t i = 0; i < info.n_columns; i++)
         if (info.columns[i] < n)
             j->needed[info.columns[i]] = true;
+}
+
+static void open_table(struct join_op *j)
+{
+    struct exec *x = j->op.x;
+    const struct join_op *original = (const struct join_op *)op_original(&j->op);
+    if (original) {
+        j->table = original->table;
+        j->has_null_key = original->has_null_key;
+        j->has_right = original->has_right;
+        j->built = true;
+        return;
+    }
+    uint32_t *types = op_alloc(x, sizeof *types * (j->n_keys + 1));
+    for (uint32_t k = 0; k < j->n_keys; k++)
+        types[k] = j->declared[LEFT][j->cols[LEFT][k]].type_oid;
+    j->table = op_alloc(x, sizeof *j->table);
+    join_table_init(j->table, j->n_cols[RIGHT], j->cols[RIGHT], types, j->n_keys, &x->arena);
+    j->op.child[RIGHT]->drained = true;
+    j->op.child[LEFT]->drained = gives_right(j);
 }
 
 /* A nested join is one without keys. */
@@ -630,11 +698,7 @@ static int open_join(struct exec *x, const struct plan_op *plan, const struct pl
         j->n_cols[side] = child->n_cols;
         j->declared[side] = plan_at(bytes, child->cols, struct plan_col);
     }
-    uint32_t *types = op_alloc(x, sizeof *types * (j->n_keys + 1));
-    for (uint32_t k = 0; k < j->n_keys; k++)
-        types[k] = j->declared[LEFT][j->cols[LEFT][k]].type_oid;
-    j->table = op_alloc(x, sizeof *j->table);
-    join_table_init(j->table, j->n_cols[RIGHT], j->cols[RIGHT], types, j->n_keys, &x->arena);
+    open_table(j);
     arena_init(&j->probe, x->env.account);
     find_needed(j, as->residual);
     rc = program_open(x, as->residual, &j->residual, err);

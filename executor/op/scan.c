@@ -46,6 +46,8 @@ struct scan_op {
     struct batch *held; /* filtered up to some row only */
     struct scan_filter filters[KEY_FILTERS_MAX];
     uint32_t n_filters;
+    const struct kv_cut *cut; /* of its own scan; in a lane, of its original's */
+    uint32_t part;
 };
 
 /* One span as offsets into scan->bytes, made pointers when all are known. */
@@ -285,6 +287,8 @@ static int make_tests(struct scan_op *s, struct err *err)
 static int open_scan(struct scan_op *s, struct err *err)
 {
     struct exec *x = s->op.x;
+    if (x->env.lane_of)
+        return kv_cut_open(x->env.task, s->cut, s->part, &s->scan, err);
     arena_reset(&s->arena);
     buf_reset(&s->bytes);
     s->empty = false;
@@ -296,6 +300,21 @@ static int open_scan(struct scan_op *s, struct err *err)
     s->page_rows = s->op.rows_expected;
     s->spec.limit_hint = s->op.rows_suffice && !s->filter.exec ? s->op.rows_expected : 0;
     return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &s->scan, err);
+}
+
+static int cut_scan(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    int rc = s->scan ? 0 : open_scan(s, err);
+    *n_parts = 0;
+    if (rc || s->empty)
+        return rc;
+    return kv_scan_cut(op->x->env.task, s->scan, n_wanted, &s->cut, n_parts, err);
+}
+
+static void set_part(struct op *op, uint32_t part)
+{
+    ((struct scan_op *)op)->part = part;
 }
 
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter)
@@ -327,6 +346,7 @@ static void apply_filters(struct scan_op *s, struct batch *b)
         key_filter_apply(f->keys, b, f->column);
         f->tested += before;
         f->passed += batch_count(b);
+        s->op.actual.key_filtered += before - batch_count(b);
         if (i && passes_fewer(f, f - 1)) {
             struct scan_filter better = *f;
             *f = f[-1];
@@ -421,7 +441,8 @@ static void rewind_scan(struct op *op)
     struct scan_op *s = (struct scan_op *)op;
     batch_destroy(s->held);
     s->held = NULL;
-    s->n_filters = 0;
+    if (!op->x->env.lane_of)
+        s->n_filters = 0;
     close_scan(s);
 }
 
@@ -433,7 +454,8 @@ static void done_scan(struct op *op)
     arena_done(&s->arena);
 }
 
-static const struct op_vtable scan_vtable = {next_scan, rewind_scan, done_scan};
+static const struct op_vtable scan_vtable = {next_scan, rewind_scan, done_scan, .cut = cut_scan,
+                                             .set_part = set_part};
 
 static int open_span_programs(struct scan_op *s, const struct plan_span *p,
                               struct span_programs *out, struct err *err)
@@ -477,6 +499,15 @@ static int open_programs(struct scan_op *s, struct err *err)
     return rc;
 }
 
+/* In a lane: spans and tests are the original's business. */
+static int follow_original(struct scan_op *s, const struct scan_op *original, struct err *err)
+{
+    s->cut = original->cut;
+    s->n_filters = original->n_filters;
+    memcpy(s->filters, original->filters, sizeof s->filters);
+    return program_open(s->op.x, s->plan->filter, &s->filter, err);
+}
+
 int op_plan_scan(struct exec *x, const struct plan_scan *plan, struct op **out, struct err *err)
 {
     int rc = op_new(x, &plan->op, sizeof(struct scan_op), &scan_vtable, out, err);
@@ -486,7 +517,8 @@ int op_plan_scan(struct exec *x, const struct plan_scan *plan, struct op **out, 
     s->plan = plan;
     arena_init(&s->arena, x->env.account);
     buf_init(&s->bytes);
-    rc = open_programs(s, err);
+    const struct scan_op *original = (const struct scan_op *)op_original(&s->op);
+    rc = original ? follow_original(s, original, err) : open_programs(s, err);
     if (rc)
         return rc;
     op_runs(&s->op, &s->filter);

@@ -269,6 +269,7 @@ int op_plan_sort(struct exec *x, const struct plan_sort *plan, struct op **out, 
     if (rc)
         return rc;
     struct sort_op *s = (struct sort_op *)*out;
+    s->op.child[0]->drained = true;
     s->plan = plan;
     arena_init(&s->keys, x->env.account);
     s->runs = (struct runs){.x = x,

@@ -24,7 +24,7 @@ int store_groups_open(struct task *task, struct store *store, uint32_t first, ui
                       struct err *err)
 {
     for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++)
-        r->core = (uint32_t)(hash_u64(r->config.group_id, 0) % store->runtime->core_count);
+        r->core = (uint32_t)(hash_u64(r->config.group_id, 0) % store->runtime->serving_count);
     for (struct store_route_entry *r = store->routes + first; r < store->routes + end; r++) {
         struct open_call call = {.sc = &store->cores[r->core], .route = r, .err = err};
         core_call(task, call.sc->core, TASK_CONSENSUS, open_group, &call);

@@ -308,6 +308,13 @@ static int begin_reading(struct task *task, struct session *s, struct portal *p,
     return rc;
 }
 
+static struct exec_lanes allowed_lanes(const struct session *s)
+{
+    double cost = s->settings->s.parallel_setup_cost;
+    return (struct exec_lanes){(uint32_t)s->settings->s.max_parallel_workers_per_gather + 1,
+                               cost < UINT32_MAX ? (uint32_t)cost : UINT32_MAX};
+}
+
 int portal_open(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     int rc = settle_plan(task, s, p, err);
@@ -341,6 +348,7 @@ int portal_open(struct task *task, struct session *s, struct portal *p, struct e
                            .account = &p->account,
                            .spill = &s->node->spill,
                            .row_id = session_row_id,
+                           .lanes = allowed_lanes(s),
                            .timing = p->timing,
                            .log = s->sql_core->pipelines,
                            .source = p->source,

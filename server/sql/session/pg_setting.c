@@ -61,7 +61,7 @@ static const struct category where_to_log = {"Reporting and Logging / Where to L
                                              "the node writes its log to standard error"};
 static const struct category asynchronous_behavior = {
     "Resource Usage / Asynchronous Behavior",
-    "a statement runs on one core, its parts on the nodes that hold the data"};
+    "max_parallel_workers_per_gather alone bounds the cores of a statement"};
 static const struct category background_writer = {"Resource Usage / Background Writer",
                                                   "storage decides when it writes"};
 static const struct category cost_based_vacuum_delay = {"Resource Usage / Cost-Based Vacuum Delay",

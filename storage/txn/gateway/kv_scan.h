@@ -60,6 +60,8 @@ struct kv_scan {
 };
 
 void kv_stream_start(struct task *task, struct kv_stream *stream);
+/* Pins the rows if the shard is led here (`local`), unless it was opened before. */
+int kv_stream_open(struct task *task, struct kv_stream *stream, struct err *err) MUST_CHECK;
 /* *out NULL at the end. */
 int kv_stream_next(struct task *task, struct kv_stream *stream, uint32_t rows_max,
                    struct batch **out, struct err *err) MUST_CHECK;

@@ -302,18 +302,21 @@ static void map_ordinals(struct kv_stream *s, struct batch *batch, uint32_t firs
     }
 }
 
+int kv_stream_open(struct task *task, struct kv_stream *s, struct err *err)
+{
+    bool local;
+    int code = s->opened ? 0 : open_local(task, s, &local, err);
+    s->opened = !code;
+    return code;
+}
+
 int kv_stream_next(struct task *task, struct kv_stream *s, uint32_t rows_max, struct batch **out,
                    struct err *err)
 {
-    int code;
     *out = NULL;
-    if (!s->opened) {
-        bool local;
-        code = open_local(task, s, &local, err);
-        if (code)
-            return code;
-        s->opened = true;
-    }
+    int code = kv_stream_open(task, s, err);
+    if (code)
+        return code;
     bool left = !s->local;
     if (s->local && s->done)
         return 0;

@@ -475,6 +475,33 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     return 0;
 }
 
+bool txn_scan_may_split(const struct txn_scan *scan)
+{
+    return scan->lsm && !scan->n_own && !scan->n_sides && !scan->all_points;
+}
+
+int txn_scan_split(struct task *task, const struct txn_scan *scan, uint32_t n, struct buf *keys,
+                   uint32_t *ends, uint32_t *n_keys, struct err *err)
+{
+    return lsm_snapshot_split(task, scan->snapshot, scan->spec.spans, n, keys, ends, n_keys, err);
+}
+
+int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
+                       const struct txn_scan_spec *spec, struct txn_scan **out, struct err *err)
+{
+    struct txn_scan *scan = create_scan(spec);
+    scan->lsm_spec = whole->lsm_spec;
+    scan->lsm_spec.spans = spec->spans;
+    scan->lsm_spec.n_spans = spec->n_spans;
+    int code = lsm_scan_open(task, whole->snapshot, &scan->lsm_spec, &scan->lsm, err);
+    if (code) {
+        txn_scan_close(scan);
+        return code;
+    }
+    *out = scan;
+    return 0;
+}
+
 void txn_scan_close(struct txn_scan *scan)
 {
     if (scan->lsm)

@@ -54,6 +54,18 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
 void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to);
 void txn_scan_close(struct txn_scan *scan);
 
+/* ---- in parts (storage/kv_cut.h) ---- */
+
+/* Its rows are the tablet's alone. */
+bool txn_scan_may_split(const struct txn_scan *scan);
+/* As lsm_snapshot_split, of its first span. */
+int txn_scan_split(struct task *task, const struct txn_scan *scan, uint32_t n, struct buf *keys,
+                   uint32_t *ends, uint32_t *n_keys, struct err *err) MUST_CHECK;
+/* spec: the whole's, with spans that lie within its spans. From any core. */
+int txn_scan_open_part(struct task *task, const struct txn_scan *whole,
+                       const struct txn_scan_spec *spec, struct txn_scan **out,
+                       struct err *err) MUST_CHECK;
+
 /* ---- between nodes ---- */
 
 void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_spec *spec,

@@ -1,0 +1,53 @@
+#!/bin/sh
+# Statements on three cores of one node: the answers are PostgreSQL's, and order, errors, cancellation and memory are
+# those of one core. Every scan that can be cut is, however short.
+NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
+# shellcheck source=tests/cluster/common.sh
+. "$(dirname "$0")/common.sh"
+start_cluster "$1"
+"$1/tests/sql/slt" --tablets 3 --url "$URLS" tests/sql/pg/hashing.slt tests/sql/pg/aggregate.slt tests/sql/pg/join.slt
+round_is "PostgreSQL's answers" $?
+
+ask() { sql -v VERBOSITY=sqlstate -c "$1" "$URLS" 2>&1; }
+lanes_of() { ask "$1; explain (analyze) $2" | sed -n 's/ *Lanes: //p' | sort -u; }
+# alike NAME STATEMENTS: in lanes as without.
+alike() { check "$1" "$(ask "set max_parallel_workers_per_gather = 0; $2" | cksum)" "$(ask "$2" | cksum)"; }
+
+# Loaded into a new table, rows lie in files, which are cut by their blocks.
+sql -c "begin" -c "create table t (id int primary key, k int, n numeric(9, 2), f float8, s text)" \
+    -c "insert into t select i, i % 1000, i / 4.0, 1.0 / i, repeat('s', i % 40) from generate_series(1, 60000) i" \
+    -c "create index on t (k)" -c "commit" -c "analyze t" "$URLS" || exit 1
+stop_node 1
+start_node 1
+eventually sql -c "select from t limit 1" "$URLS" 2>/dev/null
+
+sums="select count(*), sum(n), avg(n), min(s), max(k) from t"
+check "all cores" 3 "$(lanes_of "select" "$sums")"
+check "as many as allowed" 2 "$(lanes_of "set max_parallel_workers_per_gather = 1" "$sums")"
+check "one when it is cheap" "" "$(lanes_of "set parallel_setup_cost = 1e9" "$sums")"
+check "one for a volatile call" "" "$(lanes_of "select" "select count(*) from t where random() < n")"
+check "rows are counted once" 1 "$(ask "explain (analyze, costs off) $sums" | grep -c 'Scan on t .*rows=60000 ')"
+
+alike "sums" "$sums"
+alike "many groups" "select id / 3, count(*), sum(n), max(s) from t group by 1 order by 1"
+alike "grouping sets" "select k % 7, s, sum(id) from t group by rollup (1, 2) order by 1, 2"
+alike "floats are added in order" "select sum(f), md5(string_agg(s, ',')), count(distinct s) from t"
+alike "rows come in order" "select id, s || id from t where k % 3 = 0"
+alike "more rows than a round holds" "select md5(string_agg(x, '')) from (select repeat(s, 20) x from t offset 0) r"
+alike "joins" "select a.k, count(*), sum(b.n) from t a join t b on b.id = a.k * 50 left join t c on c.s = a.s and c.id < 50
+               group by 1 order by 1"
+alike "semi-joins" "select count(*) from t a where id < 3000 and not exists (select from t b where b.k + 1 = a.k and b.n > a.n * 99)"
+alike "own rows" "begin; delete from t where k = 5; $sums; rollback"
+alike "spilling" "set statement_mem_limit = '16MB';
+                  select sum(c), max(m) from (select count(*) c, max(s) m from t group by repeat(s, 9) || id) g"
+
+# The row of 1000 comes first, whichever lane is quicker.
+failing="1 / (id - 1000) + case when id > 20000 then id * 2147483647 else 0 end"
+check "the first error, fed" "ERROR:  22012" "$(ask "select sum($failing) from t")"
+check "the first error, gathered" "ERROR:  22012" "$(ask "select $failing from t order by 1")"
+check "no error behind a limit" 999 "$(ask "select $failing from t order by id limit 999" | grep -c .)"
+check "a timeout" "ERROR:  57014" \
+    "$(ask "set statement_timeout = 50; select count(*) from t a, t b where a.n + b.n < a.k - 2000")"
+check "memory" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB'; select max(repeat(s, 100000)) from t")"
+check "a cursor left open" 3000 "$(ask "begin; declare c cursor for select repeat(s, 30) || id from t; fetch 3000 c; commit" | grep -c .)"
+end_rounds
