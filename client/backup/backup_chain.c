@@ -38,7 +38,7 @@ int backup_chain_open(struct backup_chain *c, struct backup_store *take_store, s
     while (c->n_files < highest && !load_next(c, &c->broken))
         ;
     /* That says nothing about the files. */
-    if (c->broken.code != ERR_CONNECTION_FAILURE &&
+    if (c->broken.code != ERR_CONNECTION_FAILURE && c->broken.code != ERR_CONFIG_FILE_ERROR &&
         c->broken.code != ERR_INVALID_AUTHORIZATION_SPECIFICATION)
         return 0;
     *err = c->broken;

@@ -4,6 +4,7 @@
 #include <zstd.h>
 
 #include "base/backup_wire.h"
+#include "base/seal.h"
 
 enum {
     FORMAT = 1,
@@ -90,6 +91,9 @@ static int check_head(const struct backup_file *f, struct buf *bytes, struct err
         return fail_damaged(f->path, "end", f->size_bytes, err);
     if (read_at(f, bytes, HEAD_BYTES, 0, err))
         return err->code;
+    if (memcmp(bytes->data, SEAL_MAGIC, MAGIC_BYTES) == 0)
+        return err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted: give its key with --key",
+                       f->path);
     if (memcmp(bytes->data, head, MAGIC_BYTES) != 0)
         return fail_damaged(f->path, "head", 0, err);
     if (load_le32(bytes->data + MAGIC_BYTES) != FORMAT)

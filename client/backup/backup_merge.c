@@ -4,6 +4,7 @@
 
 #include "base/key.h"
 #include "base/mem.h"
+#include "client/backup/backup_sealed.h"
 
 struct backup_merge {
     hlc_time moment;
@@ -63,6 +64,7 @@ static int open_scratch(struct backup_merge *m, struct err *err)
 {
     if (backup_scratch_open(&m->scratch.store, err))
         return err->code;
+    m->scratch.store = backup_sealed_open(m->scratch.store, NULL); /* it holds rows */
     m->scratch.path = m->scratch.store->place;
     m->scratch.ts = m->moment;
     return 0;

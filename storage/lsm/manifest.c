@@ -7,6 +7,7 @@
 #include "base/core.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "base/sealed_file.h"
 #include "storage/lsm/manifest_int.h"
 
 enum {
@@ -31,39 +32,6 @@ struct manifest_commit {
     struct core_msg msg;
 };
 
-/* The generation that takes the edits; the lane's. */
-struct manifest_log {
-    struct file *copies[2];
-    uint64_t generation;
-    uint64_t end;       /* of the log */
-    uint64_t durable;   /* synced in both copies */
-    uint64_t allocated; /* of both copies */
-    uint64_t next_record;
-    uint64_t full_bytes; /* of the first record */
-};
-
-struct manifest {
-    struct env *env;
-    char *dir;
-    struct lane *lane;
-    manifest_dropped_fn *on_dropped;
-    void *dropped_arg;
-
-    struct lock lock; /* state, queue, stats */
-    struct manifest_state state;
-    struct manifest_commit *head, **tail;
-    bool lane_busy;
-    bool closing;
-    struct manifest_stats stats;
-
-    /* the lane's */
-    struct manifest_log log;
-    uint64_t retry_bytes; /* no room to rewrite it: not again before it has grown to this */
-    bool has_ballast;
-    bool failed;
-    struct err failure;
-};
-
 /* ---- paths ---- */
 
 void manifest_file_path(const struct manifest *m, uint64_t number, char *out, size_t size)
@@ -77,7 +45,7 @@ const char *manifest_dir(const struct manifest *m)
     return m->dir;
 }
 
-static void state_path(const struct manifest *m, uint64_t number, char *out, size_t size)
+void manifest_state_path(const struct manifest *m, uint64_t number, char *out, size_t size)
 {
     int n = snprintf(out, size, "%s/state/%016llx.ckp", m->dir, (unsigned long long)number);
     assert(n > 0 && (size_t)n < size);
@@ -107,8 +75,23 @@ static uint32_t checksum(const uint8_t *rec, size_t body_len, uint64_t generatio
     return crc32c(crc32c(0, place, sizeof place), rec + 4, MANIFEST_REC_BYTES - 4 + body_len);
 }
 
+static void put_context(const struct manifest *m, uint8_t context[16])
+{
+    store_le64(context, m->log.generation);
+    store_le64(context + 8, m->log.next_record);
+}
+
 static void encode_record(struct manifest *m, const struct buf *body, struct buf *out)
 {
+    struct keyring *keys = keyring_of(m->env);
+    struct buf sealed = {0};
+    if (keys) {
+        uint8_t context[16];
+        put_context(m, context);
+        buf_put_u8(&sealed, MF_SEALED);
+        keyring_seal(keys, &m->run, context, sizeof context, body->data, body->len, &sealed);
+        body = &sealed;
+    }
     uint64_t offset = m->log.end;
     size_t at = out->len, size = (MANIFEST_REC_BYTES + body->len + 7) & ~(size_t)7;
     uint8_t *rec = buf_extend(out, size);
@@ -120,6 +103,7 @@ static void encode_record(struct manifest *m, const struct buf *body, struct buf
         memcpy(rec + MANIFEST_REC_BYTES, body->data, body->len);
     store_le32(out->data + at, checksum(out->data + at, body->len, m->log.generation, offset));
     m->log.end += size;
+    buf_done(&sealed);
 }
 
 struct record {
@@ -320,7 +304,7 @@ static int write_blob(struct task *task, struct manifest *m, struct manifest_blo
     char path[PATH_BYTES], dir[PATH_BYTES];
     struct file *file = NULL;
     enum fs_result result;
-    state_path(m, number, path, sizeof path);
+    manifest_state_path(m, number, path, sizeof path);
     sub_dir(m, "state", dir, sizeof dir);
     int code = file_open(task, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result, &file, err);
     if (code)
@@ -425,7 +409,7 @@ static void remove_dropped(struct task *task, struct manifest *m, struct buf *dr
         char path[PATH_BYTES];
         enum fs_result result;
         struct err err; /* what stays is an orphan, removed at the next start */
-        state_path(m, load_le64(dropped_ckp->data + i), path, sizeof path);
+        manifest_state_path(m, load_le64(dropped_ckp->data + i), path, sizeof path);
         (void)!fs_unlink(task, path, &result, &err);
     }
     buf_done(dropped);
@@ -443,9 +427,10 @@ static void answer(struct manifest_commit *list, int code, const struct err *err
 {
     while (list) {
         struct manifest_commit *next = list->next;
-        list->code = code;
-        if (code)
+        if (code) {
+            list->code = code;
             list->err = *err;
+        }
         core_post(list->task->core, &list->msg, finish_commit);
         list = next;
     }
@@ -496,6 +481,25 @@ static void rewrite_when_long(struct task *task, struct manifest *m)
     m->failed = code && code != ERR_DISK_FULL;
 }
 
+/* On the lane, where no checkpoint is dropped meanwhile. */
+static int renew(struct task *task, struct manifest *m, uint32_t key_number, struct err *err)
+{
+    int code = rewrite(task, m, err);
+    if (code && code != ERR_DISK_FULL) {
+        m->failed = true;
+        m->failure = *err;
+    }
+    for (size_t i = 0; i < m->state.groups.entry_count && !code; i++) {
+        const struct mf_group *g = m->state.groups.entries[i].value;
+        char path[PATH_BYTES];
+        if (!g || !g->number)
+            continue;
+        manifest_state_path(m, g->number, path, sizeof path);
+        code = sealed_file_renew(task, path, key_number, err);
+    }
+    return code;
+}
+
 static void drain(struct task *task, void *arg)
 {
     struct manifest *m = arg;
@@ -521,6 +525,10 @@ static void drain(struct task *task, void *arg)
             remove_dropped(task, m, &dropped, &dropped_ckp);
             rewrite_when_long(task, m);
         }
+        for (struct manifest_commit *c = list; c && !code; c = c->next)
+            if (c->edit->renews)
+                c->code = m->failed ? (c->err = m->failure).code
+                                    : renew(task, m, c->edit->renews, &c->err);
         answer(list, code, &m->failure);
     }
 }
@@ -570,6 +578,13 @@ int manifest_commit(struct task *task, struct manifest *manifest, struct manifes
                     struct err *err)
 {
     return manifest_commit_wait(task, manifest_commit_start(task, manifest, take_edit), err);
+}
+
+int manifest_renew(struct task *task, struct manifest *m, uint32_t key_number, struct err *err)
+{
+    struct manifest_edit *edit = manifest_edit_create();
+    edit->renews = key_number;
+    return manifest_commit(task, m, edit, err);
 }
 
 void manifest_on_dropped(struct manifest *m, manifest_dropped_fn *fn, void *arg)
@@ -628,6 +643,24 @@ static uint64_t proven_behind(const struct log_copy copies[2], uint64_t offset, 
     return proven;
 }
 
+/* Its checksum is right: what does not open is no torn tail. */
+static int apply_record(struct manifest *m, const struct record *r, struct err *err)
+{
+    struct buf text = {0};
+    uint8_t context[16];
+    bool is_sealed = r->body_len && r->body[0] == MF_SEALED;
+    put_context(m, context);
+    int code = !is_sealed ? 0
+                          : keyring_unseal(keyring_of(m->env), context, sizeof context, r->body + 1,
+                                           r->body_len - 1, "the manifest", &text, err);
+    if (!code && !manifest_state_apply(&m->state, is_sealed ? text.data : r->body,
+                                       is_sealed ? text.len : r->body_len))
+        code = err_set(err, ERR_DATA_CORRUPTED, "manifest record %llu is malformed",
+                       (unsigned long long)r->number);
+    buf_done(&text);
+    return code;
+}
+
 enum load_result { LOAD_OK, LOAD_UNUSABLE };
 
 /* Leaves the good records, of whichever copy, in `whole`, and m->log at their end. */
@@ -650,9 +683,7 @@ static int load_generation(struct task *task, struct manifest *m, uint64_t gener
     *result = LOAD_UNUSABLE;
     while (code == 0 && next_record(m, copies, whole->len, generation, &r) &&
            r.number == m->log.next_record) {
-        if (!manifest_state_apply(&m->state, r.body, r.body_len))
-            code = err_set(err, ERR_DATA_CORRUPTED, "manifest record %llu is malformed",
-                           (unsigned long long)r.number);
+        code = apply_record(m, &r, err);
         *result = LOAD_OK;
         buf_put(whole, r.body - MANIFEST_REC_BYTES, r.size);
         if (m->log.next_record++ == 1)
@@ -851,133 +882,8 @@ void manifest_close(struct task *task, struct manifest *m)
         lane_close(task, m->lane);
     close_copies(task, &m->log);
     manifest_state_done(&m->state);
+    record_run_done(&m->run);
     lock_done(&m->lock);
     free(m->dir);
     free(m);
-}
-
-/* ---- questions ---- */
-
-uint64_t manifest_file_number(struct manifest *m)
-{
-    lock_take(&m->lock);
-    uint64_t n = m->state.next_number++;
-    lock_give(&m->lock);
-    return n;
-}
-
-size_t manifest_groups(struct manifest *m, struct manifest_group_info *out, size_t max)
-{
-    lock_take(&m->lock);
-    size_t n = 0;
-    for (size_t i = 0; i < m->state.groups.entry_count; i++) {
-        const struct mf_group *g = m->state.groups.entries[i].value;
-        if (!g)
-            continue;
-        struct manifest_group_info info = {g->group, g->index, g->state_len};
-        size_t at = n < max ? n : max;
-        /* Few groups: insertion keeps them in order. */
-        while (at && at <= max && out[at - 1].group > info.group) {
-            if (at < max)
-                out[at] = out[at - 1];
-            at--;
-        }
-        if (at < max)
-            out[at] = info;
-        n++;
-    }
-    lock_give(&m->lock);
-    return n;
-}
-
-static struct manifest_tablet_info info_of(const struct mf_tablet *t)
-{
-    return (struct manifest_tablet_info){t->id, t->group, t->flushed, t->n_files};
-}
-
-size_t manifest_tablets(struct manifest *m, struct manifest_tablet_info *out, size_t max)
-{
-    lock_take(&m->lock);
-    struct mf_tablet **sorted = manifest_state_sorted(&m->state);
-    size_t n = m->state.tablets.count;
-    for (size_t i = 0; i < n && i < max; i++)
-        out[i] = info_of(sorted[i]);
-    free(sorted);
-    lock_give(&m->lock);
-    return n;
-}
-
-static int read_state_file(struct task *task, struct manifest *m, uint64_t number, uint64_t len,
-                           uint32_t crc, struct buf *out, struct err *err)
-{
-    char path[PATH_BYTES];
-    struct file *file = NULL;
-    enum fs_result result;
-    state_path(m, number, path, sizeof path);
-    int code = file_open(task, path, FILE_READ, &result, &file, err);
-    if (code)
-        return code;
-    if (result != FS_OK)
-        return err_set(err, ERR_DATA_CORRUPTED, "group checkpoint \"%s\" is missing", path);
-    size_t at = out->len, got = 0;
-    code = file_pread(task, file, buf_extend(out, len), len, 0, &got, err);
-    file_close(task, file);
-    if (code == 0 && (got != len || crc32c(0, out->data + at, len) != crc))
-        code = err_set(err, ERR_DATA_CORRUPTED, "group checkpoint \"%s\" is damaged", path);
-    if (code)
-        out->len = at;
-    return code;
-}
-
-int manifest_group_state(struct task *task, struct manifest *m, uint32_t group, bool *found,
-                         struct buf *out, struct err *err)
-{
-    uint64_t number = 0, len = 0;
-    uint32_t crc = 0;
-    lock_take(&m->lock);
-    const struct mf_group *g = intmap_get(&m->state.groups, group);
-    *found = g != NULL;
-    if (g && g->number) {
-        number = g->number;
-        len = g->state_len;
-        crc = g->crc;
-    } else if (g) {
-        buf_put(out, g->inline_state.data, g->inline_state.len);
-    }
-    lock_give(&m->lock);
-    return number ? read_state_file(task, m, number, len, crc, out, err) : 0;
-}
-
-bool manifest_tablet(struct manifest *m, struct tablet_id id, struct manifest_tablet_info *info,
-                     struct buf *schema, struct manifest_file **files)
-{
-    lock_take(&m->lock);
-    const struct mf_tablet *t = manifest_state_tablet(&m->state, id);
-    if (t) {
-        buf_put(schema, t->schema.data, t->schema.len);
-        size_t bytes = (t->n_files + 1) * sizeof **files;
-        for (size_t i = 0; i < t->n_files; i++)
-            bytes += t->files[i].min_key_len + t->files[i].max_key_len;
-        struct manifest_file *copy = mem_alloc(bytes);
-        uint8_t *keys = (uint8_t *)(copy + t->n_files + 1);
-        for (size_t i = 0; i < t->n_files; i++) {
-            copy[i] = t->files[i];
-            size_t len = copy[i].min_key_len + copy[i].max_key_len;
-            memcpy(keys, t->files[i].min_key, len);
-            copy[i].min_key = keys;
-            copy[i].max_key = keys + copy[i].min_key_len;
-            keys += len;
-        }
-        *files = copy;
-        *info = info_of(t);
-    }
-    lock_give(&m->lock);
-    return t != NULL;
-}
-
-void manifest_stats_get(struct manifest *m, struct manifest_stats *out)
-{
-    lock_take(&m->lock);
-    *out = m->stats;
-    lock_give(&m->lock);
 }

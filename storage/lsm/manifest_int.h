@@ -1,5 +1,5 @@
 /* manifest_int.h: the manifest's inside: state in memory (manifest_state.c), log and lane
- * (manifest.c).
+ * (manifest.c), questions (manifest_ask.c).
  *
  * Log file manifest/<16 hex digits of generation>.a and .b, the same bytes in both:
  *
@@ -21,11 +21,15 @@
  *      6 group       group index inline bytes
  *      7 group       group index number size crc (a file of its own)
  *      8 drop group  group                                  9 next number   number
+ *
+ * In an encrypted store a body is the byte 10 and a sealed record (base/keyring.h) of such a list,
+ * for generation and number (u64). The checksum covers the sealed bytes.
  */
 #ifndef CAIRN_STORAGE_LSM_MANIFEST_INT_H
 #define CAIRN_STORAGE_LSM_MANIFEST_INT_H
 
 #include "base/hashmap.h"
+#include "base/keyring.h"
 #include "base/list.h"
 #include "base/lock.h"
 #include "storage/lsm/manifest.h"
@@ -40,6 +44,7 @@ enum manifest_op {
     MF_GROUP_FILE,
     MF_GROUP_DROP,
     MF_NEXT_NUMBER,
+    MF_SEALED,
 };
 enum { MANIFEST_INLINE_MAX = 4096, MANIFEST_HEADER_BYTES = 32, MANIFEST_REC_BYTES = 24 };
 
@@ -97,10 +102,46 @@ struct manifest_edit {
     struct buf body;
     struct buf full; /* with the operations of blobs; the lane's */
     struct manifest_blob *blobs;
+    uint32_t renews; /* the key of manifest_renew, else 0 */
 };
 
 /* Called on the lane, for each sst whose last reference a durable edit dropped. */
 typedef void manifest_dropped_fn(void *arg, uint64_t number);
+
+/* The generation that takes the edits; the lane's. */
+struct manifest_log {
+    struct file *copies[2];
+    uint64_t generation;
+    uint64_t end;       /* of the log */
+    uint64_t durable;   /* synced in both copies */
+    uint64_t allocated; /* of both copies */
+    uint64_t next_record;
+    uint64_t full_bytes; /* of the first record */
+};
+
+struct manifest {
+    struct env *env;
+    char *dir;
+    struct lane *lane;
+    manifest_dropped_fn *on_dropped;
+    void *dropped_arg;
+
+    struct lock lock; /* state, queue, stats */
+    struct manifest_state state;
+    struct manifest_commit *head, **tail;
+    bool lane_busy;
+    bool closing;
+    struct manifest_stats stats;
+
+    /* the lane's */
+    struct manifest_log log;
+    struct record_run run;
+    uint64_t retry_bytes; /* no room to rewrite it: not again before it has grown to this */
+    bool has_ballast;
+    bool failed;
+    struct err failure;
+};
+
 void manifest_on_dropped(struct manifest *m, manifest_dropped_fn *fn, void *arg);
 /* manifest_commit in two steps: queued when start returns (order is the order of calls); then
  * wait. */
@@ -110,6 +151,11 @@ struct manifest_commit *manifest_commit_start(struct task *task, struct manifest
 int manifest_commit_wait(struct task *task, struct manifest_commit *take_commit,
                          struct err *err) MUST_CHECK;
 void manifest_file_path(const struct manifest *m, uint64_t number, char *out, size_t size);
+void manifest_state_path(const struct manifest *m, uint64_t number, char *out, size_t size);
+/* A new generation of the log; checkpoint files that are plain or under a key before key_number
+ * are written anew. */
+int manifest_renew(struct task *task, struct manifest *m, uint32_t key_number,
+                   struct err *err) MUST_CHECK;
 const char *manifest_dir(const struct manifest *m);
 
 #endif

@@ -3,6 +3,7 @@
  *     LOCK       held by the running server
  *     IDENTITY   the file below, replaced as a whole
  *     RESERVE    room for the next IDENTITY: on a full disk it is given up for it
+ *     KEYS, KEYS.copy   of an encrypted store (base/keyring.h)
  *     log/       segments of the write-ahead log (storage/wal)
  *     manifest/ sst/ state/   files of tablets, checkpoints of groups (storage/lsm)
  *     temp/      what statements have no memory for; emptied at every start (executor/spill.h)

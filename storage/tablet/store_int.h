@@ -184,6 +184,10 @@ void store_core_done(struct store_core *sc);
 
 /* store_scrub.c: the scrubber's fiber. */
 void store_scrub_run(struct task *task, void *arg);
+/* Each tablet of this node, as a snapshot that is good during the call. */
+void store_visit_tablets(struct task *task, struct store *store,
+                         void (*visit)(struct task *task, struct lsm_snapshot *tablet, void *arg),
+                         void *arg);
 /* Does the file's minute of the week lie in (after, upto]? Minutes since 1970. */
 bool store_scrub_is_due(uint64_t uid, uint64_t after, uint64_t upto);
 

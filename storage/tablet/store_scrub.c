@@ -37,14 +37,21 @@ static void pin_tablets(struct task *task, void *arg)
         s->tablets[s->n_tablets++] = lsm_snapshot_take(s->group->tablets[i]->lsm);
 }
 
-static void read_tablet(struct task *task, struct store *store, struct lsm_snapshot *tablet,
-                        uint64_t after, uint64_t upto)
+/* The files of the minutes (after, upto]. */
+struct minutes {
+    struct store *store;
+    uint64_t after, upto;
+};
+
+static void read_tablet(struct task *task, struct lsm_snapshot *tablet, void *arg)
 {
+    const struct minutes *due = arg;
+    struct store *store = due->store;
     size_t n;
     const struct manifest_file *files = lsm_snapshot_files(tablet, &n);
     for (size_t i = 0; i < n && !atomic_load(&store->stopping); i++) {
         struct err err; /* whoever mends it tells */
-        if (!store_scrub_is_due(files[i].uid, after, upto))
+        if (!store_scrub_is_due(files[i].uid, due->after, due->upto))
             continue;
         if (lsm_file_verify(task, tablet, files[i].number, &err))
             atomic_fetch_add(&store->scrub.damaged, 1);
@@ -53,8 +60,9 @@ static void read_tablet(struct task *task, struct store *store, struct lsm_snaps
     }
 }
 
-/* The files of the minutes (after, upto]. */
-static void scrub(struct task *task, struct store *store, uint64_t after, uint64_t upto)
+void store_visit_tablets(struct task *task, struct store *store,
+                         void (*visit)(struct task *task, struct lsm_snapshot *tablet, void *arg),
+                         void *arg)
 {
     for (uint32_t i = 0; i < store->n_routes && !atomic_load(&store->stopping); i++) {
         const struct store_route_entry *route = &store->routes[i];
@@ -63,7 +71,7 @@ static void scrub(struct task *task, struct store *store, uint64_t after, uint64
             continue;
         core_call(task, store->runtime->cores[route->core], TASK_BACKGROUND, pin_tablets, &s);
         for (size_t k = 0; k < s.n_tablets; k++) {
-            read_tablet(task, store, s.tablets[k], after, upto);
+            visit(task, s.tablets[k], arg);
             lsm_snapshot_release(s.tablets[k]);
         }
         free(s.tablets);
@@ -77,8 +85,9 @@ void store_scrub_run(struct task *task, void *arg)
     uint64_t done = env_wall_us(store->env) / 60000000;
     while (!task_sleep(task, LOOK_NS, &err)) {
         uint64_t now = env_wall_us(store->env) / 60000000;
+        struct minutes due = {store, now - done > WEEK_MINUTES ? now - WEEK_MINUTES : done, now};
         if (now > done)
-            scrub(task, store, now - done > WEEK_MINUTES ? now - WEEK_MINUTES : done, now);
+            store_visit_tablets(task, store, read_tablet, &due);
         done = now;
     }
 }

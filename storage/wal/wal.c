@@ -120,11 +120,11 @@ wal_pos wal_encode(struct wal *wal, struct wal_rec *rec, struct wal_group *g)
 }
 
 /* The last of a full log is left for what lets its old segments go. */
-static uint64_t write_bytes(const struct wal_write *w)
+static uint64_t write_bytes(const struct wal *wal, const struct wal_write *w)
 {
     uint64_t bytes = 2 * wal_rec_size(WAL_STATE_BYTES) + (w->op == WAL_TRUNCATE ? 0 : CUT_BYTES);
     for (uint32_t i = 0; i < w->n_entries; i++)
-        bytes += wal_rec_size(w->entries[i]->size_bytes);
+        bytes += wal_entry_size(wal, w->entries[i]);
     return bytes;
 }
 
@@ -140,6 +140,14 @@ static bool has_room(struct wal *wal, uint64_t bytes)
         return true;
     wal->spares_wanted = (uint32_t)need;
     return false;
+}
+
+bool wal_begin_segment(struct wal *wal)
+{
+    if (wal->stopped || !has_room(wal, wal->tail_limit - wal->tail_offset))
+        return false;
+    move_on(wal, 0);
+    return true;
 }
 
 bool wal_is_short_now(const struct wal *wal)
@@ -161,15 +169,9 @@ static void encode_entries(struct wal *wal, struct wal_group *g, const struct wa
     for (uint32_t i = 0; i < w->n_entries; i++) {
         struct raft_entry *e = w->entries[i];
         assert(e->index > g->state.truncated_index && e->index <= wal_group_last(g) + 1);
-        struct wal_rec rec = {.type = WAL_REC_ENTRY,
-                              .entry_kind = e->kind,
-                              .group = g->id,
-                              .index = e->index,
-                              .term = e->term,
-                              .body = e->bytes,
-                              .body_bytes = e->size_bytes};
+        struct wal_rec rec = wal_entry_record(wal, WAL_REC_ENTRY, g->id, e);
         wal_pos pos = wal_encode(wal, &rec, g);
-        wal_group_put(wal, g, e->index, e->term, pos, e->size_bytes, false);
+        wal_group_put(wal, g, e->index, e->term, pos, rec.body_bytes, false);
         wal_cache_put(wal, g, wal_group_slot(g, e->index), e, pos);
     }
 }
@@ -230,7 +232,7 @@ void wal_start_lane_job(struct wal *wal)
 enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
 {
     enum wal_append_result result = WAL_ACCEPTED;
-    uint64_t bytes = write_bytes(write);
+    uint64_t bytes = write_bytes(wal, write);
     lock_take(&wal->lock);
     if (wal->stopped) {
         result = WAL_STOPPED;
@@ -458,7 +460,8 @@ static int recycle_segments(struct task *task, struct wal *wal, struct err *err)
         file_close(task, seg->file);
         lock_take(&wal->lock);
         bool keep = wal->spares_ready < wal->spares_taken + wal->config.spare_segments_max &&
-                    seg->size_bytes == wal->config.segment_bytes;
+                    seg->size_bytes == wal->config.segment_bytes && seg->id >= wal->renew_below;
+        bool renews = seg->id + 1 == wal->renew_below;
         uint64_t number = wal->spare_first + wal->spares_ready;
         lock_give(&wal->lock);
         free(seg);
@@ -474,6 +477,8 @@ static int recycle_segments(struct task *task, struct wal *wal, struct err *err)
             return code;
         lock_take(&wal->lock);
         wal->spares_ready += keep;
+        if (renews && wal->renew_below != UINT64_MAX)
+            wal->renew_below = 0;
         lock_give(&wal->lock);
     }
     return 0;
@@ -484,6 +489,8 @@ static int recycle_segments(struct task *task, struct wal *wal, struct err *err)
 static int keep_house(struct task *task, struct wal *wal, struct err *err)
 {
     int code = recycle_segments(task, wal, err);
+    if (!code)
+        code = wal_wipe_spares(task, wal, err);
     if (code)
         return code;
     lock_take(&wal->lock);
@@ -666,6 +673,8 @@ static void free_wal(struct task *task, struct wal *wal)
     for (uint32_t s = wal->cache_head; s != wal->cache_tail; s++)
         raft_entry_unref(wal->cache[s & (wal->cache_cap - 1)].entry);
     free(wal->cache);
+    record_run_done(&wal->run);
+    buf_done(&wal->sealed);
     lock_done(&wal->lock);
     free(wal->dir);
     free(wal);
@@ -676,6 +685,7 @@ int wal_open(struct task *task, const char *dir, const struct wal_config *config
 {
     struct wal *wal = mem_zalloc(1, sizeof *wal);
     wal->env = task->env;
+    wal->keys = keyring_of(task->env);
     wal->dir = mem_strdup(dir);
     wal->config = *config;
     set_defaults(&wal->config);

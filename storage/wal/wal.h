@@ -171,6 +171,11 @@ struct wal_pin {
 int wal_maintain(struct task *task, struct wal *wal, struct wal_pin *pins, size_t max, size_t *n,
                  struct err *err) MUST_CHECK;
 
+/* Goes on in a segment that holds nothing of former ones. wal_maintain then empties those before
+ * it, which are deleted: when wal_is_renewed says so, all was written after this call began. */
+int wal_renew(struct task *task, struct wal *wal, struct err *err) MUST_CHECK;
+bool wal_is_renewed(struct wal *wal);
+
 /* The disk is full and what is left of the log is kept for raft's own entries, so that leaders stay
  * and reads go on: take no commands. */
 bool wal_is_short(struct wal *wal);

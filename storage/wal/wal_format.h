@@ -18,7 +18,7 @@
  *      4  u32 body_crc   crc32c of the body
  *      8  u32 body_bytes
  *     12  u8 type        enum wal_rec_type
- *     13  u8 entry kind  enum raft_entry_kind, of entries
+ *     13  u8 entry kind  enum raft_entry_kind, of entries; with WAL_ENTRY_SEALED
  *     14  u16 magic 0xca17
  *     16  u64 group      0: the log's own
  *     24  u64 index
@@ -28,7 +28,8 @@
  *     48  u64 previous   position of the same group's record before this one; 0 = none
  *     56  body, zero-padded to 8
  *
- *     ENTRY, COPIED        body: the entry's bytes
+ *     ENTRY, COPIED        body: the entry's bytes, or a sealed record of them (base/keyring.h)
+ *                          for group, index, term (u64) and kind (u8)
  *     STATE, RESET         body: u64 flags (1 = has hard state), term, vote, commit, quarantine,
  *                          truncated index,
  *                          truncated term; RESET drops every entry before it.
@@ -63,6 +64,7 @@ enum {
     WAL_VERSION = 1,
     WAL_STATE_BYTES = 56,
     WAL_FLAG_RECOVERY = 1,
+    WAL_ENTRY_SEALED = 0x80,
 };
 #define WAL_END_KNOWN (UINT64_C(1) << 63)
 

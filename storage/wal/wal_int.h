@@ -12,6 +12,7 @@
 #define CAIRN_STORAGE_WAL_WAL_INT_H
 
 #include "base/hashmap.h"
+#include "base/keyring.h"
 #include "base/list.h"
 #include "base/lock.h"
 #include "storage/wal/wal.h"
@@ -74,6 +75,7 @@ struct wal {
     char *dir;
     struct wal_config config;
     struct lane *lane;
+    struct keyring *keys; /* NULL: entries are written as they are */
 
     struct lock lock;
     struct intmap groups;         /* id -> struct wal_group */
@@ -102,6 +104,10 @@ struct wal {
     uint32_t cache_head, cache_tail, cache_cap;
     uint64_t cached_bytes;
     size_t slot_bytes;
+    struct record_run run;
+    struct buf sealed;    /* the body of the entry that is being appended */
+    uint64_t renew_below; /* segments before it are to go, and not to be used again */
+    bool wipes_spares;    /* the lane is asked to */
     struct wal_stats stats;
     struct wal_recovery recovery;
 };
@@ -159,6 +165,22 @@ void wal_spare_path(const struct wal *wal, uint64_t n, char *out, size_t size);
 /* Makes allocated spare files until `want` are there. 53100 is not an error but sets
  * wal->disk_full. */
 int wal_make_spares(struct task *task, struct wal *wal, uint32_t want, struct err *err) MUST_CHECK;
+
+/* Under the lock. False: there is no spare yet. */
+bool wal_begin_segment(struct wal *wal);
+
+/* ---- wal_seal.c ---- */
+/* Under the lock. The record's body is good until the next call. */
+struct wal_rec wal_entry_record(struct wal *wal, uint8_t type, uint64_t group,
+                                const struct raft_entry *entry);
+int wal_record_entry(struct env *env, const struct wal_rec *rec, struct raft_entry **out,
+                     struct err *err) MUST_CHECK;
+static inline uint64_t wal_entry_size(const struct wal *wal, const struct raft_entry *entry)
+{
+    return wal_rec_size((uint64_t)entry->size_bytes + (wal->keys ? KEYRING_RECORD_BYTES : 0));
+}
+/* On the lane: what the spares held as segments goes, if that was asked for. */
+int wal_wipe_spares(struct task *task, struct wal *wal, struct err *err) MUST_CHECK;
 
 /* ---- wal_recover.c ---- */
 int wal_recover(struct task *task, struct wal *wal, struct err *err) MUST_CHECK;

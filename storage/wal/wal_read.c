@@ -62,8 +62,8 @@ bool wal_group_info(struct wal *wal, uint64_t group, struct wal_group_info *out)
 
 /* ---- reading entries back ---- */
 
-static int check_entry(const uint8_t *at, uint64_t left, wal_pos pos, uint64_t group,
-                       raft_index index, struct raft_entry **out, struct err *err)
+static int check_entry(struct env *env, const uint8_t *at, uint64_t left, wal_pos pos,
+                       uint64_t group, raft_index index, struct raft_entry **out, struct err *err)
 {
     struct wal_rec rec;
     if (wal_rec_read(at, left, pos, &rec) != WAL_REC_OK ||
@@ -74,12 +74,7 @@ static int check_entry(const uint8_t *at, uint64_t left, wal_pos pos, uint64_t g
             "log record of group %llu, entry %llu is damaged (segment %llu, offset %llu)",
             (unsigned long long)group, (unsigned long long)index,
             (unsigned long long)wal_pos_segment(pos), (unsigned long long)wal_pos_offset(pos));
-    struct raft_entry *e =
-        raft_entry_create((enum raft_entry_kind)rec.entry_kind, rec.body, rec.body_bytes);
-    e->index = rec.index;
-    e->term = rec.term;
-    *out = e;
-    return 0;
+    return wal_record_entry(env, &rec, out, err);
 }
 
 int wal_read_entry(struct task *task, struct wal *wal, struct wal_segment *seg, wal_pos pos,
@@ -91,7 +86,7 @@ int wal_read_entry(struct task *task, struct wal *wal, struct wal_segment *seg, 
     size_t got = 0;
     int code = file_pread(task, seg->file, data, size, wal_pos_offset(pos), &got, err);
     if (code == 0)
-        code = check_entry(data, got, pos, group, index, out, err);
+        code = check_entry(wal->env, data, got, pos, group, index, out, err);
     free(data);
     return code;
 }
@@ -115,8 +110,8 @@ static int fetch_window(struct task *task, struct wal *wal, struct wal_segment *
     int code = file_pread(task, seg->file, data, size, wal_pos_offset(from), &got, err);
     for (size_t i = 0; i < n && code == 0; i++) {
         uint64_t at = f[i].pos - from;
-        code = check_entry(data + at, at < got ? got - at : 0, f[i].pos, group, f[i].index,
-                           f[i].out, err);
+        code = check_entry(wal->env, data + at, at < got ? got - at : 0, f[i].pos, group,
+                           f[i].index, f[i].out, err);
     }
     free(data);
     /* A bad sector between them may be none of theirs. */
@@ -272,18 +267,12 @@ static bool copy_entry(struct wal *wal, struct wal_group *g, raft_index index, w
 {
     if (!wal_group_has(g, index) || wal_group_slot(g, index)->pos != from)
         return true; /* truncated or overwritten meanwhile */
-    uint64_t size = wal_rec_size(e->size_bytes);
+    uint64_t size = wal_entry_size(wal, e);
     if (wal->stopped || wal->tail_offset + size + 4096 > wal->tail_limit)
         return false;
-    struct wal_rec rec = {.type = WAL_REC_COPIED,
-                          .entry_kind = e->kind,
-                          .group = g->id,
-                          .index = e->index,
-                          .term = e->term,
-                          .body = e->bytes,
-                          .body_bytes = e->size_bytes};
+    struct wal_rec rec = wal_entry_record(wal, WAL_REC_COPIED, g->id, e);
     wal_pos pos = wal_encode(wal, &rec, g);
-    wal_group_put(wal, g, index, e->term, pos, e->size_bytes, true);
+    wal_group_put(wal, g, index, e->term, pos, rec.body_bytes, true);
     /* Until it is written there it can be read from the cache alone. */
     wal_cache_put(wal, g, wal_group_slot(g, index), e, pos);
     wal->stats.copied_records++;
@@ -351,7 +340,7 @@ static struct wal_segment *pin_oldest(struct wal *wal)
     uint64_t bytes = count_bytes(wal);
     struct list_node *node = list_first(&wal->segments);
     struct wal_segment *oldest = node ? container_of(node, struct wal_segment, link) : NULL;
-    if (!oldest || bytes <= wal->config.log_bytes_max || wal->stopped ||
+    if (!oldest || (bytes <= wal->config.log_bytes_max && !wal->renew_below) || wal->stopped ||
         wal_pos_of(oldest->id + 1, 0) > wal->durable) /* a part of it is yet to be written */
         return NULL;
     oldest->readers++;

@@ -1,0 +1,27 @@
+#include "storage/lsm/lsm_renew.h"
+
+#include "base/sealed_file.h"
+#include "storage/lsm/manifest_int.h"
+
+enum { PATH_BYTES = 600 };
+
+int lsm_renew_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
+                       struct err *err)
+{
+    return manifest_renew(task, lsm_node_manifest(node), key_number, err);
+}
+
+int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
+                    uint32_t key_number, struct err *err)
+{
+    size_t n;
+    const struct manifest_file *files = lsm_snapshot_files(snapshot, &n);
+    int code = 0;
+    for (size_t i = 0; i < n && !task_is_cancelled(task); i++) {
+        char path[PATH_BYTES];
+        manifest_file_path(lsm_node_manifest(node), files[i].number, path, sizeof path);
+        int failed = sealed_file_renew(task, path, key_number, err);
+        code = failed ? failed : code;
+    }
+    return code ? code : task_check(task, err);
+}
