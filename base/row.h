@@ -17,6 +17,8 @@
 
 void row_begin(struct buf *out);
 void row_append(struct buf *out, uint32_t column_id, const struct datum *value);
+/* The same of a vector's row. */
+void row_append_vec(struct buf *out, uint32_t column_id, const struct vec *v, uint32_t row);
 
 struct row_reader {
     const uint8_t *at;
@@ -24,7 +26,8 @@ struct row_reader {
 };
 /* False when the bytes are not a row of a known version. */
 bool row_reader_init(struct row_reader *r, const void *row, size_t len);
-/* 1 = a column was read, 0 = end, -1 = malformed. A bytes value borrows from the row's memory. */
+/* 1 = a column was read, 0 = end, -1 = malformed. A bytes value borrows from the row's memory.
+ * *value may be overwritten in any case. */
 int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value);
 /* Finds one column: 1 found, 0 absent, -1 malformed. */
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value);

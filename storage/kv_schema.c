@@ -148,22 +148,20 @@ void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *colu
                           struct buf *out)
 {
     /* row.h wants ascending column ids; schemas list columns so, apart from rare reorderings. */
-    uint32_t last = 0;
+    uint32_t n = 0, below = 0; /* ids already written are < below */
     bool sorted = true;
-    uint32_t n = 0;
     row_begin(out);
-    for (uint32_t c = 0; c < schema->n_columns && sorted; c++) {
+    size_t begun = out->len;
+    for (uint32_t c = 0; sorted && c < schema->n_columns; c++) {
         if (kv_schema_is_key(schema, c)) /* a hidden row number stands first, with a high id */
             continue;
-        sorted = schema->columns[c].id > last;
-        last = schema->columns[c].id;
+        sorted = schema->columns[c].id >= below;
+        below = schema->columns[c].id + 1;
+        row_append_vec(out, schema->columns[c].id, &columns[n++], row);
     }
-    uint32_t below = 0; /* ids already written are < below */
-    for (uint32_t c = 0; sorted && c < schema->n_columns; c++) {
-        if (kv_schema_is_key(schema, c))
-            continue;
-        struct datum value = vec_datum(&columns[n++], row);
-        row_append(out, schema->columns[c].id, &value);
+    if (!sorted) {
+        out->len = begun;
+        below = 0;
     }
     while (!sorted) {
         int best = -1;
@@ -181,8 +179,7 @@ void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *colu
         }
         if (best < 0)
             break;
-        struct datum value = vec_datum(&columns[best_n], row);
-        row_append(out, schema->columns[best].id, &value);
+        row_append_vec(out, schema->columns[best].id, &columns[best_n], row);
         below = schema->columns[best].id + 1;
     }
 }

@@ -71,6 +71,11 @@ static void note_validity(struct enc_build *b, bool valid)
 
 void enc_build_put(struct enc_build *b, const struct datum *d)
 {
+    if (!d->null && !b->null_count && (b->kind == PHYS_INT64 || b->kind == PHYS_INT32)) {
+        b->n++;
+        buf_put_le64(&b->values, (uint64_t)(b->kind == PHYS_INT64 ? d->u.i64 : d->u.i32));
+        return;
+    }
     if (d->null || b->null_count)
         note_validity(b, !d->null);
     b->n++;
@@ -188,6 +193,8 @@ static bool min_max_bytes(const struct enc_build *b, struct datum *min, struct d
             continue;
         uint32_t len = 0;
         const uint8_t *data = bytes_at(b, i, &len);
+        if (lo_len && hi_len && len && *data > *lo_data && *data < *hi_data)
+            continue;
         if (lo == UINT32_MAX || key_compare(data, len, lo_data, lo_len) < 0) {
             lo = i;
             lo_data = data;

@@ -502,35 +502,49 @@ static int finish_block(struct task *task, struct sst_builder *b, struct err *er
 
 /* ---- rows ---- */
 
+static void put_absent(const struct kv_schema *schema, uint32_t i, struct datum *values)
+{
+    if (sst_schema_in_key(schema, (uint16_t)i))
+        values[i] = datum_null((enum phys_kind)schema->columns[i].kind);
+    else
+        values[i] = schema->columns[i].absent;
+}
+
 int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
                    struct datum *values, struct err *err)
 {
-    for (uint16_t i = 0; i < schema->n_columns; i++)
-        values[i] = sst_schema_in_key(schema, i)
-                        ? datum_null((enum phys_kind)schema->columns[i].kind)
-                        : schema->columns[i].absent;
     struct row_reader r;
+    struct datum spare;
+    uint32_t next = 0; /* those before it are filled; mostly it is the one that comes */
     if (!row_reader_init(&r, row, len))
         return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu has an unknown version",
                        (unsigned long long)schema->id);
     for (;;) {
         uint32_t id = 0;
-        struct datum d;
-        int got = row_next(&r, &id, &d);
+        struct datum *d = next < schema->n_columns ? &values[next] : &spare;
+        int got = row_next(&r, &id, d);
         if (got == 0)
-            return 0;
+            break;
         if (got < 0)
             return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu is malformed",
                            (unsigned long long)schema->id);
-        int i = kv_schema_column(schema, id);
+        int i = d != &spare && schema->columns[next].id == id ? (int)next
+                                                              : kv_schema_column(schema, id);
         if (i < 0)
             continue; /* dropped since */
-        if (d.kind != schema->columns[i].kind)
+        if (d->kind != schema->columns[i].kind)
             return err_set(err, ERR_DATA_CORRUPTED, "column %u of storage %llu has kind %u, not %u",
-                           id, (unsigned long long)schema->id, d.kind, schema->columns[i].kind);
-        values[i] = d;
+                           id, (unsigned long long)schema->id, d->kind, schema->columns[i].kind);
+        if (d != &values[i])
+            values[i] = *d;
         values[i].dec_scale = schema->columns[i].dec_scale;
+        for (; next <= (uint32_t)i; next++)
+            if (next < (uint32_t)i)
+                put_absent(schema, next, values);
     }
+    for (; next < schema->n_columns; next++)
+        put_absent(schema, next, values);
+    return 0;
 }
 
 static int write_blob(struct task *task, struct sst_builder *b, const struct datum *d,
@@ -641,6 +655,7 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         if (code)
             return code;
     }
+    const struct datum none = datum_null(PHYS_BOOL); /* of no matter which kind */
     size_t before = b->block_bytes;
     arena_reset(&b->scratch);
     int code = put_key_columns(b, row, err);
@@ -648,9 +663,7 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         uint16_t from = b->source[i];
         if (b->in_key[from])
             continue;
-        struct datum none = datum_null((enum phys_kind)s->columns[from].kind);
-        code =
-            put_value(task, b, &b->cols[i], false, row->deleted ? &none : &row->values[from], err);
+        code = put_value(task, b, &b->cols[i], false, row->deleted ? &none : &row->values[from], err);
     }
     if (code)
         return code;

@@ -5,6 +5,38 @@
 #include "base/compute.h"
 #include "types/type/text.h"
 
+/* ---- eight bytes at a time ---- */
+
+enum { PASS_BYTES_MAX = 4096 }; /* between two looks at the clock */
+
+/* The top bit of the lowest byte that is c, and perhaps of some above it. */
+static uint64_t mark_bytes(uint64_t word, char c)
+{
+    const uint64_t ones = UINT64_MAX / 0xff;
+    uint64_t x = word ^ ones * (uint8_t)c;
+    return (x - ones) & ~x & ones << 7;
+}
+
+/* So many bytes from p on are none of the four; more may be. */
+static inline size_t pass_others(const void *p, size_t len, char a, char b, char c, char d)
+{
+    size_t n = 0;
+    for (; n + 8 <= len && n < PASS_BYTES_MAX; n += 8) {
+        uint64_t word = load_le64((const char *)p + n);
+        uint64_t marks =
+            mark_bytes(word, a) | mark_bytes(word, b) | mark_bytes(word, c) | mark_bytes(word, d);
+        if (marks)
+            return n + (size_t)__builtin_ctzll(marks) / 8;
+    }
+    return n;
+}
+
+/* compute_byte for a loop that has gone from one place to another in one step. */
+static bool is_over(size_t from, size_t to)
+{
+    return from / PASS_BYTES_MAX != to / PASS_BYTES_MAX && compute_over(COMPUTE_BYTES(PASS_BYTES_MAX));
+}
+
 /* ---- lines ---- */
 
 static int bad_end(const struct copy_options *o, char found, struct err *err)
@@ -95,9 +127,15 @@ int copy_find_line(const struct copy_options *o, const uint8_t *data, size_t len
     bool csv = o->format == COPY_CSV;
     *out = (struct copy_line){0};
     for (; scan->at < len; scan->at++) {
-        char c = (char)data[scan->at];
-        if (compute_byte(scan->at))
+        size_t plain = scan->in_quotes ? pass_others(data + scan->at, len - scan->at - 1, '\n',
+                                                     '\r', o->escape, o->quote)
+                                       : pass_others(data + scan->at, len - scan->at - 1, '\n',
+                                                     '\r', '\\', csv ? o->quote : '\n');
+        if (is_over(scan->at, scan->at + plain + 2))
             return compute_check(0, err);
+        scan->at += plain;
+        scan->escaped &= !plain;
+        char c = (char)data[scan->at];
         if (is_plain(o, scan, c)) {
             scan->escaped = false;
             continue;
@@ -195,13 +233,17 @@ static int split_text(const struct copy_options *o, const char *line, size_t len
     for (;;) {
         const char *start = p;
         bool escapes = false;
-        while (p < end && *p != o->delimiter) {
+        for (;;) {
+            const char *from = p;
+            p += pass_others(p, (size_t)(end - p), o->delimiter, '\\', '\\', '\\');
+            if (p == end || *p == o->delimiter)
+                break;
             if (*p == '\\' && p + 1 < end) {
                 escapes = true;
                 p++;
             }
             p++;
-            if (compute_byte((size_t)(p - start)))
+            if (is_over((size_t)(from - line), (size_t)(p - line)))
                 return compute_check(0, err);
         }
         size_t raw = (size_t)(p - start);
@@ -222,6 +264,28 @@ static int split_text(const struct copy_options *o, const char *line, size_t len
     return rc;
 }
 
+/* The field at *at, which has quotes or is long, into *room; both move on. */
+static int unquote(const struct copy_options *o, const char **at, const char *end, char **room,
+                   bool *quoted, struct err *err)
+{
+    const char *p = *at;
+    char *to = *room;
+    bool in_quotes = false;
+    for (; p < end && (in_quotes || *p != o->delimiter); p++) {
+        if (compute_byte((size_t)(p - *at)))
+            return compute_check(0, err);
+        if (in_quotes && *p == o->escape && p + 1 < end && (p[1] == o->quote || p[1] == o->escape))
+            *to++ = *++p;
+        else if (*p == o->quote)
+            in_quotes = !in_quotes, *quoted = true;
+        else
+            *to++ = *p;
+    }
+    *at = p;
+    *room = to;
+    return in_quotes ? err_set(err, ERR_BAD_COPY_FILE_FORMAT, "unterminated CSV quoted field") : 0;
+}
+
 static int split_csv(const struct copy_options *o, const char *line, size_t len,
                      uint32_t fields_max, struct copy_field *fields, uint32_t *count,
                      struct arena *arena, struct err *err)
@@ -229,32 +293,33 @@ static int split_csv(const struct copy_options *o, const char *line, size_t len,
     uint32_t n = 0;
     size_t null_len = strlen(o->null_text);
     const char *p = line, *end = line + len;
+    char *room = NULL; /* for the rest of the line, once a field needs some */
     for (;;) {
-        char *out = arena_alloc(arena, (size_t)(end - p) + 1), *at = out;
-        bool in_quotes = false, quoted = false;
-        for (; p < end && (in_quotes || *p != o->delimiter); p++) {
-            if (compute_byte((size_t)(at - out)))
-                return compute_check(0, err);
-            if (in_quotes && *p == o->escape && p + 1 < end &&
-                (p[1] == o->quote || p[1] == o->escape))
-                *at++ = *++p;
-            else if (*p == o->quote)
-                in_quotes = !in_quotes, quoted = true;
-            else
-                *at++ = *p;
+        const char *start = p, *value = p;
+        bool quoted = false;
+        p += pass_others(p, (size_t)(end - p), o->delimiter, o->quote, o->quote, o->quote);
+        while (p < end && end - p < 8 && *p != o->delimiter && *p != o->quote)
+            p++;
+        size_t value_len = (size_t)(p - start);
+        if (p < end && *p != o->delimiter) {
+            p = start;
+            value = room = room ? room : arena_alloc(arena, (size_t)(end - p) + 1);
+            int rc = unquote(o, &p, end, &room, &quoted, err);
+            if (rc)
+                return rc;
+            value_len = (size_t)(room - value);
         }
-        if (in_quotes)
-            return err_set(err, ERR_BAD_COPY_FILE_FORMAT, "unterminated CSV quoted field");
         if (n < fields_max) {
-            bool null = !quoted && (size_t)(at - out) == null_len &&
-                        memcmp(out, o->null_text, null_len) == 0;
-            fields[n] =
-                null ? (struct copy_field){0} : (struct copy_field){out, (uint32_t)(at - out)};
+            bool null =
+                !quoted && value_len == null_len && memcmp(value, o->null_text, null_len) == 0;
+            fields[n] = null ? (struct copy_field){0} : (struct copy_field){value, (uint32_t)value_len};
         }
         n++;
         if (p >= end)
             break;
         p++;
+        if (is_over((size_t)(start - line), (size_t)(p - line)))
+            return compute_check(0, err);
     }
     *count = n;
     return 0;

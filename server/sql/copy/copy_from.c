@@ -15,6 +15,7 @@
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
 #include "types/charset/charset.h"
+#include "types/type/plain_in.h"
 #include "types/type/text.h"
 
 /* Where a row came from; its text stays in the reader until the next batch. */
@@ -125,7 +126,7 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
 {
     const struct cat_column *col = c->columns.columns[i];
     struct copy_field f = c->fields[i];
-    size_t null_len = strlen(c->o.null_text);
+    size_t null_len = c->force_not_null[i] || c->force_null[i] ? strlen(c->o.null_text) : 0;
     if (!f.data && c->force_not_null[i])
         f = (struct copy_field){c->o.null_text, (uint32_t)null_len};
     else if (f.data && c->force_null[i] && f.len == null_len &&
@@ -135,6 +136,8 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
         vec_set_null(&b->cols[i], row, b->arena);
         return 0;
     }
+    if (plain_in(col->type_oid, col->typmod, f.data, f.len, &b->cols[i], row, b->arena))
+        return 0;
     struct datum d;
     int rc =
         type_in(&c->host.host.env, col->type_oid, col->typmod, f.data, f.len, b->arena, &d, err);
