@@ -2,6 +2,7 @@
  * statements that write and by those that build an index. */
 #include <string.h>
 
+#include "base/key_vec.h"
 #include "executor/write_int.h"
 
 int target_compute(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
@@ -56,6 +57,39 @@ static int put_key(const struct target_index *x, bool has_ties, const struct bat
     return rc;
 }
 
+/* The commonest keys, column by column: all parts are integers as they are stored, and none is null.
+ * False: these are others. */
+static bool put_integer_keys(const struct target_index *x, bool has_ties, const struct batch *rows,
+                             const struct index_input *in, struct bytes_view *keys,
+                             struct arena *arena)
+{
+    uint32_t n_values = has_ties ? x->plan->n_unique : x->plan->key.n, width = 0;
+    for (uint32_t k = 0; k < n_values; k++) {
+        const struct plan_key_part *part = x->parts[k];
+        const struct vec *v = part->column < PLAN_EXPR_PART ? &rows->cols[part->column] : NULL;
+        if (!v || part->opaque || v->kind != part->kind || v->dec_scale != part->dec_scale ||
+            !key_vec_width(v))
+            return false;
+        width += key_vec_width(v);
+    }
+    struct buf ties = {0};
+    for (uint32_t k = n_values; k < x->plan->key.n; k++)
+        (void)key_put_null(&ties, x->parts[k]);
+    size_t stride = width + ties.len;
+    uint8_t *bytes = arena_alloc(arena, in->n * stride), *at = bytes;
+    for (uint32_t k = 0; k < n_values; k++) {
+        const struct vec *v = &rows->cols[x->parts[k]->column];
+        key_vec_store(v, x->parts[k]->desc, in->rows, in->n, at, stride);
+        at += key_vec_width(v);
+    }
+    for (uint32_t i = 0; ties.len && i < in->n; i++)
+        memcpy(at + i * stride, ties.data, ties.len);
+    for (uint32_t i = 0; i < in->n; i++)
+        keys[in->rows[i]] = view_of(bytes + i * stride, (uint32_t)stride);
+    buf_done(&ties);
+    return true;
+}
+
 int target_keys(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
                 struct bytes_view *keys, struct arena *arena, struct err *err)
 {
@@ -64,9 +98,12 @@ int target_keys(struct target *t, uint32_t index, struct batch *rows, const bool
     struct buf key = {0};
     memset(keys, 0, rows->n_rows * sizeof *keys);
     int rc = target_compute(t, index, rows, pick, &in, arena, err);
+    bool has_ties = index > 0 && x->plan->unique;
+    if (rc == 0 && in.n && put_integer_keys(x, has_ties, rows, &in, keys, arena))
+        return 0;
     for (uint32_t i = 0; rc == 0 && i < in.n; i++) {
         buf_reset(&key);
-        rc = put_key(x, index > 0 && x->plan->unique, rows, &in, in.rows[i], &key, err);
+        rc = put_key(x, has_ties, rows, &in, in.rows[i], &key, err);
         keys[in.rows[i]] = view_copy(arena, key.data, (uint32_t)key.len);
     }
     buf_done(&key);

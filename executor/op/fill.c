@@ -1,15 +1,21 @@
 /* fill.c: FILL: the rows a table has, into a new index or into the table's new storages.
  *
- * Storage takes keys in their order several times faster than scattered ones. So rows are held
- * until they fill a share of the statement's memory, and each such run is written sorted.
+ * Storage writes keys that come in their order once, and merges scattered ones again and again. So
+ * rows are held until they fill a share of the statement's memory, and each such run is written
+ * sorted. Rows that are in the order of the only storage need not wait for so many.
  */
 #include <stdio.h>
 
 #include "base/compute.h"
-#include "base/sort.h"
 #include "executor/exclusion.h"
+#include "executor/key_sort.h"
 
-enum { RUN_BYTES_MAX = 128 << 20 };
+enum {
+    RUN_BYTES_MAX = 1 << 30,
+    ITEMS_BYTES_MAX = 128 << 20,
+    ORDERED_BYTES = 4 << 20,
+    WRITE_ROWS = 4 * BATCH_ROWS, /* each write waits for the log */
+};
 
 struct fill_op {
     struct op op;
@@ -17,11 +23,16 @@ struct fill_op {
     struct target target;
     struct batch_list run; /* full rows */
     uint64_t run_bytes_max;
+    bool in_order; /* as far as was seen; only where one storage is filled */
+    struct buf last_key;
 };
 
-struct entry {
-    struct bytes_view key;
-    uint32_t batch, row;
+/* The entries that a run has in one storage; keys and values by batch of the run. */
+struct entries {
+    struct key_ref *refs;
+    size_t n;
+    struct bytes_view **keys;
+    struct vec **values;
 };
 
 static int check_key_nulls(struct target *t, const struct batch *rows, struct err *err)
@@ -65,10 +76,11 @@ static int add_entries(struct target *t, uint32_t index, struct batch *rows, str
 static int write_items(struct fill_op *f, uint32_t index, struct arena *arena, struct err *err)
 {
     struct item_list entries = {.arena = arena};
+    uint64_t bytes_max = f->run_bytes_max < ITEMS_BYTES_MAX ? f->run_bytes_max : ITEMS_BYTES_MAX;
     int rc = 0;
     for (uint32_t b = 0; !rc && b < f->run.n; b++) {
         rc = target_entries(&f->target, index, f->run.batches[b], NULL, &entries, err);
-        if (rc || (b + 1 < f->run.n && arena->total_bytes < f->run_bytes_max))
+        if (rc || (b + 1 < f->run.n && arena->total_bytes < bytes_max))
             continue;
         item_list_sort(&entries);
         rc = target_write_entries(&f->target, index, KV_PUT, true, &entries, err);
@@ -78,9 +90,28 @@ static int write_items(struct fill_op *f, uint32_t index, struct arena *arena, s
     return rc;
 }
 
-/* values: by batch of the run, the storage's value columns. */
-static int write_sorted(struct fill_op *f, uint32_t index, const struct entry *entries, uint32_t n,
-                        struct vec *const *values, struct arena *arena, struct err *err)
+/* Long bytes stay the run's. */
+static void gather_values(const struct entries *e, uint32_t column, const struct key_ref *refs,
+                          uint32_t n, struct vec *out, struct arena *arena)
+{
+    size_t width = phys_width[out->kind];
+    for (uint32_t i = 0, more; i < n; i += more) {
+        const struct vec *from = &e->values[refs[i].batch][column];
+        uint32_t row = from->form == VEC_CONST ? 0 : refs[i].row;
+        more = 1;
+        while (from->form == VEC_FLAT && i + more < n && refs[i + more].batch == refs[i].batch &&
+               refs[i + more].row == row + more)
+            more++;
+        memcpy((char *)out->data + i * width, (const char *)from->data + row * width, more * width);
+        for (uint32_t k = 0; k < more; k++)
+            if (vec_is_null(from, row + k))
+                vec_set_null(out, i + k, arena);
+    }
+}
+
+static int write_sorted(struct fill_op *f, uint32_t index, const struct entries *e,
+                        const struct key_ref *refs, uint32_t n, struct arena *arena,
+                        struct err *err)
 {
     struct exec *x = f->op.x;
     const struct target_index *storage = &f->target.indexes[index];
@@ -88,14 +119,13 @@ static int write_sorted(struct fill_op *f, uint32_t index, const struct entry *e
     struct vec *columns = arena_array(arena, struct vec, storage->plan->values.n + 1);
     uint8_t *results = arena_array(arena, uint8_t, n);
     for (uint32_t i = 0; i < n; i++)
-        keys[i] = entries[i].key;
+        keys[i] = e->keys[refs[i].batch][refs[i].row];
+    for (uint32_t i = 0; i < n; i++)
+        __builtin_prefetch(view_data(&keys[i]));
     for (uint32_t c = 0; c < storage->plan->values.n; c++) {
-        vec_alloc(&columns[c], (enum phys_kind)values[0][c].kind, n, arena);
-        columns[c].dec_scale = values[0][c].dec_scale;
-        for (uint32_t i = 0; i < n; i++) {
-            struct datum value = vec_datum(&values[entries[i].batch][c], entries[i].row);
-            vec_put_slowly(x->env.task, &columns[c], i, &value, arena);
-        }
+        vec_alloc(&columns[c], (enum phys_kind)e->values[0][c].kind, n, arena);
+        columns[c].dec_scale = e->values[0][c].dec_scale;
+        gather_values(e, c, refs, n, &columns[c], arena);
         compute_tick(n / 8);
     }
     struct kv_write write = {
@@ -103,75 +133,143 @@ static int write_sorted(struct fill_op *f, uint32_t index, const struct entry *e
     int rc = kv_bulk_write(x->env.task, x->env.txn, &write, results, err);
     for (uint32_t i = 0; !rc && i < n; i++)
         if (results[i] == KV_ROW_EXISTS)
-            rc = target_duplicated(&f->target, index, f->run.batches[entries[i].batch],
-                                   entries[i].row, err);
+            rc = target_duplicated(&f->target, index, f->run.batches[refs[i].batch], refs[i].row,
+                                   err);
     return rc;
 }
 
-static int compare_entries(const void *a, const void *b, void *ctx)
+static int list_entries(struct fill_op *f, uint32_t index, struct entries *e, struct arena *arena,
+                        struct err *err)
 {
-    return view_compare(&((const struct entry *)a)->key, &((const struct entry *)b)->key);
-}
-
-static int write_ordered(struct fill_op *f, uint32_t index, struct arena *arena, struct err *err)
-{
-    struct entry *entries = arena_alloc(arena, (f->run.rows + 1) * sizeof *entries);
-    struct vec **values = arena_array(arena, struct vec *, f->run.n);
-    struct bytes_view *keys = arena_array(arena, struct bytes_view, BATCH_ROWS);
-    struct arena scratch;
-    uint32_t n = 0;
+    *e = (struct entries){.refs = arena_alloc(arena, (f->run.rows + 1) * sizeof *e->refs),
+                          .keys = arena_array(arena, struct bytes_view *, f->run.n),
+                          .values = arena_array(arena, struct vec *, f->run.n)};
     int rc = 0;
     for (uint32_t b = 0; b < f->run.n && !rc; b++) {
         struct batch *rows = f->run.batches[b];
-        if (!(rc = target_keys(&f->target, index, rows, NULL, keys, arena, err)))
-            rc = target_values(&f->target, index, rows, &values[b], arena, err);
+        e->keys[b] = arena_alloc(arena, (rows->n_rows + 1) * sizeof **e->keys);
+        if (!(rc = target_keys(&f->target, index, rows, NULL, e->keys[b], arena, err)))
+            rc = target_values(&f->target, index, rows, &e->values[b], arena, err);
         for (uint32_t i = 0; i < rows->n_rows && !rc; i++)
-            if (keys[i].len)
-                entries[n++] = (struct entry){keys[i], b, i};
+            if (e->keys[b][i].len)
+                e->refs[e->n++] = (struct key_ref){.batch = b, .row = i};
         rc = rc ? rc : compute_check(rows->n_rows, err);
     }
-    if (!rc)
-        sort_stable(entries, n, sizeof *entries, compare_entries, NULL, compute_over);
+    return rc;
+}
+
+/* Do they go on in order from those written before? */
+static bool follow_last(struct fill_op *f, const struct entries *e)
+{
+    struct bytes_view last = view_of(f->last_key.data, (uint32_t)f->last_key.len);
+    for (size_t i = 0; i < e->n; i++) {
+        const struct bytes_view *key = &e->keys[e->refs[i].batch][e->refs[i].row];
+        if (view_compare(&last, key) > 0)
+            return false;
+        last = *key;
+    }
+    if (e->n) {
+        buf_reset(&f->last_key);
+        buf_put(&f->last_key, view_data(&last), last.len);
+    }
+    return true;
+}
+
+/* *held (may be NULL): they were thought to be in order and are not; nothing was written. */
+static int write_ordered(struct fill_op *f, uint32_t index, bool *held, struct arena *arena,
+                         struct err *err)
+{
+    struct entries e;
+    struct arena scratch;
+    int rc = list_entries(f, index, &e, arena, err);
+    f->in_order = !rc && f->in_order && follow_last(f, &e);
+    if (rc || (held && (*held = !f->in_order)))
+        return rc;
     arena_init(&scratch, arena->account);
-    for (uint32_t at = 0; !rc && at < n && !(rc = compute_check(0, err)); at += BATCH_ROWS) {
-        rc = write_sorted(f, index, entries + at, n - at < BATCH_ROWS ? n - at : BATCH_ROWS, values,
-                          &scratch, err);
+    if (!f->in_order)
+        rc = key_sort(e.refs, arena_alloc(&scratch, (e.n + 1) * sizeof *e.refs), e.n, e.keys, err);
+    for (size_t at = 0; !rc && at < e.n && !(rc = compute_check(0, err)); at += WRITE_ROWS) {
+        uint32_t n = e.n - at < WRITE_ROWS ? (uint32_t)(e.n - at) : WRITE_ROWS;
         arena_reset(&scratch);
+        rc = write_sorted(f, index, &e, e.refs + at, n, &scratch, err);
     }
     arena_done(&scratch);
     return rc;
 }
 
-static int write_run(struct fill_op *f, struct err *err)
+static uint32_t first_storage(const struct fill_op *f)
+{
+    return f->plan->mode == PLAN_FILL_ALL ? 0 : 1;
+}
+
+static int write_run(struct fill_op *f, bool only_in_order, struct err *err)
 {
     struct target *t = &f->target;
+    bool held = false;
     int rc = 0;
-    for (uint32_t i = f->plan->mode == PLAN_FILL_ALL ? 0 : 1; !rc && f->run.n && i < t->n_indexes;
-         i++) {
+    for (uint32_t i = first_storage(f); !rc && f->run.n && i < t->n_indexes; i++) {
         struct arena arena;
         arena_init(&arena, t->x->env.account);
-        rc = t->indexes[i].plan->items.n ? write_items(f, i, &arena, err)
-                                         : write_ordered(f, i, &arena, err);
+        rc = t->indexes[i].plan->items.n
+                 ? write_items(f, i, &arena, err)
+                 : write_ordered(f, i, only_in_order ? &held : NULL, &arena, err);
         arena_done(&arena);
     }
-    batch_list_clear(&f->run);
+    if (!held)
+        batch_list_clear(&f->run);
     return rc;
 }
 
-static int take_rows(struct fill_op *f, struct batch *rows, struct err *err)
+static bool is_left_out(const struct vec *v)
 {
-    enum { ENTRY_BYTES = 3 * sizeof(struct entry) }; /* sorted, and with a key beside it */
+    return v->form == VEC_CONST && vec_is_null(v, 0);
+}
+
+/* Onto the run. Columns that no entry is made of come as one null, and stay that. */
+static int keep_rows(struct fill_op *f, const struct batch *in, struct err *err)
+{
+    struct batch needed = *in;
+    needed.cols = arena_array(in->arena, struct vec, in->n_cols + 1);
+    needed.n_cols = 0;
+    for (uint32_t c = 0; c < in->n_cols; c++)
+        if (!is_left_out(&in->cols[c]))
+            needed.cols[needed.n_cols++] = in->cols[c];
+    int rc = batch_list_add(f->op.x, &f->run, &needed, "an index's entries", err);
+    if (rc)
+        return rc;
+    struct batch *rows = f->run.batches[f->run.n - 1];
+    struct vec *kept = rows->cols;
+    rows->cols = arena_array(rows->arena, struct vec, in->n_cols + 1);
+    rows->n_cols = in->n_cols;
+    for (uint32_t c = 0; c < in->n_cols; c++) {
+        struct datum null = datum_null((enum phys_kind)in->cols[c].kind);
+        null.dec_scale = in->cols[c].dec_scale;
+        if (is_left_out(&in->cols[c]))
+            vec_const(&rows->cols[c], &null, rows->n_rows, rows->arena);
+        else
+            rows->cols[c] = *kept++;
+    }
+    return 0;
+}
+
+/* in: full rows. */
+static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
+{
+    enum { ENTRY_BYTES = 2 * sizeof(struct key_ref) + sizeof(struct bytes_view) };
     struct target *t = &f->target;
-    int rc = f->plan->mode == PLAN_FILL_ALL ? check_key_nulls(t, rows, err) : 0;
-    if (f->plan->mode == PLAN_FILL_SHARED)
-        return add_entries(t, 1, rows, err);
+    int rc = keep_rows(f, in, err);
+    if (rc)
+        return rc;
+    struct batch *rows = f->run.batches[f->run.n - 1];
+    if (f->plan->mode == PLAN_FILL_ALL)
+        rc = check_key_nulls(t, rows, err);
     for (uint32_t i = 1; i < t->n_indexes && !rc; i++)
         if (t->indexes[i].exclusion)
             rc = target_note_rows(t, i, rows, NULL, err);
-    if (!rc)
-        rc = batch_list_add(t->x, &f->run, rows, "an index's entries", err);
-    return rc || f->run.bytes + f->run.rows * ENTRY_BYTES < f->run_bytes_max ? rc
-                                                                             : write_run(f, err);
+    uint64_t bytes = 2 * f->run.bytes + f->run.rows * ENTRY_BYTES; /* keys are copies */
+    if (rc || (bytes < f->run_bytes_max && !(f->in_order && bytes >= ORDERED_BYTES)))
+        return rc;
+    return write_run(f, bytes < f->run_bytes_max, err);
 }
 
 static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -181,16 +279,21 @@ static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struc
     bool only_checks = f->plan->mode == PLAN_FILL_NOTHING;
     int rc = 0;
     while (!rc && !(rc = op_next(op->child[0], BATCH_ROWS, &in, err)) && in) {
-        struct batch *rows = only_checks ? NULL : target_full_rows(&f->target, in);
+        bool is_shared = f->plan->mode == PLAN_FILL_SHARED;
+        struct batch *rows = !only_checks && (is_shared || in->n_cols < f->target.n_row)
+                                 ? target_full_rows(&f->target, in)
+                                 : NULL;
         if (only_checks)
             target_note_keys(&f->target, 1, in->cols[0].data, in->n_rows);
+        else if (is_shared)
+            rc = add_entries(&f->target, 1, rows, err);
         else
-            rc = take_rows(f, rows, err);
+            rc = take_rows(f, rows ? rows : in, err);
         batch_destroy(in);
         batch_destroy(rows);
     }
     if (!rc)
-        rc = write_run(f, err);
+        rc = write_run(f, false, err);
     return rc ? rc
               : exclusion_settle(&f->target, only_checks ? EXCLUSION_DEFERRED : EXCLUSION_BUILD,
                                  err);
@@ -198,16 +301,24 @@ static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struc
 
 static void close_fill(struct op *op)
 {
-    batch_list_clear(&((struct fill_op *)op)->run);
+    struct fill_op *f = (struct fill_op *)op;
+    batch_list_clear(&f->run);
+    buf_done(&f->last_key);
 }
 
-/* An eighth of the tightest limit: keys that are computed take room too. */
-static uint64_t choose_run_bytes(const struct mem_account *account)
+/* A quarter of the tightest limit; half of that where keys are computed, and nobody knows how long
+ * they will be. */
+static uint64_t choose_run_bytes(const struct target *t)
 {
-    uint64_t bytes = RUN_BYTES_MAX;
-    for (; account; account = account->parent)
-        if (account->limit_bytes && account->limit_bytes / 8 < bytes)
-            bytes = account->limit_bytes / 8;
+    uint64_t bytes = RUN_BYTES_MAX, share = 4;
+    for (uint32_t i = 0; i < t->n_indexes; i++) {
+        const struct target_index *x = &t->indexes[i];
+        for (uint32_t k = 0; k < x->plan->key.n; k++)
+            share = x->parts[k]->opaque || x->plan->inputs.n ? 8 : share;
+    }
+    for (const struct mem_account *a = t->x->env.account; a; a = a->parent)
+        if (a->limit_bytes && a->limit_bytes / share < bytes)
+            bytes = a->limit_bytes / share;
     return bytes;
 }
 
@@ -223,6 +334,11 @@ int op_plan_fill(struct exec *x, const struct plan_fill *plan, struct op **out, 
     struct fill_op *f = (struct fill_op *)*out;
     f->plan = plan;
     f->op.pure = false;
-    f->run_bytes_max = choose_run_bytes(x->env.account);
-    return target_open(x, plan->target, &f->target, err);
+    rc = target_open(x, plan->target, &f->target, err);
+    if (rc)
+        return rc;
+    f->run_bytes_max = choose_run_bytes(&f->target);
+    f->in_order = f->target.n_indexes == first_storage(f) + 1 &&
+                  !f->target.indexes[first_storage(f)].plan->items.n;
+    return 0;
 }

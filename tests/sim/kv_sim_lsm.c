@@ -167,6 +167,16 @@ bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
     return true;
 }
 
+bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
+                  uint32_t last_len)
+{
+    for (uint32_t i = 0; i < lsm->n_rows; i++)
+        if (key_compare(lsm->rows[i].key, lsm->rows[i].key_len, first, first_len) >= 0 &&
+            key_compare(lsm->rows[i].key, lsm->rows[i].key_len, last, last_len) <= 0)
+            return true;
+    return prng_chance(lsm->rng, 0.2);
+}
+
 void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
 {
     *out = (struct lsm_stats){.rows_est = lsm->n_rows};

@@ -7,9 +7,35 @@ struct bulk_serving {
     struct task *task;
     struct txn_group *g;
     uint64_t storage;
+    bool all_new; /* no key comes twice, or is there already */
 };
 
 /* ---- bulk rows ------------------------------------------------------------------------------ */
+
+/* As a sorted filling sends them: of one shard, ascending, and among no others. */
+static bool are_all_new(const struct bulk_serving *s, struct buf_reader in, uint64_t n)
+{
+    const uint8_t *first = NULL, *last = NULL;
+    size_t first_len = 0, last_len = 0;
+    uint64_t first_shard = 0;
+    for (uint64_t i = 0; i < n; i++) {
+        size_t key_len, data_len;
+        uint64_t shard = buf_take_varint(&in);
+        const uint8_t *key = buf_take_sized(&in, &key_len);
+        (void)buf_take_sized(&in, &data_len);
+        if (in.bad || (i && (shard != first_shard || key_compare(last, last_len, key, key_len) >= 0)))
+            return false;
+        if (!i) {
+            first = key;
+            first_len = key_len;
+            first_shard = shard;
+        }
+        last = key;
+        last_len = key_len;
+    }
+    struct lsm *lsm = group_tablet(s->g->group, s->storage, (uint16_t)first_shard);
+    return n && (!lsm || !lsm_may_hold(lsm, first, (uint32_t)first_len, last, (uint32_t)last_len));
+}
 
 /* Keys met in this request; the tablet knows those of earlier ones. */
 static int put_bulk_row(struct bulk_serving *s, struct hashmap *seen, struct buf *command,
@@ -18,16 +44,17 @@ static int put_bulk_row(struct bulk_serving *s, struct hashmap *seen, struct buf
 {
     struct lsm_version_info info;
     *answer = KV_ROW_EXISTS;
-    if (hashmap_get(seen, key, key_len))
+    if (!s->all_new && hashmap_get(seen, key, key_len))
         return 0;
-    struct lsm *lsm = group_tablet(s->g->group, s->storage, shard);
+    struct lsm *lsm = s->all_new ? NULL : group_tablet(s->g->group, s->storage, shard);
     int code = 0;
     info.found = false;
     if (lsm && !lsm_newest_now(lsm, key, key_len, &info))
         code = lsm_newest(s->task, lsm, key, key_len, &info, err);
     if (code || (info.found && !info.deleted))
         return code;
-    hashmap_put(seen, key, key_len, (void *)key);
+    if (!s->all_new)
+        hashmap_put(seen, key, key_len, (void *)key);
     txn_item_put(command, &(struct txn_item){.storage = s->storage,
                                              .shard = shard,
                                              .op = LOCK_OP_PUT,
@@ -67,6 +94,7 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     buf_take_varint(&in); /* the version is the schema's */
     uint64_t n = buf_take_varint(&in);
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
+    s.all_new = call->op == TXN_OP_BULK && are_all_new(&s, in, n);
     hashmap_init(&seen);
     txn_command_begin(&command,
                       &(struct txn_command){.kind = TXN_BULK, .txn = call->txn, .epoch = call->seq},
