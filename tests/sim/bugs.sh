@@ -37,6 +37,7 @@ txn lost-prepare 100
 txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
+txn claim-unseen 200
 txn stamps-unawaited 100
 txn marks-forgiven 200
 cluster newer-unchecked 512 2

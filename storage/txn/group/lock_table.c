@@ -79,26 +79,46 @@ static struct lock_space *need_space(struct lock_table *table, uint64_t storage,
     return space;
 }
 
-/* The links that lead to the first row with key >= key, one a level; returns that row. */
-static struct lock_row *find_place(struct lock_space *space, const void *key, uint32_t key_len,
-                                   struct lock_row **links[LOCK_LEVELS])
+static struct lock_row **link_behind(struct lock_space *space, struct lock_row *row, int level)
 {
-    struct lock_row **from = space->head;
-    for (int level = LOCK_LEVELS - 1; level >= 0; level--) {
-        struct lock_row *row;
-        while ((row = from[level]) && key_compare(row->key, row->key_len, key, key_len) < 0)
-            from = row->next;
-        links[level] = &from[level];
+    return row ? &row->next[level] : &space->head[level];
+}
+
+static bool is_before(const struct lock_row *row, const void *key, uint32_t key_len)
+{
+    return row && key_compare(row->key, row->key_len, key, key_len) < 0;
+}
+
+/* At the end of the last search, or a step behind it. */
+static bool find_near(struct lock_space *space, const void *key, uint32_t key_len)
+{
+    if (space->before[0] && !is_before(space->before[0], key, key_len))
+        return false;
+    struct lock_row *row = *link_behind(space, space->before[0], 0);
+    if (!is_before(row, key, key_len))
+        return true;
+    for (int level = 0; level < row->level; level++)
+        space->before[level] = row;
+    return !is_before(row->next[0], key, key_len);
+}
+
+/* The first row with key >= key; space->before are those that lead to it. */
+static struct lock_row *find_place(struct lock_space *space, const void *key, uint32_t key_len)
+{
+    struct lock_row *at = NULL, *row;
+    for (int level = find_near(space, key, key_len) ? -1 : LOCK_LEVELS - 1; level >= 0; level--) {
+        while (is_before(row = *link_behind(space, at, level), key, key_len))
+            at = row;
+        space->before[level] = at;
     }
-    return *links[0];
+    return *link_behind(space, space->before[0], 0);
 }
 
 struct lock_row *lock_table_seek(const struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len)
 {
-    struct lock_row **links[LOCK_LEVELS];
     struct lock_space *space = find_space(table, storage, shard);
-    return space && space->count ? find_place(space, key, key_len, links) : NULL;
+    return space && space->count ? find_place(space, key, key_len) : NULL;
 }
 
 struct lock_row *lock_table_find(const struct lock_table *table, uint64_t storage, uint16_t shard,
@@ -116,9 +136,8 @@ static size_t row_bytes(const struct lock_row *row)
 static struct lock_row *need_row(struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len)
 {
-    struct lock_row **links[LOCK_LEVELS];
     struct lock_space *space = need_space(table, storage, shard);
-    struct lock_row *row = find_place(space, key, key_len, links);
+    struct lock_row *row = find_place(space, key, key_len);
     if (row && row->key_len == key_len && !memcmp(row->key, key, key_len))
         return row;
     uint8_t level = 1;
@@ -135,9 +154,10 @@ static struct lock_row *need_row(struct lock_table *table, uint64_t storage, uin
     list_init(&row->holders);
     list_init(&row->waiters);
     for (int i = 0; i < level; i++) {
-        assert(!*links[i] || key_compare(key, key_len, (*links[i])->key, (*links[i])->key_len) < 0);
-        row->next[i] = *links[i];
-        *links[i] = row;
+        struct lock_row **link = link_behind(space, space->before[i], i);
+        assert(!*link || key_compare(key, key_len, (*link)->key, (*link)->key_len) < 0);
+        row->next[i] = *link;
+        *link = row;
     }
     space->count++;
     table->row_count++;
@@ -150,11 +170,12 @@ static void drop_row_if_idle(struct lock_table *table, struct lock_row *row)
     if (!list_is_empty(&row->holders) || !list_is_empty(&row->waiters))
         return;
     assert(!row->writer);
-    struct lock_row **links[LOCK_LEVELS];
-    find_place(row->space, row->key, row->key_len, links);
-    for (int i = 0; i < row->level; i++)
-        if (*links[i] == row)
-            *links[i] = row->next[i];
+    find_place(row->space, row->key, row->key_len);
+    for (int i = 0; i < row->level; i++) {
+        struct lock_row **link = link_behind(row->space, row->space->before[i], i);
+        assert(*link == row);
+        *link = row->next[i];
+    }
     assert(row->space->count && table->row_count && table->bytes >= row_bytes(row));
     row->space->count--;
     table->row_count--;

@@ -98,6 +98,9 @@ struct lock_space {
     uint16_t shard;
     uint32_t count;
     struct lock_row *head[LOCK_LEVELS];
+    /* Where the last search ended, the rows before it on each level (NULL: the head): a row is
+     * looked for several times, and then the one behind it. */
+    struct lock_row *before[LOCK_LEVELS];
 };
 
 /* Rows of a storage were read for locking or written: a weak table lock. */
@@ -142,6 +145,7 @@ struct lock_txn {
     struct buf released; /* u32 from, u32 to: statements whose locks there were given back */
     uint64_t spill_mask; /* which (storage, shard) it may hold: lock_spill_bit */
     bool spilling;       /* rows are on their way there */
+    const struct txn_claim *claim; /* the driver's: rows it holds on their way there (B7) */
     struct arena *heir;  /* takes the memory of the values when the transaction ends, if set */
     bool settling;       /* committed at outcome_ts; rows are on their way out of the side tablet */
     bool kept;           /* its locks are in the log, or on their way there: they end by an entry */

@@ -1,7 +1,7 @@
 /* The leader's answers about rows: writing, locking, storage changes, bulk rows. */
 #include <assert.h>
 
-#include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_claim.h"
 #include "storage/txn/leader/txn_serial.h"
 
 /* A request for rows of one storage, being served. */
@@ -18,6 +18,9 @@ struct serving {
     uint16_t lsm_shard;
     bool lsm_known;
     void *block; /* a copy of the row being written, made ahead because it is long */
+    struct txn_claim claim;
+    struct txn_claim_row *claimed; /* the row at hand, if it is of the claim */
+    uint32_t unclaimed;            /* rows to go before a claim is tried again */
 };
 
 /* After a wait: whoever ended the transaction meanwhile freed it. */
@@ -124,11 +127,65 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
     return 0;
 }
 
+/* Before the next of `left` rows: it is of a claim, perhaps a new one, or s->claimed is NULL. */
+static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, struct err *err)
+{
+    enum { UNCLAIMED_TIMES = 4 };
+    struct txn_claim *c = &s->claim;
+    if (s->claimed && ++s->claimed < c->rows + c->n)
+        return 0;
+    s->claimed = NULL;
+    if (c->n) {
+        int code = txn_claim_end(s->task, c, 0, s->result, err);
+        s->lsm_known = false;
+        if (code || s->result->status != TXN_OK)
+            return code;
+    }
+    uint32_t rows_min = txn_claim_rows_min(s->g->kv);
+    if (!s->txn->spill_batches || !c->mode || left < rows_min || (s->unclaimed && s->unclaimed--))
+        return 0;
+    struct buf_reader first = in;
+    int code = need_tablet(s, (uint16_t)buf_take_varint(&first), err); /* its table's lock */
+    if (code || s->result->status != TXN_OK)
+        return code;
+    if (txn_claim_begin(c, s->txn, in, left))
+        s->claimed = c->rows;
+    else
+        s->unclaimed = UNCLAIMED_TIMES * (rows_min - 1);
+    return 0;
+}
+
+static int end_claims(struct serving *s, int code, struct err *err)
+{
+    if (s->claim.n)
+        code = txn_claim_end(s->task, &s->claim, code, s->result, err);
+    txn_claim_done(&s->claim);
+    return code;
+}
+
+/* What the transaction did to the row of its claim before. */
+static int find_own(struct serving *s, uint8_t *own_op, struct err *err)
+{
+    struct txn_claim_row *row = s->claimed;
+    int code = 0;
+    if (s->claim.may_be_own)
+        code = txn_spill_find(s->task, s->g, &s->call->txn, s->call->voided, s->call->n_void,
+                              s->storage, row->shard, row->key, row->key_len, &row->own, err);
+    *own_op = row->own.op;
+    if (code || !row->own.waited)
+        return code;
+    s->lsm_known = false;
+    check_still_there(s, s->claim.term, s->claim.incarnation);
+    return s->result->status == TXN_OK ? need_tablet(s, row->shard, err) : 0;
+}
+
 /* The newest committed version of a row that is locked. `bytes` NULL: not wanted. */
 static int find_newest(struct serving *s, const uint8_t *key, uint32_t key_len,
                        struct lsm_version_info *info, struct buf *bytes, struct err *err)
 {
     *info = (struct lsm_version_info){0};
+    if (s->claimed && !s->claim.may_be_committed)
+        return 0;
     if (!s->lsm || (!bytes && lsm_newest_now(s->lsm, key, key_len, info)))
         return 0;
     uint64_t incarnation = s->txn ? s->txn->incarnation : 0;
@@ -224,33 +281,53 @@ static bool undo_row(struct serving *s, uint16_t shard, const uint8_t *key, uint
     return row && lock_value_undo(&s->g->locks, s->txn, row, s->call->seq);
 }
 
+static void put_value(struct serving *s, struct lock_row *row, enum lock_op op, const uint8_t *data,
+                      uint32_t data_len)
+{
+    if (s->claimed) {
+        s->claimed->kept = true;
+        s->claimed->op = (uint8_t)op;
+    } else if (s->block) {
+        lock_value_take(&s->g->locks, s->txn, row, s->call->seq, op, s->block, data_len);
+        s->block = NULL;
+    } else {
+        lock_value_put(&s->g->locks, s->txn, row, s->call->seq, op, data, data_len);
+    }
+}
+
+static uint8_t choose_mode(uint8_t op)
+{
+    return op == KV_PUT ? KV_LOCK_NO_KEY_UPDATE : KV_LOCK_UPDATE;
+}
+
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
 {
-    struct lock_row *row;
-    bool fresh;
-    struct lsm_version_info info;
-    uint8_t own; /* what this transaction made of it, LOCK_OP_NONE: nothing */
-    uint8_t mode = op == KV_PUT ? KV_LOCK_NO_KEY_UPDATE : KV_LOCK_UPDATE;
+    struct lock_row *row = NULL;
+    bool fresh = false;
+    struct lsm_version_info info = {0};
+    uint8_t own = LOCK_OP_NONE; /* what this transaction made of it */
     bool exists = false;
     if (op == KV_UNDO && undo_row(s, shard, key, key_len))
         return 0;
     int code = need_tablet(s, shard, err);
-    if (!code && s->result->status == TXN_OK && op == KV_INSERT)
+    if (!code && s->result->status == TXN_OK && op == KV_INSERT && !s->claimed)
         code = meet_locked_row(s, shard, key, key_len, &exists, err);
     if (exists) {
         *answer = KV_ROW_EXISTS;
         return code;
     }
     if (!code && s->result->status == TXN_OK)
-        code = lock_row(s, shard, key, key_len, mode, &row, &fresh, &own, err);
+        code = s->claimed
+                   ? find_own(s, &own, err)
+                   : lock_row(s, shard, key, key_len, choose_mode(op), &row, &fresh, &own, err);
     if (code || s->result->status != TXN_OK)
         return code;
     *answer = KV_ROW_SKIPPED;
-    if (!row)
+    if (!row && !s->claimed)
         return 0;
-    if (!own) {
+    if (!own && (op == KV_INSERT || s->call->isolation != KV_READ_COMMITTED)) {
         code = find_newest(s, key, key_len, &info, NULL, err);
         if (code || s->result->status != TXN_OK)
             return code;
@@ -267,12 +344,8 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     code = mark_row(s, key, key_len, 0, err);
     if (code)
         return code;
-    enum lock_op done = op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE;
-    if (s->block)
-        lock_value_take(&s->g->locks, s->txn, row, s->call->seq, done, s->block, data_len);
-    else
-        lock_value_put(&s->g->locks, s->txn, row, s->call->seq, done, data, data_len);
-    s->block = NULL;
+    put_value(s, row, op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE, data,
+              data_len);
     *answer = KV_ROW_OK;
     return check_memory(s, err);
 }
@@ -281,6 +354,7 @@ static int begin_serving(struct serving *s, struct buf_reader *in, struct err *e
 {
     s->storage = buf_take_varint(in);
     s->version = (uint32_t)buf_take_varint(in);
+    s->claim = (struct txn_claim){.g = s->g, .call = s->call, .storage = s->storage};
     s->txn = txn_find_or_add(s->g, s->call, s->result, err);
     return s->txn ? 0 : ERR_SERIALIZATION_FAILURE;
 }
@@ -321,7 +395,11 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     uint8_t op = buf_take_u8(&in);
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
+    s.claim.mode = op == KV_UNDO ? KV_LOCK_NONE : choose_mode(op);
+    s.claim.has_data = true;
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
+        if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
+            break;
         size_t key_len, data_len;
         uint8_t answer = KV_ROW_OK;
         uint16_t shard = (uint16_t)buf_take_varint(&in);
@@ -340,6 +418,7 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
             break;
     }
     arena_block_free(s.block);
+    code = end_claims(&s, code, err);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "write request is malformed");
     assert(code || result->status != TXN_OK || result->body.len == n); /* an answer a row */
@@ -408,28 +487,35 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
     bool without_row = mode & TXN_LOCK_WITHOUT_ROW;
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
+    s.claim.mode = without_row ? KV_LOCK_NONE : mode;
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
+        if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
+            break;
         size_t key_len;
-        bool fresh;
-        uint8_t own, answer = KV_ROW_SKIPPED;
+        bool fresh = false;
+        uint8_t own = LOCK_OP_NONE, answer = KV_ROW_SKIPPED;
         struct lock_row *row = NULL;
         uint16_t shard = (uint16_t)buf_take_varint(&in);
         const uint8_t *key = buf_take_sized(&in, &key_len);
         if (in.bad)
             break;
         code = need_tablet(&s, shard, err);
-        if (!code && result->status == TXN_OK)
+        if (!code && result->status == TXN_OK && s.claimed)
+            code = find_own(&s, &own, err);
+        else if (!code && result->status == TXN_OK)
             code = lock_row(&s, shard, key, (uint32_t)key_len, mode & ~TXN_LOCK_WITHOUT_ROW, &row,
                             &fresh, &own, err);
         buf_reset(&bytes);
         if (row && without_row)
             answer = KV_ROW_OK;
-        else if (!code && row)
+        else if (!code && (row || (s.claimed && result->status == TXN_OK)))
             code = judge_row(&s, own, key, (uint32_t)key_len, &bytes, &answer, err);
         if (code || result->status != TXN_OK)
             break;
         if (row && answer == KV_ROW_GONE && fresh)
             lock_release(&g->locks, s.txn, row);
+        if (s.claimed)
+            s.claimed->kept = answer != KV_ROW_GONE;
         buf_put_u8(&result->body, answer);
         if (answer == KV_ROW_CHANGED || answer == KV_ROW_MOVED)
             put_changed(&s, &bytes);
@@ -439,6 +525,7 @@ int txn_eval_lock(struct task *task, struct txn_group *g, const struct txn_call 
         if (code || !pace(&s, i))
             break;
     }
+    code = end_claims(&s, code, err);
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "lock request is malformed");
     buf_done(&bytes);

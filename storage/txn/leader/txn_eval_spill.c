@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_claim.h"
 
 /* An entry of this size is applied in one turn of the core. */
 enum { SPILL_ENTRY_BYTES = 224 * 1024 };
@@ -220,13 +220,18 @@ static int meet_one(struct task *task, struct txn_group *g, const struct kv_txn_
     struct lock_txn *txn = lock_table_txn(&g->locks, id);
     if (!txn || (row && lock_held(row, txn)))
         return 0;
-    uint64_t incarnation = txn->incarnation;
+    uint64_t incarnation = txn->incarnation, moves = g->locks.moves;
     raft_term term = g->term;
+    uint8_t claimed = txn_claim_mode(txn->claim, storage, shard, key, key_len);
+    uint32_t seq = txn->seq;
     int code = txn_spill_find(task, g, id, NULL, 0, storage, shard, key, key_len, &lock, err);
     *waited |= lock.waited;
     txn = txn_group_is_leading(g, term) ? lock_table_txn(&g->locks, id) : NULL;
-    if (!code && lock.held && txn && txn->incarnation == incarnation)
-        lock_restore(&g->locks, txn, storage, shard, key, key_len, lock.mode, lock.since);
+    /* After a move the lock may be stronger than was read: the caller looks again. */
+    if (!code && (lock.held || claimed) && txn && txn->incarnation == incarnation &&
+        moves == g->locks.moves)
+        lock_restore(&g->locks, txn, storage, shard, key, key_len,
+                     lock.mode > claimed ? lock.mode : claimed, lock.held ? lock.since : seq);
     return code;
 }
 

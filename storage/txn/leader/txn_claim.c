@@ -1,0 +1,266 @@
+#include "storage/txn/leader/txn_claim.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/sort.h"
+#include "storage/txn/entry/txn_spill.h"
+
+/* Bounds of what is done in one turn of the core, and of an entry. */
+enum {
+    CLAIM_BYTES = 512 * 1024,
+    CLAIM_ROW_BYTES = 8 * 1024,
+    CLAIM_ROWS = BATCH_ROWS,
+    CLAIM_LOOKUPS = 1024,
+    SPILL_BYTES_A_ROW = 32 * 1024, /* 64 rows where a transaction spills at 2 MiB */
+};
+
+uint32_t txn_claim_rows_min(const struct kv *kv)
+{
+    uint64_t rows = kv->spill_bytes / SPILL_BYTES_A_ROW + 1;
+    return rows < CLAIM_ROWS ? (uint32_t)rows : CLAIM_ROWS;
+}
+
+void txn_claim_done(struct txn_claim *c)
+{
+    assert(!c->n);
+    free(c->rows);
+    free(c->sorted);
+}
+
+static int compare_rows(const void *a, const void *b, void *ctx)
+{
+    const struct txn_claim_row *x = a, *y = b;
+    if (x->shard != y->shard)
+        return x->shard < y->shard ? -1 : 1;
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
+}
+
+static int compare_placed(const void *element, const void *row, void *ctx)
+{
+    return compare_rows(*(struct txn_claim_row *const *)element, row, ctx);
+}
+
+uint8_t txn_claim_mode(const struct txn_claim *c, uint64_t storage, uint16_t shard,
+                       const uint8_t *key, uint32_t key_len)
+{
+    if (!c || c->storage != storage || c->g->kv->faults & TXN_FAULT_CLAIM_UNSEEN)
+        return KV_LOCK_NONE;
+    const struct txn_claim_row row = {.key = key, .key_len = key_len, .shard = shard};
+    size_t at = sort_lower_bound(c->sorted, c->n, sizeof(struct txn_claim_row *), &row,
+                                 compare_placed, NULL);
+    return at < c->n && compare_rows(c->sorted[at], &row, NULL) == 0 ? c->mode : KV_LOCK_NONE;
+}
+
+/* ---- which rows ----------------------------------------------------------------------------- */
+
+/* Up to the first that is long, or in the lock table. */
+static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
+{
+    if (!c->rows) {
+        c->cap = left < CLAIM_ROWS ? (uint32_t)left : CLAIM_ROWS;
+        c->rows = mem_alloc(c->cap * sizeof *c->rows);
+        c->sorted = mem_alloc(c->cap * sizeof(struct txn_claim_row *));
+    }
+    for (size_t bytes = 0; c->n < left && c->n < c->cap && bytes < CLAIM_BYTES; c->n++) {
+        size_t key_len = 0, data_len = 0;
+        struct txn_claim_row *row = c->sorted[c->n] = &c->rows[c->n];
+        *row = (struct txn_claim_row){.shard = (uint16_t)buf_take_varint(&in)};
+        row->key = buf_take_sized(&in, &key_len);
+        row->data = c->has_data ? buf_take_sized(&in, &data_len) : NULL;
+        row->key_len = (uint32_t)key_len;
+        row->data_len = (uint32_t)data_len;
+        if (in.bad || key_len + data_len > CLAIM_ROW_BYTES || row->shard == LOCK_SHARD_CHANGES ||
+            lock_table_find(&c->g->locks, c->storage, row->shard, row->key, row->key_len))
+            return;
+        bytes += key_len + data_len;
+    }
+}
+
+static void cut_stretch(struct txn_claim *c, uint32_t n)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; n < c->n && i < c->n; i++)
+        if (c->sorted[i] < c->rows + n)
+            c->sorted[kept++] = c->sorted[i];
+    c->n = n;
+}
+
+/* A key that comes again has to find what became of it the first time. */
+static void sort_rows(struct txn_claim *c)
+{
+    uint32_t n = c->n, ordered = 1;
+    while (ordered < n && compare_rows(&c->rows[ordered - 1], &c->rows[ordered], NULL) < 0)
+        ordered++;
+    if (ordered >= n)
+        return;
+    sort_pointers((void **)c->sorted, n, compare_rows, NULL, NULL);
+    for (uint32_t i = 1; i < c->n; i++)
+        if (c->sorted[i] < c->rows + n && compare_rows(c->sorted[i - 1], c->sorted[i], NULL) == 0)
+            n = (uint32_t)(c->sorted[i] - c->rows);
+    cut_stretch(c, n);
+}
+
+static bool may_be_spilled(const struct txn_claim *c, const struct lock_txn *txn)
+{
+    const struct txn_claim_row *first = c->sorted[0], *last = c->sorted[c->n - 1];
+    struct lsm *side = group_tablet(c->g->group, txn->spill, 0);
+    struct buf from = {0}, to = {0};
+    txn_spill_key(&from, c->storage, first->shard, first->key, first->key_len);
+    txn_spill_key(&to, c->storage, last->shard, last->key, last->key_len);
+    bool may = side && lsm_may_hold(side, from.data, (uint32_t)from.len, to.data, (uint32_t)to.len);
+    buf_done(&from);
+    buf_done(&to);
+    return may;
+}
+
+static bool may_be_committed(const struct txn_claim *c)
+{
+    const struct txn_claim_row *first = c->sorted[0], *last = c->sorted[c->n - 1];
+    struct lsm *lsm = group_tablet(c->g->group, c->storage, first->shard);
+    return first->shard != last->shard || !lsm ||
+           lsm_may_hold(lsm, first->key, first->key_len, last->key, last->key_len);
+}
+
+/* Up to the first that the other one holds, or of which only its disk could tell. */
+static void leave_to(struct txn_claim *c, const struct lock_txn *other, uint32_t *lookups)
+{
+    struct lsm *side = may_be_spilled(c, other) ? group_tablet(c->g->group, other->spill, 0) : NULL;
+    struct buf key = {0};
+    uint32_t n = side || other->claim ? 0 : c->n;
+    for (; n < c->n; n++) {
+        const struct txn_claim_row *row = &c->rows[n];
+        struct lsm_version_info info;
+        if (txn_claim_mode(other->claim, c->storage, row->shard, row->key, row->key_len))
+            break;
+        if (!side)
+            continue;
+        buf_reset(&key);
+        txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
+        if (++*lookups > CLAIM_LOOKUPS ||
+            !lsm_newest_now(side, key.data, (uint32_t)key.len, &info) || info.found)
+            break;
+    }
+    buf_done(&key);
+    cut_stretch(c, n);
+}
+
+bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reader in, uint64_t left)
+{
+    struct lock_table *locks = &c->g->locks;
+    uint32_t lookups = 0;
+    assert(!c->n && txn->spill_batches && !txn->claim && !txn->spilling);
+    take_rows(c, in, left);
+    sort_rows(c);
+    list_each(struct lock_txn, other, &locks->spilled, spill_link)
+    {
+        if (other != txn && c->n)
+            leave_to(c, other, &lookups);
+    }
+    if (c->n < txn_claim_rows_min(c->g->kv)) {
+        c->n = 0;
+        return false;
+    }
+    c->may_be_own = may_be_spilled(c, txn);
+    c->may_be_committed = may_be_committed(c);
+    c->term = c->g->term;
+    c->incarnation = txn->incarnation;
+    for (uint32_t i = 0; i < c->n; i++)
+        txn->spill_mask |= lock_spill_bit(c->storage, c->rows[i].shard);
+    txn->claim = c;
+    txn->spilling = true;
+    locks->moves++;
+    return true;
+}
+
+/* ---- into the side tablet ------------------------------------------------------------------- */
+
+static struct lock_txn *find_txn(const struct txn_claim *c)
+{
+    struct lock_txn *txn =
+        txn_group_is_leading(c->g, c->term) ? lock_table_txn(&c->g->locks, &c->call->txn) : NULL;
+    return txn && txn->incarnation == c->incarnation ? txn : NULL;
+}
+
+static uint32_t put_rows(const struct txn_claim *c, uint64_t side, struct buf *command)
+{
+    struct buf key = {0}, version = {0};
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < c->n; i++) {
+        const struct txn_claim_row *row = c->sorted[i];
+        const struct txn_spill_lock *own = &row->own;
+        if (!row->kept || (row->op == LOCK_OP_NONE && own->held && own->mode >= c->mode))
+            continue;
+        buf_reset(&key);
+        buf_reset(&version);
+        txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
+        txn_spill_row(&version, c->call->seq, own->held ? own->since : c->call->seq,
+                      own->held && own->mode > c->mode ? own->mode : c->mode, row->op, row->data,
+                      row->op == LOCK_OP_NONE ? 0 : row->data_len);
+        txn_item_put(command, &(struct txn_item){.storage = side,
+                                                 .op = LOCK_OP_PUT,
+                                                 .key = key.data,
+                                                 .key_len = (uint32_t)key.len,
+                                                 .data = version.data,
+                                                 .data_len = (uint32_t)version.len});
+        n++;
+    }
+    buf_done(&key);
+    buf_done(&version);
+    return n;
+}
+
+static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *txn,
+                      struct txn_result *result, struct err *err)
+{
+    struct buf command = {0};
+    struct txn_answer answer;
+    struct txn_command head = {.kind = TXN_SPILL, .txn = txn->id, .epoch = txn->spill_batches + 1};
+    buf_reserve(&command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
+    txn_command_begin(&command, &head, NULL);
+    uint32_t n = put_rows(c, txn->spill, &command);
+    txn_command_set_items(&command, n);
+    int code = n ? txn_propose_patiently(task, c->g, &command, &result->status, &answer, err) : 0;
+    buf_done(&command);
+    txn = find_txn(c);
+    if (!n || code || !txn || result->status != TXN_OK)
+        return code;
+    if (answer.verdict != TXN_DONE)
+        return txn_fail_locks_lost(result, err);
+    txn->spill_batches++;
+    return 0;
+}
+
+/* Somebody may have met the claim of a row that turned out not to be wanted. */
+static void release_others(const struct txn_claim *c, struct lock_txn *txn)
+{
+    for (const struct txn_claim_row *r = c->rows; r < c->rows + c->n; r++) {
+        struct lock_row *row =
+            r->kept || r->own.held
+                ? NULL
+                : lock_table_find(&c->g->locks, c->storage, r->shard, r->key, r->key_len);
+        if (row)
+            lock_release(&c->g->locks, txn, row);
+    }
+}
+
+int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
+                  struct err *err)
+{
+    struct lock_txn *txn = find_txn(c);
+    if (txn && !code && result->status == TXN_OK)
+        code = spill_rows(task, c, txn, result, err);
+    txn = find_txn(c);
+    if (txn) {
+        txn->claim = NULL;
+        txn->spilling = false;
+        c->g->locks.moves++; /* who has seen the claim may not find all of it held */
+    }
+    if (txn && !code && result->status == TXN_OK)
+        release_others(c, txn);
+    else if (!txn && !code)
+        txn_result_elsewhere(c->g, result);
+    c->n = 0;
+    return code;
+}
