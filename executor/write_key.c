@@ -57,8 +57,8 @@ static int put_key(const struct target_index *x, bool has_ties, const struct bat
     return rc;
 }
 
-/* The commonest keys, column by column: all parts are integers as they are stored, and none is null.
- * False: these are others. */
+/* The commonest keys, column by column: all parts are integers as they are stored, and none is
+ * null. False: these are others. */
 static bool put_integer_keys(const struct target_index *x, bool has_ties, const struct batch *rows,
                              const struct index_input *in, struct bytes_view *keys,
                              struct arena *arena)

@@ -663,7 +663,8 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         uint16_t from = b->source[i];
         if (b->in_key[from])
             continue;
-        code = put_value(task, b, &b->cols[i], false, row->deleted ? &none : &row->values[from], err);
+        code =
+            put_value(task, b, &b->cols[i], false, row->deleted ? &none : &row->values[from], err);
     }
     if (code)
         return code;

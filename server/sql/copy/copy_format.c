@@ -34,7 +34,8 @@ static inline size_t pass_others(const void *p, size_t len, char a, char b, char
 /* compute_byte for a loop that has gone from one place to another in one step. */
 static bool is_over(size_t from, size_t to)
 {
-    return from / PASS_BYTES_MAX != to / PASS_BYTES_MAX && compute_over(COMPUTE_BYTES(PASS_BYTES_MAX));
+    return from / PASS_BYTES_MAX != to / PASS_BYTES_MAX &&
+           compute_over(COMPUTE_BYTES(PASS_BYTES_MAX));
 }
 
 /* ---- lines ---- */
@@ -312,7 +313,8 @@ static int split_csv(const struct copy_options *o, const char *line, size_t len,
         if (n < fields_max) {
             bool null =
                 !quoted && value_len == null_len && memcmp(value, o->null_text, null_len) == 0;
-            fields[n] = null ? (struct copy_field){0} : (struct copy_field){value, (uint32_t)value_len};
+            fields[n] =
+                null ? (struct copy_field){0} : (struct copy_field){value, (uint32_t)value_len};
         }
         n++;
         if (p >= end)

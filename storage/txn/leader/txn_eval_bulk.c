@@ -23,7 +23,8 @@ static bool are_all_new(const struct bulk_serving *s, struct buf_reader in, uint
         uint64_t shard = buf_take_varint(&in);
         const uint8_t *key = buf_take_sized(&in, &key_len);
         (void)buf_take_sized(&in, &data_len);
-        if (in.bad || (i && (shard != first_shard || key_compare(last, last_len, key, key_len) >= 0)))
+        if (in.bad ||
+            (i && (shard != first_shard || key_compare(last, last_len, key, key_len) >= 0)))
             return false;
         if (!i) {
             first = key;
