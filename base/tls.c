@@ -85,7 +85,6 @@ static SSL_CTX *make_context(void)
     SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
     if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) &&
         SSL_CTX_set_num_tickets(context, 0) &&
-        SSL_CTX_set_session_id_context(context, (const unsigned char *)"cairn", 5) &&
         SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") &&
         SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                           "TLS_CHACHA20_POLY1305_SHA256"))
@@ -229,7 +228,9 @@ int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void 
     SSL_set_accept_state(s->ssl);
     SSL_set_verify(
         s->ssl, SSL_VERIFY_PEER | (use == TLS_NODES ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
-    if (use == TLS_NODES && tls->find_token)
+    /* To OpenSSL a token resumes a session, which a server that verifies must have a name for. */
+    if (use == TLS_NODES && tls->find_token &&
+        SSL_set_session_id_context(s->ssl, (const unsigned char *)"cairn", 5))
         SSL_set_psk_server_callback(s->ssl, look_up_token);
     return tls_sock_handshake(task, s, early, early_len, err);
 }

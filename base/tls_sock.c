@@ -66,13 +66,13 @@ static int fail(struct tls_sock *s, const char *what, struct err *err)
 {
     long verdict = SSL_get_verify_result(s->ssl);
     const char *reason = ERR_reason_error_string(ERR_peek_error());
-    bool is_plain = ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
+    int cause = ERR_GET_REASON(ERR_peek_error());
     ERR_clear_error();
     s->has_failed = true;
-    if (verdict != X509_V_OK && !s->token)
+    if (cause == SSL_R_CERTIFICATE_VERIFY_FAILED)
         return err_set(err, ERR_CONNECTION_FAILURE, "the certificate of %s is refused: %s",
                        sock_peer(s->below), X509_verify_cert_error_string(verdict));
-    if (is_plain && !SSL_is_server(s->ssl))
+    if (cause == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_server(s->ssl))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not speak TLS", sock_peer(s->below));
     return err_set(err, ERR_CONNECTION_FAILURE, "%s %s: %s", what, sock_peer(s->below),
                    reason ? reason : "the connection was lost");

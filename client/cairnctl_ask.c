@@ -1,69 +1,12 @@
 #include "client/cairnctl_ask.h"
 
-#include <errno.h>
-#include <netdb.h>
+#include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 #include <unistd.h>
 
-enum { PATIENCE_S = 3, WHY_MAX = 200 };
-
-struct url {
-    char host[256];
-    char port[16];
-};
-
-/* host:port, [v6]:port, with or without http:// and a path behind. */
-static bool split_url(const char *text, struct url *url)
-{
-    if (strncmp(text, "http://", 7) == 0)
-        text += 7;
-    size_t len = strcspn(text, "/");
-    const char *colon = memrchr(text, ':', len);
-    if (!colon || colon == text || colon + 1 == text + len)
-        return false;
-    size_t host_len = (size_t)(colon - text);
-    if (*text == '[' && text[host_len - 1] == ']') {
-        text++;
-        host_len -= 2;
-    }
-    if (host_len >= sizeof url->host)
-        return false;
-    snprintf(url->host, sizeof url->host, "%.*s", (int)host_len, text);
-    snprintf(url->port, sizeof url->port, "%.*s", (int)strcspn(colon + 1, "/"), colon + 1);
-    return true;
-}
-
-static int connect_to(const struct url *url, char why[WHY_MAX])
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *list = NULL;
-    int rc = getaddrinfo(url->host, url->port, &hints, &list);
-    if (rc) {
-        snprintf(why, WHY_MAX, "%s", gai_strerror(rc));
-        return -1;
-    }
-    int fd = -1;
-    for (struct addrinfo *a = list; a && fd < 0; a = a->ai_next) {
-        fd = socket(a->ai_family, a->ai_socktype, a->ai_protocol);
-        struct timeval limit = {.tv_sec = PATIENCE_S};
-        if (fd >= 0) {
-            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-        }
-        if (fd < 0 || connect(fd, a->ai_addr, a->ai_addrlen)) {
-            snprintf(why, WHY_MAX, "%s",
-                     errno == EINPROGRESS ? "no answer in time" : strerror(errno));
-            if (fd >= 0)
-                close(fd);
-            fd = -1;
-        }
-    }
-    freeaddrinfo(list);
-    return fd;
-}
+enum { PATIENCE_S = 3, ORDER_PATIENCE_S = 40, NEEDS_ROLE = 401, NEEDS_TLS = 426 };
 
 const char *ctl_ask_urls(const char *given)
 {
@@ -71,30 +14,106 @@ const char *ctl_ask_urls(const char *given)
     return given ? given : env && *env ? env : "http://127.0.0.1:7480";
 }
 
-const char *ctl_ask(const char *address, const char *path, struct buf *in, char why[WHY_MAX])
+/* What libpq would take: the variable, or else the file in ~/.postgresql. NULL: neither. */
+static const char *find_file(const char *variable, const char *name, char path[512])
 {
-    struct url url;
-    if (!split_url(address, &url)) {
-        snprintf(why, WHY_MAX, "not an address like http://host:port");
-        return NULL;
+    const char *given = getenv(variable), *home = getenv("HOME");
+    if (given && *given)
+        return given;
+    snprintf(path, 512, "%s/.postgresql/%s", home ? home : "", name);
+    return access(path, R_OK) == 0 ? path : NULL;
+}
+
+static void set_credentials(CURL *curl)
+{
+    char path[512];
+    const char *user = getenv("PGUSER"), *password = getenv("PGPASSWORD");
+    const char *authority = find_file("PGSSLROOTCERT", "root.crt", path);
+    if (authority) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
-    int fd = connect_to(&url, why);
-    if (fd < 0)
-        return NULL;
-    char request[400];
-    int n = snprintf(request, sizeof request,
-                     "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", path, url.host);
-    ssize_t got = write(fd, request, (size_t)n) == n ? 1 : -1;
+    curl_easy_setopt(curl, CURLOPT_SSLCERT, find_file("PGSSLCERT", "postgresql.crt", path));
+    curl_easy_setopt(curl, CURLOPT_SSLKEY, find_file("PGSSLKEY", "postgresql.key", path));
+    if (!password)
+        return;
+    curl_easy_setopt(curl, CURLOPT_USERNAME, user && *user ? user : "cairn");
+    curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
+}
+
+static size_t take_body(char *data, size_t size, size_t n, void *in)
+{
+    buf_put(in, data, size * n);
+    return size * n;
+}
+
+static void explain(CURL *curl, CURLcode code, const char *text, char why[CTL_WHY_BYTES])
+{
+    long system_error = 0;
+    curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &system_error);
+    if (code == CURLE_PEER_FAILED_VERIFICATION)
+        snprintf(why, CTL_WHY_BYTES, "%.120s (PGSSLROOTCERT names the cluster's ca.crt)", text);
+    else
+        snprintf(why, CTL_WHY_BYTES, "%.190s",
+                 code == CURLE_OPERATION_TIMEDOUT                ? "no answer in time"
+                 : code == CURLE_COULDNT_CONNECT && system_error ? strerror((int)system_error)
+                 : code == CURLE_URL_MALFORMAT ? "not an address like http://host:port"
+                 : code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_GOT_NOTHING
+                     ? "the answer is not one of a Cairn node's"
+                     : text);
+}
+
+/* A password goes over TLS alone, and past no proxy. */
+static void send_request(const char *host, struct ctl_question *q, struct buf *in)
+{
+    char url[600], text[CURL_ERROR_SIZE] = "";
+    CURL *curl = curl_easy_init();
+    struct curl_slist *headers = curl_slist_append(NULL, "X-Cairn: cairnctl");
+    snprintf(url, sizeof url, "%s://%.*s%s", q->has_tls ? "https" : "http", (int)strcspn(host, "/"),
+             host, q->path);
     buf_reset(in);
-    while (got > 0) {
-        buf_reserve(in, 65536);
-        got = read(fd, in->data + in->len, 65536);
-        in->len += got > 0 ? (size_t)got : 0;
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, in);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)PATIENCE_S);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)(q->is_order ? ORDER_PATIENCE_S : PATIENCE_S));
+    if (q->is_order)
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, "");
+    if (q->has_tls)
+        set_credentials(curl);
+    CURLcode code = curl_easy_perform(curl);
+    q->status = 0;
+    if (code == CURLE_OK)
+        curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &q->status);
+    else
+        explain(curl, code, text, q->why);
+    curl_easy_cleanup(curl);
+    curl_slist_free_all(headers);
+}
+
+const char *ctl_ask(const char *address, struct ctl_question *q, struct buf *in)
+{
+    const char *scheme_end = strstr(address, "://"), *host = scheme_end ? scheme_end + 3 : address;
+    q->has_tls = strncmp(address, "https://", 8) == 0;
+    q->status = 0;
+    snprintf(q->why, sizeof q->why, "not an address like http://host:port");
+    if (!memchr(host, ':', strcspn(host, "/")))
+        return NULL;
+    send_request(host, q, in);
+    q->is_guarded = q->status == NEEDS_ROLE || q->status == NEEDS_TLS;
+    if (q->is_guarded && !q->has_tls && !q->stays_plain) {
+        q->has_tls = true;
+        send_request(host, q, in);
     }
-    snprintf(why, WHY_MAX, "%s",
-             got == 0 ? "the answer is not one of a Cairn node's" : "no answer in time");
-    close(fd);
-    const char *text = buf_text(in), *body = strstr(text, "\r\n\r\n");
-    bool ok = got == 0 && body && strncmp(text, "HTTP/1.", 7) == 0;
-    return ok && strncmp(text + 8, " 200", 4) == 0 ? body + 4 : NULL;
+    if (q->status == 200)
+        return buf_text(in);
+    if (q->status == NEEDS_ROLE || q->status == 403 || q->status == 409 || q->status == 503)
+        snprintf(q->why, sizeof q->why, "%.*s%s", (int)strcspn(buf_text(in), "\n"), buf_text(in),
+                 q->status == NEEDS_ROLE ? " (PGUSER, PGPASSWORD)" : "");
+    else if (q->status)
+        snprintf(q->why, sizeof q->why, "the answer is not one of a Cairn node's");
+    return NULL;
 }

@@ -218,21 +218,22 @@ static int connect_cluster(const char *const *values, struct arena *arena, struc
 {
     struct contacts *c = arena_new(arena, struct contacts);
     const char *at = ctl_ask_urls(values[URL]);
-    char why[200] = "no address";
+    struct ctl_question q = {.path = "/status", .why = "no address"};
     c->database = values[DATABASE];
     for (; *at && !link->cluster; at += strcspn(at, ","), at += *at == ',') {
         struct buf in = {0};
         snprintf(c->cluster.url, sizeof c->cluster.url, "%.*s", (int)strcspn(at, ","), at);
-        const char *status = ctl_ask(c->cluster.url, "/status", &in, why);
+        const char *status = ctl_ask(c->cluster.url, &q, &in);
+        c->cluster.has_tls = q.has_tls;
         if (status && cluster_learn(&c->cluster, status))
             list_nodes(c, link);
         else if (status)
-            snprintf(why, sizeof why, "it has not joined its cluster yet");
+            snprintf(q.why, sizeof q.why, "it has not joined its cluster yet");
         buf_done(&in);
     }
     if (link->cluster)
         return backup_link_connect(link, err);
-    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", c->cluster.url, why);
+    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", c->cluster.url, q.why);
     return err_hint(err, "Name the http address of one that runs with --url http://HOST:PORT.");
 }
 

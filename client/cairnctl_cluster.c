@@ -48,7 +48,7 @@ const char *cluster_sql_address(const struct ctl_cluster *c, const struct ctl_no
                                 char out[CTL_ADDRESS_BYTES])
 {
     bool is_any = strncmp(node->sql, "0.0.0.0:", 8) == 0 || strncmp(node->sql, "[::]:", 5) == 0;
-    const char *url = strncmp(c->url, "http://", 7) == 0 ? c->url + 7 : c->url;
+    const char *url = strstr(c->url, "://") ? strstr(c->url, "://") + 3 : c->url;
     const char *host = node->id == c->first ? url : node->rpc;
     const char *end = strrchr(host, ':'), *port = strrchr(node->sql, ':');
     if (is_any && end && port)

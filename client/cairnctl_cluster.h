@@ -65,6 +65,7 @@ struct ctl_group {
 struct ctl_cluster {
     char id[40], version[40];
     char url[CTL_ADDRESS_BYTES]; /* where the first answer came from; set by who asked */
+    bool has_tls;                /* it came over TLS: so must all else, verified */
     uint32_t first;              /* the node that gave it */
     int n_nodes;
     struct ctl_node nodes[CTL_NODES_MAX];

@@ -13,6 +13,7 @@
 #include "client/cairnctl_cluster.h"
 #include "client/cairnctl_json.h"
 #include "client/cairnctl_order.h"
+#include "client/cairnctl_security.h"
 #include "client/cairnsql_print.h"
 
 static const char usage[] =
@@ -32,6 +33,7 @@ static const char usage[] =
     "  cairnctl upgrade check          which versions run, and whether it can be finalised\n"
     "  cairnctl upgrade finalize       new features from now on, and no way back\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
+    "  cairnctl user, token, cert, rules    who gets in: see cairnctl user --help\n"
     "\n"
     "  --url ADDRESS[,ADDRESS...]      http address of any node (cairnd start --http); the first "
     "that answers is\n"
@@ -97,25 +99,31 @@ static void free_answers(struct answers *a)
 }
 
 /* The first of the addresses that answers; NULL: none, and a complaint about each. */
-static const char *ask_first(const char *urls, struct buf *in, char address[CTL_ADDRESS_BYTES],
+static const char *ask_first(const char *urls, struct buf *in, struct ctl_cluster *c,
                              struct buf *complaints)
 {
     for (const char *at = urls; *at; at += strcspn(at, ","), at += *at == ',') {
-        char why[200];
-        snprintf(address, CTL_ADDRESS_BYTES, "%.*s", (int)strcspn(at, ","), at);
-        const char *status = ctl_ask(address, "/status", in, why);
+        struct ctl_question q = {.path = "/status"};
+        snprintf(c->url, sizeof c->url, "%.*s", (int)strcspn(at, ","), at);
+        const char *status = ctl_ask(c->url, &q, in);
+        c->has_tls = q.has_tls;
         if (status)
             return status;
-        buf_printf(complaints, "%s: %s; ", address, why);
+        buf_printf(complaints, "%s: %s; ", c->url, q.why);
     }
     return NULL;
 }
 
+/* One that does not know us is asked through the first, which does. */
 static void ask_node(struct ctl_cluster *c, const struct ctl_node *node, struct answers *answers)
 {
-    char why[200];
-    const char *status =
-        node->http[0] ? ctl_ask(node->http, "/status", add_answer(answers), why) : NULL;
+    char path[32];
+    struct ctl_question q = {.path = "/status", .stays_plain = true};
+    const char *status = node->http[0] ? ctl_ask(node->http, &q, add_answer(answers)) : NULL;
+    if (q.is_guarded) {
+        snprintf(path, sizeof path, "/status/of?%u", node->id);
+        status = ctl_ask(c->url, &(struct ctl_question){.path = path}, add_answer(answers));
+    }
     /* An address like 127.0.0.1 may be another node's from here; one that starts has no number. */
     if (status && cluster_answer_of(status) == 0)
         cluster_take_starting(c, node->id, status);
@@ -657,7 +665,7 @@ static void look_done(struct look *l)
 static bool take_look(const struct options *o, struct look *l)
 {
     l->first =
-        ask_first(ctl_ask_urls(o->url), add_answer(&l->answers), l->cluster.url, &l->complaints);
+        ask_first(ctl_ask_urls(o->url), add_answer(&l->answers), &l->cluster, &l->complaints);
     l->has_joined = l->first && cluster_learn(&l->cluster, l->first);
     if (!l->has_joined || o->order.verb)
         return l->has_joined;
@@ -762,6 +770,8 @@ int main(int argc, char **argv)
     int n_words = 0;
     if (ctl_backup_is_meant(argc, argv))
         return ctl_backup_main(argc, argv);
+    if (ctl_security_is_meant(argc, argv))
+        return ctl_security_main(argc, argv);
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             fputs(usage, stdout);

@@ -81,6 +81,7 @@ struct cairnsql {
     bool timing;
     bool pager_off;
     double watch_s;     /* \watch */
+    bool never_asks;    /* for a password: -w */
     bool quit;          /* the connection was lost */
     bool expanded_once; /* \gx */
     char *set_prefix;   /* \gset; owned */

@@ -179,10 +179,33 @@ static void print_notice(void *context, const char *message)
     cairnsql_say(context, message);
 }
 
+/* At the terminal, if there is one. */
+static PGconn *connect_asking(const struct cairnsql *shell, const char *const *keywords,
+                              const char *const *values)
+{
+    enum { PARAMETERS_MAX = 16 };
+    PGconn *conn = PQconnectdbParams(keywords, values, 1);
+    if (PQstatus(conn) == CONNECTION_OK || !PQconnectionNeedsPassword(conn) || shell->never_asks ||
+        !isatty(STDIN_FILENO))
+        return conn;
+    const char *more_keywords[PARAMETERS_MAX] = {0}, *more_values[PARAMETERS_MAX] = {0};
+    char prompt[100];
+    size_t n = 0;
+    for (; keywords[n] && n < PARAMETERS_MAX - 2; n++) {
+        more_keywords[n] = keywords[n];
+        more_values[n] = values[n];
+    }
+    snprintf(prompt, sizeof prompt, "Password for user %s: ", PQuser(conn));
+    more_keywords[n] = "password";
+    more_values[n] = getpass(prompt);
+    PQfinish(conn);
+    return PQconnectdbParams(more_keywords, more_values, 1);
+}
+
 bool cairnsql_connect(struct cairnsql *shell, const char *const *keywords,
                       const char *const *values)
 {
-    PGconn *conn = PQconnectdbParams(keywords, values, 1);
+    PGconn *conn = connect_asking(shell, keywords, values);
     if (PQstatus(conn) != CONNECTION_OK) {
         cairnsql_error(shell, "%s", PQerrorMessage(conn));
         PQfinish(conn);

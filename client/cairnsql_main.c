@@ -43,7 +43,8 @@ static void print_help(const char *progname)
            "  -o FILE        write results to a file or |COMMAND\n"
            "  -1             run what -c and -f say as one transaction\n"
            "  -n             no line editing\n"
-           "  -X, -w         (accepted: there is no start-up file, no password is asked for)\n"
+           "  -w             never ask for a password\n"
+           "  -X             (accepted: there is no start-up file)\n"
            "  -V, --help     version; this text\n",
            progname);
 }
@@ -167,8 +168,10 @@ static bool apply_run_option(struct cairnsql *shell, struct options *options, in
     case 'n':
         options->no_history = true;
         return true;
-    case 'X':
     case 'w':
+        shell->never_asks = true;
+        return true;
+    case 'X':
         return true;
     case 'V':
         printf("cairnsql (Cairn)\n");

@@ -253,21 +253,21 @@ static enum cairnsql_meta meta_connect(struct cairnsql *shell, struct cairnsql_a
     }
     PGconn *old = shell->conn;
     bool address = words[0] && (strchr(words[0], '=') || strstr(words[0], "://"));
-    const char *keywords[] = {"dbname", "user", "host", "port", "fallback_application_name", NULL};
-    const char *values[] = {words[0] ? words[0] : PQdb(old),
-                            words[1]  ? words[1]
-                            : address ? NULL
-                                      : PQuser(old),
-                            words[2]  ? words[2]
-                            : address ? NULL
-                                      : PQhost(old),
-                            words[3]  ? words[3]
-                            : address ? NULL
-                                      : PQport(old),
-                            "cairnsql",
-                            NULL};
+    const char *keywords[] = {"dbname",  "user",        "host",     "port",
+                              "sslmode", "sslrootcert", "sslcert",  "sslkey",
+                              "sslcrl",  "channel_binding", "password", "fallback_application_name",
+                              NULL};
+    const char *values[] = {words[0], words[1], words[2], words[3], [11] = "cairnsql", NULL};
+    /* All else stays, TLS above all; the password only for the same role at the same server. */
+    PQconninfoOption *before = address ? NULL : PQconninfo(old);
+    int n_kept = words[1] || words[2] || words[3] ? 10 : 11;
+    for (int i = 0; i < n_kept; i++)
+        for (const PQconninfoOption *o = before; o && o->keyword && !values[i]; o++)
+            if (strcmp(o->keyword, keywords[i]) == 0)
+                values[i] = i == 2 ? PQhost(old) : i == 3 ? PQport(old) : o->val;
     struct cairnsql_source *source = shell->source;
     bool good = cairnsql_connect(shell, keywords, values);
+    PQconninfoFree(before);
     if (good && !quiet(shell))
         printf("You are now connected to database \"%s\" as user \"%s\".\n", PQdb(shell->conn),
                PQuser(shell->conn));

@@ -30,9 +30,9 @@ EXPOSE 7432 7500 7480
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 CMD ["/usr/local/bin/cairn-health"]
 ENTRYPOINT ["/usr/local/bin/cairnd"]
-# Without a command it explains itself. There are no passwords yet, so whoever starts a node says so, and
-# says where it listens; one node for oneself:
+# Without a command it explains itself. One node, and the address of a database in it:
 #
-#     docker run -p 127.0.0.1:7432:7432 -v cairn:/var/lib/cairn cairn \
-#         start --store /var/lib/cairn --sql 0.0.0.0:7432 --insecure
+#     docker run -d --name cairn -p 127.0.0.1:7432:7432 -v cairn:/var/lib/cairn cairn \
+#         start --store /var/lib/cairn --sql 0.0.0.0:7432
+#     docker exec cairn cairnctl user add app --out /tmp && docker cp cairn:/tmp/cairn-ca.crt /tmp
 CMD ["--help"]

@@ -111,7 +111,7 @@ tour() {
     say "4. The node comes back with the command that started it"
     set -- build/cairnd start --store "$(of "$victim" store)" --sql "127.0.0.1:$((PORT + victim - 1))" \
         --rpc "$(of "$victim" rpc)" --http "$(of "$victim" http)" \
-        --join "$(of 1 rpc),$(of 2 rpc),$(of 3 rpc)" --insecure
+        --join "$(of 1 rpc),$(of 2 rpc),$(of 3 rpc)"
     echo "$*"
     "$@" 2>>"$DIR/n$victim.log" &
     RESTARTED=$!

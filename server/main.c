@@ -46,18 +46,22 @@ static const char help_text[] =
     "  --accept-loss          a node that is alone goes on without what its damaged log lost; it "
     "says first what that is\n"
     "  --recover plan         the other nodes are lost for good: says how this one goes on alone\n"
-    "  --insecure             no TLS and no passwords: whoever reaches the port is let in. "
-    "Required for now\n"
+    "  --token WORD           lets a node in; from the first node, or cairnctl token new\n"
+    "  --token-file FILE      the same from a file; or from $CAIRN_TOKEN\n"
+    "  --names NAME,...       further names for the node's certificate: a balancer's, a service's\n"
+    "  --certs DIR            certificates of your own: ca.crt, node.crt, node.key\n"
+    "  --socket-dir DIR       of the Unix socket   (default /var/run/postgresql, else the store)\n"
+    "  --insecure             no TLS and no passwords: whoever reaches the port is let in\n"
     "\n"
-    "  One node:    cairnd start --store /var/lib/cairn --insecure\n"
-    "  Three:       on each host h1, h2, h3 (sql and http ports as you like)\n"
+    "  One node:    cairnd start --store /var/lib/cairn\n"
+    "  Three:       on each host h1, h2, h3; the first one started prints the others' token\n"
     "               cairnd start --store DIR --rpc h1:7500 --sql h1:7432 --join "
-    "h1:7500,h2:7500,h3:7500 --insecure\n"
+    "h1:7500,h2:7500,h3:7500\n"
     "  One more:    cairnd start --store DIR --rpc h4:7500 --sql h4:7432 --join h1:7500 "
-    "--insecure\n"
+    "--token WORD\n"
     "  Connect:     psql -h 127.0.0.1 -p 7432 -U cairn cairn\n"
     "  Stop:        SIGTERM; the node hands its leaderships over first. A second one: at once\n"
-    "  Reload:      SIGHUP reads the settings file again\n"
+    "  Reload:      SIGHUP reads the settings file and the certificates again\n"
     "\n"
     "demo\n"
     "  --nodes N              how many nodes                      (default 3)\n"
@@ -65,6 +69,7 @@ static const char help_text[] =
     "(default ./cairn-demo)\n"
     "  --sql-port PORT        node i serves SQL on PORT + i - 1   (default 7432)\n"
     "  --settings FILE        for every node, as with start\n"
+    "  --insecure             likewise\n"
     "  --no-shell             do not open a shell; stop with SIGTERM or Ctrl-C\n"
     "\n"
     "Exit codes: 0 stopped, 1 could not start, 2 wrong arguments, 3 the node has left its "
@@ -72,8 +77,9 @@ static const char help_text[] =
 
 struct options {
     const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover;
+    const char *token, *token_file, *names, *certs, *socket_dir;
     int cores, nodes, sql_port;
-    bool insecure, no_shell, accept_loss;
+    bool insecure, of_demo, no_shell, accept_loss;
 };
 
 static int complain(const char *what, const char *of)
@@ -108,6 +114,12 @@ static int read_options(int argc, char **argv, struct options *o)
         {"--http", .text = &o->http, .only = "start"},
         {"--join", .text = &o->join, .only = "start"},
         {"--recover", .text = &o->recover, .only = "start"},
+        {"--token", .text = &o->token, .only = "start"},
+        {"--token-file", .text = &o->token_file, .only = "start"},
+        {"--names", .text = &o->names, .only = "start"},
+        {"--certs", .text = &o->certs, .only = "start"},
+        {"--socket-dir", .text = &o->socket_dir, .only = "start"},
+        {"--of-demo", .flag = &o->of_demo, .only = "start"},
         {"--dir", .text = &o->dir, .only = "demo"},
         {"--settings", .text = &o->settings},
         {"--cores", .number = &o->cores, .lo = 1, .hi = 256},
@@ -156,7 +168,17 @@ static void say_ready(void *arg)
     struct server *server = arg;
     fprintf(stderr, "ready: sql %s  http %s  store %s\n", server->node.config.sql,
             server->node.config.http, server->node.config.store);
+    if (server->node.config.is_secure)
+        fprintf(stderr,
+                "  you, here              psql postgresql://cairn@%s/cairn\n"
+                "  a program, anywhere    cairnctl user add NAME --url %s\n",
+                server->node.config.sql, server->node.config.http);
     fflush(stderr);
+}
+
+static void say_line(void *arg, const char *line)
+{
+    fprintf(stderr, "cairnd: %s\n", line);
 }
 
 static void say_why(const struct err *err)
@@ -225,6 +247,17 @@ static int take_early_setting(void *ctx, const char *name, const char *value, st
                : 0;
 }
 
+/* Its first bytes, with a NUL behind them; none where it cannot be read. */
+static size_t read_small_file(const char *path, char *text, size_t size)
+{
+    FILE *f = path ? fopen(path, "re") : NULL;
+    size_t n = f ? fread(text, 1, size - 1, f) : 0;
+    if (f)
+        fclose(f);
+    text[n] = 0;
+    return n;
+}
+
 /* What must be known before there is a node to read its settings, which complains of a bad file. */
 static void read_early_settings(const char *path, struct runtime_config *config)
 {
@@ -232,10 +265,7 @@ static void read_early_settings(const char *path, struct runtime_config *config)
     static struct settings settings;
     struct err err;
     settings_init(&settings);
-    FILE *f = path ? fopen(path, "re") : NULL;
-    size_t n = f ? fread(text, 1, sizeof text, f) : 0;
-    if (f)
-        fclose(f);
+    size_t n = read_small_file(path, text, sizeof text);
     struct setting_file file = {take_early_setting, &settings};
     if (settings_read_file(text, n, &file, &err))
         settings_init(&settings);
@@ -246,22 +276,51 @@ static void read_early_settings(const char *path, struct runtime_config *config)
 
 static bool is_loopback(const char *address)
 {
-    return strncmp(address, "127.", 4) == 0 || strncmp(address, "localhost:", 10) == 0 ||
-           strncmp(address, "[::1]", 5) == 0;
+    bool is_numeric = !address[strspn(address, "0123456789.:")];
+    return (is_numeric && strncmp(address, "127.", 4) == 0) ||
+           strncmp(address, "localhost:", 10) == 0 || strncmp(address, "[::1]", 5) == 0;
+}
+
+static void warn_of_insecure(const struct options *o)
+{
+    const char *reached = !is_loopback(o->sql) ? o->sql : !is_loopback(o->rpc) ? o->rpc : NULL;
+    if (reached || !is_loopback(o->http))
+        fprintf(stderr,
+                "cairnd: warning: --insecure on %s: everybody who reaches this address %s\n",
+                reached ? reached : o->http, reached ? "has all rights" : "sees its status");
+}
+
+static int read_security(const struct options *o, struct node_config *config)
+{
+    static struct token token;
+    char text[2 * TOKEN_TEXT_BYTES];
+    const char *word = o->token ? o->token : secure_getenv("CAIRN_TOKEN");
+    if (o->token_file && !read_small_file(o->token_file, text, sizeof text))
+        return complain("could not read a token from", o->token_file);
+    word = o->token_file ? text : word && *word ? word : NULL;
+    if (word && !token_parse(word, &token))
+        return complain("this is no token, or not all of one: cairnctl token new makes them", NULL);
+    if (o->insecure && (o->socket_dir || (o->names && !word)))
+        return complain("--socket-dir and --names are for secure nodes, not for", "--insecure");
+    if (o->certs && o->names)
+        return complain("with --certs the names stand in the certificate; leave out", "--names");
+    if (o->insecure)
+        warn_of_insecure(o);
+    config->local = &env_uv_local;
+    config->is_secure = !o->insecure;
+    config->is_demo = o->of_demo;
+    config->token = word ? &token : NULL;
+    config->certs = o->certs;
+    config->names = o->names;
+    config->socket_dir = o->socket_dir;
+    config->tell = say_line;
+    return 0;
 }
 
 static int start_server(const struct options *o)
 {
     if (!o->store)
         return complain("--store DIR is missing", NULL);
-    if (!o->insecure)
-        return complain("TLS and passwords are not there yet: say --insecure to run without them",
-                        NULL);
-    if (!is_loopback(o->sql))
-        fprintf(stderr,
-                "cairnd: warning: --insecure on %s: everybody who reaches this address has all "
-                "rights\n",
-                o->sql);
     static struct server server;
     server.node.config = (struct node_config){.store = o->store,
                                               .build = env_uv_build(),
@@ -277,6 +336,8 @@ static int start_server(const struct options *o)
                                               .fatal = end_at_once,
                                               .ended = note_ended,
                                               .arg = &server};
+    if (read_security(o, &server.node.config))
+        return 2;
     mem_reserve_open();
     sigset_t signals;
     block_signals(&signals);
@@ -313,10 +374,17 @@ struct demo {
     struct demo_node nodes[16];
     char join[16 * 40];
     char dir[512];
+    char *mode; /* the option that tells its nodes how secure they are */
 };
 
 static void plan_demo(struct demo *d, const struct options *o)
 {
+    struct token token;
+    char word[TOKEN_TEXT_BYTES];
+    token_make_first(&token);
+    token_format(&token, word);
+    setenv("CAIRN_TOKEN", o->insecure ? "" : word, true); /* others could read a command line */
+    d->mode = o->insecure ? "--insecure" : "--of-demo";
     d->n = o->nodes;
     snprintf(d->dir, sizeof d->dir, "%s", o->dir ? o->dir : "cairn-demo");
     for (int i = 0; i < d->n; i++) {
@@ -353,7 +421,7 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
                     "--rpc",         n->rpc,
                     "--http",        n->http,
                     "--cores",       (char *)cores,
-                    "--insecure",    NULL,
+                    d->mode,         NULL,
                     NULL,            NULL,
                     NULL,            NULL};
     size_t n_args = 0;

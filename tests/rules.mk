@@ -250,7 +250,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # What a client may send: a node in the same process answers. Notifications from another node.
-FUZZ_SERVER := pgwire notes
+FUZZ_SERVER := login pgwire notes
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

@@ -3,9 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
+#include "server/http/http_int.h"
 #include "server/http/metrics.h"
+#include "server/sql/login/login.h"
 #include "server/sql/status/status.h"
 #include "server/sql/status/trouble.h"
 #include "storage/placement/join_list.h"
@@ -25,20 +28,28 @@ struct http_conn {
     struct http *http;
     struct sql_node *node;
     struct sock *sock;
-    bool asked; /* its request is here */
+    struct task *task;
+    bool asked; /* its request is here, and its sender may ask */
 };
 
 /* ---- requests ---- */
 
-static int read_request(struct task *task, struct sock *sock, char *out, size_t size,
+/* A secure node's port takes both: TLS, and the clear for probes and its own machine. */
+static int read_request(struct task *task, struct http_conn *h, char *out, size_t size,
                         struct err *err)
 {
     size_t len = 0;
     for (;;) {
         size_t got;
-        int rc = sock_read(task, sock, out + len, size - 1 - len, &got, err);
+        int rc = sock_read(task, h->sock, out + len, size - 1 - len, &got, err);
         if (rc)
             return rc;
+        if (!len && got && out[0] == TLS_FIRST_BYTE && h->node->login && !tls_is_on(h->sock)) {
+            if (tls_accept(task, credentials_tls(h->node->login->credentials), TLS_HTTP, out, got,
+                           &h->sock, err))
+                return err->code;
+            continue;
+        }
         len += got;
         out[len] = 0;
         if (strstr(out, "\r\n\r\n") || strstr(out, "\n\n"))
@@ -48,20 +59,75 @@ static int read_request(struct task *task, struct sock *sock, char *out, size_t 
     }
 }
 
-static void answer(struct task *task, struct http_conn *h, const char *status, const char *type,
-                   const struct buf *body, bool head)
+static void take_header(char *line, struct http_request *r)
 {
+    const char *name = strsep(&line, ":"), *value = line ? line + strspn(line, " \t") : "";
+    if (strcasecmp(name, "Host") == 0)
+        r->host = value;
+    else if (strcasecmp(name, "Authorization") == 0)
+        r->authorization = value;
+    else if (strcasecmp(name, "X-Cairn") == 0)
+        r->is_from_tool = true;
+    else if (strcasecmp(name, "Origin") == 0)
+        r->is_from_page = true;
+    else if (strcasecmp(name, "Sec-Fetch-Site") == 0)
+        r->is_from_page |= strcmp(value, "none") != 0 && strcmp(value, "same-origin") != 0;
+}
+
+/* Headers end at the empty line: a body, which any page can write, has none. */
+static void split_request(char *text, struct http_request *r)
+{
+    char *line = strsep(&text, "\n"), *save;
+    const char *method = strtok_r(line, " \r", &save);
+    char *target = method ? strtok_r(NULL, " \r", &save) : NULL;
+    r->method = target ? method : "";
+    r->path = target ? strsep(&target, "?") : "";
+    r->query = target ? target : "";
+    r->host = r->authorization = "";
+    while ((line = strsep(&text, "\n"))) {
+        line[strcspn(line, "\r")] = 0;
+        if (!*line)
+            break;
+        take_header(line, r);
+    }
+}
+
+static const char *phrase_of(int status)
+{
+    static const struct {
+        int status;
+        const char *phrase;
+    } phrases[] = {{200, "OK"},
+                   {400, "Bad Request"},
+                   {401, "Unauthorized\r\nWWW-Authenticate: Basic realm=\"Cairn\""},
+                   {403, "Forbidden"},
+                   {404, "Not Found"},
+                   {405, "Method Not Allowed"},
+                   {409, "Conflict"},
+                   {426, "Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1"}};
+    for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
+        if (phrases[i].status == status)
+            return phrases[i].phrase;
+    return "Service Unavailable";
+}
+
+static void send_answer(struct task *task, struct http_conn *h, const struct http_answer *a,
+                        bool head)
+{
+    static const char guarded[] = "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
     struct buf out = {0};
-    buf_printf(
-        &out, "HTTP/1.1 %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
-        status, type, body->len);
+    buf_printf(&out, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n%s%s", a->status,
+               phrase_of(a->status), a->type, a->body.len,
+               h->node->login ? guarded : "", "Connection: close\r\n\r\n");
     if (!head)
-        buf_put(&out, body->data, body->len);
+        buf_put(&out, a->body.data, a->body.len);
     struct err err;
     if (sock_write(task, h->sock, out.data, out.len, &err))
         log_event(h->node->log, LOG_DEBUG, "http_answer_lost", LOG_ERR(&err));
     buf_done(&out);
 }
+
+/* ---- pages ---- */
 
 /* False: the page says why not. */
 static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
@@ -79,37 +145,79 @@ static bool put_ready(struct task *task, struct sql_node *node, struct buf *out)
     return in_the_way == 0;
 }
 
-static void serve(struct task *task, struct http_conn *h, char *request)
+static void show_health(struct task *task, const struct http_request *r, struct http_answer *a)
 {
-    struct sql_node *node = h->node;
-    struct buf body = {0};
-    char *save;
-    char *method = strtok_r(request, " \r\n", &save);
-    char *path = method ? strtok_r(NULL, " ?\r\n", &save) : NULL;
-    bool head = method && strcmp(method, "HEAD") == 0;
-    const char *status = "200 OK", *type = "text/plain; charset=utf-8";
-    if (!path || (!head && strcmp(method, "GET"))) {
-        status = "405 Method Not Allowed";
-        buf_put_text(&body, "only GET is served\n");
-    } else if (strcmp(path, "/health") == 0) {
-        buf_put_text(&body, "ok\n");
-    } else if (strcmp(path, "/ready") == 0) {
-        if (!put_ready(task, node, &body))
-            status = "503 Service Unavailable";
-    } else if (strcmp(path, "/metrics") == 0) {
-        type = "text/plain; version=0.0.4; charset=utf-8";
-        metrics_page(task, node, &body);
-    } else if (strcmp(path, "/status") == 0) {
-        type = "application/json";
-        status_put(task, node, &body);
-        buf_put_u8(&body, '\n');
-    } else {
-        status = "404 Not Found";
-        buf_put_text(&body, "known paths: /health /ready /metrics /status\n");
-    }
-    answer(task, h, status, type, &body, head);
-    buf_done(&body);
+    buf_put_text(&a->body, "ok\n");
 }
+
+/* A stranger learns whether, but not why not. */
+static void show_ready(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    struct http_answer refusal = {0};
+    if (!put_ready(task, r->node, &a->body))
+        a->status = 503;
+    size_t first_line = strcspn(buf_text(&a->body), "\n") + 1;
+    if (a->body.len > first_line && !access_check(task, r, HTTP_MAY_WATCH, &refusal))
+        a->body.len = first_line;
+    buf_done(&refusal.body);
+}
+
+static void show_metrics(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    a->type = "text/plain; version=0.0.4; charset=utf-8";
+    metrics_page(task, r->node, &a->body);
+}
+
+static void show_status(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    a->type = "application/json";
+    status_put(task, r->node, &a->body);
+    buf_put_u8(&a->body, '\n');
+}
+
+static const struct page {
+    const char *path;
+    void (*answer)(struct task *task, const struct http_request *r, struct http_answer *a);
+    bool is_open;  /* to strangers */
+    bool is_order; /* POST */
+    bool is_of_secure_nodes;
+} pages[] = {
+    {"/health", show_health, .is_open = true},
+    {"/ready", show_ready, .is_open = true},
+    {"/metrics", show_metrics},
+    {"/status", show_status},
+    {"/status/of", manage_status_of, .is_of_secure_nodes = true},
+    {"/ca.crt", manage_certificates, .is_of_secure_nodes = true},
+    {"/node.crt", manage_certificates, .is_of_secure_nodes = true},
+    {"/token", manage_token, .is_order = true, .is_of_secure_nodes = true},
+    {"/cert/client", manage_client, .is_order = true, .is_of_secure_nodes = true},
+    {"/cert/rotate", manage_rotation, .is_order = true, .is_of_secure_nodes = true},
+};
+
+static void serve(struct task *task, struct http_conn *h, char *text)
+{
+    struct http_request r = {.node = h->node, .sock = h->sock};
+    struct http_answer a = {.status = 200, .type = "text/plain; charset=utf-8"};
+    const struct page *page = NULL;
+    split_request(text, &r);
+    for (size_t i = 0; i < sizeof pages / sizeof *pages; i++)
+        if (strcmp(pages[i].path, r.path) == 0 && (h->node->login || !pages[i].is_of_secure_nodes))
+            page = &pages[i];
+    bool head = strcmp(r.method, "HEAD") == 0, is_order = page && page->is_order;
+    if (is_order ? strcmp(r.method, "POST") != 0 : !head && strcmp(r.method, "GET") != 0) {
+        http_refuse(&a, 405, "only %s is served", is_order ? "POST" : "GET");
+    } else if (!page) {
+        http_refuse(&a, 404, "known paths: /health /ready /metrics /status");
+    } else if (page->is_open ||
+               access_check(task, &r, is_order ? HTTP_MAY_MANAGE : HTTP_MAY_WATCH, &a)) {
+        h->asked |= !page->is_open || !*r.authorization; /* a guesser may be made to wait */
+        page->answer(task, &r, &a);
+    }
+    send_answer(task, h, &a, head);
+    buf_done(&a.body);
+}
+
+/* ---- connections ---- */
 
 static void run_http(struct task *task, void *arg)
 {
@@ -118,15 +226,19 @@ static void run_http(struct task *task, void *arg)
     char *request = mem_alloc(REQUEST_BYTES_MAX);
     task_deadline_set(task, env_mono_ns(task->env) + UINT64_C(30000000000), ERR_CONNECTION_FAILURE,
                       "HTTP timeout");
-    if (!read_request(task, h->sock, request, REQUEST_BYTES_MAX, &err)) {
-        h->asked = true;
+    if (!read_request(task, h, request, REQUEST_BYTES_MAX, &err))
         serve(task, h, request);
-    }
     free(request);
     sock_close(h->sock);
     list_remove(&h->link);
     h->http->open--;
     free(h);
+}
+
+static void end_conn(struct http_conn *h)
+{
+    sock_shutdown(h->sock);
+    task_cancel(h->task, ERR_CONNECTION_FAILURE, "HTTP connection ended");
 }
 
 /* Whoever has said nothing for longest makes room: silent connections keep nobody from /health. */
@@ -139,7 +251,7 @@ static bool make_room(struct http *http)
         if (h->asked)
             continue;
         h->asked = true; /* once */
-        sock_shutdown(h->sock);
+        end_conn(h);
         return true;
     }
     return false;
@@ -165,7 +277,7 @@ static void accept_http(struct task *task, void *arg)
         *h = (struct http_conn){.http = http, .node = http->node, .sock = sock};
         http->open++;
         list_push_back(&http->conns, &h->link);
-        task_spawn(task->core, TASK_BACKGROUND, "http", run_http, h);
+        h->task = task_spawn(task->core, TASK_BACKGROUND, "http", run_http, h);
     }
 }
 
@@ -194,7 +306,7 @@ void http_stop(struct task *task, struct http *http)
 {
     listener_close(http->listener);
     task_join(task, http->acceptor);
-    list_each(struct http_conn, h, &http->conns, link) sock_shutdown(h->sock);
+    list_each(struct http_conn, h, &http->conns, link) end_conn(h);
     struct err err;
     while (http->open)
         if (task_sleep(task, UINT64_C(10000000), &err))

@@ -4,6 +4,7 @@
 
 #include "base/metric.h"
 #include "raft/raft.h"
+#include "server/sql/login/login.h"
 #include "server/sql/status/trouble.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/store.h"
@@ -165,6 +166,10 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     put_gauge(out, "process_resident_bytes", "Memory of the process", memory.resident_bytes);
     put_gauge(out, "sql_sessions", "Open SQL sessions", atomic_load(&node->n_sessions));
     put_counter(out, "bugs", "Broken invariants that cost a statement", bug_count());
+    int64_t left_s = node->login && ready ? credentials_time_left(node->login->credentials) : 0;
+    if (node->login && ready)
+        put_gauge(out, "certificate_left_seconds", "Until the node's certificate runs out",
+                  left_s > 0 ? (uint64_t)left_s : 0);
     put_troubles(task, node, out);
     metrics_print(node->runtime->metrics, out);
     if (ready)

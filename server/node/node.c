@@ -9,6 +9,7 @@
 #include "base/stall.h"
 #include "executor/remote.h"
 #include "server/http/http.h"
+#include "server/node/node_security.h"
 #include "server/pgwire/pgwire.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -154,6 +155,64 @@ static void unlisten_core(struct task *task, void *arg)
         listener_close(node->listeners[task->core->index]);
 }
 
+struct handed {
+    struct node *node;
+    struct sock *sock;
+};
+
+static void take_handed(struct task *task, void *arg)
+{
+    struct handed *h = arg;
+    if (atomic_load(&h->node->sql.stopping))
+        sock_close(h->sock);
+    else
+        pgwire_accept(task->core, &h->node->sql, h->sock);
+}
+
+/* A Unix socket cannot be shared as a port is: its connections are dealt to the cores. */
+static void accept_local(struct task *task, void *arg)
+{
+    struct node *node = arg;
+    struct sock *sock;
+    struct err err;
+    for (uint32_t n = 0; node->local_listener; n++) {
+        struct core *to = node->runtime->cores[n % node->runtime->core_count];
+        struct handed handed = {.node = node};
+        if (!listener_accept(task, node->local_listener, &sock, &err) &&
+            !sock_move(task, sock, to, &handed.sock, &err))
+            core_call(task, to, TASK_TXN, take_handed, &handed);
+    }
+}
+
+static int listen_in(struct task *task, struct node *node, const char *dir, struct err *err)
+{
+    char path[300];
+    snprintf(path, sizeof path, "%s/.s.PGSQL.%u", dir, listener_port(node->listeners[0]));
+    if (node->config.local->listen(task, path, &node->local_listener, err))
+        return err->code;
+    log_event(node->sql.log, LOG_INFO, "unix_socket", LOG_TEXT("path", path));
+    node->local_acceptor = task_spawn_joinable(task->core, TASK_TXN, "accept", accept_local, node);
+    return 0;
+}
+
+/* Where psql looks for it, or else in the store. */
+static int listen_locally(struct task *task, struct node *node, struct err *err)
+{
+    if (node->config.socket_dir)
+        return listen_in(task, node, node->config.socket_dir, err);
+    if ((node->config.is_demo || listen_in(task, node, "/var/run/postgresql", err)) &&
+        listen_in(task, node, node->config.store, err))
+        log_event(node->sql.log, LOG_WARN, "no_unix_socket", LOG_TEXT("reason", err->message));
+    return 0;
+}
+
+static void unlisten_locally(struct task *task, struct node *node)
+{
+    listener_close(node->local_listener);
+    node->local_listener = NULL;
+    task_join(task, node->local_acceptor);
+}
+
 /* ---- up ---- */
 
 static void note_fatal(void *arg, const struct err *err)
@@ -220,6 +279,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct rpc_config config = {.call_timeout_ns = (uint64_t)set->rpc_call_timeout_ms * MS,
                                 .version = {.level = level, .build = node->config.build}};
     node->rpc = rpc_create(node->runtime, &config);
+    security_guard(node);
     node->port = store_port_create(node->rpc);
     struct kv_node_config kv_config = {.runtime = node->runtime,
                                        .rpc = node->rpc,
@@ -250,6 +310,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
+    http_serve_nodes(&node->sql);
     notify_open(&node->sql);
     struct address a;
     if (!rc)
@@ -266,7 +327,11 @@ static void allow_fragments(struct node *node, node_set nodes)
 
 static int open_store(struct task *task, struct node *node, struct err *err)
 {
-    int rc = placement_bootstrap(task, node->placement, err);
+    int rc = security_admit(task, node, err);
+    if (!rc)
+        rc = placement_bootstrap(task, node->placement, err);
+    if (!rc)
+        rc = security_name(task, node, err);
     if (!rc)
         rc = placement_connect(task, node->placement, err);
     if (rc)
@@ -487,7 +552,11 @@ static int start_node(struct task *task, struct node *node, struct err *err)
     if (!rc)
         rc = open_directory(task, node, err);
     if (!rc)
+        rc = security_open(task, node, err);
+    if (!rc)
         rc = listen_for_sql(task, node, err);
+    if (!rc && node->sql.login)
+        rc = listen_locally(task, node, err);
     if (!rc && node->config.http)
         rc = http_listen(task, &node->sql, node->config.http, &node->http, err);
     if (!rc)
@@ -540,6 +609,8 @@ static void stop_all(struct task *task, struct node *node)
         task_cancel(node->grower, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     if (node->http)
         http_stop(task, node->http);
+    if (node->local_listener)
+        unlisten_locally(task, node);
     if (node->listeners)
         on_each_core(task, node, unlisten_core, node);
     if (!drain_sessions(task, node, 1000))
@@ -577,6 +648,7 @@ static void stop_all(struct task *task, struct node *node)
         rpc_destroy(node->rpc);
         store_port_destroy(node->port);
     }
+    security_close(node);
     on_each_core(task, node, close_core, NULL);
     if (node->sql.kv)
         kv_node_destroy(node->sql.kv);
@@ -630,8 +702,10 @@ static void serve(struct task *task, struct node *node)
         trouble_watch(task, &node->sql, troubles);
         if (node->behind && ddl_check_storages(task, &node->sql, 0, &node->behind, &err))
             log_event(node->sql.log, LOG_WARN, "tables_unchecked", LOG_ERR(&err));
-        if (atomic_exchange(&node->sql.reload_asked, false))
+        bool reloads = atomic_exchange(&node->sql.reload_asked, false);
+        if (reloads)
             reload_settings(task, node);
+        security_look(task, node, reloads);
     }
 }
 

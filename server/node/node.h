@@ -2,8 +2,8 @@
  *
  * node_run is the main fiber (core 0):
  *
- *     directory and identity -> rpc -> placement (forming or finding the cluster) -> store -> kv
- *     -> catalog -> listeners; then it sleeps until node_stop
+ *     directory and identity -> rpc -> certificates (node_security.h) -> placement (forming or
+ *     finding the cluster) -> store -> kv -> catalog -> listeners; it sleeps until node_stop
  *
  * Down it goes from the outside in. Each step ends what could still come to use the next ones:
  *
@@ -31,6 +31,8 @@
 #ifndef CAIRN_SERVER_NODE_NODE_H
 #define CAIRN_SERVER_NODE_NODE_H
 
+#include "base/env_local.h"
+#include "base/token.h"
 #include "server/sql/statement/sql.h"
 #include "storage/placement/placement.h"
 
@@ -45,6 +47,12 @@ struct node_config {
     uint64_t build;   /* struct rpc_version */
     uint32_t level;   /* likewise; 0 = the program's. The simulator plays older ones */
     uint32_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
+    /* node_security.h. All zero: no TLS and no passwords. */
+    const struct env_local *local;
+    bool is_secure, is_demo;
+    const struct token *token;
+    const char *certs, *names, *socket_dir;
+    void (*tell)(void *arg, const char *line); /* to whoever has started it */
     /* Called once each, from a fiber; arg is passed through. */
     void (*ready)(void *arg);
     void (*fail)(void *arg, const struct err *err);  /* it could not start */
@@ -75,6 +83,9 @@ struct node {
     bool failed_for_good;        /* no later start will do better: the node has left its cluster */
     bool behind;                 /* main fiber: ddl_check_storages was left to be asked again */
     struct listener **listeners; /* one a core */
+    struct listener *local_listener; /* the Unix socket; core 0's */
+    struct task *local_acceptor;
+    struct node_security *security;
     struct http *http;
     struct buf report; /* of config.recover; the caller frees it */
 };

@@ -6,7 +6,8 @@
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
-#include "server/sql/session/activity.h"
+
+#define SECOND_NS UINT64_C(1000000000)
 
 static void run_conn(struct task *task, void *arg);
 
@@ -33,7 +34,7 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
 /* Long messages are moved with pauses: the bytes are this fiber's. */
 static void make_room(struct task *task, struct pg_conn *c, size_t n)
 {
-    size_t pending = conn_pending(c), cap = c->in_cap ? c->in_cap : READ_BYTES;
+    size_t pending = conn_pending(c), cap = c->in_cap ? c->in_cap : FIRST_READ_BYTES;
     if (c->in && cap - c->in_len >= n)
         return;
     while (cap - pending < n)
@@ -78,10 +79,8 @@ int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got, struct 
         if (rc)
             return rc;
         size_t missing = n - conn_pending(c), here;
-        make_room(task, c,
-                  missing < READ_BYTES    ? READ_BYTES
-                  : missing < 1024 * 1024 ? missing
-                                          : 1024 * 1024);
+        size_t least = c->phase == CONN_STARTUP ? 0 : READ_BYTES;
+        make_room(task, c, missing < least ? least : missing < 1024 * 1024 ? missing : 1024 * 1024);
         rc = sock_read(task, c->sock, c->in + c->in_len, c->in_cap - c->in_len, &here, err);
         if (rc)
             return rc;
@@ -128,179 +127,6 @@ int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct b
     return 0;
 }
 
-/* ---- startup ---- */
-
-enum { CODE_SSL = 80877103, CODE_GSS = 80877104, CODE_CANCEL = 80877102 };
-
-static const char *take_text(struct buf_reader *r)
-{
-    const uint8_t *end = memchr(r->at, 0, buf_reader_left(r));
-    if (!end) {
-        r->bad = true;
-        return "";
-    }
-    const char *text = (const char *)r->at;
-    r->at = end + 1;
-    return text;
-}
-
-struct startup {
-    const char *user, *database, *options;
-    const char *pairs[128];
-    uint32_t n_pairs;
-    uint32_t n_unknown; /* _pq_. options */
-    const char *unknown[16];
-    char *split; /* memory of `options` */
-};
-
-/* -c name=value --name=value, as PGOPTIONS has them. */
-static void split_options(struct startup *st)
-{
-    st->split = mem_strdup(st->options);
-    char *save = NULL;
-    bool takes_value = false;
-    for (char *word = strtok_r(st->split, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
-        char *setting = takes_value ? word : NULL;
-        takes_value = false;
-        if (!setting && strcmp(word, "-c") == 0)
-            takes_value = true;
-        else if (!setting && strncmp(word, "-c", 2) == 0)
-            setting = word + 2;
-        else if (!setting && strncmp(word, "--", 2) == 0)
-            setting = word + 2;
-        char *eq = setting ? strchr(setting, '=') : NULL;
-        if (!eq || st->n_pairs + 2 > 128)
-            continue;
-        *eq = 0;
-        for (char *p = setting; *p; p++)
-            *p = *p == '-' ? '_' : *p;
-        st->pairs[st->n_pairs++] = setting;
-        st->pairs[st->n_pairs++] = eq + 1;
-    }
-}
-
-static int read_startup(struct buf_reader *r, struct startup *st, struct err *err)
-{
-    *st = (struct startup){.user = "", .database = ""};
-    while (!r->bad && buf_reader_left(r) && *r->at) {
-        const char *name = take_text(r), *value = take_text(r);
-        if (r->bad)
-            break;
-        if (strcmp(name, "user") == 0)
-            st->user = value;
-        else if (strcmp(name, "database") == 0)
-            st->database = value;
-        else if (strcmp(name, "options") == 0)
-            st->options = value;
-        else if (strcmp(name, "replication") == 0)
-            continue;
-        else if (strncmp(name, "_pq_.", 5) == 0 && st->n_unknown < 16)
-            st->unknown[st->n_unknown++] = name;
-        else if (st->n_pairs + 2 <= 128) {
-            st->pairs[st->n_pairs++] = name;
-            st->pairs[st->n_pairs++] = value;
-        }
-    }
-    if (r->bad || !buf_reader_left(r))
-        return err_set(err, ERR_PROTOCOL_VIOLATION,
-                       "invalid startup packet layout: expected terminator as last byte");
-    if (!*st->user)
-        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-                       "no PostgreSQL user name specified in startup packet");
-    if (!*st->database)
-        st->database = st->user;
-    if (st->options)
-        split_options(st);
-    return 0;
-}
-
-static void send_version_negotiation(struct pg_conn *c, const struct startup *st)
-{
-    size_t at = message_begin(c, 'v');
-    buf_put_be32(&c->out, 3 << 16);
-    buf_put_be32(&c->out, st->n_unknown);
-    for (uint32_t i = 0; i < st->n_unknown; i++)
-        buf_put(&c->out, st->unknown[i], strlen(st->unknown[i]) + 1);
-    message_end(c, at);
-}
-
-static int open_session(struct task *task, struct pg_conn *c, struct buf_reader *r,
-                        uint32_t version, struct err *err)
-{
-    struct startup st;
-    int rc = read_startup(r, &st, err);
-    if (!rc && !atomic_load(&c->node->accepting))
-        rc = err_set(err, ERR_CANNOT_CONNECT_NOW,
-                     atomic_load(&c->node->stopping) ? "the database system is shutting down"
-                                                     : "the database system is starting up");
-    if (!rc && sock_is_surplus(c->sock))
-        rc = err_set(err, ERR_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
-    if (!rc) {
-        if ((version & 0xffff) || st.n_unknown)
-            send_version_negotiation(c, &st);
-        size_t at = message_begin(c, 'R');
-        buf_put_be32(&c->out, 0);
-        message_end(c, at);
-        struct session_start start = {.client = &c->client,
-                                      .user = st.user,
-                                      .database = st.database,
-                                      .client_address = sock_peer(c->sock),
-                                      .n_options = st.n_pairs,
-                                      .options = st.pairs};
-        rc = session_create(task, c->node, &start, &c->session, err);
-    }
-    free(st.split);
-    if (rc)
-        return rc;
-    size_t at = message_begin(c, 'K');
-    buf_put_be32(&c->out, c->session->pid);
-    buf_put_be32(&c->out, c->session->secret);
-    message_end(c, at);
-    message_ready(c);
-    c->phase = CONN_READY;
-    return 0;
-}
-
-/* One startup packet. *over: answered and done (cancel), or the client left. */
-static int start_once(struct task *task, struct pg_conn *c, bool *over, struct err *err)
-{
-    bool got;
-    int rc = conn_need(task, c, 4, &got, err);
-    *over = !got;
-    if (rc || !got)
-        return rc;
-    uint32_t len = load_be32(c->in + c->in_at);
-    if (len < 8 || len > STARTUP_BYTES_MAX)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid length of startup packet");
-    rc = conn_need(task, c, len, &got, err);
-    *over = !got;
-    if (rc || !got)
-        return rc;
-    uint32_t code = load_be32(c->in + c->in_at + 4);
-    struct buf_reader r = buf_reader_of(c->in + c->in_at + 8, len - 8);
-    c->in_at += len;
-    if (code == CODE_SSL || code == CODE_GSS) {
-        if (conn_pending(c))
-            return err_set(err, ERR_PROTOCOL_VIOLATION,
-                           "received unencrypted data after SSL request");
-        buf_put_u8(&c->out, 'N');
-        return conn_flush(task, c, err);
-    }
-    if (code == CODE_CANCEL) {
-        *over = true;
-        struct activity_end end = {.pid = buf_take_be32(&r), .check_secret = true};
-        end.secret = buf_take_be32(&r);
-        if (!r.bad)
-            activity_cancel(task, c->node, &end);
-        return 0;
-    }
-    if (code >> 16 != 3)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "unsupported frontend protocol %u.%u: server supports 3.0 to 3.0",
-                       code >> 16, code & 0xffff);
-    return open_session(task, c, &r, code, err);
-}
-
 /* ---- life ---- */
 
 static void close_conn(struct task *task, struct pg_conn *c)
@@ -321,6 +147,8 @@ static void close_conn(struct task *task, struct pg_conn *c)
     sock_close(c->sock);
     buf_done(&c->out);
     free(c->in);
+    free(c->facts);
+    conn_leave_strangers(c);
     struct sql_core *core = sql_core_of(c->core);
     core->n_connections--;
     list_remove(&c->link);
@@ -381,9 +209,64 @@ static int send_notifications(struct task *task, struct pg_conn *c, struct err *
     return rc;
 }
 
+/* ---- strangers ---- */
+
+void conn_leave_strangers(struct pg_conn *c)
+{
+    if (!c->is_stranger)
+        return;
+    c->is_stranger = false;
+    list_remove(&c->stranger_link);
+    sql_core_of(c->core)->n_strangers--;
+    metric_add(c->core->metrics, METRIC_strangers, -1);
+}
+
+/* Without a word, and without a line in the log: there may be thousands. */
+static void drop_stranger(struct pg_conn *c)
+{
+    conn_leave_strangers(c);
+    metric_add(c->core->metrics, METRIC_strangers_dropped, 1);
+    c->broken = true;
+    sock_shutdown(c->sock); /* which is something to read, for one without a fiber */
+    if (c->task)
+        task_cancel(c->task, ERR_CONNECTION_FAILURE, "authentication timed out");
+}
+
+/* The oldest makes room, but a crowd that has just arrived is given a moment. Where descriptors run
+ * short, one that is silent gives up its own at once. */
+static void join_strangers(struct pg_conn *c)
+{
+    enum { PLACES_MIN = 100, GRACE_S = 1, CROWDED_S = 10, LOGIN_S = 60 };
+    struct sql_core *sc = sql_core_of(c->core);
+    const struct settings *set = &c->node->defaults->s;
+    int64_t places = set->max_connections / 4 / c->node->runtime->core_count;
+    places = places > PLACES_MIN ? places : PLACES_MIN;
+    c->idle_since = env_mono_ns(c->node->env);
+    c->is_surplus = sock_is_surplus(c->sock);
+    for (struct list_node *first; (first = list_first(&sc->strangers));) {
+        struct pg_conn *oldest = container_of(first, struct pg_conn, stranger_link);
+        bool is_old = oldest->idle_since + GRACE_S * SECOND_NS < c->idle_since;
+        if (!(sc->n_strangers >= places && is_old) && !(c->is_surplus && (is_old || !oldest->task)))
+            break;
+        drop_stranger(oldest);
+        c->is_surplus = false;
+    }
+    bool hurries = sc->n_strangers >= places / 2;
+    uint64_t seconds = hurries ? CROWDED_S : LOGIN_S;
+    core_timer_start(c->core, &c->idle_timer, c->idle_since + seconds * SECOND_NS);
+    c->is_stranger = true;
+    list_push_back(&sc->strangers, &c->stranger_link);
+    sc->n_strangers++;
+    metric_add(c->core->metrics, METRIC_strangers, 1);
+}
+
+/* ---- between messages ---- */
+
 static void idle_too_long(struct core *core, struct core_timer *timer)
 {
     struct pg_conn *c = container_of(timer, struct pg_conn, idle_timer);
+    if (c->is_stranger)
+        drop_stranger(c);
     if (c->task || !c->session)
         return;
     if (c->ending)
@@ -460,13 +343,13 @@ static void run_conn(struct task *task, void *arg)
     bool over = false;
     int rc = 0;
     c->task = task;
-    core_timer_stop(c->core, &c->idle_timer);
+    if (!c->is_stranger)
+        core_timer_stop(c->core, &c->idle_timer);
     if (c->phase == CONN_STARTUP) {
-        task_deadline_set(task, env_mono_ns(c->node->env) + AUTH_SECONDS * UINT64_C(1000000000),
-                          ERR_CONNECTION_FAILURE, "authentication timed out");
+        over = c->broken || c->ending;
         while (c->phase == CONN_STARTUP && !over && !rc)
-            rc = start_once(task, c, &over, &err);
-        task_deadline_set(task, TASK_FOREVER, ERR_CONNECTION_FAILURE, "");
+            rc = startup_step(task, c, &over, &err);
+        core_timer_stop(c->core, &c->idle_timer);
         if (!rc && !over)
             rc = conn_flush(task, c, &err);
     } else if (!c->ending && !c->notified) {
@@ -500,7 +383,8 @@ void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_s
     struct sql_core *sc = sql_core_of(core);
     sc->n_connections++;
     list_push_back(&sc->connections, &c->link);
-    c->task = task_spawn(core, TASK_TXN, "session", run_conn, c);
+    join_strangers(c);
+    sock_on_readable(c->sock, wake_conn, c);
 }
 
 /* A transaction that is cut off at its COMMIT leaves its client in doubt; most need no longer. */
@@ -518,7 +402,7 @@ bool pgwire_stop_core(struct core *core)
             continue;
         end_for_stop(c);
         if (c->task && c->phase == CONN_STARTUP) {
-            sock_shutdown(c->sock);
+            drop_stranger(c);
         } else if (c->task) {
             task_cancel(c->task, ERR_ADMIN_SHUTDOWN,
                         "terminating connection due to administrator command");

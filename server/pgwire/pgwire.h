@@ -5,13 +5,15 @@
  * and leaves again. Answers gather in the output buffer and leave in one write when the input is
  * used up; a long result is written as it comes, and waits while the client does not read.
  *
- *   conn.c      bytes, buffers, the life of a connection, startup
+ *   conn.c      bytes, buffers, the life of a connection
+ *   startup.c   TLS, the startup packet, the password
  *   message.c   messages to and from the session
  *   rows.c      RowDescription, DataRow
  *
  * Invariants
- * 1. Before authentication a connection holds at most 32 KiB; a startup packet is at most 10,000
- * bytes and must come within the deadline.
+ * 1. A stranger, who has not logged in, has neither fiber nor buffer before his first byte, then
+ * at most 32 KiB beside OpenSSL's; a startup packet is at most 10,000 bytes. He has
+ * authentication_timeout, and where strangers are many the oldest makes room.
  * 2. After an error in the extended protocol everything up to Sync is skipped.
  * 3. A message with a bad type, length or layout is 08P01 and ends the connection; the server goes
  * on.

@@ -8,7 +8,7 @@ enum {
     STARTUP_BYTES_MAX = 10000,
     FLUSH_BYTES = 64 * 1024,
     READ_BYTES = 16 * 1024,
-    AUTH_SECONDS = 60,
+    FIRST_READ_BYTES = 1024,
 };
 
 enum conn_phase { CONN_STARTUP, CONN_READY, CONN_CLOSED };
@@ -16,12 +16,17 @@ enum conn_phase { CONN_STARTUP, CONN_READY, CONN_CLOSED };
 struct pg_conn {
     struct session_client client; /* first */
     struct list_node link;        /* sql_core.connections */
+    struct list_node stranger_link;
+    struct login_facts *facts; /* NULL: --insecure, or not looked at yet */
     struct sql_node *node;
     struct core *core;
     struct sock *sock;
     struct session *session;
     struct task *task; /* NULL: idle */
     uint8_t phase;     /* enum conn_phase */
+    bool is_stranger;  /* it is in sql_core.strangers, and idle_timer is its time to log in */
+    bool is_surplus;   /* sock_is_surplus, and no stranger has made room */
+    bool was_asked_ssl, was_asked_gss;
     bool skipping;     /* until Sync */
     bool ending;       /* to be closed with end_error once nothing runs */
     bool in_extended;  /* the message being handled is of the extended protocol */
@@ -63,6 +68,11 @@ static inline size_t conn_pending(const struct pg_conn *c)
 void conn_notified(struct session_client *client);
 /* True when a whole message is here; *type its kind. */
 bool conn_peek(const struct pg_conn *c, char *type);
+void conn_leave_strangers(struct pg_conn *c);
+
+/* ---- startup.c ---- */
+/* One packet before the session, with all that it leads to. *over: nothing more is to be said. */
+int startup_step(struct task *task, struct pg_conn *c, bool *over, struct err *err) MUST_CHECK;
 
 /* ---- the client's encoding (encoding.c) ---- */
 /* A text of a message: replaced when it is in another encoding than ours. 22021, 22P05. */

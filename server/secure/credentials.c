@@ -10,7 +10,7 @@
 #include "base/rpc_guard.h"
 #include "base/sync.h"
 
-enum { PATH_BYTES = 600, WARN_DAYS = 30 };
+enum { PATH_BYTES = 600 };
 
 /* What the directory holds; empty for what it lacks. */
 struct files {
@@ -25,7 +25,7 @@ struct credentials {
     char uri[RPC_URI_BYTES];
     struct buf hosts;
     struct mutex changing;
-    int64_t renew_at_s, warned_days;
+    int64_t renew_at_s;
     char complaint[sizeof((struct err *)0)->message]; /* the last in the log */
 
     struct lock lock; /* of what follows: other cores read it */
@@ -169,15 +169,6 @@ static int load(struct task *task, struct credentials *c, bool *changed, struct 
     return rc;
 }
 
-static void warn_of_end(struct credentials *c)
-{
-    int64_t days = credentials_time_left(c) / CERT_DAY_S;
-    if (days < WARN_DAYS - 1 && days != c->warned_days && tls_has_certificate(c->tls))
-        log_event(c->env->log, LOG_WARN, "certificate_runs_out", LOG_I64("days", days),
-                  LOG_TEXT("directory", c->dir));
-    c->warned_days = days;
-}
-
 void credentials_refresh(struct task *task, struct credentials *c)
 {
     struct err err;
@@ -192,7 +183,6 @@ void credentials_refresh(struct task *task, struct credentials *c)
     if (!rc && changed)
         log_event(c->env->log, LOG_INFO, "certificate_loaded", LOG_TEXT("directory", c->dir),
                   LOG_I64("days", credentials_time_left(c) / CERT_DAY_S));
-    warn_of_end(c);
 }
 
 int credentials_name(struct task *task, struct credentials *c, const char *uri, struct err *err)

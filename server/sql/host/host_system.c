@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "server/sql/host/host_int.h"
+#include "server/sql/host/host_login.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/pg_setting.h"
@@ -267,6 +268,10 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return add_activity(rows, ctx, table_oid == PG_LOCKS, err);
     else if (table_oid == PG_PREPARED_STATEMENTS || table_oid == PG_CURSORS)
         ((struct session *)ctx)->above->add_portals(ctx, table_oid == PG_CURSORS, rows);
+    else if (table_oid == PG_STAT_SSL)
+        return host_add_tls(rows, ctx, err);
+    else if (table_oid == PG_HBA_FILE_RULES)
+        return host_add_rules(rows, ctx, err);
     else if (table_oid == PG_STATS)
         host_add_stats(rows, ctx);
     else if (table_oid == PIPELINES)

@@ -6,12 +6,13 @@
 
 #include "base/utf8.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/login/login.h"
 #include "server/sql/session/advisory.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_LIST = 170, METHOD_END = 171, NODE_SPAN = 10000000, MESSAGE_VERSION = 1 };
-/* Of a list of sessions: with what each has locked, for who asks for it by that number. */
-enum { WITH_LOCKS = 2 };
+/* Of a list of sessions: with what each has locked, and its TLS, for who asks by that number. */
+enum { WITH_LOCKS = 2, WITH_TLS = 3 };
 #define ANSWER_NS UINT64_C(1000000000)
 
 static uint32_t self(const struct sql_node *node)
@@ -83,6 +84,16 @@ static void list_locks(const struct session *s, struct arena *arena, struct sess
     advisory_each(s, list_advisory, out);
 }
 
+static void describe_tls(const struct tls_facts *facts, struct session_tls *out)
+{
+    out->bits = (uint32_t)facts->bits;
+    snprintf(out->version, sizeof out->version, "%s", facts->version);
+    snprintf(out->cipher, sizeof out->cipher, "%s", facts->cipher);
+    snprintf(out->client_dn, sizeof out->client_dn, "%s", facts->peer_dn);
+    snprintf(out->client_serial, sizeof out->client_serial, "%s", facts->serial);
+    snprintf(out->issuer_dn, sizeof out->issuer_dn, "%s", facts->issuer_dn);
+}
+
 static void describe_session(const struct session *s, struct arena *arena, struct session_info *out)
 {
     bool active = s->activity == SESSION_ACTIVE;
@@ -113,6 +124,8 @@ static void describe_session(const struct session *s, struct arena *arena, struc
     snprintf(out->wait_type, sizeof out->wait_type, "%s", *lock ? "Lock" : active ? "" : "Client");
     snprintf(out->wait_event, sizeof out->wait_event, "%s", active ? lock : "ClientRead");
     list_locks(s, arena, out);
+    if (s->login && s->login->has_tls)
+        describe_tls(&s->login->tls, &out->tls);
 }
 
 static void list_core(struct task *task, void *arg)
@@ -186,6 +199,13 @@ static void put_info(struct buf *out, const struct session_info *i, uint8_t vers
         buf_put_u8(out, i->locks[k].key_parts);
         buf_put_le64(out, i->locks[k].key);
     }
+    if (version < WITH_TLS)
+        return;
+    const char *of_tls[] = {i->tls.version, i->tls.cipher, i->tls.client_dn, i->tls.client_serial,
+                            i->tls.issuer_dn};
+    buf_put_le32(out, i->tls.bits);
+    for (int k = 0; k < 5; k++)
+        put_text(out, of_tls[k]);
 }
 
 static void take_text(struct buf_reader *in, char *out, size_t size)
@@ -239,6 +259,14 @@ static void take_info(struct buf_reader *in, uint8_t version, struct arena *aren
     take_text(in, i->query, sizeof i->query);
     if (version >= WITH_LOCKS)
         take_locks(in, arena, i);
+    if (version < WITH_TLS)
+        return;
+    i->tls.bits = buf_take_le32(in);
+    take_text(in, i->tls.version, sizeof i->tls.version);
+    take_text(in, i->tls.cipher, sizeof i->tls.cipher);
+    take_text(in, i->tls.client_dn, sizeof i->tls.client_dn);
+    take_text(in, i->tls.client_serial, sizeof i->tls.client_serial);
+    take_text(in, i->tls.issuer_dn, sizeof i->tls.issuer_dn);
 }
 
 static int serve_list(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
@@ -252,7 +280,8 @@ static int serve_list(struct task *task, void *ctx, const struct rpc_in *in, str
         return err_set(err, ERR_PROTOCOL_VIOLATION, "expected a request");
     }
     list_here(task, ctx, &call);
-    uint8_t version = in->msg_len && in->msg[0] >= WITH_LOCKS ? WITH_LOCKS : MESSAGE_VERSION;
+    uint8_t version = in->msg_len && in->msg[0] >= WITH_LOCKS ? in->msg[0] : MESSAGE_VERSION;
+    version = version < WITH_TLS ? version : WITH_TLS;
     buf_put_u8(&out->msg, version);
     buf_put_le32(&out->msg, call.n);
     for (uint32_t i = 0; i < call.n; i++)
@@ -307,7 +336,7 @@ static void ask_for_list(struct task *task, void *arg)
     struct asked *a = arg;
     struct err err;
     struct buf msg = {0};
-    buf_put_u8(&msg, WITH_LOCKS);
+    buf_put_u8(&msg, WITH_TLS);
     a->answered = !ask(task, a->node, a->to, METHOD_LIST, &msg, &a->reply, &err);
     buf_done(&msg);
     if (!a->answered)
@@ -320,7 +349,7 @@ static void take_list(struct asked *a, struct list_call *call)
     struct buf_reader in = buf_reader_of(a->reply.msg, a->reply.msg_len);
     uint8_t version = buf_take_u8(&in);
     uint32_t n = buf_take_le32(&in);
-    for (uint32_t i = 0; i < n && !in.bad && version <= WITH_LOCKS; i++) {
+    for (uint32_t i = 0; i < n && !in.bad && version <= WITH_TLS; i++) {
         struct session_info info;
         take_info(&in, version, call->arena, &info);
         if (!in.bad)

@@ -20,6 +20,11 @@ struct session_lock {  /* on an object of the catalog, or an advisory one */
     uint64_t key;
 };
 
+struct session_tls { /* all empty: it has none */
+    uint32_t bits;
+    char version[16], cipher[48], client_dn[128], client_serial[52], issuer_dn[128];
+};
+
 struct session_info {
     uint32_t pid, db_oid, role_oid;
     char database[64], role[64], application_name[64], client_address[64], state[32];
@@ -28,6 +33,7 @@ struct session_info {
     uint64_t connected_us, transaction_us, statement_us, activity_us; /* wall clock; 0 = none */
     uint32_t n_locks;
     struct session_lock *locks;
+    struct session_tls tls;
 };
 
 /* Takes a free number for a session of the running core. */

@@ -35,6 +35,7 @@ void sql_core_open(struct core *core, struct sql_node *node)
     sc->node = node;
     list_init(&sc->sessions);
     list_init(&sc->connections);
+    list_init(&sc->strangers);
     intmap_init(&sc->by_pid);
     sc->plans = plan_cache_create();
     sc->stats = stat_cache_create();

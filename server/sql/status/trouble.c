@@ -6,6 +6,7 @@
 
 #include "base/hlc.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/login/login.h"
 #include "storage/lsm/lsm.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/store.h"
@@ -13,13 +14,13 @@
 
 #define CLAIM_NS UINT64_C(5000000000) /* who claims a node tries again every second */
 
-enum { DISK_LOW_PERCENT = 90, LAG_ENTRIES = 1000 };
+enum { DISK_LOW_PERCENT = 90, LAG_ENTRIES = 1000, CERTIFICATE_LOW_DAYS = 28 };
 
 const char *trouble_name(enum trouble_kind kind)
 {
     static const char *const names[TROUBLE_KINDS] = {
         "waiting",  "starting", "majority",   "clock",    "disk_full",   "damage", "joining",
-        "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag"};
+        "draining", "claimed",  "disk_stall", "disk_low", "clock_drift", "lag", "certificate"};
     return names[kind];
 }
 
@@ -41,6 +42,28 @@ static struct trouble *add(struct troubles *t, enum trouble_kind kind)
     struct trouble *one = &t->list[t->n++];
     *one = (struct trouble){.kind = kind};
     return one;
+}
+
+/* False: the node has its certificate, or needs none. */
+static bool list_admission(const struct login_node *login, struct troubles *t)
+{
+    if (!login || tls_has_certificate(credentials_tls(login->credentials)))
+        return false;
+    const struct admission *a = login->admission;
+    for (uint32_t i = 0; i < a->list.count; i++)
+        if (a->why[i][0])
+            snprintf(add(t, TROUBLE_WAITING)->text, sizeof t->list->text,
+                     "waits for %s to form the cluster: %s", a->list.addresses[i], a->why[i]);
+    return t->n > 0;
+}
+
+static void list_certificate(const struct login_node *login, struct troubles *t)
+{
+    int64_t left_s = credentials_time_left(login->credentials);
+    if (left_s < CERTIFICATE_LOW_DAYS * CERT_DAY_S)
+        snprintf(add(t, TROUBLE_CERTIFICATE)->text, sizeof t->list->text,
+                 "its certificate or authority is good for %lld more days; see cairnctl cert ls",
+                 (long long)(left_s > 0 ? left_s / CERT_DAY_S : 0));
 }
 
 static void list_start(struct task *task, struct sql_node *node, struct troubles *t)
@@ -222,11 +245,13 @@ size_t trouble_list(struct task *task, struct sql_node *node, struct arena *aren
                     struct trouble **out)
 {
     struct troubles t = {.arena = arena};
-    if (!atomic_load(&node->accepting))
+    if (!atomic_load(&node->accepting) && !list_admission(node->login, &t))
         list_start(task, node, &t);
     if (node->store) {
         list_standing(task, node, &t);
         list_clock(node, &t);
+        if (node->login)
+            list_certificate(node->login, &t);
         list_disk(task, node, &t);
         if (atomic_load(&node->accepting))
             list_replicas(task, node, &t);

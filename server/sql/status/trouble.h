@@ -19,6 +19,7 @@
  *     disk_low    the disk is nine tenths full
  *     clock_drift the clock is off by more than half of what is allowed
  *     lag         a replica has many entries to catch up on
+ *     certificate the node's runs out within four weeks, and it cannot renew it itself
  */
 #ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 #define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
@@ -39,6 +40,7 @@ enum trouble_kind {
     TROUBLE_DISK_LOW, /* the first of the warnings */
     TROUBLE_CLOCK_DRIFT,
     TROUBLE_LAG,
+    TROUBLE_CERTIFICATE,
     TROUBLE_KINDS
 };
 

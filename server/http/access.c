@@ -1,0 +1,137 @@
+/* access.c: who may see a secure node's pages, and who may give it orders.
+ *
+ * The node's own system user may do both, on its machine. Everybody else logs in as a role, by the
+ * rules of the SQL port for the database "cairn": a member of pg_monitor to look, a superuser to
+ * order. A web page in that user's browser comes from his socket too, so the kernel's word counts
+ * only for a request that no foreign page can have made.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "planner/catalog/role.h"
+#include "server/http/http_int.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/login/login.h"
+
+void http_refuse(struct http_answer *a, int status, const char *fmt, ...)
+{
+    char text[600];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    a->status = status;
+    buf_reset(&a->body);
+    buf_printf(&a->body, "%s\n", text);
+}
+
+/* A foreign site can make its own name lead here (DNS rebinding); the browser then says so. */
+static bool is_own_host(const struct http_request *r)
+{
+    char host[STORE_ADDRESS_MAX], word[STORE_ADDRESS_MAX + 2];
+    uint8_t address[16];
+    struct buf certificate, names = {0};
+    struct cert_facts facts = {0};
+    const char *name = r->host + (*r->host == '[');
+    snprintf(host, sizeof host, "%.*s", (int)strcspn(name, name == r->host ? ":" : "]"), name);
+    if (!*host || strcasecmp(host, "localhost") == 0 || rule_address_parse(host, address))
+        return true;
+    credentials_certificate(r->node->login->credentials, &certificate);
+    cert_describe(&certificate, 0, &facts);
+    buf_printf(&names, ",%s,", facts.hosts);
+    snprintf(word, sizeof word, ",%s,", host);
+    bool is_named = strcasestr(buf_text(&names), word) != NULL;
+    buf_done(&names);
+    buf_done(&certificate);
+    return is_named;
+}
+
+struct attempt {
+    struct login login;
+    char secret[64 + SCRAM_MESSAGE_MAX]; /* role, NUL, password */
+    const char *password;
+    bool fits;
+};
+
+/* Basic authentication, or else the name in a client's certificate. */
+static bool find_role(const struct http_request *r, struct attempt *t)
+{
+    size_t len = 0;
+    const char *coded = strncasecmp(r->authorization, "Basic ", 6) == 0 ? r->authorization + 6 : "";
+    if (!scram_decode(coded, strlen(coded), (uint8_t *)t->secret, sizeof t->secret - 1, &len))
+        len = 0;
+    t->secret[len] = 0;
+    char *colon = strchr(t->secret, ':');
+    if (colon)
+        *colon = 0;
+    t->password = colon ? colon + 1 : NULL;
+    t->login.role = colon ? t->secret : t->login.facts->tls.peer_name;
+    return *t->login.role;
+}
+
+static void try_password(struct task *task, void *arg)
+{
+    struct attempt *t = arg;
+    t->fits = scram_verifier_fits(&t->login.verifier, t->password);
+}
+
+static int check_right(struct sql_node *node, const char *name, enum http_right right,
+                       struct err *err)
+{
+    uint64_t number;
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    const struct cat_object *role = catalog_view_named(&view, CLASS_ROLE, 0, name);
+    bool may = role && role->role->login &&
+               (right == HTTP_MAY_WATCH ? role_acts_as(&view, role->oid, ROLE_MONITOR)
+                                        : role_is_superuser(&view, role->oid));
+    catalog_unref(view.catalog);
+    return may ? 0
+               : err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied: this is for %s",
+                         right == HTTP_MAY_WATCH ? "members of pg_monitor" : "superusers");
+}
+
+static int log_in(struct task *task, const struct http_request *r, struct attempt *t,
+                  enum http_right right, struct err *err)
+{
+    int rc = login_begin(task, r->node, &t->login, err);
+    if (!rc && t->login.wants_password) {
+        if (t->password)
+            job_run(task, try_password, t);
+        rc = login_conclude(task, r->node, &t->login, t->fits, err);
+    }
+    if (!rc)
+        rc = check_right(r->node, t->login.role, right, err);
+    return rc;
+}
+
+bool access_check(struct task *task, const struct http_request *r, enum http_right right,
+                  struct http_answer *a)
+{
+    struct login_facts facts;
+    struct attempt t = {.login = {.facts = &facts, .database = "cairn"}};
+    struct err err;
+    if (!r->node->login)
+        return true;
+    login_look(r->node, r->sock, &facts);
+    if (r->is_from_page || (right == HTTP_MAY_MANAGE && !r->is_from_tool)) {
+        http_refuse(a, 403, "not for other sites' pages; an order needs the header X-Cairn");
+        return false;
+    }
+    facts.peer.is_own_user &= r->is_from_tool || is_own_host(r);
+    bool has_role = find_role(r, &t);
+    if (facts.peer.is_own_user && (!has_role || r->is_from_tool))
+        return true;
+    if (!facts.has_tls && !facts.peer.is_here)
+        http_refuse(a, 426, "this node is secure: use https");
+    else if (!has_role)
+        http_refuse(a, 401, "this node is secure: give a role and its password");
+    else if (!atomic_load(&r->node->accepting))
+        http_refuse(a, 503, "the node is starting, and knows no roles yet");
+    else if (log_in(task, r, &t, right, &err))
+        http_refuse(a, err.code == ERR_INSUFFICIENT_PRIVILEGE ? 403 : 401, "%s", err.message);
+    else
+        return true;
+    return false;
+}

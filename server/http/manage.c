@@ -1,0 +1,233 @@
+/* manage.c: what cairnctl asks of a secure node: tokens, certificates, a new authority, and the
+ * status of the other nodes, which would not know who asks.
+ *
+ * A new authority comes in three steps, each told to every node before it is called done:
+ *
+ *              ca.crt      ca.key
+ *     trust    old, new    old, new     clients get the new ca.crt now
+ *     sign     new, old    new          the nodes' certificates are the new one's
+ *     finish   new         new          nothing that the old one has signed counts
+ *
+ * Each begins by telling all where this node stands, so one that was cut short is given again.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/http/http_int.h"
+#include "server/sql/login/login.h"
+#include "server/sql/status/status.h"
+#include "storage/tablet/store.h"
+
+enum { METHOD_STATUS = 250, METHOD_AUTHORITY = 251, ROLE_BYTES = 64 };
+#define STATUS_NS UINT64_C(2000000000)
+
+static int64_t now_of(const struct task *task)
+{
+    return (int64_t)(env_wall_us(task->env) / 1000000);
+}
+
+/* ---- for other nodes ---- */
+
+struct served {
+    struct sql_node *node;
+    const struct rpc_in *in;
+    struct rpc_out *out;
+    struct err *err;
+    int rc;
+};
+
+static void serve_on_first_core(struct task *task, void *arg)
+{
+    struct served *s = arg;
+    if (s->in->method == METHOD_STATUS) {
+        status_put(task, s->node, &s->out->payload);
+        return;
+    }
+    struct cert_pair authority = {0};
+    buf_put(&authority.cert, s->in->msg, s->in->msg_len);
+    buf_put(&authority.key, s->in->payload, s->in->payload_len);
+    s->rc = credentials_adopt(task, s->node->login->credentials, &authority, s->err);
+    cert_pair_done(&authority);
+}
+
+static int serve_node(struct task *task, void *node, const struct rpc_in *in, struct rpc_out *out,
+                      struct err *err)
+{
+    struct served s = {.node = node, .in = in, .out = out, .err = err};
+    core_call(task, s.node->runtime->cores[0], TASK_BACKGROUND, serve_on_first_core, &s);
+    return s.rc;
+}
+
+void http_serve_nodes(struct sql_node *node)
+{
+    rpc_handle(node->rpc, METHOD_STATUS, "status", serve_node, node);
+    if (node->login)
+        rpc_handle(node->rpc, METHOD_AUTHORITY, "authority", serve_node, node);
+}
+
+/* ---- looking ---- */
+
+void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    struct rpc_call call = {.to = (node_id)strtoul(r->query, NULL, 10),
+                            .method = METHOD_STATUS,
+                            .cls = RPC_STATEMENT,
+                            .timeout_ns = STATUS_NS};
+    struct rpc_reply reply;
+    struct err err;
+    if (!atomic_load(&r->node->accepting)) {
+        http_refuse(a, 503, "the node is starting");
+    } else if (rpc_call(task, r->node->rpc, &call, &reply, &err)) {
+        http_refuse(a, 503, "%s", err.message);
+    } else {
+        a->type = "application/json";
+        buf_put(&a->body, reply.payload, reply.payload_len);
+        rpc_reply_done(&reply);
+    }
+}
+
+void manage_certificates(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    struct cert_pair authority;
+    if (strcmp(r->path, "/node.crt") == 0) {
+        credentials_certificate(r->node->login->credentials, &a->body);
+        return;
+    }
+    credentials_authority(r->node->login->credentials, &authority);
+    buf_put_text(&a->body, buf_text(&authority.cert));
+    cert_pair_done(&authority);
+}
+
+/* ---- signing ---- */
+
+static bool find_authority(const struct http_request *r, struct cert_pair *out,
+                           struct http_answer *a)
+{
+    credentials_authority(r->node->login->credentials, out);
+    if (!out->key.len)
+        http_refuse(a, 409,
+                    "this node has no key to sign with: its certificates are made elsewhere");
+    return out->key.len;
+}
+
+void manage_token(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    struct cert_pair authority;
+    struct token token;
+    char word[TOKEN_TEXT_BYTES];
+    if (find_authority(r, &authority, a)) {
+        token_make(&authority.key, now_of(task) + TOKEN_LIFE_S, &token);
+        token_format(&token, word);
+        buf_printf(&a->body, "%s\n", word);
+        log_event(r->node->log, LOG_INFO, "token_made", LOG_TEXT("for", sock_peer(r->sock)));
+    }
+    cert_pair_done(&authority);
+}
+
+/* With %41 for A. False: it is empty, too long, or has a NUL. */
+static bool decode_role(const char *text, char out[ROLE_BYTES])
+{
+    size_t n = 0;
+    for (; *text && n < ROLE_BYTES - 1; n++) {
+        bool is_coded =
+            text[0] == '%' && isxdigit((unsigned char)text[1]) && isxdigit((unsigned char)text[2]);
+        out[n] = is_coded ? (char)strtoul((char[]){text[1], text[2], 0}, NULL, 16) : *text;
+        text += is_coded ? 3 : 1;
+    }
+    out[n] = 0;
+    return n && !*text && strlen(out) == n;
+}
+
+void manage_client(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    char role[ROLE_BYTES];
+    struct cert_pair authority = {0}, made = {0};
+    struct cert_wish wish = {.common_name = role, .now_s = now_of(task), .days = CERT_CLIENT_DAYS};
+    struct err err;
+    if (!decode_role(r->query, role)) {
+        http_refuse(a, 400, "a role's name must follow the question mark");
+    } else if (find_authority(r, &authority, a) && cert_issue(&authority, &wish, &made, &err)) {
+        http_refuse(a, 409, "%s", err.message);
+    } else if (made.key.len) {
+        buf_printf(&a->body, "%s%s", buf_text(&made.cert), buf_text(&made.key));
+        log_event(r->node->log, LOG_INFO, "certificate_made", LOG_TEXT("role", role),
+                  LOG_TEXT("for", sock_peer(r->sock)));
+    }
+    cert_pair_done(&authority);
+    cert_pair_done(&made);
+}
+
+/* ---- a new authority ---- */
+
+static int tell_all(struct task *task, struct sql_node *node, const struct cert_pair *authority,
+                    struct err *err)
+{
+    struct rpc_call call = {.method = METHOD_AUTHORITY,
+                            .cls = RPC_STATEMENT,
+                            .msg = authority->cert.data,
+                            .msg_len = authority->cert.len,
+                            .payload = authority->key.data,
+                            .payload_len = authority->key.len};
+    while ((call.to = node_set_next(store_nodes(node->store), call.to))) {
+        struct rpc_reply reply;
+        if (rpc_call(task, node->rpc, &call, &reply, err))
+            return err->code;
+        rpc_reply_done(&reply);
+    }
+    return 0;
+}
+
+/* Where the second block of a PEM text begins; its length if there is none. */
+static size_t find_second(struct buf *pem)
+{
+    const char *text = buf_text(pem), *first = strstr(text, "-----BEGIN");
+    const char *second = first ? strstr(first + 1, "-----BEGIN") : NULL;
+    return second ? (size_t)(second - text) : pem->len;
+}
+
+static int take_step(const char *step, int64_t now_s, struct cert_pair *now, struct err *err)
+{
+    size_t cert_at = find_second(&now->cert), key_at = find_second(&now->key);
+    bool has_next = key_at < now->key.len, has_two = cert_at < now->cert.len;
+    struct cert_pair next = {0};
+    int rc = 0;
+    if (strcmp(step, "trust") == 0 && !has_two) {
+        rc = cert_make_authority(now_s, &next, err);
+        buf_put_text(&now->cert, buf_text(&next.cert));
+        buf_put_text(&now->key, buf_text(&next.key));
+    } else if (strcmp(step, "sign") == 0 && has_next) {
+        buf_put(&next.cert, now->cert.data, cert_at);
+        buf_consume(&now->cert, cert_at);
+        buf_put_text(&now->cert, buf_text(&next.cert));
+        buf_consume(&now->key, key_at);
+    } else if (strcmp(step, "finish") == 0 && !has_next) {
+        now->cert.len = cert_at;
+    } else if (strcmp(step, has_next ? "trust" : has_two ? "sign" : "finish") != 0) {
+        rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the next step is \"%s\"",
+                     has_next  ? "sign"
+                     : has_two ? "finish"
+                               : "trust");
+    }
+    cert_pair_done(&next);
+    return rc;
+}
+
+void manage_rotation(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    struct cert_pair authority = {0};
+    struct err err;
+    if (!atomic_load(&r->node->accepting))
+        http_refuse(a, 503, "the node is starting");
+    else if (!find_authority(r, &authority, a))
+        ;
+    else if (tell_all(task, r->node, &authority, &err))
+        http_refuse(a, 503, "every node must be up and secure: %s", err.message);
+    else if (take_step(r->query, now_of(task), &authority, &err))
+        http_refuse(a, 409, "%s", err.message);
+    else if (tell_all(task, r->node, &authority, &err))
+        http_refuse(a, 503, "not every node was told; give the step again: %s", err.message);
+    else
+        log_event(r->node->log, LOG_INFO, "authority_rotated", LOG_TEXT("step", r->query));
+    cert_pair_done(&authority);
+}

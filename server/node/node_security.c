@@ -1,0 +1,271 @@
+#include "server/node/node_security.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/rpc_guard.h"
+#include "server/sql/login/login.h"
+
+enum { LOOK_EVERY_S = 10, WAIT_MS_MIN = 10, WAIT_MS_MAX = 320, COMPLAIN_MS = 5000 };
+#define MS UINT64_C(1000000)
+
+struct node_security {
+    struct login_node login;
+    struct admission admission;
+    struct rpc_guard guard;
+    bool is_demo;
+    uint32_t seconds;
+};
+
+/* ---- opening ---- */
+
+static int find_in_store(struct task *task, const struct node *node, const char *name, bool *found,
+                         struct err *err)
+{
+    char path[256];
+    struct file_stat stat;
+    enum fs_result result = FS_NOT_FOUND;
+    store_dir_path(node->dir, name, path, sizeof path);
+    int rc = fs_stat(task, path, &result, &stat, err);
+    *found = result == FS_OK;
+    return rc;
+}
+
+/* The demo's nodes are started again by hand, and older recipes for that say --insecure. */
+static int check_may_be_insecure(struct task *task, const struct node *node, struct err *err)
+{
+    bool was_secure, is_demo;
+    if (find_in_store(task, node, "certs", &was_secure, err) ||
+        find_in_store(task, node, "certs/demo", &is_demo, err))
+        return err->code;
+    if (!was_secure || is_demo)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "store \"%s\" belongs to a secure cluster: --insecure is refused", node->config.store);
+    return err_hint(err,
+                    "Start without it. Its system user always gets in through the Unix socket.");
+}
+
+static int mark_demo(struct task *task, const struct node *node, struct err *err)
+{
+    static const char text[] = "Nodes of the same system user may take part with --insecure.\n";
+    char path[256];
+    enum fs_result result;
+    store_dir_path(node->dir, "certs", path, sizeof path);
+    int rc = fs_mkdir(task, path, &result, err);
+    store_dir_path(node->dir, "certs/demo", path, sizeof path);
+    return rc ? rc : file_replace(task, path, text, sizeof text - 1, err);
+}
+
+static void add_host(struct buf *hosts, const char *address)
+{
+    char host[STORE_ADDRESS_MAX], word[STORE_ADDRESS_MAX + 2];
+    uint16_t port;
+    struct err malformed; /* found where it is listened at */
+    if (!address || join_address_split(address, host, sizeof host, &port, &malformed))
+        return;
+    snprintf(word, sizeof word, ",%s,", host);
+    if (!strstr(",0.0.0.0,::,localhost,127.0.0.1,::1,", word) && !strstr(buf_text(hosts), word))
+        buf_put_text(hosts, word + 1);
+}
+
+static int open_credentials(struct task *task, struct node *node, struct err *err)
+{
+    const struct node_config *config = &node->config;
+    const struct store_identity *id = &node->dir->identity;
+    struct buf hosts = {0};
+    buf_printf(&hosts, ",%s,", config->names ? config->names : "");
+    add_host(&hosts, config->sql);
+    add_host(&hosts, config->http);
+    add_host(&hosts, config->rpc);
+    add_host(&hosts, id->complete ? id->nodes[id->node_id - 1].rpc : NULL);
+    struct credentials_config wanted = {.local = config->local,
+                                        .store = config->store,
+                                        .certs = config->certs,
+                                        .hosts = buf_text(&hosts),
+                                        .token = config->token,
+                                        .is_forming = !id->complete,
+                                        .is_demo = config->is_demo};
+    int rc = credentials_open(task, &wanted, &node->security->login.credentials, err);
+    buf_done(&hosts);
+    return rc;
+}
+
+/* Whom to ask: the nodes of its cluster, or those it is to form or join one with. */
+static int list_others(const struct node *node, struct admission *a, struct err *err)
+{
+    const struct store_identity *id = &node->dir->identity;
+    const char *own = id->complete ? id->nodes[id->node_id - 1].rpc : node->config.rpc;
+    struct buf text = {0};
+    for (uint32_t n = 0; id->complete && (n = node_set_next(store_identity_known(id), n));)
+        if (n == id->node_id || strcmp(id->nodes[n - 1].rpc, own) != 0)
+            buf_printf(&text, "%s%s", text.len ? "," : "", id->nodes[n - 1].rpc);
+    if (!text.len)
+        buf_put_text(&text, node->config.join && *node->config.join ? node->config.join : own);
+    int rc = join_list_parse(buf_text(&text), &a->list, err);
+    buf_done(&text);
+    a->self = rc ? -1 : join_list_find(&a->list, own);
+    return rc;
+}
+
+int security_open(struct task *task, struct node *node, struct err *err)
+{
+    const struct node_config *config = &node->config;
+    if (config->recover)
+        return 0; /* it serves nobody */
+    if (!config->is_secure && !config->token && !config->certs)
+        return config->local ? check_may_be_insecure(task, node, err) : 0;
+    struct node_security *s = node->security = mem_zalloc(1, sizeof *s);
+    int rc = find_in_store(task, node, "certs/demo", &s->is_demo, err);
+    if (!rc && config->is_demo && !s->is_demo)
+        rc = mark_demo(task, node, err);
+    if (rc || open_credentials(task, node, err) || list_others(node, &s->admission, err))
+        return err->code;
+    uint64_t seed;
+    env_random(task->env, &seed, sizeof seed);
+    env_random(task->env, &s->admission.nonce, sizeof s->admission.nonce);
+    s->is_demo |= config->is_demo;
+    s->admission.credentials = s->login.credentials;
+    s->login.local = config->local;
+    s->login.admission = &s->admission;
+    s->login.guesses = guesses_create(seed);
+    if (config->token)
+        s->admission.token = *config->token;
+    else
+        token_make_first(&s->admission.token);
+    if (!tls_has_certificate(credentials_tls(s->login.credentials)))
+        credentials_set_token(s->login.credentials, &s->admission.token);
+    node->sql.login = config->is_secure ? &s->login : NULL;
+    return 0;
+}
+
+void security_guard(struct node *node)
+{
+    struct node_security *s = node->security;
+    if (!s)
+        return;
+    s->guard = (struct rpc_guard){.tls = credentials_tls(s->login.credentials),
+                                  .plain = !node->config.is_secure ? RPC_PLAIN_ANYBODY
+                                           : s->is_demo            ? RPC_PLAIN_OWN_USER
+                                                                   : RPC_PLAIN_NOBODY,
+                                  .local = node->config.local,
+                                  .addresses = node->config.join,
+                                  .admit = admission_answer,
+                                  .arg = &s->admission};
+    rpc_guard_set(node->rpc, &s->guard);
+}
+
+/* ---- getting the authority ---- */
+
+static bool is_admitted(const struct node_security *s)
+{
+    return tls_has_certificate(s->guard.tls);
+}
+
+static int ask_once(struct task *task, struct node *node, struct err *err)
+{
+    struct node_security *s = node->security;
+    char text[300];
+    if (admission_ask(task, &s->admission, err))
+        return err->code;
+    if (!is_admitted(s))
+        return 0;
+    snprintf(text, sizeof text, "%s the cluster's authority; clients verify with %s/certs/ca.crt",
+             s->admission.made_authority ? "made" : "got", node->config.store);
+    node->config.tell(node->config.arg, text);
+    return 0;
+}
+
+/* The token is its own: of use to a cluster that is still to be formed, and to no other. */
+static int offer_token(struct node *node, bool is_first_round, struct err *err)
+{
+    const struct admission *a = &node->security->admission;
+    char word[TOKEN_TEXT_BYTES], text[200];
+    if (a->met_cluster) {
+        err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                "joining a secure cluster needs a token");
+        return err_hint(err, "Get one with \"cairnctl token new\" at any of its nodes, and give it "
+                             "with --token or --token-file.");
+    }
+    if (!is_first_round)
+        return 0;
+    token_format(&a->token, word);
+    snprintf(text, sizeof text,
+             "start the other nodes as this one, with their own addresses and:  "
+             "--token %s",
+             word);
+    node->config.tell(node->config.arg, text);
+    return 0;
+}
+
+static void complain(const struct node *node)
+{
+    const struct admission *a = &node->security->admission;
+    for (uint32_t i = 0; i < a->list.count; i++)
+        if (a->why[i][0])
+            log_event(node->sql.log, LOG_WARN, "bootstrap_waits",
+                      LOG_TEXT("for", a->list.addresses[i]), LOG_TEXT("reason", a->why[i]));
+}
+
+int security_admit(struct task *task, struct node *node, struct err *err)
+{
+    struct node_security *s = node->security;
+    uint64_t wait_ms = WAIT_MS_MIN, complain_at = env_mono_ns(task->env) + COMPLAIN_MS * MS;
+    for (bool first = true; node->sql.login && !is_admitted(s); first = false) {
+        if (ask_once(task, node, err))
+            return err->code;
+        if (is_admitted(s))
+            break;
+        if ((!node->config.token && offer_token(node, first, err)) ||
+            task_sleep(task, wait_ms * MS, err))
+            return err->code;
+        wait_ms = wait_ms * 3 / 2 < WAIT_MS_MAX ? wait_ms * 3 / 2 : WAIT_MS_MAX;
+        if (env_mono_ns(task->env) < complain_at)
+            continue;
+        complain_at += COMPLAIN_MS * MS;
+        complain(node);
+    }
+    return 0;
+}
+
+int security_name(struct task *task, struct node *node, struct err *err)
+{
+    char uri[RPC_URI_BYTES];
+    if (!node->security)
+        return 0;
+    rpc_guard_uri(node->dir->identity.cluster_id, node->dir->identity.node_id, uri);
+    return credentials_name(task, node->security->login.credentials, uri, err);
+}
+
+/* ---- while it serves ---- */
+
+void security_look(struct task *task, struct node *node, bool now)
+{
+    struct node_security *s = node->security;
+    struct err err;
+    if (!s)
+        return;
+    if (!is_admitted(s) && ask_once(task, node, &err) && !task_is_cancelled(task))
+        log_event(node->sql.log, LOG_ERROR, "admission_failed", LOG_ERR(&err));
+    if (++s->seconds % LOOK_EVERY_S != 0 && !now)
+        return;
+    credentials_refresh(task, s->login.credentials);
+    if (!is_admitted(s))
+        complain(node);
+}
+
+void security_close(struct node *node)
+{
+    struct node_security *s = node->security;
+    if (!s)
+        return;
+    if (s->login.guesses)
+        guesses_destroy(s->login.guesses);
+    if (s->login.credentials)
+        credentials_close(s->login.credentials);
+    node->sql.login = NULL;
+    node->security = NULL;
+    free(s);
+}

@@ -1,0 +1,369 @@
+/* startup.c: from a connection's first byte to its session: TLS, the startup packet, the login. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/metric.h"
+#include "planner/catalog/role.h"
+#include "server/pgwire/pgwire_int.h"
+#include "server/sql/login/login.h"
+#include "server/sql/session/activity.h"
+
+enum { CODE_SSL = 80877103, CODE_GSS = 80877104, CODE_CANCEL = 80877102 };
+enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 12 };
+
+/* ---- the packet ---- */
+
+static const char *take_text(struct buf_reader *r)
+{
+    const uint8_t *end = memchr(r->at, 0, buf_reader_left(r));
+    if (!end) {
+        r->bad = true;
+        return "";
+    }
+    const char *text = (const char *)r->at;
+    r->at = end + 1;
+    return text;
+}
+
+struct startup {
+    const char *user, *database, *options;
+    const char *pairs[128];
+    uint32_t n_pairs;
+    uint32_t n_unknown; /* _pq_. options */
+    const char *unknown[16];
+    char *split; /* memory of `options` */
+};
+
+/* -c name=value --name=value, as PGOPTIONS has them. */
+static void split_options(struct startup *st)
+{
+    st->split = mem_strdup(st->options);
+    char *save = NULL;
+    bool takes_value = false;
+    for (char *word = strtok_r(st->split, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
+        char *setting = takes_value ? word : NULL;
+        takes_value = false;
+        if (!setting && strcmp(word, "-c") == 0)
+            takes_value = true;
+        else if (!setting && strncmp(word, "-c", 2) == 0)
+            setting = word + 2;
+        else if (!setting && strncmp(word, "--", 2) == 0)
+            setting = word + 2;
+        char *eq = setting ? strchr(setting, '=') : NULL;
+        if (!eq || st->n_pairs + 2 > 128)
+            continue;
+        *eq = 0;
+        for (char *p = setting; *p; p++)
+            *p = *p == '-' ? '_' : *p;
+        st->pairs[st->n_pairs++] = setting;
+        st->pairs[st->n_pairs++] = eq + 1;
+    }
+}
+
+static int read_startup(struct buf_reader *r, struct startup *st, struct err *err)
+{
+    *st = (struct startup){.user = "", .database = ""};
+    while (!r->bad && buf_reader_left(r) && *r->at) {
+        const char *name = take_text(r), *value = take_text(r);
+        if (r->bad)
+            break;
+        if (strcmp(name, "user") == 0)
+            st->user = value;
+        else if (strcmp(name, "database") == 0)
+            st->database = value;
+        else if (strcmp(name, "options") == 0)
+            st->options = value;
+        else if (strcmp(name, "replication") == 0)
+            continue;
+        else if (strncmp(name, "_pq_.", 5) == 0 && st->n_unknown < 16)
+            st->unknown[st->n_unknown++] = name;
+        else if (st->n_pairs + 2 <= 128) {
+            st->pairs[st->n_pairs++] = name;
+            st->pairs[st->n_pairs++] = value;
+        }
+    }
+    if (r->bad || !buf_reader_left(r))
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "invalid startup packet layout: expected terminator as last byte");
+    if (!*st->user)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "no PostgreSQL user name specified in startup packet");
+    if (!*st->database)
+        st->database = st->user;
+    if (st->options)
+        split_options(st);
+    return 0;
+}
+
+static void send_version_negotiation(struct pg_conn *c, const struct startup *st)
+{
+    size_t at = message_begin(c, 'v');
+    buf_put_be32(&c->out, 3 << 16);
+    buf_put_be32(&c->out, st->n_unknown);
+    for (uint32_t i = 0; i < st->n_unknown; i++)
+        buf_put(&c->out, st->unknown[i], strlen(st->unknown[i]) + 1);
+    message_end(c, at);
+}
+
+/* ---- the password ---- */
+
+static void send_auth(struct pg_conn *c, uint32_t kind, const struct buf *data)
+{
+    size_t at = message_begin(c, 'R');
+    buf_put_be32(&c->out, kind);
+    if (data)
+        buf_put(&c->out, data->data, data->len);
+    message_end(c, at);
+}
+
+/* *over: the client has left, as psql does to ask its user for the password. */
+static int read_response(struct task *task, struct pg_conn *c, struct buf_reader *body, bool *over,
+                         struct err *err)
+{
+    bool got;
+    int rc = conn_need(task, c, 5, &got, err);
+    *over = !rc && (!got || c->in[c->in_at] == 'X');
+    if (rc || *over)
+        return rc;
+    uint32_t len = load_be32(c->in + c->in_at + 1);
+    if (c->in[c->in_at] != 'p')
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "expected SASL response, got message type %d",
+                       c->in[c->in_at]);
+    if (len < 4 || len > 2 * SCRAM_MESSAGE_MAX)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message length");
+    rc = conn_need(task, c, (size_t)len + 1, &got, err);
+    *over = !got;
+    if (rc || *over)
+        return rc;
+    *body = buf_reader_of(c->in + c->in_at + 5, len - 4);
+    c->in_at += (size_t)len + 1;
+    return 0;
+}
+
+/* The client's first message may come by itself, after an empty challenge. */
+static int begin_scram(struct task *task, struct pg_conn *c, struct scram *scram, struct buf *say,
+                       bool *over, struct err *err)
+{
+    struct buf_reader r = {0};
+    char mechanism[sizeof SCRAM_PLUS + 1] = "";
+    if (scram->binding_len)
+        buf_put(say, SCRAM_PLUS, sizeof SCRAM_PLUS);
+    buf_put(say, SCRAM_PLAIN "\0", sizeof SCRAM_PLAIN + 1);
+    send_auth(c, AUTH_SASL, say);
+    buf_reset(say);
+    int rc = read_response(task, c, &r, over, err);
+    if (rc || *over)
+        return rc;
+    strncat(mechanism, take_text(&r), sizeof mechanism - 1);
+    uint32_t len = buf_take_be32(&r);
+    if (r.bad || buf_reader_left(&r) != (len == UINT32_MAX ? 0 : len))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format");
+    if (len == UINT32_MAX) {
+        send_auth(c, AUTH_SASL_CONTINUE, NULL);
+        rc = read_response(task, c, &r, over, err);
+    }
+    return rc || *over
+               ? rc
+               : scram_first(scram, mechanism, (const char *)r.at, buf_reader_left(&r), say, err);
+}
+
+static int ask_password(struct task *task, struct pg_conn *c, const struct login *login, bool *over,
+                        struct err *err)
+{
+    struct scram scram = {.verifier = login->verifier};
+    struct buf say = {0};
+    struct buf_reader r = {0};
+    bool proved = false;
+    env_random(task->env, scram.nonce, sizeof scram.nonce);
+    scram.binding_len = tls_is_on(c->sock) ? tls_binding(c->sock, scram.binding) : 0;
+    int rc = begin_scram(task, c, &scram, &say, over, err);
+    if (!rc && !*over) {
+        send_auth(c, AUTH_SASL_CONTINUE, &say);
+        buf_reset(&say);
+        rc = read_response(task, c, &r, over, err);
+    }
+    if (!rc && !*over)
+        rc = scram_final(&scram, (const char *)r.at, buf_reader_left(&r), &proved, &say, err);
+    if (!rc && !*over)
+        rc = login_conclude(task, c->node, login, proved, err);
+    if (!rc && !*over)
+        send_auth(c, AUTH_SASL_FINAL, &say);
+    buf_done(&say);
+    scram_done(&scram);
+    return rc;
+}
+
+static int authenticate(struct task *task, struct pg_conn *c, const struct startup *st, bool *over,
+                        struct err *err)
+{
+    c->facts = mem_alloc(sizeof *c->facts);
+    struct login login = {.facts = c->facts, .role = st->user, .database = st->database};
+    login_look(c->node, c->sock, c->facts);
+    int rc = login_begin(task, c->node, &login, err);
+    if (!rc && login.wants_password)
+        rc = ask_password(task, c, &login, over, err);
+    if (rc)
+        metric_add(c->core->metrics, METRIC_logins_refused, 1);
+    return rc;
+}
+
+/* ---- the session ---- */
+
+static int check_reserve(const struct pg_conn *c, struct err *err)
+{
+    const struct settings *set = &c->node->defaults->s;
+    const struct session *s = c->session;
+    if (!c->node->login || role_is_superuser(&s->view, s->session_role_oid) ||
+        atomic_load(&c->node->n_sessions) + 3 <= set->max_connections)
+        return 0;
+    return err_set(err, ERR_TOO_MANY_CONNECTIONS,
+                   "remaining connection slots are reserved for non-replication superuser "
+                   "connections");
+}
+
+static int create_session(struct task *task, struct pg_conn *c, const struct startup *st,
+                          struct err *err)
+{
+    struct session_start start = {.client = &c->client,
+                                  .user = st->user,
+                                  .database = st->database,
+                                  .client_address = sock_peer(c->sock),
+                                  .n_options = st->n_pairs,
+                                  .options = st->pairs};
+    conn_leave_strangers(c);
+    send_auth(c, AUTH_OK, NULL);
+    if (session_create(task, c->node, &start, &c->session, err) || check_reserve(c, err))
+        return err->code;
+    c->session->login = c->facts;
+    size_t at = message_begin(c, 'K');
+    buf_put_be32(&c->out, c->session->pid);
+    buf_put_be32(&c->out, c->session->secret);
+    message_end(c, at);
+    message_ready(c);
+    c->phase = CONN_READY;
+    metric_add(c->core->metrics, METRIC_logins, 1);
+    metric_add(c->core->metrics, METRIC_logins_without_tls, !tls_is_on(c->sock));
+    return 0;
+}
+
+static int log_in(struct task *task, struct pg_conn *c, const struct startup *st, bool *over,
+                  struct err *err)
+{
+    int rc = c->node->login ? authenticate(task, c, st, over, err) : 0;
+    if (!rc && !*over)
+        rc = create_session(task, c, st, err);
+    return rc;
+}
+
+/* The packet is copied: the login reads on, over where it lay. */
+static int open_session(struct task *task, struct pg_conn *c, const struct buf_reader *packet,
+                        uint32_t version, bool *over, struct err *err)
+{
+    struct startup st;
+    size_t len = buf_reader_left(packet);
+    uint8_t *copy = memcpy(mem_alloc(len + 1), packet->at, len);
+    struct buf_reader r = buf_reader_of(copy, len);
+    int rc = read_startup(&r, &st, err);
+    if (!rc && !atomic_load(&c->node->accepting))
+        rc = err_set(err, ERR_CANNOT_CONNECT_NOW,
+                     atomic_load(&c->node->stopping) ? "the database system is shutting down"
+                                                     : "the database system is starting up");
+    if (!rc && c->is_surplus)
+        rc = err_set(err, ERR_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+    if (!rc && ((version & 0xffff) || st.n_unknown))
+        send_version_negotiation(c, &st);
+    if (!rc)
+        rc = log_in(task, c, &st, over, err);
+    free(st.split);
+    free(copy);
+    return rc;
+}
+
+/* ---- TLS ---- */
+
+static struct tls *find_tls(const struct pg_conn *c)
+{
+    struct tls *tls = c->node->login ? credentials_tls(c->node->login->credentials) : NULL;
+    return tls && tls_has_certificate(tls) && strcmp(sock_peer(c->sock), LOCAL_PEER) != 0 ? tls
+                                                                                          : NULL;
+}
+
+/* What is pending is the beginning of the client's hello, or nothing. */
+static void shake_hands(struct task *task, struct pg_conn *c, struct tls *tls, bool *over)
+{
+    struct err err;
+    *over = tls_accept(task, tls, TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock, &err) != 0;
+    c->in_at = c->in_len;
+    c->was_asked_ssl = c->was_asked_gss = true;
+    if (!*over)
+        return;
+    metric_add(c->core->metrics, METRIC_handshakes_failed, 1);
+    log_event(c->node->log, LOG_INFO, "handshake_failed", LOG_TEXT("reason", err.message));
+}
+
+/* Without a request first, as PostgreSQL 17's clients can: only with the protocol's name. */
+static int start_direct(struct task *task, struct pg_conn *c, bool *over, struct err *err)
+{
+    struct tls_facts facts;
+    shake_hands(task, c, find_tls(c), over);
+    if (*over)
+        return 0;
+    tls_describe(c->sock, &facts);
+    return facts.has_protocol ? 0
+                              : err_set(err, ERR_PROTOCOL_VIOLATION,
+                                        "received direct SSL connection request without ALPN "
+                                        "protocol negotiation extension");
+}
+
+/* Bytes sent before our answer could be anybody's, and would count as sent under TLS. Those that
+ * come later fail the handshake. */
+static int answer_request(struct task *task, struct pg_conn *c, uint32_t code, bool *over,
+                          struct err *err)
+{
+    struct tls *tls = code == CODE_SSL ? find_tls(c) : NULL;
+    if (conn_pending(c))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "received unencrypted data after SSL request");
+    *(code == CODE_SSL ? &c->was_asked_ssl : &c->was_asked_gss) = true;
+    buf_put_u8(&c->out, tls ? 'S' : 'N');
+    int rc = conn_flush(task, c, err);
+    if (!rc && tls)
+        shake_hands(task, c, tls, over);
+    return rc;
+}
+
+int startup_step(struct task *task, struct pg_conn *c, bool *over, struct err *err)
+{
+    bool got;
+    int rc = conn_need(task, c, 4, &got, err);
+    *over = !got;
+    if (rc || !got)
+        return rc;
+    if (c->in[c->in_at] == TLS_FIRST_BYTE && !c->flushed && !tls_is_on(c->sock) && find_tls(c))
+        return start_direct(task, c, over, err);
+    uint32_t len = load_be32(c->in + c->in_at);
+    if (len < 8 || len > STARTUP_BYTES_MAX)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid length of startup packet");
+    rc = conn_need(task, c, len, &got, err);
+    *over = !got;
+    if (rc || !got)
+        return rc;
+    uint32_t code = load_be32(c->in + c->in_at + 4);
+    struct buf_reader r = buf_reader_of(c->in + c->in_at + 8, len - 8);
+    c->in_at += len;
+    if ((code == CODE_SSL && !c->was_asked_ssl) || (code == CODE_GSS && !c->was_asked_gss))
+        return answer_request(task, c, code, over, err);
+    if (code == CODE_CANCEL) {
+        *over = true;
+        struct activity_end end = {.pid = buf_take_be32(&r), .check_secret = true};
+        end.secret = buf_take_be32(&r);
+        if (!r.bad)
+            activity_cancel(task, c->node, &end);
+        return 0;
+    }
+    if (code >> 16 != 3)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "unsupported frontend protocol %u.%u: server supports 3.0 to 3.0",
+                       code >> 16, code & 0xffff);
+    return open_session(task, c, &r, code, over, err);
+}

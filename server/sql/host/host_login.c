@@ -1,0 +1,106 @@
+#include "server/sql/host/host_login.h"
+
+#include <string.h>
+
+#include "planner/catalog/role.h"
+#include "server/sql/login/login.h"
+#include "server/sql/session/activity.h"
+#include "types/type/array.h"
+#include "types/type/numeric.h"
+#include "types/type/type.h"
+
+static void add_unless_empty(struct system_rows *rows, const char *column, const char *text)
+{
+    system_row_text(rows, column, *text ? text : NULL);
+}
+
+static void add_session(struct system_rows *rows, const struct session_info *info,
+                        struct arena *arena)
+{
+    const struct session_tls *tls = &info->tls;
+    struct datum serial;
+    struct err malformed;
+    system_row_begin(rows);
+    system_row_int(rows, "pid", info->pid);
+    system_row_int(rows, "ssl", tls->bits != 0);
+    add_unless_empty(rows, "version", tls->version);
+    add_unless_empty(rows, "cipher", tls->cipher);
+    if (tls->bits)
+        system_row_int(rows, "bits", tls->bits);
+    add_unless_empty(rows, "client_dn", tls->client_dn);
+    if (*tls->client_serial &&
+        !numeric_in(tls->client_serial, strlen(tls->client_serial), -1, arena, &serial, &malformed))
+        system_row_datum(rows, "client_serial", &serial);
+    add_unless_empty(rows, "issuer_dn", tls->issuer_dn);
+}
+
+int host_add_tls(struct system_rows *rows, const struct session *s, struct err *err)
+{
+    struct arena arena;
+    struct session_info *infos;
+    uint32_t n;
+    bool sees_all = role_acts_as(&s->view, s->role_oid, ROLE_READ_ALL_STATS);
+    arena_init(&arena, NULL);
+    int rc = activity_list(task_running(), s->node, true, &arena, &infos, &n, err);
+    for (uint32_t i = 0; !rc && i < n; i++)
+        if (infos[i].client_address[0] &&
+            (sees_all || role_acts_as(&s->view, s->role_oid, infos[i].role_oid)))
+            add_session(rows, &infos[i], &arena);
+    arena_done(&arena);
+    return rc;
+}
+
+/* In quotes where that takes a meaning away, so that the view can be made rules again. */
+static const char *spell_word(const struct rule_word *w, struct arena *arena)
+{
+    return w->is_quoted ? arena_printf(arena, "\"%s\"", w->text) : w->text;
+}
+
+static void add_words(struct system_rows *rows, const char *column, const struct rule_word *words,
+                      struct arena *arena)
+{
+    struct array_builder b;
+    array_begin(&b, TYPE_TEXT);
+    for (const struct rule_word *w = words; w; w = w->next) {
+        const char *text = spell_word(w, arena);
+        struct datum word = datum_bytes(text, (uint32_t)strlen(text));
+        array_add(&b, &word);
+    }
+    struct datum array = array_end(&b, arena);
+    system_row_datum(rows, column, &array);
+}
+
+static void add_rule(struct system_rows *rows, const struct rule *rule, struct arena *arena)
+{
+    char address[RULE_ADDRESS_BYTES], mask[RULE_ADDRESS_BYTES];
+    struct rule_word option = {.text = rule->cert == RULE_CERT_VALID ? "clientcert=verify-ca"
+                                                                     : "clientcert=verify-full"};
+    rule_address_format(rule, address, mask);
+    system_row_begin(rows);
+    system_row_int(rows, "line_number", rule->line);
+    system_row_text(rows, "type", rule_kind_name(rule->kind));
+    add_words(rows, "database", rule->databases, arena);
+    add_words(rows, "user_name", rule->roles, arena);
+    add_unless_empty(rows, "address", address);
+    add_unless_empty(rows, "netmask", mask);
+    system_row_text(rows, "auth_method", rule_method_name(rule->method));
+    if (rule->cert)
+        add_words(rows, "options", &option, arena);
+}
+
+/* A node that runs with --insecure shows what it does. */
+int host_add_rules(struct system_rows *rows, const struct session *s, struct err *err)
+{
+    struct arena arena;
+    struct rule *rules = NULL;
+    if (!role_is_superuser(&s->view, s->role_oid))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                       "permission denied for view pg_hba_file_rules");
+    arena_init(&arena, NULL);
+    int rc = rules_parse(s->node->login ? login_rules(s->view.catalog) : "host all all all trust",
+                         &arena, &rules, err);
+    for (const struct rule *rule = rules; rule; rule = rule->next)
+        add_rule(rows, rule, &arena);
+    arena_done(&arena);
+    return rc;
+}

@@ -1,0 +1,246 @@
+#include "server/sql/login/login.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/role.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "storage/tablet/store.h"
+
+void login_look(const struct sql_node *node, const struct sock *sock, struct login_facts *out)
+{
+    const char *peer = sock_peer(sock), *colon = strrchr(peer, ':');
+    *out = (struct login_facts){
+        .is_local = strcmp(peer, LOCAL_PEER) == 0, .has_tls = tls_is_on(sock), .method = "none"};
+    int brackets = colon && peer[0] == '[';
+    snprintf(out->host, sizeof out->host, "%.*s",
+             colon ? (int)(colon - peer) - 2 * brackets : (int)strlen(peer), peer + brackets);
+    rule_address_parse(out->host, out->address);
+    node->login->local->peer(tls_carrier(sock), &out->peer);
+    if (out->has_tls)
+        tls_describe(sock, &out->tls);
+}
+
+/* ---- the rule ---- */
+
+const char *login_rules(const struct catalog *catalog)
+{
+    const char *text = cluster_setting(catalog, "login_rules");
+    return text ? text : RULES_DEFAULT;
+}
+
+struct membership {
+    const struct catalog_view *view;
+    const struct cat_object *role;
+};
+
+/* Being a superuser makes nobody a member here, or a line for a group would catch him too. */
+static bool is_member(const void *arg, const char *of)
+{
+    const struct membership *m = arg;
+    const struct cat_object *group = catalog_view_named(m->view, CLASS_ROLE, 0, of);
+    group = group ? group : role_predefined_named(of);
+    return m->role && group && role_reaches(m->view, m->role->oid, group->oid, ROLE_ANY_CHAIN);
+}
+
+static int find_rule(const struct catalog_view *view, const char *text, const struct login *login,
+                     struct rule *out, struct err *err)
+{
+    const struct login_facts *f = login->facts;
+    struct membership membership = {view, catalog_view_named(view, CLASS_ROLE, 0, login->role)};
+    struct rule_client client = {.role = login->role,
+                                 .database = login->database,
+                                 .is_local = f->is_local,
+                                 .is_here = f->peer.is_here,
+                                 .has_tls = f->has_tls,
+                                 .is_member = is_member,
+                                 .arg = &membership};
+    struct arena arena;
+    struct rule *rules = NULL;
+    memcpy(client.address, f->address, sizeof client.address);
+    arena_init(&arena, NULL);
+    int rc = rules_parse(text, &arena, &rules, err);
+    const struct rule *rule = rules_match(rules, &client);
+    if (rule)
+        *out = (struct rule){.method = rule->method, .cert = rule->cert};
+    else if (!rc)
+        rc = err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "no pg_hba.conf entry");
+    if (rule && rule->method == RULE_REJECT)
+        rc =
+            err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "pg_hba.conf rejects connection");
+    arena_done(&arena);
+    if (rc != ERR_INVALID_AUTHORIZATION_SPECIFICATION)
+        return rc;
+    size_t len = strlen(err->message);
+    snprintf(err->message + len, sizeof err->message - len,
+             " for host \"%s\", user \"%.63s\", database \"%.63s\", %s", f->host, login->role,
+             login->database, f->has_tls ? "SSL encryption" : "no encryption");
+    return rc;
+}
+
+static bool is_beyond_rules(const struct login_facts *f)
+{
+    return f->is_local && f->peer.is_own_user;
+}
+
+int login_check_rules(struct session *s, const char *text, struct err *err)
+{
+    struct arena arena;
+    struct rule *rules, rule;
+    arena_init(&arena, NULL);
+    int rc = rules_parse(text, &arena, &rules, err);
+    arena_done(&arena);
+    if (rc || !s->login || is_beyond_rules(s->login))
+        return rc;
+    struct login_facts facts = *s->login;
+    struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
+    if (!find_rule(&s->view, text, &login, &rule, err))
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login rules would keep this session out");
+    return err_hint(err, "If that is meant, set them through a node's Unix socket.");
+}
+
+/* ---- its method ---- */
+
+/* A node's certificate stands for no role, whatever its name. */
+static int check_certificate(const struct login *login, enum rule_cert wanted, struct err *err)
+{
+    const struct tls_facts *tls = &login->facts->tls;
+    if (wanted && !tls->has_peer)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "connection requires a valid client certificate");
+    if (wanted == RULE_CERT_OF_ROLE && (tls->peer_uri[0] || strcmp(tls->peer_name, login->role)))
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "certificate authentication failed for user \"%.63s\"", login->role);
+    return 0;
+}
+
+static bool has_same_name(struct task *task, const struct sql_node *node, const struct login *login)
+{
+    char name[64];
+    if (!login->facts->peer.has_user)
+        return false;
+    node->login->local->user_name(task, login->facts->peer.user, name, sizeof name);
+    return strcmp(name, login->role) == 0;
+}
+
+/* True: the role has a password, though perhaps none that is still good. */
+static bool find_verifier(const struct sql_node *node, const struct catalog_view *view,
+                          struct login *login)
+{
+    const struct cat_object *obj = catalog_view_named(view, CLASS_ROLE, 0, login->role);
+    const struct cat_role *role = obj ? obj->role : NULL;
+    scram_verifier_feign(store_cluster_id(node->store), login->role, &login->verifier);
+    if (!role || !role->password)
+        return false;
+    int64_t now = (int64_t)(env_wall_us(node->env) - SQL_EPOCH_US);
+    if (scram_verifier_parse(role->password, &login->verifier))
+        login->verifier.is_real = !role->expires || now <= role->valid_until;
+    return true;
+}
+
+/* The node's own user is asked too where the role has a password: a client that insists on SCRAM
+ * must get it, and a wrong password in an address must not seem to work. */
+static int apply_rule(struct task *task, struct sql_node *node, const struct rule *rule,
+                      bool has_password, struct login *login, struct err *err)
+{
+    struct login_facts *f = login->facts;
+    enum rule_method method = rule->method;
+    if (method == RULE_PEER_OR_SCRAM) {
+        bool is_known =
+            f->is_local ? has_same_name(task, node, login) : f->peer.is_own_user && !has_password;
+        method = is_known ? RULE_PEER : RULE_SCRAM;
+    }
+    f->method = rule_method_name(method);
+    login->wants_password = method == RULE_SCRAM;
+    if (rule->method == RULE_PEER && !f->peer.is_own_user && !has_same_name(task, node, login))
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "Peer authentication failed for user \"%.63s\"", login->role);
+    return check_certificate(login, rule->cert, err);
+}
+
+int login_begin(struct task *task, struct sql_node *node, struct login *login, struct err *err)
+{
+    login->wants_password = false;
+    if (is_beyond_rules(login->facts)) {
+        login->facts->method = rule_method_name(RULE_PEER);
+        return 0;
+    }
+    uint64_t number;
+    struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
+    struct rule rule = {0};
+    bool has_password = find_verifier(node, &view, login);
+    int rc = find_rule(&view, login_rules(view.catalog), login, &rule, err);
+    catalog_unref(view.catalog);
+    return rc ? rc : apply_rule(task, node, &rule, has_password, login, err);
+}
+
+int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
+                   bool is_right, struct err *err)
+{
+    struct guesses *guesses = node->login->guesses;
+    mono_ns now = env_mono_ns(node->env);
+    mono_ns turn = guesses_note(guesses, guesses_key(guesses, login->role, login->facts->address),
+                                is_right, now);
+    if (turn == TASK_FOREVER)
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                       "too many wrong passwords for user \"%.63s\" from this address; try again "
+                       "later",
+                       login->role);
+    if (turn > now && task_sleep_until(task, turn, err))
+        return err->code;
+    return is_right ? 0
+                    : err_set(err, ERR_INVALID_PASSWORD,
+                              "password authentication failed for user \"%.63s\"", login->role);
+}
+
+/* ---- passwords ---- */
+
+struct verifier_job {
+    const char *password;
+    uint8_t salt[SCRAM_SALT_BYTES];
+    struct scram_verifier verifier;
+};
+
+static void make_verifier(struct task *task, void *arg)
+{
+    struct verifier_job *job = arg;
+    scram_verifier_make(job->password, job->salt, &job->verifier);
+}
+
+static bool is_md5(const char *text)
+{
+    return strlen(text) == 35 && strncmp(text, "md5", 3) == 0 &&
+           strspn(text + 3, "0123456789abcdef") == 32;
+}
+
+/* A dump's MD5 hash is kept, so that the restore goes on and the next dump has it. */
+int login_make_verifier(struct task *task, struct session *s, const char *text, struct arena *arena,
+                        const char **out, struct err *err)
+{
+    struct verifier_job job = {.password = text};
+    *out = NULL;
+    if (!*text) {
+        session_notice(s, "NOTICE", ERR_OK,
+                       "empty string is not a valid password, clearing password");
+        return 0;
+    }
+    if (is_md5(text))
+        session_notice(s, "WARNING", ERR_OK,
+                       "an MD5 hash lets nobody log in: set the role's password anew");
+    if (is_md5(text) || scram_verifier_parse(text, &job.verifier)) {
+        *out = arena_strdup(arena, text);
+        return 0;
+    }
+    if (strlen(text) > SCRAM_MESSAGE_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "password is longer than %d bytes",
+                       SCRAM_MESSAGE_MAX);
+    struct buf stored = {0};
+    env_random(task->env, job.salt, sizeof job.salt);
+    job_run(task, make_verifier, &job);
+    scram_verifier_format(&job.verifier, &stored);
+    *out = arena_strdup(arena, buf_text(&stored));
+    buf_done(&stored);
+    return 0;
+}

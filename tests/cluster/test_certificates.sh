@@ -1,0 +1,93 @@
+#!/bin/sh
+# Three secure nodes: tokens, who is no node, a new authority, certificates from elsewhere, and an insecure cluster that
+# becomes secure while it serves.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/secure.sh"
+JOIN=$(rpc_of 1),$(rpc_of 2),$(rpc_of 3)
+all_ready() { for n in 1 2 3; do said $n '^ready'; done; }
+verified() { sql -w "host=localhost hostaddr=127.0.0.1 port=$((PORT + $1 - 1)) user=cairn sslmode=verify-full sslrootcert=$2" -c 'SELECT 1' 2>&1; }
+knock() { printf 'no hello, but as long as the header of a frame' | openssl s_client -quiet -connect "$(rpc_of 1)" "$@" 2>&1; }
+certs() { "$BUILD/cairnctl" cert "$@" >/dev/null; }
+
+certs create-ca --certs "$DIR/foreign"
+certs create-node 127.0.0.1 --certs "$DIR/foreign" --out "$DIR/stranger"
+
+# The last of the list is started first, without a token.
+node_up 3 --join "$JOIN"
+said 3 --token
+token=$(grep -o 'cairn1_[0-9a-f]*' "$DIR/n3.log")
+has 'a token with a slip' '2 cairnd: this is no token' "$(node_ends 1 --join "$JOIN" --token "${token%?}")"
+node_up 1 --join "$JOIN" --token "$("$BUILD/cairnctl" token first)"
+waits() { curl -s --noproxy '*' "http://$(http_of 1)/ready" | grep -q "$1"; }
+eventually waits 'started with another token'
+node_down 1
+echo "$token" >"$DIR/token"
+node_up 1 --join "$JOIN" --token "$token"
+node_up 2 --join "$JOIN" --token-file "$DIR/token"
+all_ready
+cp "$DIR/n1/certs/ca.crt" "$DIR/first.crt"
+certs create-node 127.0.0.1 --certs "$DIR/n1/certs" --out "$DIR/expired" --days 0
+ask 1 'CREATE TABLE t (a int, b text) WITH (tablets = 3); INSERT INTO t SELECT g, repeat(md5(g::text), 20000) FROM generate_series(1, 6) g'
+check 'one authority' '1 1 1' "$(for n in 1 2 3; do verified $n "$DIR/first.crt"; done | xargs)"
+check 'long values through TLS' "$(ask 1 'SELECT b FROM t ORDER BY a' | md5sum)" "$(PGSSLMODE=disable ask 3 'SELECT b FROM t ORDER BY a' | md5sum)"
+check "a node's status through another" 1 "$(curl -s --noproxy '*' "http://$(http_of 1)/status/of?3" | grep -c '"node":3')"
+
+has 'no certificate between nodes' 'alert certificate required' "$(knock)"
+has "another authority's" 'alert unknown ca' "$(knock -cert "$DIR/stranger/node.crt" -key "$DIR/stranger/node.key")"
+is_expired() { knock -cert "$DIR/expired/node.crt" -key "$DIR/expired/node.key" | grep 'alert certificate expired'; }
+eventually is_expired
+
+# Node 3 loses its disk.
+node_down 3
+rm -r "$DIR/n3"
+has 'without a token' '1 cairnd: joining a secure cluster needs a token' "$(node_ends 3 --join "$JOIN")"
+node_up 3 --join "$JOIN" --insecure
+said 1 'event=rpc_hello_failed .*need TLS'
+node_down 3
+node_up 3 --join "$JOIN" --token "$(at 2 token new)"
+said 3 '^ready'
+check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
+eventually at 1 status
+
+has 'a step too early' 'the next step is "trust"' "$(at 1 cert rotate-ca sign)"
+eventually at 1 cert rotate-ca trust
+at 2 cert ca >"$DIR/both.crt"
+check 'both are trusted' '1 1' "$(verified 3 "$DIR/first.crt") $(verified 3 "$DIR/both.crt")"
+at 2 cert rotate-ca sign >/dev/null
+at 3 cert rotate-ca finish >/dev/null
+check 'the new one signs' '1 1' "$(verified 1 "$DIR/both.crt") $(grep -c BEGIN "$DIR/n1/certs/ca.crt")"
+has 'the old one is gone' 'certificate verify failed' "$(verified 1 "$DIR/first.crt")"
+node_down 1 2 3
+rm -r "$DIR"/n[123]
+
+# Insecure, then two rolling restarts; these with certificates from elsewhere.
+for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
+all_ready
+ask 1 'CREATE TABLE u (a int)'
+roll() {
+    for each in 1 2 3; do
+        node_down $each
+        node_up $each --join "$JOIN" "$@"
+        said $each '^ready'
+        eventually ask $each 'INSERT INTO u VALUES (1)'
+    done
+}
+roll --insecure --token "$token"
+for n in 1 2 3; do said $n "the cluster's authority"; done
+cp -r "$DIR/n1/certs" "$DIR/drawer"
+certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/own"
+roll --certs "$DIR/own"
+check 'secure now' 't|t' "$(ask 2 "SELECT (SELECT bool_and(ssl) FROM pg_stat_ssl), count(*) >= 6 FROM u")"
+has 'no key to sign with' 'no key to sign with' "$(at 1 token new)"
+
+# New files are taken without a restart, broken ones are not.
+certs create-node localhost,127.0.0.1,db.example --certs "$DIR/drawer" --out "$DIR/renewed"
+cp "$DIR/renewed/node.crt" "$DIR/own"
+kill -HUP "$(cat "$DIR/n1.pid")"
+said 1 'event=certificate_refused'
+check 'the old one stays' 1 "$(verified 1 "$DIR/own/ca.crt")"
+cp "$DIR/renewed/node.key" "$DIR/own"
+kill -HUP "$(cat "$DIR/n1.pid")"
+said 1 'event=certificate_loaded'
+has 'the new one' db.example "$(at 1 cert ls)"
+end_rounds

@@ -1,0 +1,246 @@
+/* server/secure alone: SCRAM, rules, the pace of guesses, tokens, renewing a certificate. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "server/secure/credentials.h"
+#include "server/secure/guesses.h"
+#include "server/secure/rules.h"
+#include "server/secure/scram.h"
+#include "tests/support/rt_test.h"
+
+#define SECOND UINT64_C(1000000000)
+
+/* ---- SCRAM: the example of RFC 7677 ---- */
+
+#define NONCES "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
+#define PROOF "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
+
+/* The server's nonce there is no base 64, so the exchange is set up as after its first step. */
+static int finish_example(const char *password, bool is_real, const char *final, bool *proved,
+                          struct buf *answer)
+{
+    struct scram s = {0};
+    struct err err;
+    uint8_t salt[SCRAM_SALT_BYTES];
+    size_t len;
+    assert_true(scram_decode("W22ZaJ0SNY7soEsUEjb6gQ==", 24, salt, sizeof salt, &len));
+    scram_verifier_make(password, salt, &s.verifier);
+    s.verifier.is_real = is_real;
+    buf_put_text(&s.header, "n,,");
+    buf_put_text(&s.nonces, NONCES);
+    buf_put_text(&s.said,
+                 "n=user,r=rOprNGfwEbeRWgbNEkqO,r=" NONCES ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,");
+    int rc = scram_final(&s, final, strlen(final), proved, answer, &err);
+    scram_done(&s);
+    return rc;
+}
+
+static void test_scram_proof(void **state)
+{
+    static const char final[] = "c=biws,r=" NONCES ",p=" PROOF;
+    struct buf answer = {0};
+    bool proved;
+    assert_int_equal(finish_example("pencil!", true, final, &proved, &answer), 0);
+    assert_false(proved);
+    assert_int_equal(finish_example("pencil", false, final, &proved, &answer), 0);
+    assert_false(proved);
+    assert_int_equal(
+        finish_example("pencil", true, "c=eSws,r=" NONCES ",p=" PROOF, &proved, &answer),
+        ERR_INVALID_AUTHORIZATION_SPECIFICATION);
+    assert_int_equal(finish_example("pencil", true, "c=biws,r=other,p=" PROOF, &proved, &answer),
+                     ERR_PROTOCOL_VIOLATION);
+    assert_int_equal(finish_example("pencil", true, final, &proved, &answer), 0);
+    assert_true(proved);
+    assert_string_equal(buf_text(&answer), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+    buf_done(&answer);
+}
+
+static int begin(const char *mechanism, size_t binding_len, const char *first)
+{
+    struct scram s = {.binding_len = binding_len};
+    struct buf answer = {0};
+    struct err err;
+    scram_verifier_feign((const uint8_t[16]){1}, "ghost", &s.verifier);
+    int rc = scram_first(&s, mechanism, first, strlen(first), &answer, &err);
+    scram_done(&s);
+    buf_done(&answer);
+    return rc;
+}
+
+static void test_scram_is_not_talked_down(void **state)
+{
+    assert_int_equal(begin(SCRAM_PLAIN, 0, "y,,n=,r=a"), 0);
+    assert_int_equal(begin(SCRAM_PLAIN, 32, "n,,n=,r=a"), 0);
+    assert_int_equal(begin(SCRAM_PLUS, 32, "p=tls-server-end-point,,n=,r=a"), 0);
+    assert_int_equal(begin(SCRAM_PLAIN, 32, "y,,n=,r=a"), ERR_INVALID_AUTHORIZATION_SPECIFICATION);
+    assert_int_equal(begin(SCRAM_PLUS, 32, "n,,n=,r=a"), ERR_PROTOCOL_VIOLATION);
+    assert_int_equal(begin(SCRAM_PLUS, 32, "p=tls-unique,,n=,r=a"), ERR_PROTOCOL_VIOLATION);
+    assert_int_equal(begin(SCRAM_PLUS, 0, "p=tls-server-end-point,,n=,r=a"),
+                     ERR_PROTOCOL_VIOLATION);
+}
+
+/* ---- rules ---- */
+
+static bool is_of_staff(const void *role, const char *of)
+{
+    return strcmp(role, "ann") == 0 && strcmp(of, "staff") == 0;
+}
+
+/* 0: none fits; -1: the text is refused. */
+static int line_for(const char *text, const char *role, const char *address, bool has_tls)
+{
+    struct rule_client client = {.role = role,
+                                 .database = "shop",
+                                 .has_tls = has_tls,
+                                 .is_member = is_of_staff,
+                                 .arg = role};
+    struct arena arena;
+    struct rule *rules = NULL;
+    struct err err;
+    arena_init(&arena, NULL);
+    assert_true(rule_address_parse(address, client.address));
+    int rc = rules_parse(text, &arena, &rules, &err);
+    const struct rule *rule = rules_match(rules, &client);
+    int line = rc ? -1 : rule ? (int)rule->line : 0;
+    arena_done(&arena);
+    return line;
+}
+
+static void test_rules(void **state)
+{
+    static const char text[] = "# a comment\n"
+                               "host all \"all\",\"+staff\" all reject\n"
+                               "hostssl other,shop +staff 10.1.0.0/17 cert\n"
+                               "hostnossl sameuser all 10.0.0.0 255.0.0.0 trust # too\n"
+                               "host all bob, eve ::/0 md5";
+    assert_int_equal(line_for(text, "all", "10.1.0.1", true), 2);
+    assert_int_equal(line_for(text, "ann", "10.1.127.255", true), 3);
+    assert_int_equal(line_for(text, "ann", "10.1.128.0", true), 0);
+    assert_int_equal(line_for(text, "ann", "10.1.0.1", false), 0);
+    assert_int_equal(line_for(text, "shop", "10.9.9.9", false), 4);
+    assert_int_equal(line_for(text, "shop", "10.9.9.9", true), 0);
+    assert_int_equal(line_for(text, "eve", "2001:db8::1", true), 5);
+    assert_int_equal(line_for(text, "eve", "192.0.2.1", true), 0);
+    assert_int_equal(line_for(RULES_DEFAULT, "eve", "192.0.2.1", true), 3);
+    assert_int_equal(line_for(RULES_DEFAULT, "eve", "192.0.2.1", false), 0);
+    static const char *const faulty[] = {"host all all all",
+                                         "host all all db.example trust",
+                                         "host all all 1.2.3.4/33 trust",
+                                         "host all @file all trust",
+                                         "host all all all cert",
+                                         "host \"all all all trust",
+                                         "local all all peer map=one",
+                                         "host all all 1.2.3.4 ffff:: md5"};
+    for (size_t i = 0; i < sizeof faulty / sizeof *faulty; i++)
+        assert_int_equal(line_for(faulty[i], "eve", "192.0.2.1", true), -1);
+}
+
+/* ---- guesses ---- */
+
+static uint64_t key_of(const struct guesses *g, const char *role, const char *text)
+{
+    uint8_t address[16];
+    assert_true(rule_address_parse(text, address));
+    return guesses_key(g, role, address);
+}
+
+static void test_guessers_take_turns(void **state)
+{
+    struct guesses *g = guesses_create(7);
+    uint64_t key = key_of(g, "ann", "2001:db8::1");
+    mono_ns now = 1000 * SECOND;
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(guesses_note(g, key, false, now), now);
+    assert_int_equal(guesses_note(g, key_of(g, "ann", "2001:db8::2"), false, now),
+                     now + SECOND / 10);
+    assert_int_equal(guesses_note(g, key, false, now), now + SECOND * 3 / 10);
+    assert_int_equal(guesses_note(g, key_of(g, "ann", "192.0.2.1"), true, now), now);
+    assert_int_equal(guesses_note(g, key_of(g, "bob", "2001:db8::1"), true, now), now);
+    int answered = 0;
+    for (int i = 0; i < 1000; i++)
+        answered += guesses_note(g, key, false, now) != TASK_FOREVER;
+    assert_int_equal(answered, 8);
+    now += 60 * SECOND;
+    assert_int_equal(guesses_note(g, key, true, now), now + 5 * SECOND);
+    assert_int_equal(guesses_note(g, key, false, now), now);
+    guesses_destroy(g);
+}
+
+/* ---- tokens and certificates ---- */
+
+static void test_tokens(void **state)
+{
+    struct buf secret = {0};
+    struct token made, read;
+    char word[TOKEN_TEXT_BYTES];
+    buf_put_text(&secret, "a key");
+    token_make(&secret, 1000, &made);
+    token_format(&made, word);
+    assert_true(token_parse(word, &read));
+    memset(read.key, 0, sizeof read.key);
+    assert_false(token_complete(&secret, 1000, &read));
+    assert_true(token_complete(&secret, 999, &read));
+    assert_memory_equal(&made, &read, sizeof made);
+    read.name[0]++; /* a longer life is another key */
+    assert_true(token_complete(&secret, 999, &read));
+    assert_memory_not_equal(made.key, read.key, sizeof made.key);
+    word[20] = word[20] == '0' ? '1' : '0';
+    assert_false(token_parse(word, &read));
+    buf_done(&secret);
+}
+
+static const struct env_ops *real_ops;
+static int64_t shift_days;
+
+static uint64_t shifted_wall_us(struct env *env)
+{
+    return real_ops->wall_us(env) + (uint64_t)(shift_days * CERT_DAY_S * 1000000);
+}
+
+/* It begins in the past: OpenSSL goes by the real clock. */
+static void live_two_months(struct task *task, void *arg)
+{
+    static struct env_ops shifted;
+    struct credentials_config config = {.local = &env_uv_local, .store = ".", .hosts = ""};
+    struct credentials *c;
+    struct cert_pair authority;
+    struct err err;
+    real_ops = task->env->ops;
+    shifted = *real_ops;
+    shifted.wall_us = shifted_wall_us;
+    task->env->ops = &shifted;
+    shift_days = -61;
+    rt_ok(cert_make_authority((int64_t)(env_wall_us(task->env) / 1000000), &authority, &err), &err);
+    rt_ok(credentials_open(task, &config, &c, &err), &err);
+    rt_check(!tls_has_certificate(credentials_tls(c)));
+    rt_ok(credentials_adopt(task, c, &authority, &err), &err);
+    shift_days = -2;
+    credentials_refresh(task, c);
+    rt_check((credentials_time_left(c) + 100) / CERT_DAY_S == CERT_NODE_DAYS - 59);
+    shift_days = 0;
+    credentials_refresh(task, c);
+    rt_check((credentials_time_left(c) + 100) / CERT_DAY_S == CERT_NODE_DAYS);
+    credentials_close(c);
+    cert_pair_done(&authority);
+    task->env->ops = real_ops;
+}
+
+static void test_certificate_is_renewed(void **state)
+{
+    rt_test_run(live_two_months, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_scram_proof), cmocka_unit_test(test_scram_is_not_talked_down),
+        cmocka_unit_test(test_rules),       cmocka_unit_test(test_guessers_take_turns),
+        cmocka_unit_test(test_tokens),      cmocka_unit_test(test_certificate_is_renewed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
