@@ -672,6 +672,16 @@ static void unnest_string(struct binder *b, struct expr *e)
     e->func = UNNEST;
 }
 
+/* json_populate_recordset is unnest of a function that may be given a null. */
+static void unnest_populated(struct binder *b, struct expr *e)
+{
+    enum { FUNC_UNNEST = 2331, FUNC_JSON_ROWS = 12760, FUNC_JSONB_ROWS = 12761 };
+    e->args[0] = expr_call(b->arena, e->args[1]->type == TYPE_JSON ? FUNC_JSON_ROWS : FUNC_JSONB_ROWS,
+                           array_type_of(e->type), e->args, 2);
+    e->n_args = 1;
+    e->func = FUNC_UNNEST;
+}
+
 static int bind_plain(struct binder *b, struct scope *s, const struct resolved *r,
                       struct expr **out, struct err *err)
 {
@@ -700,6 +710,8 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         *out = make_expr(b, EXPR_SRF, r);
         if (strcmp(func->name, "string_to_table") == 0)
             unnest_string(b, *out);
+        if (strstr(func->name, "_populate_recordset"))
+            unnest_populated(b, *out);
         return 0;
     }
     if (stored)

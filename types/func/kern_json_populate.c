@@ -84,7 +84,9 @@ static int read_array(const struct source *s, const struct user_field *f, const 
         nested |= first && is_array;
         rc = nested && !is_array ? refuse_array(f, err)
                                  : read_value(s, nested ? f : &item, &next[0], &value, err);
-        if (!rc && nested && array_add_array(&b, &value, NULL))
+        struct array part = {0};
+        bool is_empty = !rc && nested && array_open(&value.u.bytes, &part) && !part.n && !b.n;
+        if (!rc && nested && !is_empty && array_add_array(&b, &value, NULL))
             rc = err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "malformed JSON array");
         if (!rc && !nested)
             array_add(&b, &value);
@@ -122,13 +124,30 @@ static int find_members(const struct source *s, const struct datum *json,
     return rc;
 }
 
+/* A row without a type has those of its own fields. */
+static uint32_t fields_of_value(const struct source *s, const struct datum *row,
+                                struct user_field **out)
+{
+    struct record r = {0};
+    struct record_field f;
+    uint32_t n = 0, most = record_open(&row->u.bytes, &r) ? r.n : 0;
+    *out = arena_array(s->arena, struct user_field, most + 1);
+    for (; n < most && record_next(&r, &f); n++)
+        (*out)[n] = (struct user_field){f.name_len ? arena_strndup(s->arena, f.name, f.name_len)
+                                                   : arena_printf(s->arena, "f%u", n + 1),
+                                        f.type, -1};
+    return n;
+}
+
 static int read_row(const struct source *s, uint32_t type, const struct datum *json,
                     struct datum *value, struct err *err)
 {
     struct user_field *fields;
     struct record base;
     struct record_field was;
-    uint32_t n = s->names->fields_of(s->env->names_ctx, type, s->arena, &fields);
+    uint32_t n = type == TYPE_RECORD
+                     ? fields_of_value(s, value, &fields)
+                     : s->names->fields_of(s->env->names_ctx, type, s->arena, &fields);
     struct datum *given = arena_array(s->arena, struct datum, n + 1);
     bool has_base = !value->null && record_open(&value->u.bytes, &base);
     struct buf row = compute_buf();
@@ -176,24 +195,51 @@ static int read_value(const struct source *s, const struct user_field *f, const 
     return read_text(s, f, json, value, err);
 }
 
-ROW_KERNEL(json_populate_record)
+/* Gives the row of the first argument with what the object has. */
+static int populate(struct kern_row *r, const struct datum *json, struct err *err)
 {
     uint32_t type = r->call->arg_types[0];
     struct source s = {
         .env = r->call->env, .arena = r->arena, .binary = r->call->arg_types[1] == TYPE_JSONB};
     struct datum value = r->arg[0];
-    if (type == TYPE_RECORD)
+    if (type == TYPE_RECORD && value.null)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "could not determine row type for result of %s", r->call->info->name);
-    if (!type_is_named_row(type))
+    if (!type_is_record(type))
         return err_set(err, ERR_DATATYPE_MISMATCH, "first argument of %s must be a row type",
                        r->call->info->name);
-    if (r->arg[1].null)
+    if (json->null)
         return give(r, value);
-    if (kind_of(&s, &r->arg[1]) != JSON_OBJECT)
-        return refuse_row(kind_of(&s, &r->arg[1]), err);
+    if (kind_of(&s, json) != JSON_OBJECT)
+        return refuse_row(kind_of(&s, json), err);
     int rc = user_type_names(s.env, &s.names, err);
     if (!rc)
-        rc = read_row(&s, type, &r->arg[1], &value, err);
+        rc = read_row(&s, type, json, &value, err);
     return rc ? rc : give(r, value);
+}
+
+ROW_KERNEL(json_populate_record)
+{
+    return populate(r, &r->arg[1], err);
+}
+
+/* The rows of json_populate_recordset, as an array for unnest. */
+ROW_KERNEL(json_populate_rows)
+{
+    bool more, binary = r->call->arg_types[1] == TYPE_JSONB;
+    struct json_rows items;
+    struct array_builder rows;
+    struct datum item[2];
+    if (r->arg[1].null)
+        return give_null(r);
+    int rc =
+        json_rows_open(&items, binary ? FUNC_JSONB_ELEMENTS : FUNC_JSON_ELEMENTS, &r->arg[1], err);
+    array_begin(&rows, r->call->arg_types[0]);
+    while (!rc && !(rc = json_rows_next(&items, r->arena, item, &more, err)) && more &&
+           !(rc = populate(r, item, err))) {
+        array_add(&rows, &r->out);
+        rc = form_room(r->arena, rows.bytes.len, err);
+    }
+    json_rows_close(&items);
+    return give_array(r, &rows, rc);
 }

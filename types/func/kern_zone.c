@@ -12,6 +12,8 @@ int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_re
     const char *name = (const char *)view_data(v);
     bool dst;
     *out = (struct zone_ref){0};
+    if ((out->zone = tz_abbrev_history(name, v->len, call->arena)))
+        return 0;
     if (tz_abbrev(name, v->len, &out->seconds, &dst)) {
         out->fixed = true;
         return 0;

@@ -459,6 +459,10 @@ static enum outcome read_word(struct reading *r, int i, unsigned *gives)
     bool summer;
     if (tz_abbrev(word, strlen(word), &r->east, &summer)) {
         *gives = ZONE | (summer ? SUMMER_ZONE : 0);
+        if (!r->has_scratch)
+            arena_init(&r->scratch, NULL);
+        r->has_scratch = true;
+        r->zone = r->time_only ? NULL : tz_abbrev_history(word, strlen(word), &r->scratch);
         return OK;
     }
     switch (datetime_word(word, &value)) {

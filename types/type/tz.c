@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/buf.h"
 #include "types/type/datetime.h"
@@ -446,6 +447,24 @@ static const struct {
 #include "types/type/tz_abbrev.def"
 #undef ZONE
 };
+
+const struct tz *tz_abbrev_history(const char *name, size_t len, struct arena *arena)
+{
+    enum { HOUR = 3600 };
+    /* 2011-03-26 23:00 and 2014-10-25 22:00 UTC. */
+    static const int64_t moscow[] = {354495600, 467589600};
+    if (len != 3 || strncasecmp(name, "msk", len) != 0)
+        return NULL;
+    struct tz *z = new_zone("MSK", 2, arena);
+    z->types = arena_array(arena, struct zone_type, 2);
+    z->n_types = z->n_transitions = 2;
+    for (int i = 0; i < 2; i++) {
+        z->types[i] = (struct zone_type){(3 + i) * HOUR, false, "MSK"};
+        z->at[i] = moscow[i];
+        z->to[i] = (uint8_t)(1 - i);
+    }
+    return z;
+}
 
 bool tz_abbrev(const char *name, size_t len, int32_t *seconds_east, bool *dst)
 {

@@ -43,6 +43,8 @@ struct tz_offset tz_at_local(const struct tz *zone, int64_t local_us);
 
 /* Zone abbreviations of PostgreSQL's Default set ("PST", "CEST"): seconds east; false = unknown. */
 bool tz_abbrev(const char *name, size_t len, int32_t *seconds_east, bool *dst);
+/* One whose offset has changed over the years, as a zone; NULL for the others. */
+const struct tz *tz_abbrev_history(const char *name, size_t len, struct arena *arena);
 /* They all, in order: NULL = no more. */
 const char *tz_abbrev_nth(uint32_t i, struct tz_offset *out);
 
