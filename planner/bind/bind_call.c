@@ -676,8 +676,8 @@ static void unnest_string(struct binder *b, struct expr *e)
 static void unnest_populated(struct binder *b, struct expr *e)
 {
     enum { FUNC_UNNEST = 2331, FUNC_JSON_ROWS = 12760, FUNC_JSONB_ROWS = 12761 };
-    e->args[0] = expr_call(b->arena, e->args[1]->type == TYPE_JSON ? FUNC_JSON_ROWS : FUNC_JSONB_ROWS,
-                           array_type_of(e->type), e->args, 2);
+    uint32_t rows = e->args[1]->type == TYPE_JSON ? FUNC_JSON_ROWS : FUNC_JSONB_ROWS;
+    e->args[0] = expr_call(b->arena, rows, array_type_of(e->type), e->args, 2);
     e->n_args = 1;
     e->func = FUNC_UNNEST;
 }
