@@ -250,7 +250,7 @@ static void note_build(struct op *op, uint64_t now, uint64_t cpu)
 static void note_time(struct op *op, uint64_t start, uint64_t start_cpu, bool first)
 {
     const struct task *task = op->x->env.task;
-    uint64_t now = env_mono_ns(task->env), cpu = task_ran_ns(task, now);
+    uint64_t now = env_mono_ns(task->env), cpu = cpu_clock_read(&op->x->cpu, task, now);
     op->actual.time_ns += now - start;
     op->actual.cpu_ns += cpu - start_cpu;
     if (first && op->plan->kind != PLAN_OP_WITH)
@@ -262,7 +262,7 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     struct exec *x = op->x;
     bool timing = x->timing, first = timing && !op->started;
     uint64_t start = timing ? env_mono_ns(x->env.task->env) : 0,
-             start_cpu = timing ? task_ran_ns(x->env.task, start) : 0;
+             start_cpu = timing ? cpu_clock_read(&x->cpu, x->env.task, start) : 0;
     if (first) {
         op->started = true;
         op->began_ns = start;
@@ -429,12 +429,12 @@ void exec_close(struct exec *x)
 {
     if (!x)
         return;
+    struct task *task = x->env.task;
+    bool computes = compute_open(task); /* much may have to be freed */
+    op_close(x->root); /* a scan that was stopped counts its rows now */
     if (x->recorded && x->root && x->root->actual.executed)
         cost_log_add(x->env.log, &x->plan->plan, exec_actuals(x),
                      (int64_t)(env_wall_us(x->env.task->env) - ACTUAL_EPOCH_US));
-    struct task *task = x->env.task;
-    bool computes = compute_open(task); /* much may have to be freed */
-    op_close(x->root);
     writers_close(x);
     for (uint32_t i = 0; x->subplans && i < x->plan->head->subplans.n; i++) {
         op_close(x->subplans[i].root);

@@ -11,6 +11,7 @@
 #ifndef CAIRN_EXECUTOR_EXEC_INT_H
 #define CAIRN_EXECUTOR_EXEC_INT_H
 
+#include "base/cpu_clock.h"
 #include "base/hash.h"
 #include "base/task.h"
 #include "executor/exec.h"
@@ -97,6 +98,7 @@ struct exec {
     uint64_t affected;
     bool wrote;
     bool recorded; /* its pipelines go to env.log */
+    struct cpu_clock cpu;
     bool timing;   /* asked for, or recorded */
     struct expr_env expr_env;
     const struct plan_op *fed; /* a lane: the operator that has no children here */

@@ -380,6 +380,14 @@ static void print_vacuum_stmt(struct printer *p, const void *node)
     print_list(p, s->relations, ", ");
 }
 
+static void print_cost_model_stmt(struct printer *p, const void *node)
+{
+    static const char *const words[] = {"SHOW COST MODELS", "TRAIN COST MODEL",
+                                        "PROMOTE COST MODEL", "ROLLBACK COST MODEL"};
+    print_text(p, words[ast_to(cost_model_stmt, node)->action]);
+    print_paren_options(p, ast_to(cost_model_stmt, node)->options);
+}
+
 static void print_reindex_stmt(struct printer *p, const void *node)
 {
     static const char *const words[] = {" INDEX ", " TABLE ", " SCHEMA ", " SYSTEM ", " DATABASE "};
@@ -869,6 +877,7 @@ print_fn *print_stmt_fn(enum ast_tag tag)
         [AST_notify_stmt] = print_notify_stmt,
         [AST_discard_stmt] = print_discard_stmt,
         [AST_checkpoint_stmt] = print_checkpoint_stmt,
+        [AST_cost_model_stmt] = print_cost_model_stmt,
         [AST_load_stmt] = print_load_stmt,
         [AST_alter_system_stmt] = print_alter_system_stmt,
         [AST_do_stmt] = print_do_stmt,

@@ -128,6 +128,7 @@ stmt(A) ::= alter_composite_type_stmt(B). { A = B; }
 stmt(A) ::= analyze_stmt(B). { A = B; }
 stmt(A) ::= call_stmt(B). { A = B; }
 stmt(A) ::= check_point_stmt(B). { A = B; }
+stmt(A) ::= cost_model_stmt(B). { A = B; }
 stmt(A) ::= close_portal_stmt(B). { A = B; }
 stmt(A) ::= cluster_stmt(B). { A = B; }
 stmt(A) ::= comment_stmt(B). { A = B; }
@@ -1720,6 +1721,22 @@ discard_stmt(A) ::= DISCARD(S) PLANS. { A = build_discard(ps, S.start, AST_DISCA
 discard_stmt(A) ::= DISCARD(S) SEQUENCES. { A = build_discard(ps, S.start, AST_DISCARD_SEQUENCES); }
 %type check_point_stmt {struct ast_node *}
 check_point_stmt(A) ::= CHECKPOINT(S). { struct ast_checkpoint_stmt *n = NEW(checkpoint_stmt, S); A = &n->node; }
+%type cost_model_stmt {struct ast_node *}
+cost_model_stmt(A) ::= SHOW(S) COST IDENT(M). {
+    struct ast_cost_model_stmt *n = NEW(cost_model_stmt, S); n->action = AST_COST_MODEL_SHOW; A = &n->node;
+    if (strcmp(M.text, "models") != 0) build_syntax_error(ps, &M); }
+cost_model_stmt(A) ::= TRAIN(S) COST IDENT(M) cost_model_options(O). {
+    struct ast_cost_model_stmt *n = NEW(cost_model_stmt, S); n->action = AST_COST_MODEL_TRAIN; n->options = O; A = &n->node;
+    if (strcmp(M.text, "model") != 0) build_syntax_error(ps, &M); }
+cost_model_stmt(A) ::= PROMOTE(S) COST IDENT(M) cost_model_options(O). {
+    struct ast_cost_model_stmt *n = NEW(cost_model_stmt, S); n->action = AST_COST_MODEL_PROMOTE; n->options = O; A = &n->node;
+    if (strcmp(M.text, "model") != 0) build_syntax_error(ps, &M); }
+cost_model_stmt(A) ::= ROLLBACK(S) COST IDENT(M). {
+    struct ast_cost_model_stmt *n = NEW(cost_model_stmt, S); n->action = AST_COST_MODEL_ROLLBACK; A = &n->node;
+    if (strcmp(M.text, "model") != 0) build_syntax_error(ps, &M); }
+%type cost_model_options {struct ast_list *}
+cost_model_options(A) ::= . { A = NULL; }
+cost_model_options(A) ::= LPAREN utility_option_list(O) RPAREN. { A = O; }
 %type load_stmt {struct ast_node *}
 load_stmt(A) ::= LOAD(S) file_name(F). { struct ast_load_stmt *n = NEW(load_stmt, S); n->filename = F.text; A = &n->node; }
 %type alter_system_stmt {struct ast_node *}

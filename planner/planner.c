@@ -6,6 +6,8 @@
 #include "base/stack.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/cost/choice.h"
+#include "planner/opt/advice.h"
 #include "planner/opt/opt.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -41,6 +43,8 @@ static int plan_here(void *arg)
     struct query *q = a->q;
     struct err *err = a->err;
     struct planner p = {.b = b, .opt = b->opt, .arena = a->arena};
+    if (p.opt->judge)
+        p.opt->judge->choice = (struct cost_choice){0};
     int rc = bind_check_rels(b, err);
     if (rc == 0)
         rc = check_params(b, err);
@@ -54,11 +58,15 @@ static int plan_here(void *arg)
         alloc_used(&p);
         mark_used(&p, q);
     }
+    if (p.opt->advice)
+        advice_assume(&p);
     struct pnode *root;
     if (q->command == PLAN_SELECT)
         rc = plan_query(&p, q, false, &root, err);
     else
         rc = plan_dml(&p, q, &root, err);
+    if (rc == 0 && p.opt->advice)
+        advice_collect(&p, root);
     return rc ? rc : emit_plan(&p, q, narrow_plan(&p, root), a->out, err);
 }
 

@@ -39,6 +39,8 @@ struct planner_options {
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */
     bool tables_only;   /* secondary indexes may be younger than the snapshot */
     uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
+    struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */
+    struct advice *advice;    /* opt/advice.h; NULL: none is wanted */
     /* Estimated rows and bytes of a storage. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
     /* What is known of a table's columns; NULL = nothing. Constant while a statement is planned. */

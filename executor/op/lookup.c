@@ -1,13 +1,33 @@
 /* lookup.c: LOOKUP_JOIN: a batch of outer rows becomes one request of points or prefixes; answers
  * come back with the ordinal of the span they belong to and are put beside their outer rows, in the
- * outer rows' order. */
+ * outer rows' order.
+ *
+ * When ten times the expected rows have come, and looking them up has cost about what reading the
+ * whole storage would, a join by the full key does that once and hashes it. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/hash.h"
+#include "base/mem.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "types/type/type.h"
+
+enum {
+    SURPRISE = 10,
+    ROWS_A_LOOKUP = 10, /* that a scan reads in its time */
+    WHOLE_ROWS_MAX = 1 << 20,
+    WHOLE_BYTES_MAX = 32 << 20,
+};
+
+/* All rows are in `found`, each with its key last. */
+struct whole {
+    bool is_tried;
+    uint32_t mask;
+    uint32_t *slots; /* answers by their keys' hashes; NULL: rows are looked up */
+    struct arena arena;
+};
 
 struct lookup_op {
     struct op op;
@@ -27,6 +47,8 @@ struct lookup_op {
     bool *matched;
     uint32_t at, cursor;
     bool row_started, left_done;
+    uint64_t asked; /* keys, since it was started */
+    struct whole whole;
 };
 
 struct want {
@@ -223,9 +245,101 @@ static void chain_answers(struct lookup_op *l, uint32_t n_spans)
     }
 }
 
+/* ---- the whole storage instead ---- */
+
+static bool is_whole_cheaper(const struct lookup_op *l)
+{
+    uint64_t rows, bytes;
+    if (l->whole.is_tried || l->n_keys != l->plan->key.n || l->plan->table_key.n ||
+        l->asked < BATCH_ROWS ||
+        (double)l->asked < SURPRISE * (double)l->op.child[0]->plan->rows_est)
+        return false;
+    kv_size_est(l->op.x->env.kv, l->schema, &rows, &bytes);
+    return rows && rows < l->asked * ROWS_A_LOOKUP && rows < WHOLE_ROWS_MAX &&
+           bytes < WHOLE_BYTES_MAX && mem_has_room(l->op.x->env.account, 16 * bytes + 256 * rows);
+}
+
+static const struct bytes_view *key_of(const struct lookup_op *l, uint32_t answer)
+{
+    const struct batch *b = l->found.batches[l->batch_of[answer]];
+    return (const struct bytes_view *)b->cols[b->n_cols - 1].data + l->row_of[answer];
+}
+
+/* The key's slot, or the free one where it would be. */
+static uint32_t *find_slot(const struct lookup_op *l, const uint8_t *key, uint32_t len)
+{
+    for (uint32_t at = (uint32_t)hash_bytes(key, len, 0);; at++) {
+        uint32_t *slot = &l->whole.slots[at & l->whole.mask];
+        const struct bytes_view *there = *slot == UINT32_MAX ? NULL : key_of(l, *slot);
+        if (!there || (there->len == len && memcmp(view_data(there), key, len) == 0))
+            return slot;
+    }
+}
+
+static uint32_t *fill_with_none(struct arena *arena, size_t n)
+{
+    return memset(arena_alloc(arena, n * sizeof(uint32_t)), 0xff, n * sizeof(uint32_t));
+}
+
+/* Without the memory for it, rows go on being looked up. */
+static int read_whole(struct lookup_op *l, struct err *err)
+{
+    struct whole *w = &l->whole;
+    struct kv_scan_spec spec = make_request(l, l->schema, l->plan->columns, true);
+    spec.with_span = false;
+    w->is_tried = true;
+    int rc = collect_answers(l, &spec, &l->found, err);
+    size_t rows = l->found.rows, n_slots = 2;
+    if (rc || rows > WHOLE_ROWS_MAX || !mem_has_room(l->op.x->env.account, 32 * rows)) {
+        batch_list_clear(&l->found);
+        return rc == ERR_OUT_OF_MEMORY ? 0 : rc;
+    }
+    while (n_slots < 2 * rows)
+        n_slots *= 2;
+    w->mask = (uint32_t)n_slots - 1;
+    w->slots = fill_with_none(&w->arena, n_slots);
+    l->next = fill_with_none(&w->arena, rows + 1);
+    l->batch_of = fill_with_none(&w->arena, rows + 1);
+    l->row_of = fill_with_none(&w->arena, rows + 1);
+    for (uint32_t b = 0, answer = 0; b < l->found.n; b++) {
+        compute_tick(1 + l->found.batches[b]->n_rows / 4);
+        for (uint32_t i = 0; i < l->found.batches[b]->n_rows; i++, answer++) {
+            l->batch_of[answer] = b;
+            l->row_of[answer] = i;
+            *find_slot(l, view_data(key_of(l, answer)), key_of(l, answer)->len) = answer;
+        }
+    }
+    l->op.actual.memory_bytes = w->arena.total_bytes;
+    return 0;
+}
+
+/* ---- outer rows ---- */
+
+static int answer_wants(struct lookup_op *l, struct want *wants, uint32_t n, struct err *err)
+{
+    l->asked += n;
+    int rc = is_whole_cheaper(l) ? read_whole(l, err) : 0;
+    if (l->whole.slots) {
+        l->first = arena_array(&l->arena, uint32_t, n + 1);
+        for (uint32_t i = 0; i < n; i++) {
+            l->ordinal[wants[i].row] = (int32_t)i;
+            l->first[i] = *find_slot(l, wants[i].key, wants[i].len);
+        }
+        return 0;
+    }
+    uint32_t n_spans = 0;
+    struct kv_span *spans = rc ? NULL : make_spans(l, wants, n, &n_spans);
+    if (rc == 0 && n_spans)
+        rc = find_rows(l, spans, n_spans, err);
+    if (rc == 0)
+        chain_answers(l, n_spans);
+    return rc;
+}
+
 static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
 {
-    batch_list_clear(&l->found);
+    if (!l->whole.slots)
+        batch_list_clear(&l->found);
     arena_reset(&l->arena);
     int rc = op_next(l->op.child[0], op_want(l->op.child[0], rows_max), &l->left, err);
     if (rc)
@@ -234,18 +348,15 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
         l->left_done = true;
         return 0;
     }
-    uint32_t live = batch_count(l->left), n_wants = 0, n_spans = 0;
+    uint32_t live = batch_count(l->left), n_wants = 0;
     struct want *wants = arena_array(&l->arena, struct want, live + 1);
     l->ordinal = arena_array(&l->arena, int32_t, live + 1);
     l->matched = arena_array(&l->arena, bool, live + 1);
     for (uint32_t c = 0; c < l->n_left; c++)
         vec_flatten(&l->left->cols[c], l->left->sel, l->left->n_sel, l->left->arena);
     rc = make_keys(l, wants, &n_wants, err);
-    struct kv_span *spans = rc ? NULL : make_spans(l, wants, n_wants, &n_spans);
-    if (rc == 0 && n_spans)
-        rc = find_rows(l, spans, n_spans, err);
     if (rc == 0)
-        chain_answers(l, n_spans);
+        rc = answer_wants(l, wants, n_wants, err);
     l->at = 0;
     l->row_started = false;
     return rc;
@@ -401,6 +512,10 @@ static void rewind_lookup(struct op *op)
     batch_destroy(l->left);
     l->left = NULL;
     l->left_done = false;
+    l->asked = 0;
+    arena_reset(&l->whole.arena);
+    l->whole.slots = NULL;
+    l->whole.is_tried = false;
     batch_list_clear(&l->found);
     arena_reset(&l->arena);
 }
@@ -409,6 +524,7 @@ static void close_lookup(struct op *op)
 {
     rewind_lookup(op);
     arena_done(&((struct lookup_op *)op)->arena);
+    arena_done(&((struct lookup_op *)op)->whole.arena);
 }
 
 static const struct op_vtable lookup_vtable = {next_lookup, rewind_lookup, close_lookup};
@@ -429,6 +545,7 @@ int op_plan_lookup_join(struct exec *x, const struct plan_lookup_join *plan, str
     l->keys = op_alloc(x, sizeof *l->keys * (l->n_keys + 1));
     l->parts = op_alloc(x, sizeof *l->parts * (plan->key.n + 1));
     arena_init(&l->arena, x->env.account);
+    arena_init(&l->whole.arena, x->env.account);
     for (uint32_t k = 0; k < plan->key.n; k++)
         l->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
     for (uint32_t k = 0; rc == 0 && k < l->n_keys; k++) {

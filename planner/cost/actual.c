@@ -1,5 +1,6 @@
 #include "planner/cost/actual.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +10,7 @@
 #include "base/mem.h"
 
 struct stratum {
-    uint64_t shape, seen;
+    uint64_t key, shape, seen;
     struct list_node lru;
     char *operators;
     uint32_t n;
@@ -17,7 +18,7 @@ struct stratum {
 };
 
 struct cost_log {
-    struct intmap by_shape; /* struct stratum */
+    struct intmap by_key; /* struct stratum */
     struct list lru;        /* seen longest ago first */
     uint64_t asked, number;
 };
@@ -25,7 +26,7 @@ struct cost_log {
 struct cost_log *cost_log_create(void)
 {
     struct cost_log *log = mem_zalloc(1, sizeof *log);
-    intmap_init(&log->by_shape);
+    intmap_init(&log->by_key);
     list_init(&log->lru);
     return log;
 }
@@ -33,7 +34,7 @@ struct cost_log *cost_log_create(void)
 static void drop_oldest(struct cost_log *log)
 {
     struct stratum *s = container_of(list_first(&log->lru), struct stratum, lru);
-    intmap_remove(&log->by_shape, s->shape);
+    intmap_remove(&log->by_key, s->key);
     list_remove(&s->lru);
     free(s->operators);
     free(s);
@@ -45,7 +46,7 @@ void cost_log_destroy(struct cost_log *log)
         return;
     while (list_first(&log->lru))
         drop_oldest(log);
-    intmap_done(&log->by_shape);
+    intmap_done(&log->by_key);
     free(log);
 }
 
@@ -57,35 +58,43 @@ bool cost_log_wants(struct cost_log *log, double cost_est)
 /* ---- adding ---- */
 
 static struct stratum *stratum_of(struct cost_log *log, const struct cost_shape *shape,
-                                  uint32_t pipeline)
+                                  uint32_t pipeline, uint64_t hash)
 {
-    uint64_t hash = cost_pipeline_hash(shape, pipeline);
-    struct stratum *s = intmap_get(&log->by_shape, hash);
+    struct stratum *s = intmap_get(&log->by_key, hash);
     if (s) {
         list_remove(&s->lru);
     } else {
-        if (log->by_shape.count >= ACTUAL_SHAPES)
+        if (log->by_key.count >= ACTUAL_STRATA)
             drop_oldest(log);
         struct buf name = {0};
         cost_pipeline_name(shape, pipeline, &name);
         s = mem_zalloc(1, sizeof *s);
-        s->shape = hash;
+        s->key = hash;
+        s->shape = cost_pipeline_hash(shape, pipeline);
         s->operators = mem_strdup(buf_text(&name));
         buf_done(&name);
-        intmap_put(&log->by_shape, hash, s);
+        intmap_put(&log->by_key, hash, s);
     }
     list_push_back(&log->lru, &s->lru);
     return s;
 }
 
-/* The row to fill; NULL = this one is not kept. */
 static struct cost_actual *place_for(struct stratum *s)
 {
-    uint64_t nth = ++s->seen;
-    if (s->n < ACTUAL_ROWS)
-        return &s->rows[s->n++];
-    uint64_t at = hash_combine(s->shape, nth) % nth;
-    return at < ACTUAL_ROWS ? &s->rows[at] : NULL;
+    s->n += s->n < ACTUAL_ROWS;
+    return &s->rows[s->seen++ % ACTUAL_ROWS];
+}
+
+/* Equal for plans that differ in their constants alone. */
+static uint64_t hash_template(const struct cost_shape *shape)
+{
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < shape->n_order; i++) {
+        const struct plan_op *op = shape->nodes[shape->order[i]].op;
+        hash = hash_combine(hash, (uint64_t)op->kind << 48 | (uint64_t)op->work.terms << 32 |
+                                      (uint64_t)op->work.tests << 24 | op->n_cols);
+    }
+    return hash;
 }
 
 /* Bytes over the network; false = some of the pipeline ran on another node, which records it. */
@@ -106,6 +115,18 @@ static bool ran_here(const struct cost_shape *shape, uint32_t pipeline,
     return ran;
 }
 
+/* The time of subplans is in their callers' pipelines, but their work is not; the work of other
+ * cores' lanes is, but not their time. */
+static bool is_accounted(const struct plan *plan, const struct cost_shape *shape, uint32_t pipeline,
+                         const struct plan_actual *actual)
+{
+    for (uint32_t i = 0; i < shape->n_order; i++)
+        if (shape->nodes[shape->order[i]].op->pipeline == pipeline &&
+            actual[shape->order[i]].lanes > 1)
+            return false;
+    return plan_head(plan)->subplans.n == 0;
+}
+
 void cost_log_add(struct cost_log *log, const struct plan *plan, const struct plan_actual *actual,
                   int64_t now_us)
 {
@@ -115,15 +136,18 @@ void cost_log_add(struct cost_log *log, const struct plan *plan, const struct pl
     cost_shape_init(plan, &arena, &shape);
     struct cost_rows *planned = arena_array(&arena, struct cost_rows, shape.n_ops + 1),
                      *counted = arena_array(&arena, struct cost_rows, shape.n_ops + 1);
+    uint64_t template = hash_template(&shape);
     cost_rows_planned(&shape, planned);
     cost_rows_actual(&shape, actual, counted);
     for (uint32_t i = 0; i < shape.n_pipelines; i++) {
         uint64_t bytes;
         if (!ran_here(&shape, i, actual, &bytes))
             continue;
-        struct cost_actual *row = place_for(stratum_of(log, &shape, i));
-        if (!row)
-            continue;
+        struct cost_time predicted;
+        cost_pipeline(&shape, i, counted, &predicted);
+        uint64_t magnitude = (uint64_t)ilogb(predicted.cpu + 1);
+        struct cost_actual *row =
+            place_for(stratum_of(log, &shape, i, hash_combine(template, magnitude << 32 | i)));
         double ignored;
         *row = (struct cost_actual){.number = ++log->number,
                                     .at_us = now_us,
@@ -133,9 +157,11 @@ void cost_log_add(struct cost_log *log, const struct plan *plan, const struct pl
         cost_pipeline_rows(&shape, i, planned, &ignored, &row->rows_planned);
         cost_pipeline_rows(&shape, i, counted, &row->source_rows, &row->rows);
         cost_pipeline(&shape, i, planned, &row->planned);
-        cost_pipeline(&shape, i, counted, &row->predicted);
+        row->predicted = predicted;
         cost_measured(&shape, i, actual, &row->measured);
-        cost_features(&shape, i, counted, row->features);
+        cost_example_of(&shape, i, counted, &row->example);
+        row->example.template = template;
+        row->example.cpu_us = is_accounted(plan, &shape, i, actual) ? (float)row->measured.cpu : 0;
     }
     arena_done(&arena);
 }

@@ -4,6 +4,7 @@
  *     join_graph.c    what connects a group's units, and how many rows a set of them gives
  *     join_order.c    the search for the order
  *     join_method.c   the ways to join two units
+ *     join_rerank.c   the best few orders before the trained model
  */
 #ifndef CAIRN_PLANNER_OPT_JOIN_INT_H
 #define CAIRN_PLANNER_OPT_JOIN_INT_H
@@ -46,7 +47,7 @@ static inline double unit_score(const struct unit *u)
 }
 
 /* The best ways to all of a group's rows, best first. */
-enum { RIVALS_MAX = 8 };
+enum { RIVALS_MAX = 5 };
 struct rivals {
     uint32_t n;
     struct unit units[RIVALS_MAX];
@@ -81,6 +82,12 @@ uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set);
 /* The terms that join two units. Most pairs have none, and cost no memory. */
 uint32_t terms_between(struct planner *p, const struct group *g, const struct unit *l,
                        const struct unit *r, struct expr ***out);
+
+/* ---- join_rerank.c ---- */
+
+bool wants_rivals(const struct planner *p);
+/* *out: the best by the analytic model, then the one that is to run. */
+void rerank(struct planner *p, const struct rivals *r, struct unit *out);
 
 /* ---- join_order.c ---- */
 

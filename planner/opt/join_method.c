@@ -106,7 +106,9 @@ double share_tested(struct planner *p, const struct unit *left, const struct uni
 
 static void set_join_outs(struct planner *p, struct pnode *n, struct pnode *l, struct pnode *r)
 {
-    bool semi = n->join_type == PLAN_JOIN_SEMI || n->join_type == PLAN_JOIN_ANTI;
+    bool built = n->join_type >= PLAN_JOIN_RIGHT_SEMI;
+    bool semi = built || n->join_type == PLAN_JOIN_SEMI || n->join_type == PLAN_JOIN_ANTI;
+    l = built ? r : l;
     uint32_t count = l->n_outs + (semi ? 0 : r->n_outs);
     n->outs = arena_array(p->arena, struct expr *, count + 1);
     memcpy(n->outs, l->outs, l->n_outs * sizeof *n->outs);

@@ -89,7 +89,7 @@ static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct r
         const struct unit *l = &s->best[left], *r = &s->best[set & ~left];
         if (!l->node || !r->node || !is_tried(s, left, set & ~left) || !may_join(l, r))
             continue;
-        if (best->node && !p->limit && !rivals && least_score(l, r) >= unit_score(best))
+        if (best->node && !p->limit && least_score(l, r) >= (rivals ? 2 : 1) * unit_score(best))
             continue;
         struct unit joined = {0};
         ask.rows = ask.rows > 0 ? ask.rows : graph_rows(s->g->graph, set);
@@ -109,6 +109,9 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
 {
     uint32_t all = (1u << g->n_units) - 1;
     struct subsets s = {.g = g, .near = arena_array(p->arena, uint16_t, all + 1)};
+    struct rivals rivals;
+    rivals.n = 0;
+    s.rivals = wants_rivals(p) ? &rivals : NULL;
     for (uint32_t set = 1; set <= all; set++)
         s.near[set] = (uint16_t)graph_neighbours(g->graph, set);
     for (int crosses = 0; crosses < 2 && !out->node; crosses++) {
@@ -127,6 +130,8 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
         }
         *out = s.best[all];
     }
+    if (s.rivals)
+        rerank(p, s.rivals, out);
     return 0;
 }
 

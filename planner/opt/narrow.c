@@ -53,6 +53,12 @@ static void want_order(struct narrower *w, const struct expr_order *keys, uint32
         want(w, &keys[i].expr, 1);
 }
 
+/* The child whose columns come first. */
+static const struct pnode *first_child(const struct pnode *n)
+{
+    return n->child[n->kind == PLAN_OP_HASH_JOIN && n->join_type >= PLAN_JOIN_RIGHT_SEMI];
+}
+
 static bool has_right_columns(const struct pnode *n)
 {
     return n->child[1] && n->n_outs == n->child[0]->n_outs + n->child[1]->n_outs;
@@ -61,7 +67,7 @@ static bool has_right_columns(const struct pnode *n)
 /* Are its first columns its children's, by the same names? */
 static bool passes_columns(const struct pnode *n)
 {
-    const struct pnode *l = n->child[0], *r = n->child[1];
+    const struct pnode *l = first_child(n), *r = n->child[1];
     switch (n->kind) {
     case PLAN_OP_FILTER:
     case PLAN_OP_SORT:
@@ -110,9 +116,9 @@ static const struct wanted *read_by(struct planner *p, const struct pnode *n,
 
 static void follow_children(struct planner *p, struct pnode *n, const struct pnode *before)
 {
-    const struct pnode *l = n->child[0];
+    const struct pnode *l = first_child(n);
     bool has_right = has_right_columns(before);
-    uint32_t n_left = before->child[0]->n_outs;
+    uint32_t n_left = first_child(before)->n_outs;
     uint32_t n_rest = has_right ? n->child[1]->n_outs : before->n_outs - n_left;
     n->outs = arena_array(p->arena, struct expr *, l->n_outs + n_rest + 1);
     memcpy(n->outs, l->outs, l->n_outs * sizeof *n->outs);

@@ -115,7 +115,9 @@ static void add_pipeline(void *ctx, uint64_t shape, const char *operators, uint6
     add_time(rows, measured, &a->measured);
     add_time(rows, predicted, &a->predicted);
     system_row_int(rows, "network_bytes", (int64_t)a->network_bytes);
-    add_floats(rows, "features", a->features, COST_FEATURE_COUNT);
+    add_floats(rows, "features", a->example.features, COST_FEATURE_COUNT);
+    add_floats(rows, "amounts", a->example.amounts, COST_COUNT);
+    system_row_int(rows, "learned_from", cost_example_counts(&a->example));
 }
 
 void host_add_pipelines(struct system_rows *rows, const struct session *s)

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/metric.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/run/run.h"
+#include "server/sql/run/cost_models.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
 
@@ -75,13 +75,17 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
     const struct kv_schema *const *schemas = exec_plan_schemas(p->exec, &n);
     p->rows = arena_array(&p->arena, uint64_t, n + 1);
     p->sized = env_mono_ns(task->env);
-    for (uint32_t i = 0; i < n; i++)
+    p->changes = arena_array(&p->arena, uint64_t, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
         kv_size_est(s->node->kv, schemas[i], &p->rows[i], &bytes);
+        p->changes[i] = statistics_changes(s->node, schemas[i]->home);
+    }
 }
 
 static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
 {
     mono_ns now = env_mono_ns(task->env);
+    p->outgrown |= !cost_models_hold(s->node, p);
     if (p->outgrown || now - p->sized < SIZE_CHECK_NS)
         return !p->outgrown;
     uint32_t n;
@@ -90,7 +94,9 @@ static bool sizes_hold(struct task *task, struct session *s, struct cached_plan 
     p->sized = now;
     for (uint32_t i = 0; i < n && !p->outgrown; i++) {
         kv_size_est(s->node->kv, schemas[i], &rows, &bytes);
-        p->outgrown = statistics_outgrown(p->rows[i], rows);
+        p->outgrown = statistics_outgrown(p->rows[i], rows) ||
+                      statistics_stale(rows, p->changes[i],
+                                       statistics_changes(s->node, schemas[i]->home));
     }
     return !p->outgrown;
 }
@@ -151,9 +157,12 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     options.params_extend = !pr->settled;
     options.variables = pr->variables;
     struct plan plan;
+    struct session_judge judge;
+    session_judge_open(task, s, &judge, &options);
     rc = session_plan(task, s, pr->node, &options, &arena, &plan, err);
     if (!rc)
         rc = plan_load(s, &plan, out, err);
+    session_judge_close(&judge, rc ? NULL : *out);
     if (!rc) {
         (*out)->momentary = momentary;
         note_sizes(task, s, *out);

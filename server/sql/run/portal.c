@@ -8,6 +8,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/lock/object_lock.h"
+#include "server/sql/run/cost_models.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/advisory.h"
@@ -108,6 +109,16 @@ static void close_exec(struct task *task, struct exec **x)
     *x = NULL;
 }
 
+/* The planner learns from it. */
+static void close_run(struct task *task, struct portal *p)
+{
+    if (p->exec && p->plan->dispute)
+        cost_models_note(task, p->host.session, p->plan, p->exec);
+    if (p->exec && exec_affected(p->exec))
+        statistics_note_changes(p->host.session->node, p->plan, exec_affected(p->exec));
+    close_exec(task, &p->exec);
+}
+
 static void drop_stored(struct portal *p)
 {
     for (uint64_t i = 0; i < p->n_stored; i++)
@@ -119,7 +130,7 @@ static void drop_stored(struct portal *p)
 
 static void release_run(struct task *task, struct portal *p)
 {
-    close_exec(task, &p->exec);
+    close_run(task, p);
     catalog_unref(p->view.catalog);
     p->view.catalog = NULL;
 }
@@ -462,7 +473,7 @@ static int store_until(struct task *task, struct portal *p, uint64_t rows, struc
         if (rc)
             return rc;
         if (!batch) {
-            close_exec(task, &p->exec);
+            close_run(task, p);
             p->state = PORTAL_DONE;
             break;
         }

@@ -37,6 +37,10 @@ struct cached_plan {
     uint64_t *rows;          /* of the plan's storages, when it was made */
     mono_ns sized;           /* they were last looked at */
     bool outgrown;           /* by them */
+    uint64_t *changes;       /* statistics_changes of its storages, when it was made */
+    uint64_t models_stamp;   /* cost_models.h: 0 = no trained model was asked */
+    uint64_t dispute;        /* planner/cost/choice.h */
+    bool is_learned;
     bool momentary;          /* holds a constant read from the clock ('now'): never shared */
 };
 
@@ -72,6 +76,12 @@ void result_shape_copy(struct result_shape *out, const struct result_shape *from
 
 /* A table had `then` rows and has `now`: what was found out of it no longer says much. */
 bool statistics_outgrown(uint64_t then, uint64_t now);
+/* Rows that statements on this node have written to a table, by its storage, since it was analyzed
+ * here. A hint: tables may share a counter. */
+uint64_t statistics_changes(const struct sql_node *node, storage_id home);
+void statistics_note_changes(struct sql_node *node, const struct cached_plan *plan, uint64_t rows);
+/* Have so many of `rows` rows changed between two counts that their values may be others? */
+bool statistics_stale(uint64_t rows, uint64_t then, uint64_t now);
 struct stat_cache *stat_cache_create(void);
 void stat_cache_destroy(struct stat_cache *c);
 /* Plans, sampling the tables nothing is known of yet. options: session_planner_options'. */

@@ -3,8 +3,9 @@
  * Planning never waits, sampling a table does. So the planner asks for statistics of whatever it
  * meets (find); what this core has not got yet, or what a table has outgrown, is noted, sampled
  * when the planner has returned, and the statement is planned once more. That happens at the first
- * statement over a table and each time it has doubled. What ANALYZE found (stored with the table's
- * descriptor) is preferred as long as the table has about the size it had then. */
+ * statement over a table and each time it has doubled or a fifth of its rows were written. What
+ * ANALYZE found (stored with the table's descriptor) is preferred until one of the two happens. */
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +23,7 @@ enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
 struct entry {
     struct arena arena;
     storage_id storage;
+    uint64_t changes; /* statistics_changes, when it was sampled */
     struct list_node lru;
     struct stat_table table;
 };
@@ -193,6 +195,8 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
                          struct stat_table *out, struct err *err)
 {
     const struct cat_relation *r = table->relation;
+    if (may_scan) /* ANALYZE */
+        s->node->changes[r->schema->home % SQL_CHANGE_COUNTERS] = 0;
     struct arena scratch;
     arena_init(&scratch, &s->account);
     struct sampling sampling = {.arena = &scratch, .capacity = rows_max + BATCH_ROWS};
@@ -245,6 +249,7 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
     arena_init(&arena, NULL);
     struct entry *e = arena_new(&arena, struct entry);
     e->storage = table->relation->storage;
+    e->changes = statistics_changes(s->node, table->relation->schema->home);
     if (session_sample_table(task, s, table, SAMPLE_ROWS, false, &arena, &e->table, &ignored))
         e->table.n_columns = 0;
     e->arena = arena;
@@ -265,6 +270,27 @@ bool statistics_outgrown(uint64_t then, uint64_t now)
     return now > 2 * then + 100 || then > 2 * now + 100;
 }
 
+uint64_t statistics_changes(const struct sql_node *node, storage_id home)
+{
+    return atomic_load_explicit(&node->changes[home % SQL_CHANGE_COUNTERS], memory_order_relaxed);
+}
+
+void statistics_note_changes(struct sql_node *node, const struct cached_plan *plan, uint64_t rows)
+{
+    uint32_t n;
+    const struct kv_schema *const *schemas = exec_plan_schemas(plan->exec, &n);
+    for (uint32_t i = 0; i < n; i++)
+        if (plan->schema_locks[i] == KV_ROW_EXCLUSIVE && schemas[i]->id == schemas[i]->home)
+            atomic_fetch_add_explicit(&node->changes[schemas[i]->home % SQL_CHANGE_COUNTERS], rows,
+                                      memory_order_relaxed);
+}
+
+bool statistics_stale(uint64_t rows, uint64_t then, uint64_t now)
+{
+    enum { CHANGES_LEAST = 10000 }; /* a small table that is always written is not always sampled */
+    return now > then + rows / 5 + CHANGES_LEAST;
+}
+
 const struct stat_table *session_table_stats(void *session, const struct cat_object *table)
 {
     struct session *s = session;
@@ -274,10 +300,13 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
         return NULL;
     uint64_t rows, bytes;
     kv_size_est(s->node->kv, r->schema, &rows, &bytes);
-    if (r->statistics && !statistics_outgrown(r->statistics->rows, rows))
+    uint64_t changes = statistics_changes(s->node, r->schema->home);
+    if (r->statistics && !statistics_outgrown(r->statistics->rows, rows) &&
+        !statistics_stale(rows, 0, changes))
         return r->statistics;
     struct entry *e = intmap_get(&c->by_storage, r->storage);
-    if (e && !statistics_outgrown(e->table.rows, rows))
+    if (e && !statistics_outgrown(e->table.rows, rows) && changes >= e->changes &&
+        !statistics_stale(rows, e->changes, changes))
         return &e->table;
     struct planning *p = c->plannings;
     while (p && p->session != s)

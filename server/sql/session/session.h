@@ -62,6 +62,8 @@ struct system_rows;
 /* ---- what the sessions of a node share ---------------------------------------------------------
  */
 
+enum { SQL_CHANGE_COUNTERS = 1021 };
+
 struct sql_node {
     struct env *env;
     struct runtime *runtime;
@@ -80,6 +82,8 @@ struct sql_node {
     struct notify_node *notify; /* server/sql/notify */
     struct login_node *login;   /* server/sql/login; NULL: --insecure */
     struct zone_cache *zones;
+    struct cost_models *_Atomic models;            /* run/cost_models.h; from the first plan on */
+    _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
     struct session_settings *defaults; /* of new sessions */
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */

@@ -127,7 +127,8 @@ static uint64_t hash_for_plans(const struct session_settings *s)
     uint64_t h = hash_bytes(s->s.TimeZone, strlen(s->s.TimeZone), 1);
     h = hash_bytes(s->s.DateStyle, strlen(s->s.DateStyle), h);
     const int64_t numbers[] = {s->s.IntervalStyle, s->s.bytea_output, s->s.extra_float_digits,
-                               s->s.standard_conforming_strings, s->s.unnest_subqueries};
+                               s->s.standard_conforming_strings, s->s.unnest_subqueries,
+                               s->s.cost_model, s->s.plan_seed};
     return hash_bytes(numbers, sizeof numbers, h);
 }
 
@@ -315,11 +316,6 @@ static int spell_value(struct session_settings *s, enum setting which, const cha
             refuse("search_path", value, err);
             return err_detail(err, "List syntax is invalid.");
         }
-        break;
-    case SETTING_ID_cost_model:
-        if (strcasecmp(value, "default") == 0 || strcasecmp(value, "local") == 0)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cost model \"%s\" is not supported",
-                           value);
         break;
     default:
         break;

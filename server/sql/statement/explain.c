@@ -4,11 +4,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/explain_model.h"
+#include "server/sql/run/cost_models.h"
+#include "server/sql/statement/explain_advice.h"
 #include "server/sql/statement/statement.h"
 
 struct explain {
     struct explain_options show;
-    bool analyze, summary;
+    bool analyze, summary, cost_model, advise;
 };
 
 static const char *option_word(const struct ast_def_elem *e)
@@ -73,14 +76,18 @@ void explain_shape(const struct ast_explain_stmt *stmt, struct arena *arena,
 static int read_explain_options(const struct ast_explain_stmt *stmt, struct explain *x,
                                 struct err *err)
 {
-    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, OPTIONS = 8 };
-    static const char *const names[OPTIONS] = {"analyze", "costs",   "timing",   "summary",
-                                               "wal",     "verbose", "settings", "buffers"};
+    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, ADVISE, OPTIONS = 9 };
+    static const char *const names[OPTIONS] = {"analyze", "costs",   "timing",   "summary", "wal",
+                                               "advise",  "verbose", "settings", "buffers"};
     bool on[OPTIONS] = {[COSTS] = true}, given[OPTIONS] = {0};
     *x = (struct explain){0};
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
         int which = 0;
+        if (strcmp(e->name, "cost") == 0 && strcasecmp(option_word(e), "model") == 0) {
+            x->cost_model = true;
+            continue;
+        }
         while (which < OPTIONS && strcmp(e->name, names[which]))
             which++;
         int rc =
@@ -96,6 +103,11 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
     if (!on[ANALYZE] && (on[WAL] || on[TIMING]))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option %s requires ANALYZE",
                        on[WAL] ? "WAL" : "TIMING");
+    if ((x->cost_model || on[ADVISE]) && x->show.format != EXPLAIN_TEXT)
+        return session_unsupported(err, "COST MODEL or ADVISE in another format than text");
+    if (on[ADVISE] && on[ANALYZE])
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option ADVISE excludes ANALYZE");
+    x->advise = on[ADVISE];
     x->analyze = on[ANALYZE];
     x->show.costs = on[COSTS];
     x->show.timing = given[TIMING] ? on[TIMING] : on[ANALYZE];
@@ -136,6 +148,13 @@ struct explained {
     const struct ast_list *args;
 };
 
+static void put_model(const struct explain *o, const struct plan *plan,
+                      const struct plan_actual *actual, struct cost_judge *judge, struct buf *out)
+{
+    if (o->cost_model)
+        plan_explain_model(plan, actual, judge->model(judge), &judge->choice, out);
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -153,11 +172,15 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     }
     struct plan bytes;
     uint64_t start = env_mono_ns(s->node->env);
+    struct session_judge judge;
+    session_judge_open(task, s, &judge, &options);
     int rc = session_plan(task, s, x->query, &options, &arena, &bytes, err);
     struct explain_summary summary = {
         .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
     if (!rc && !o->analyze) {
         plan_explain(&bytes, NULL, &o->show, &summary, out);
+        put_model(o, &bytes, NULL, &judge.judge, out);
+        rc = o->advise ? explain_advice(task, s, x->query, &options, out, err) : 0;
     } else if (!rc) {
         struct cached_plan *plan;
         rc = plan_load(s, &bytes, &plan, err);
@@ -170,9 +193,13 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
                 portal_set_params(s, p, s->params->values, s->params->n);
             if (!rc)
                 rc = run_for_actuals(task, s, p, o, &bytes, &summary, out, err);
+            if (!rc)
+                put_model(o, &bytes, o->show.timing ? exec_actuals(p->exec) : NULL, &judge.judge,
+                          out);
             portal_drop(task, s, p);
         }
     }
+    session_judge_close(&judge, NULL);
     arena_done(&arena);
     return rc;
 }

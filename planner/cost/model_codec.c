@@ -1,0 +1,121 @@
+/* model_codec.c: a cost model as bytes.
+ *
+ *     0  u8 version = 1   1  u64 hash of the inputs' names and the constants
+ *     9  u32 trees       13  u32 examples
+ *    17  f32 least, greatest of each input
+ *        each tree: u8 splits; each split: f32 threshold, u8 input, left, right; f32 each leaf
+ *        u64 hash of all before
+ */
+#include <math.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "planner/cost/model.h"
+
+enum { FORMAT = 1, HEAD_BYTES = 17 + 8 * MODEL_INPUTS, SPLIT_BYTES = 7 };
+
+static uint64_t hash_inputs(void)
+{
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < COST_FEATURE_COUNT; i++) {
+        const char *name = cost_feature_name((enum cost_feature)i);
+        hash = hash_bytes(name, strlen(name), hash);
+    }
+    for (const struct cost_constant *c = cost_constants; c < cost_constants + COST_COUNT; c++)
+        hash = hash_combine(hash_bytes(c->name, strlen(c->name), hash), (uint64_t)(c->us * 1e9));
+    return hash;
+}
+
+static void put_float(struct buf *out, float x)
+{
+    uint32_t bits;
+    memcpy(&bits, &x, sizeof bits);
+    buf_put_le32(out, bits);
+}
+
+static bool read_float(const uint8_t *at, float *out)
+{
+    uint32_t bits = load_le32(at);
+    memcpy(out, &bits, sizeof bits);
+    return isfinite(*out);
+}
+
+void cost_model_encode(const struct cost_model *m, struct buf *out)
+{
+    size_t start = out->len;
+    buf_put_u8(out, FORMAT);
+    buf_put_le64(out, hash_inputs());
+    buf_put_le32(out, m->n_trees);
+    buf_put_le32(out, m->n_examples);
+    for (uint32_t i = 0; i < MODEL_INPUTS; i++) {
+        put_float(out, m->low[i]);
+        put_float(out, m->high[i]);
+    }
+    for (const struct forest_tree *t = m->trees; t < m->trees + m->n_trees; t++) {
+        buf_put_u8(out, (uint8_t)t->n_splits);
+        for (const struct forest_split *s = t->splits; s < t->splits + t->n_splits; s++) {
+            put_float(out, s->threshold);
+            buf_put_u8(out, s->input);
+            buf_put(out, s->next, sizeof s->next);
+        }
+        for (uint32_t i = 0; i <= t->n_splits; i++)
+            put_float(out, t->leaves[i]);
+    }
+    buf_put_le64(out, hash_bytes(out->data + start, out->len - start, 0));
+}
+
+static bool leads_on(const struct forest_tree *t, uint32_t from, uint8_t to)
+{
+    return to >= FOREST_LEAF ? to - FOREST_LEAF <= t->n_splits : to > from && to < t->n_splits;
+}
+
+/* Bytes read; 0 = malformed. */
+static size_t read_tree(const uint8_t *at, size_t left, struct forest_tree *t)
+{
+    t->n_splits = left ? *at++ : 0;
+    size_t size = 1 + (size_t)t->n_splits * (SPLIT_BYTES + 4) + 4;
+    if (t->n_splits >= FOREST_LEAVES_MAX || left < size)
+        return 0;
+    for (uint32_t i = 0; i < t->n_splits; i++, at += SPLIT_BYTES) {
+        struct forest_split *s = &t->splits[i];
+        *s = (struct forest_split){.input = at[4], .next = {at[5], at[6]}};
+        if (!read_float(at, &s->threshold) || s->input >= MODEL_INPUTS || !leads_on(t, i, at[5]) ||
+            !leads_on(t, i, at[6]))
+            return 0;
+    }
+    for (size_t i = 0; i <= t->n_splits; i++)
+        if (!read_float(at + 4 * i, &t->leaves[i]))
+            return 0;
+    return size;
+}
+
+bool cost_model_decode(const uint8_t *data, size_t len, struct cost_model *out)
+{
+    if (len < HEAD_BYTES + 8 || data[0] != FORMAT || load_le64(data + 1) != hash_inputs() ||
+        load_le64(data + len - 8) != hash_bytes(data, len - 8, 0) ||
+        load_le32(data + 9) > MODEL_TREES_MAX)
+        return false;
+    memset(out, 0, sizeof *out);
+    out->n_trees = load_le32(data + 9);
+    out->n_examples = load_le32(data + 13);
+    for (size_t i = 0; i < MODEL_INPUTS; i++)
+        if (!read_float(data + 17 + 8 * i, &out->low[i]) ||
+            !read_float(data + 21 + 8 * i, &out->high[i]))
+            return false;
+    size_t at = HEAD_BYTES;
+    for (uint32_t i = 0; i < out->n_trees; i++) {
+        size_t size = read_tree(data + at, len - 8 - at, &out->trees[i]);
+        if (!size)
+            return false;
+        at += size;
+    }
+    return at == len - 8;
+}
+
+bool cost_model_shipped(struct cost_model *out)
+{
+    static const uint8_t bytes[] = {
+#include "planner/cost/default_model.def"
+    };
+    return cost_model_decode(bytes, sizeof bytes, out);
+}

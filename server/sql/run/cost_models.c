@@ -1,0 +1,288 @@
+#include "server/sql/run/cost_models.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/env.h"
+#include "base/mem.h"
+
+enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL }; /* of cost_model */
+
+struct cost_models {
+    struct lock lock;
+    struct held_model *places[MODEL_PLACES];
+    _Atomic uint64_t stamp; /* rises when the model in force changes */
+    _Atomic bool is_read, is_changing;
+};
+
+struct held_model *held_model_create(void)
+{
+    struct held_model *m = mem_zalloc(1, sizeof *m);
+    m->refs = 1;
+    return m;
+}
+
+void held_model_unref(struct held_model *m)
+{
+    if (m && atomic_fetch_sub(&m->refs, 1) == 1)
+        free(m);
+}
+
+static struct held_model *hold(struct held_model *m)
+{
+    if (m)
+        atomic_fetch_add(&m->refs, 1);
+    return m;
+}
+
+static struct cost_models *create_models(void)
+{
+    struct cost_models *models = mem_zalloc(1, sizeof *models);
+    lock_init(&models->lock);
+    models->stamp = 1;
+    models->places[MODEL_SHIPPED] = held_model_create();
+    bool is_trained = cost_model_shipped(&models->places[MODEL_SHIPPED]->model);
+    assert(is_trained); /* make train-default */
+    return models;
+}
+
+void cost_models_destroy(struct cost_models *models)
+{
+    if (!models)
+        return;
+    for (int i = 0; i < MODEL_PLACES; i++)
+        held_model_unref(models->places[i]);
+    lock_done(&models->lock);
+    free(models);
+}
+
+static void put(struct cost_models *models, enum model_place place, struct held_model *take_model)
+{
+    lock_take(&models->lock);
+    struct held_model *old = models->places[place];
+    models->places[place] = take_model;
+    models->stamp += place == MODEL_LOCAL;
+    lock_give(&models->lock);
+    held_model_unref(old);
+}
+
+static struct held_model *get(struct cost_models *models, enum model_place place)
+{
+    lock_take(&models->lock);
+    struct held_model *m = hold(models->places[place]);
+    lock_give(&models->lock);
+    return m;
+}
+
+/* ---- the file ---- */
+
+static const char *name_file(const struct sql_node *node, struct buf *path)
+{
+    buf_printf(path, "%s/cost_model", node->store_path);
+    return buf_text(path);
+}
+
+/* A model that cannot be read is no reason to refuse a statement: the shipped one plans. */
+static void read_file(struct task *task, struct sql_node *node)
+{
+    struct cost_models *models = node->models;
+    if (!models) {
+        struct cost_models *made = create_models();
+        if (!atomic_compare_exchange_strong(&node->models, &models, made))
+            cost_models_destroy(made);
+        models = node->models;
+    }
+    if (models->is_read || atomic_exchange(&models->is_changing, true))
+        return;
+    struct buf path = {0}, bytes = {0};
+    enum fs_result result = FS_OK;
+    struct err err;
+    task_mask(task);
+    int rc =
+        models->is_read ? 0 : file_read_all(task, name_file(node, &path), &bytes, &result, &err);
+    task_unmask(task);
+    if (rc) {
+        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_ERR(&err));
+    } else if (bytes.len) {
+        struct held_model *m = held_model_create();
+        if (cost_model_decode(bytes.data, bytes.len, &m->model))
+            put(models, MODEL_LOCAL, hold(m));
+        else
+            log_event(node->log, LOG_WARN, "cost_model_not_read",
+                      LOG_TEXT("why", "it is damaged, or of another version: train it anew"));
+        held_model_unref(m);
+    }
+    models->is_read = true;
+    models->is_changing = false;
+    buf_done(&path);
+    buf_done(&bytes);
+}
+
+/* No model is an empty file. */
+static int write_file(struct task *task, struct sql_node *node, const struct held_model *m,
+                      struct err *err)
+{
+    struct buf path = {0}, bytes = {0};
+    if (m)
+        cost_model_encode(&m->model, &bytes);
+    int rc = file_replace(task, name_file(node, &path), buf_text(&bytes), bytes.len, err);
+    buf_done(&path);
+    buf_done(&bytes);
+    return rc;
+}
+
+/* ---- changing ---- */
+
+struct held_model *cost_models_get(struct task *task, struct sql_node *node, enum model_place place,
+                                   uint32_t *kept, uint32_t *pinned)
+{
+    read_file(task, node);
+    struct held_model *m = get(node->models, place);
+    lock_take(&node->models->lock);
+    *kept = m ? m->memory.n_kept : 0;
+    *pinned = m ? m->memory.n_pinned : 0;
+    lock_give(&node->models->lock);
+    return m;
+}
+
+void cost_models_propose(struct sql_node *node, struct held_model *take_candidate)
+{
+    put(node->models, MODEL_CANDIDATE, take_candidate);
+}
+
+static int begin_change(struct task *task, struct sql_node *node, struct err *err)
+{
+    read_file(task, node);
+    if (!atomic_exchange(&node->models->is_changing, true))
+        return 0;
+    return err_set(err, ERR_OBJECT_IN_USE, "another session is changing the cost model");
+}
+
+int cost_models_promote(struct task *task, struct sql_node *node, struct held_model *candidate,
+                        struct err *err)
+{
+    struct cost_models *models = node->models;
+    if (begin_change(task, node, err))
+        return err->code;
+    int rc = write_file(task, node, candidate, err);
+    if (!rc) {
+        put(models, MODEL_FORMER, get(models, MODEL_LOCAL));
+        put(models, MODEL_LOCAL, hold(candidate));
+        put(models, MODEL_CANDIDATE, NULL);
+        log_event(node->log, LOG_INFO, "cost_model_promoted",
+                  LOG_U64("pipelines", candidate->model.n_examples));
+    }
+    models->is_changing = false;
+    return rc;
+}
+
+int cost_models_roll_back(struct task *task, struct sql_node *node, const char *why,
+                          struct err *err)
+{
+    struct cost_models *models = node->models;
+    if (begin_change(task, node, err))
+        return err->code;
+    struct held_model *local = get(models, MODEL_LOCAL), *former = get(models, MODEL_FORMER);
+    int rc = local ? write_file(task, node, former, err)
+                   : err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                             "this node has no local cost model");
+    if (!rc) {
+        put(models, MODEL_LOCAL, hold(former));
+        put(models, MODEL_FORMER, NULL);
+        log_event(node->log, LOG_WARN, "cost_model_rolled_back", LOG_TEXT("why", why));
+    }
+    models->is_changing = false;
+    held_model_unref(local);
+    held_model_unref(former);
+    return rc;
+}
+
+/* ---- planning and running ---- */
+
+static struct held_model *get_for(const struct session *s)
+{
+    int64_t setting = s->settings->s.cost_model;
+    struct held_model *m = setting == SETTING_LOCAL ? get(s->node->models, MODEL_LOCAL) : NULL;
+    return m || setting == SETTING_ANALYTIC ? m : get(s->node->models, MODEL_SHIPPED);
+}
+
+static const struct cost_model *give_model(struct cost_judge *judge)
+{
+    struct session_judge *j = container_of(judge, struct session_judge, judge);
+    if (!j->stamp) {
+        j->stamp = j->session->node->models->stamp;
+        j->held = get_for(j->session);
+    }
+    return j->held ? &j->held->model : NULL;
+}
+
+static bool wants_learned(struct cost_judge *judge, uint64_t dispute)
+{
+    struct session_judge *j = container_of(judge, struct session_judge, judge);
+    lock_take(&j->session->node->models->lock);
+    bool wants = plan_memory_wants_learned(&j->held->memory, dispute);
+    lock_give(&j->session->node->models->lock);
+    return wants;
+}
+
+void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
+                        struct planner_options *options)
+{
+    read_file(task, s->node);
+    *j = (struct session_judge){.judge = {give_model, wants_learned}, .session = s};
+    options->judge = &j->judge;
+    options->seed = (uint32_t)s->settings->s.plan_seed;
+}
+
+void session_judge_close(struct session_judge *j, struct cached_plan *plan)
+{
+    if (plan) {
+        plan->models_stamp = j->stamp;
+        plan->dispute = j->judge.choice.dispute;
+        plan->is_learned = j->judge.choice.reason == CHOICE_LEARNED;
+    }
+    held_model_unref(j->held);
+}
+
+bool cost_models_hold(const struct sql_node *node, const struct cached_plan *plan)
+{
+    return !plan->models_stamp || plan->models_stamp == node->models->stamp;
+}
+
+/* The time that its client waited for the executor; 0: it was not measured. */
+static double measure_us(const struct cached_plan *plan, struct exec *x)
+{
+    const struct plan *bytes = exec_plan_bytes(plan->exec);
+    const struct plan_fragment *f =
+        plan_at(bytes, plan_list_get(bytes, plan_head(bytes)->fragments, 0), struct plan_fragment);
+    return (double)exec_actuals(x)[plan_at(bytes, f->root, struct plan_op)->id].time_ns / 1e3;
+}
+
+void cost_models_note(struct task *task, struct session *s, struct cached_plan *plan,
+                      struct exec *x)
+{
+    struct cost_models *models = s->node->models;
+    struct held_model *m = cost_models_hold(s->node, plan) ? get_for(s) : NULL;
+    if (!m)
+        return;
+    double us = measure_us(plan, x);
+    lock_take(&models->lock);
+    const struct dispute *ended = plan_memory_note(&m->memory, plan->dispute, plan->is_learned, us);
+    struct dispute d = ended ? *ended : (struct dispute){0};
+    bool condemned = m == models->places[MODEL_LOCAL] && plan_memory_condemns(&m->memory);
+    plan->outgrown |= plan_memory_wants_learned(&m->memory, plan->dispute) != plan->is_learned;
+    lock_give(&models->lock);
+    held_model_unref(m);
+    if (d.state != DISPUTE_PINNED)
+        return;
+    struct err err;
+    log_event(s->node->log, LOG_INFO, "plan_pinned", LOG_U64("dispute", d.name),
+              LOG_TEXT("why", "the trained model's plan was slower than the analytic one"),
+              LOG_U64("learned_us", (uint64_t)dispute_us(&d, true)),
+              LOG_U64("analytic_us", (uint64_t)dispute_us(&d, false)));
+    task_mask(task);
+    if (condemned && cost_models_roll_back(task, s->node, "most of its plans were slower", &err))
+        log_event(s->node->log, LOG_WARN, "cost_model_not_rolled_back", LOG_ERR(&err));
+    task_unmask(task);
+}

@@ -1,0 +1,81 @@
+#include "server/sql/statement/explain_advice.h"
+
+#include <math.h>
+
+#include "planner/catalog/system_def.h"
+#include "planner/opt/advice.h"
+#include "server/sql/run/run.h"
+
+enum { SHOWN_MAX = 3 };
+
+/* An index must save a fifth of the time; each further key must earn a tenth. */
+#define WORTH 0.8
+#define KEY_PRICE 1.1
+
+static int plan_cost(struct task *task, struct session *s, const struct ast_node *query,
+                     const struct planner_options *options, double *us, struct err *err)
+{
+    struct arena arena;
+    struct plan plan;
+    arena_init(&arena, &s->account);
+    int rc = session_plan(task, s, query, options, &arena, &plan, err);
+    if (!rc)
+        *us = (double)plan_head(&plan)->cost_est;
+    arena_done(&arena);
+    return rc;
+}
+
+static void put_index(const struct session *s, const struct assumed_index *x, struct buf *out)
+{
+    buf_put_text(out, "CREATE INDEX ON ");
+    system_def_name(out, catalog_view_namespace_name(&s->view, x->table->namespace_oid));
+    buf_put_text(out, ".");
+    system_def_name(out, x->table->name);
+    for (uint32_t k = 0; k < x->n_keys; k++) {
+        buf_put_text(out, k ? ", " : " (");
+        system_def_name(out, cat_column_at(x->table->relation, x->attnums[k])->name);
+    }
+    buf_put_text(out, ")\n");
+}
+
+static void put_best(const struct session *s, const struct advice *a, double now, double *costs,
+                     struct buf *out)
+{
+    for (uint32_t shown = 0; shown < SHOWN_MAX; shown++) {
+        uint32_t best = 0;
+        double least = HUGE_VAL;
+        for (uint32_t i = 0; i < a->n_candidates; i++) {
+            double weighed = costs[i] * pow(KEY_PRICE, a->candidates[i].n_keys);
+            if (costs[i] < WORTH * now && weighed < least) {
+                best = i;
+                least = weighed;
+            }
+        }
+        if (least == HUGE_VAL) {
+            buf_put_text(out, shown ? "" : "Advice: no new index would help\n");
+            return;
+        }
+        buf_printf(out, "Advice: %.3f ms -> %.3f ms with ", now / 1e3, costs[best] / 1e3);
+        put_index(s, &a->candidates[best], out);
+        costs[best] = now;
+    }
+}
+
+int explain_advice(struct task *task, struct session *s, const struct ast_node *query,
+                   const struct planner_options *options, struct buf *out, struct err *err)
+{
+    struct advice advice = {0};
+    struct planner_options own = *options;
+    double now = 0, costs[ADVICE_MAX] = {0};
+    own.advice = &advice;
+    own.judge = NULL;
+    own.explain = false;
+    int rc = plan_cost(task, s, query, &own, &now, err);
+    for (uint32_t i = 0; !rc && i < advice.n_candidates; i++) {
+        advice.assumed = &advice.candidates[i];
+        rc = plan_cost(task, s, query, &own, &costs[i], err);
+    }
+    if (!rc)
+        put_best(s, &advice, now, costs, out);
+    return rc;
+}

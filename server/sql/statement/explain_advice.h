@@ -1,0 +1,15 @@
+/* explain_advice.h: the lines that EXPLAIN (ADVISE) adds: indexes that would make the statement
+ * cheaper, the best first. Programs read them:
+ *
+ *     Advice: 12.345 ms -> 0.067 ms with CREATE INDEX ON schema.table (a, b)
+ */
+#ifndef CAIRN_SERVER_SQL_STATEMENT_EXPLAIN_ADVICE_H
+#define CAIRN_SERVER_SQL_STATEMENT_EXPLAIN_ADVICE_H
+
+#include "server/sql/session/session.h"
+
+int explain_advice(struct task *task, struct session *s, const struct ast_node *query,
+                   const struct planner_options *options, struct buf *out,
+                   struct err *err) MUST_CHECK;
+
+#endif

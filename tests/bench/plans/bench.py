@@ -1,0 +1,231 @@
+#!/usr/bin/python3
+"""How good the planner's plans are, and how well its models tell the time. README.md explains the figures."""
+import argparse
+import gzip
+import re
+import sys
+import tempfile
+import time
+import zlib
+from bisect import bisect
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import psycopg2
+
+import data
+import report
+from server import Node, Session
+from statements import random_statements
+
+ESTIMATE_MAX_US = 150_000  # a random statement that should take longer is left out
+ANALYTIC = "SET plan_seed = 0; SET cost_model = analytic"
+
+
+@dataclass
+class Statement:
+    data_set: str
+    template: str
+    sql: str
+    times: dict[str, float] = field(default_factory=dict)  # microseconds by plan
+    chosen: dict[str, str] = field(default_factory=dict)  # plan by cost model
+    rows: str = ""  # that it gives, whatever its plan
+    limit_ms: int = 5000
+
+
+class Recorder:
+    """The node's pipelines, each with the template that ran at its time, and the least of its times."""
+
+    def __init__(self) -> None:
+        self.starts: list[float] = []
+        self.statements: list[Statement] = []
+        self.read_until = 0.0
+        self.pipelines: dict[tuple[int, int, str], float] = {}
+
+    def begin(self, s: Session, statement: Statement) -> None:
+        if len(self.starts) % 30 == 29:
+            self.read(s)
+        self.starts.append(time.time())
+        self.statements.append(statement)
+
+    def read(self, s: Session) -> None:
+        s.ask("SET statement_timeout = 0")
+        since, self.read_until = self.read_until or self.starts[0], time.time()
+        for at, us, features, amounts in s.ask(
+                "SELECT extract(epoch FROM recorded_at)::float8, cpu_us, features, amounts FROM cairn_pipelines "
+                f"WHERE learned_from AND recorded_at > to_timestamp({since})"):
+            of = self.statements[bisect(self.starts, at) - 1]
+            numbers = " ".join(f"{i}:{x:.3g}" for i, x in enumerate(features + amounts) if x)
+            key = (data.SETS.index(of.data_set), zlib.crc32(of.template.encode()), numbers)
+            self.pipelines[key] = min(us, self.pipelines.get(key, us))
+
+    def text(self) -> str:
+        return "".join(f"{k[0]} {k[1]} {us:.0f} {k[2]}\n" for k, us in sorted(self.pipelines.items()))
+
+
+def try_plan(s: Session, q: Statement, settings: str) -> str | None:
+    """Times the plan that the settings give, if it is new, without its planning. None: it took too long."""
+    s.ask(f"{settings}; SET statement_timeout = {q.limit_ms}")
+    planned = s.time(f"EXPLAIN (COSTS OFF) {q.sql}")
+    if not planned:
+        return None
+    plan = str(planned[1])
+    for _ in range(0 if plan in q.times else 3):
+        started = time.time()
+        ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
+        if not ran:
+            q.times[plan] = 1000.0 * q.limit_ms
+            return None
+        rows = re.findall(r"rows=(\d+)", ran[1][0][0])[0]
+        if q.rows not in ("", rows):
+            raise SystemExit(f"{rows} rows after `{settings}`, {q.rows} otherwise: {q.sql}")
+        q.rows, q.limit_ms = rows, min(q.limit_ms, int(8000 * (time.time() - started)) + 300)
+        q.times[plan] = min(max(ran[0] - planned[0], 50.0), q.times.get(plan, 1e12))
+        if q.times[plan] > 4 * min(q.times.values()):
+            break
+    return plan
+
+
+def is_bearable(s: Session, sql: str) -> bool:
+    costs = re.findall(r"cost=[\d.]+\.\.([\d.]+)", s.ask(f"EXPLAIN {sql}")[0][0])
+    return float(costs[0]) < ESTIMATE_MAX_US
+
+
+def explore(s: Session, name: str, a: argparse.Namespace, recorder: Recorder) -> list[Statement]:
+    drawn = [x for x in random_statements(s, name, a.templates, a.draws) if is_bearable(s, x[1])]
+    done = []
+    for template, sql in data.written_statements(name) + drawn:
+        q = Statement(name, template, sql, limit_ms=2000 if "-r" in template else 10000)
+        recorder.begin(s, q)
+        plan = try_plan(s, q, ANALYTIC)
+        if not plan:
+            continue
+        q.chosen["analytic"] = plan
+        for seed in range(1, a.seeds + 1):
+            try_plan(s, q, f"SET plan_seed = {seed}")
+        done.append(q)
+    recorder.read(s)
+    return done
+
+
+def choose(sessions: dict[str, Session], statements: list[Statement], model: str) -> None:
+    for q in statements:
+        s = sessions[q.data_set]
+        try_plan(s, q, f"SET plan_seed = 0; SET cost_model = {model}")
+        q.chosen[model] = str(s.ask(f"EXPLAIN (COSTS OFF) {q.sql}"))
+
+
+def planning_us(s: Session, sql: str, model: str) -> float:
+    s.ask(f"SET cost_model = {model}")
+    return min(1000 * float(s.ask(f"EXPLAIN (SUMMARY) {sql}")[-1][0].split()[2]) for _ in range(7))
+
+
+def promote(s: Session, option: str) -> bool:
+    s.ask("SET statement_timeout = 0")
+    s.ask(f"TRAIN COST MODEL {option}")
+    try:
+        s.ask("PROMOTE COST MODEL")
+    except psycopg2.errors.ObjectNotInPrerequisiteState as refusal:
+        print(f"TRAIN COST MODEL {option}: {refusal.diag.message_primary}")
+        return False
+    print(f"TRAIN COST MODEL {option}: promoted")
+    return True
+
+
+def drill(sessions: dict[str, Session], statements: list[Statement]) -> None:
+    """A model that has learned from shuffled times: refused, then forced in."""
+    s = next(iter(sessions.values()))
+    if not promote(s, "(SHUFFLE)"):
+        s.ask("PROMOTE COST MODEL (FORCE)")
+    disputed = 0
+    for q in statements:
+        here = sessions[q.data_set]
+        here.ask("SET cost_model = local; SET statement_timeout = 5000")
+        if "against the analytic" not in str(here.ask(f"EXPLAIN (COST MODEL) {q.sql}")):
+            continue
+        disputed += 1
+        for _ in range(6):
+            here.time(q.sql)
+        local = [row for row in s.ask("SHOW COST MODELS") if row[0] == "local"]
+        if not local:
+            print(f"forced in: plan memory rolled it back after {disputed} disputed statements")
+            return
+    print(f"forced in: it stayed over {disputed} disputed statements: {s.ask('SHOW COST MODELS')}")
+    s.ask("ROLLBACK COST MODEL")
+
+
+def open_set(first: Session, url: str, pid: int | None, name: str, a: argparse.Namespace) -> Session:
+    """Its database is made and loaded unless it is there."""
+    database = a.prefix + name
+    is_new = not first.ask(f"SELECT 1 FROM pg_database WHERE datname = '{database}'")
+    if is_new:
+        first.ask(f"CREATE DATABASE {database}")
+    s = Session(f"{url} dbname={database}", pid)
+    if is_new:
+        data.load(s, name, a.build / "tests/bench/tpch_gen", a.scale, a.dir / "tpch")
+    return s
+
+
+def time_postgres(a: argparse.Namespace, statements: list[Statement]) -> list[float]:
+    first = Session(f"{a.postgres} dbname=postgres")
+    sessions = {name: open_set(first, a.postgres, None, name, a) for name in a.sets}
+    for s in sessions.values():
+        s.ask("VACUUM")
+        s.ask("SET max_parallel_workers_per_gather = 0; SET jit = off; SET work_mem = '64MB'; SET statement_timeout = 3000")
+    return [min((sessions[q.data_set].time(q.sql) or (3e6,))[0] for _ in range(2)) for q in statements]
+
+
+def run(node: Node, a: argparse.Namespace) -> None:
+    sessions = {name: open_set(node.session("cairn"), node.url, node.process.pid, name, a) for name in a.sets}
+    recorder, statements = Recorder(), []
+    for name, s in sessions.items():
+        statements += explore(s, name, a, recorder)
+        print(f"{name}: {len(statements)} statements, {len(recorder.pipelines)} pipelines so far", file=sys.stderr)
+    if a.record:
+        a.record.write_bytes(gzip.compress(recorder.text().encode(), mtime=0))
+        return
+    statements = [q for q in statements if len(q.times) > 1 and q.times[q.chosen["analytic"]] >= 1000]
+    choose(sessions, statements, "default")
+    drill(sessions, statements)
+    if promote(sessions[a.sets[0]], ""):
+        choose(sessions, statements, "local")
+        sessions[a.sets[0]].ask("ROLLBACK COST MODEL")
+    added = sorted(planning_us(sessions[q.data_set], q.sql, "default") - planning_us(sessions[q.data_set], q.sql, "analytic")
+                   for q in statements)
+    print(f"planning with the trained model takes longer by {added[len(added) // 2]:.0f} us in the middle, "
+          f"{added[len(added) * 99 // 100]:.0f} at p99")
+    times = {model: [q.times[q.chosen[model]] for q in statements] for model in statements[0].chosen}
+    best = [min(q.times.values()) for q in statements]
+    regrets = report.print_regrets([q.template for q in statements], times, best)
+    if a.postgres:
+        print(f"PostgreSQL, one process: {sum(time_postgres(a, statements)) / 1e3:.0f} ms in all")
+    errors = report.print_errors(a.build / "tests/bench/plans/train", recorder.text())
+    a.svg.write_text(report.draw(regrets, errors))
+
+
+def main() -> None:
+    arg = argparse.ArgumentParser(description=__doc__)
+    arg.add_argument("--build", type=Path, default=Path("build"))
+    arg.add_argument("--port", type=int, default=7732, help="of the node that is started; +100 and +200 too")
+    arg.add_argument("--dir", type=Path, help="keeps the loaded data for the next run")
+    arg.add_argument("--sets", nargs="+", choices=data.SETS, default=list(data.SETS))
+    arg.add_argument("--prefix", default="plans_", help="of the databases' names")
+    arg.add_argument("--scale", type=float, default=0.1, help="of TPC-H; the skewed one has half")
+    arg.add_argument("--templates", type=int, default=60, help="random ones, a data set")
+    arg.add_argument("--draws", type=int, default=1, help="statements a template")
+    arg.add_argument("--seeds", type=int, default=8, help="tries for other plans, a statement")
+    arg.add_argument("--postgres", metavar="'host=H port=P user=U'", help="a peer on this machine")
+    arg.add_argument("--record", type=Path, help="only writes the pipelines to this file")
+    arg.add_argument("--svg", type=Path, default=Path("build/plans.svg"))
+    a = arg.parse_args()
+    with tempfile.TemporaryDirectory() as scratch:
+        a.dir = a.dir or Path(scratch)
+        node = Node(a.build / "cairnd", a.dir, a.port)
+        try:
+            run(node, a)
+        finally:
+            node.stop()
+
+
+if __name__ == "__main__":
+    main()

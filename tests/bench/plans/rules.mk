@@ -1,0 +1,15 @@
+# The bench of plans, and the shipped cost model (README.md).
+PLANS := tests/bench/plans
+$(B)/obj/$(PLANS)/train.o: | $(foreach n,planner $(NEEDS_planner),$(GEN_HDR_$(n)))
+$(B)/$(PLANS)/train: $(B)/obj/$(PLANS)/train.o $(B)/lib/libplanner.a $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
+
+.PHONY: bench-plans train-default
+bench-plans: all $(B)/$(PLANS)/train $(B)/tests/bench/tpch_gen
+	@PYTHONDONTWRITEBYTECODE=1 $(PLANS)/bench.py --build $(B) --svg $(B)/plans.svg $(PLANS_OPTIONS)
+train-default: $(B)/$(PLANS)/train
+	@gzip -dc $(PLANS)/pipelines.gz >$(B)/pipelines.txt
+	@$< model <$(B)/pipelines.txt >$(B)/default_model.def
+	@cp $(B)/default_model.def planner/cost/default_model.def
