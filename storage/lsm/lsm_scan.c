@@ -326,6 +326,19 @@ static uint32_t cut_slice(const struct sst_block *b, uint32_t row, uint32_t end,
     return sst_block_key_start(b, row + rows_max) - row;
 }
 
+static void append_live(struct lsm_scan *scan, const struct scan_source *s, uint32_t first,
+                        uint32_t n, const uint64_t *live)
+{
+    struct scan_row row = {.block = s->block, .file = s->run->files[s->file_at]};
+    for (uint32_t w = 0; w < (n + 63) / 64; w++) {
+        for (uint64_t bits = live[w]; bits; bits &= bits - 1) {
+            row.row = first + w * 64 + (uint32_t)__builtin_ctzll(bits);
+            if (row.row < first + n)
+                append_row(scan, &row);
+        }
+    }
+}
+
 static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_source *s, uint32_t n,
                       uint32_t rows_max, struct mem_account *account, struct batch **out,
                       struct err *err)
@@ -342,20 +355,14 @@ static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_sour
         }
     }
     uint32_t count = count_bits(live, n);
-    bool few = count < SLICE_LIVE_MIN && count < n;
+    bool few = n < SLICE_ROWS_MIN || (count < SLICE_LIVE_MIN && count < n);
     if (count && few && scan->n_pending + count > rows_max)
         return scan_emit_pending(task, scan, account, out, err); /* and once more */
     if (count && !few && scan->n_pending)
         return scan_emit_pending(task, scan, account, out, err);
     int code = 0;
     if (few) {
-        for (uint32_t k = 0; k < n && count; k++) {
-            if (!bit_get(live, k))
-                continue;
-            struct scan_row row = {
-                .block = s->block, .row = first + k, .file = s->run->files[s->file_at]};
-            append_row(scan, &row);
-        }
+        append_live(scan, s, first, n, live);
     } else if (count) {
         code = scan_emit_slice(task, scan, s, first, n, count < n ? live : NULL, account, out, err);
     }
@@ -441,7 +448,9 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         return code;
     uint32_t lo = 0, hi = 0;
     find_stretch(scan, s, limit, &lo, &hi);
-    if (scan->spec.reverse || hi - lo < SLICE_ROWS_MIN)
+    /* A short block too is tested at once. */
+    bool is_whole = scan->spec.n_tests && hi - lo == s->block->n_rows;
+    if (scan->spec.reverse || (hi - lo < SLICE_ROWS_MIN && !is_whole))
         return take_keys(task, scan, s, lo, hi, rows_max, err);
     scan_source_mask(scan, s);
     uint32_t n = s->has_blob_test ? 0 : cut_slice(s->block, lo, hi, rows_max);

@@ -339,44 +339,47 @@ int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *
     return value_of_node(task, scan, row->node, &(struct row_place){0}, col, arena, out, err);
 }
 
-/* A stretch of pending rows that are consecutive rows of one block. */
+/* How many pending rows from `at` on lie in one block; 1 for a row in memory. */
 static uint32_t stretch_from(const struct scan_row *rows, uint32_t at, uint32_t n)
 {
     uint32_t k = at + 1;
-    while (k < n && rows[at].block && rows[k].block == rows[at].block &&
-           rows[k].row == rows[at].row + (k - at))
+    while (k < n && rows[at].block && rows[k].block == rows[at].block)
         k++;
     return k - at;
 }
 
-static bool gather_stretch(const struct scan_row *row, uint32_t n, const struct scan_column *col,
-                           struct vec *v, uint32_t at, struct arena *arena)
+static bool gather_stretch(const struct sst_block *block, const uint32_t *rows, uint32_t n,
+                           const struct scan_column *col, struct vec *v, uint32_t at,
+                           struct arena *arena)
 {
-    const struct enc_chunk *c = sst_block_column(row->block, col->id);
+    const struct enc_chunk *c = sst_block_column(block, col->id);
     if (!c || c->blobs || c->kind != col->kind)
         return false;
-    enc_decode(c, row->row, NULL, n, (char *)v->data + (size_t)at * phys_width[v->kind]);
+    enc_gather(c, rows, n, (char *)v->data + (size_t)at * phys_width[v->kind]);
     for (uint32_t k = 0; c->null_count && k < n; k++)
-        if (enc_is_null(c, row->row + k))
+        if (enc_is_null(c, rows[k]))
             vec_set_null(v, at + k, arena);
     return true;
 }
 
 static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
-                         struct row_place *places, struct batch *b, struct err *err)
+                         const uint32_t *rows, struct row_place *places, struct batch *b,
+                         struct err *err)
 {
     const struct scan_column *col = &scan->columns[column];
     struct vec *v = &b->cols[column];
     vec_alloc(v, (enum phys_kind)col->kind, b->n_rows, b->arena);
     v->dec_scale = col->dec_scale;
-    for (uint32_t k = 0; k < b->n_rows;) {
-        uint32_t n = stretch_from(scan->pending, k, b->n_rows);
-        if (n >= 8 && gather_stretch(&scan->pending[k], n, col, v, k, b->arena)) {
-            k += n;
-            continue;
+    for (uint32_t k = 0, end = 0; k < b->n_rows;) {
+        const struct scan_row *row = &scan->pending[k];
+        if (k == end) {
+            end += stretch_from(scan->pending, k, b->n_rows);
+            if (row->block && gather_stretch(row->block, rows + k, end - k, col, v, k, b->arena)) {
+                k = end;
+                continue;
+            }
         }
         struct datum d;
-        const struct scan_row *row = &scan->pending[k];
         int code = row->block
                        ? value_of_block(task, scan, row, col, b->arena, &d, err)
                        : value_of_node(task, scan, row->node, &places[k], col, b->arena, &d, err);
@@ -433,8 +436,11 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
     struct batch *b = begin_batch(scan, scan->n_pending, account);
     int code = 0;
     struct row_place *places = arena_zalloc(b->arena, (b->n_rows + 1) * sizeof *places);
+    uint32_t *rows = arena_alloc(b->arena, b->n_rows * sizeof *rows);
+    for (uint32_t k = 0; k < b->n_rows; k++)
+        rows[k] = scan->pending[k].row;
     for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++) {
-        code = gather_column(task, scan, i, places, b, err);
+        code = gather_column(task, scan, i, rows, places, b, err);
         task_tick(task, 1 + b->n_rows / 8);
     }
     if (code) {

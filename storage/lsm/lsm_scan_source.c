@@ -143,18 +143,33 @@ static size_t seek_file(const struct lsm_run *run, const void *key, size_t len, 
     return lo ? lo - 1 : run->n_files;
 }
 
+/* It lies behind the first key of the block in hand, and not behind the last. */
+static bool holds_key(const struct scan_source *s, const void *key, size_t len)
+{
+    struct sst_index_entry e = sst_index_get(s->index, s->block_at);
+    return key_compare(e.last_key, e.last_len, key, len) >= 0 &&
+           key_compare(e.first_key, e.first_len, key, len) < 0;
+}
+
+/* Spans that follow each other closely find index and block in hand. */
 static int seek_forward(struct task *task, struct lsm_scan *scan, struct scan_source *s,
                         struct err *err)
 {
     const struct kv_span *span = &scan->span;
-    s->file_at = seek_file(s->run, span->start, span->start_len, false);
+    size_t file_at = seek_file(s->run, span->start, span->start_len, false);
+    if (file_at != s->file_at)
+        drop_file(s);
+    s->file_at = file_at;
     s->ended = s->file_at == s->run->n_files;
     if (s->ended)
         return 0;
-    int code = open_file_index(task, scan, s, err);
+    int code = s->index ? 0 : open_file_index(task, scan, s, err);
     if (code)
         return code;
-    s->block_at = sst_index_seek(s->index, span->start, span->start_len);
+    if (!s->block || !holds_key(s, span->start, span->start_len)) {
+        drop_block(s);
+        s->block_at = sst_index_seek(s->index, span->start, span->start_len);
+    }
     if (s->block_at >= s->index->n_blocks)
         return err_set(err, ERR_DATA_CORRUPTED, "the index of an sst ends before its last key");
     stand_at_edge(scan, s);
@@ -229,9 +244,10 @@ int scan_source_seek(struct task *task, struct lsm_scan *scan, struct scan_sourc
         seek_mem(scan, s);
         return 0;
     }
+    if (!scan->spec.reverse)
+        return seek_forward(task, scan, s, err);
     drop_file(s);
-    return scan->spec.reverse ? seek_backward(task, scan, s, err)
-                              : seek_forward(task, scan, s, err);
+    return seek_backward(task, scan, s, err);
 }
 
 int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_source *s,

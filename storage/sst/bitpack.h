@@ -35,7 +35,9 @@ size_t bitpack_size(uint32_t n, uint32_t width);
 /* values: n of them, each below 2^width. out: bitpack_size bytes. */
 void bitpack_pack(const uint64_t *values, uint32_t n, uint32_t width, uint8_t *out);
 
-static inline uint64_t bitpack_get(const uint8_t *in, uint32_t n, uint32_t width, uint32_t i)
+#define BITPACK_INLINED static inline __attribute__((always_inline))
+
+BITPACK_INLINED uint64_t bitpack_get(const uint8_t *in, uint32_t n, uint32_t width, uint32_t i)
 {
     uint64_t mask = UINT64_MAX >> (64 - width);
     if (width > 32)

@@ -544,16 +544,75 @@ static void decode_range(const struct enc_chunk *c, uint32_t first, uint32_t n, 
                (size_t)n * phys_width[c->kind]);
 }
 
-/* FOR and DICT, row by row. */
+/* Its rows are packed words: offsets, or codes of values. */
+static bool has_packed_words(const struct enc_chunk *c)
+{
+    return word_width(c) && (c->enc == ENC_DICT || c->enc == ENC_FOR);
+}
+
+INLINED uint64_t packed_word(const struct enc_chunk *c, uint32_t row)
+{
+    uint64_t packed = bitpack_get(c->packed, c->n, c->width, row);
+    return c->enc == ENC_FOR ? (uint64_t)c->base + packed : load_le64(c->values + packed * 8);
+}
+
+/* The chunk comes by value, so that its fields stay in registers. */
 INLINED void pick_words(struct enc_chunk c, uint32_t first, const uint16_t *sel, uint32_t n,
                         void *data, size_t width)
 {
-    for (uint32_t i = 0; i < n; i++) {
-        uint64_t packed = bitpack_get(c.packed, c.n, c.width, first + sel[i]);
-        put_word(data, sel[i],
-                 c.enc == ENC_FOR ? (uint64_t)c.base + packed : load_le64(c.values + packed * 8),
-                 width);
+    for (uint32_t i = 0; i < n; i++)
+        put_word(data, sel[i], packed_word(&c, first + sel[i]), width);
+}
+
+INLINED void gather_words(struct enc_chunk c, const uint32_t *rows, uint32_t n, void *data,
+                          size_t width)
+{
+    for (uint32_t i = 0; i < n; i++)
+        put_word(data, i, packed_word(&c, rows[i]), width);
+}
+
+void enc_gather(const struct enc_chunk *c, const uint32_t *rows, uint32_t n, void *data)
+{
+    if (has_packed_words(c)) {
+        if (word_width(c) == 4)
+            gather_words(*c, rows, n, data, 4);
+        else
+            gather_words(*c, rows, n, data, 8);
+        return;
     }
+    for (uint32_t i = 0; i < n; i++) {
+        struct datum d = enc_get(c, rows[i]);
+        put_datum(data, i, &d);
+    }
+}
+
+/* Over the runs, not the rows. */
+static uint32_t seek_run(const struct enc_chunk *c, uint32_t from, uint32_t to, int64_t least)
+{
+    uint32_t lo = from ? find_run(c, from) : 0, hi = to < c->n ? find_run(c, to - 1) + 1 : c->count;
+    while (lo < hi) {
+        uint32_t mid = lo + (hi - lo) / 2;
+        bool less = (int64_t)load_le64(c->values + (size_t)mid * 8) < least;
+        lo = less ? mid + 1 : lo;
+        hi = less ? hi : mid;
+    }
+    uint32_t row = lo ? c->ends[lo - 1] : 0;
+    return row < from ? from : row > to ? to : row;
+}
+
+uint32_t enc_seek(const struct enc_chunk *c, uint32_t from, uint32_t to, int64_t least)
+{
+    if (c->enc == ENC_RLE && from < to)
+        return seek_run(c, from, to, least);
+    bool packed = c->enc == ENC_FOR || c->enc == ENC_DICT;
+    while (from < to) {
+        uint32_t mid = from + (to - from) / 2;
+        struct datum d = packed ? datum_i64((int64_t)packed_word(c, mid)) : enc_get(c, mid);
+        bool less = datum_integer(&d) < least;
+        from = less ? mid + 1 : from;
+        to = less ? to : mid;
+    }
+    return from;
 }
 
 void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, uint32_t n,
@@ -572,7 +631,7 @@ void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, 
                      (char *)data + (size_t)sel[0] * phys_width[c->kind]);
         return;
     }
-    if (word_width(c) && (c->enc == ENC_DICT || (c->enc == ENC_FOR && c->kind <= PHYS_INT64))) {
+    if (has_packed_words(c)) {
         if (word_width(c) == 4)
             pick_words(*c, first, sel, n, data, 4);
         else

@@ -123,11 +123,11 @@ void sst_block_key(const struct sst_block *b, uint32_t row, struct buf *out)
 void sst_probe_init(struct sst_probe *p, const struct sst_key_schema *keys, const void *key,
                     size_t len, struct arena *arena)
 {
-    *p = (struct sst_probe){.key = key, .len = len, .n_parts = keys->n_parts};
+    *p = (struct sst_probe){.key = key, .len = len};
     p->parts = arena_array(arena, struct datum, keys->n_parts + 1u);
     const uint8_t *at = key, *end = at + len;
-    for (uint16_t i = 0; i < keys->n_parts; i++)
-        if (!key_decode(&at, end, &keys->parts[i].part, &p->parts[i], arena))
+    for (; p->n_parts < keys->n_parts && at != end; p->n_parts++)
+        if (!key_decode(&at, end, &keys->parts[p->n_parts].part, &p->parts[p->n_parts], arena))
             return;
     p->decoded = at == end;
 }
@@ -153,7 +153,7 @@ int sst_block_compare(const struct sst_block *b, uint32_t row, const struct sst_
             if (cmp != 0)
                 return cmp;
         }
-        return 0;
+        return p->n_parts < b->keys->n_parts;
     }
     buf_reset(scratch);
     sst_block_key(b, row, scratch);
@@ -180,6 +180,19 @@ uint32_t sst_block_seek(const struct sst_block *b, uint32_t from, const struct s
                         struct buf *scratch)
 {
     uint32_t lo = from, hi = b->n_rows;
+    /* Leading integers narrow the rows column by column. */
+    for (uint16_t i = 0; p->decoded && i < p->n_parts && lo < hi; i++) {
+        const struct enc_chunk *c = b->key[i];
+        if (c->kind > PHYS_INT64 || c->null_count || p->parts[i].null ||
+            b->keys->parts[i].part.desc)
+            break;
+        int64_t value = (int64_t)datum_integer(&p->parts[i]);
+        lo = enc_seek(c, lo, hi, value);
+        if (i + 1 == p->n_parts)
+            return lo;
+        if (value < INT64_MAX)
+            hi = enc_seek(c, lo, hi, value + 1);
+    }
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;
         if (sst_block_compare(b, mid, p, scratch) < 0)

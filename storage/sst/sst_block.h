@@ -2,8 +2,8 @@
  *
  * Immutable once parsed; lives in the cache (sst_cache.h). Rows are numbered from 0 in key order,
  * versions of a key newest first. Key bytes are not stored: they are made from the key columns,
- * and a row is compared with a key either value by value (a probe that could be decoded: points)
- * or byte by byte (bounds of spans).
+ * and a row is compared with a key either value by value (a probe that could be decoded: points,
+ * prefixes) or byte by byte (other bounds of spans).
  *
  * Invariants
  * 1. sst_block_parse accepts only what is safe to read without further checks.
@@ -75,11 +75,11 @@ void sst_block_key(const struct sst_block *b, uint32_t row, struct buf *out);
 struct sst_probe {
     const uint8_t *key;
     size_t len;
-    bool decoded; /* parts holds the whole key */
-    uint16_t n_parts;
+    bool decoded;     /* parts holds all of it */
+    uint16_t n_parts; /* decoded: fewer than a key has when it is a prefix */
     struct datum *parts;
 };
-/* Decodes when the bytes are a whole key. Values live in the arena. */
+/* Decodes when the bytes are whole parts. Values live in the arena. */
 void sst_probe_init(struct sst_probe *p, const struct sst_key_schema *keys, const void *key,
                     size_t len, struct arena *arena);
 /* <0, 0, >0: the row's key against the probe. scratch: a buffer of the caller's, overwritten. */

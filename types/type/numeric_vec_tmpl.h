@@ -5,26 +5,24 @@
 static bool V_NAME(const struct vec *a, const struct vec *b, const uint16_t *sel, uint32_t n, V_T *to)
 {
     const V_T *xs = a->data, *ys = b->data;
-    unsigned bad = 0;
-    if (a->form == VEC_CONST || b->form == VEC_CONST) {
-        bool x_const = a->form == VEC_CONST, y_const = b->form == VEC_CONST;
-        for (uint32_t i = 0; i < n; i++) {
-            uint32_t row = sel ? sel[i] : i;
-            bad |= V_OP(xs[x_const ? 0 : row], ys[y_const ? 0 : row], &to[row]);
-            bad |= to[row] == INT64_MAX;
+    /* A constant's row is always 0. Leaving early is foretold, and cheaper than a flag. */
+    size_t x_mask = a->form == VEC_CONST ? 0 : SIZE_MAX, y_mask = b->form == VEC_CONST ? 0 : SIZE_MAX;
+    V_T result;
+    if (!sel) {
+        for (size_t i = 0; i < n; i++) {
+            if (V_OP(xs[i & x_mask], ys[i & y_mask], &result) || result == INT64_MAX)
+                return false;
+            to[i] = result;
         }
-    } else if (sel) {
-        for (uint32_t i = 0; i < n; i++) {
-            bad |= V_OP(xs[sel[i]], ys[sel[i]], &to[sel[i]]);
-            bad |= to[sel[i]] == INT64_MAX;
-        }
-    } else {
-        for (uint32_t i = 0; i < n; i++) {
-            bad |= V_OP(xs[i], ys[i], &to[i]);
-            bad |= to[i] == INT64_MAX;
-        }
+        return true;
     }
-    return !bad;
+    for (size_t i = 0; i < n; i++) {
+        size_t row = sel[i];
+        if (V_OP(xs[row & x_mask], ys[row & y_mask], &result) || result == INT64_MAX)
+            return false;
+        to[row] = result;
+    }
+    return true;
 }
 #undef V_NAME
 #undef V_T
