@@ -340,15 +340,39 @@ static void put_nulls(struct join_op *j, int side, uint32_t c, uint32_t n, struc
     vec_const(out, &null, n, arena);
 }
 
+/* The rows as codes, if the whole right side makes a dictionary shorter than they are. */
+static const uint16_t *find_codes(const struct row_store *store, const uint32_t *rows, uint32_t n,
+                                  struct arena *arena)
+{
+    if (store->n > n / 2)
+        return NULL;
+    uint16_t *codes = arena_alloc(arena, n * sizeof *codes);
+    for (uint32_t i = 0; i < n; i++) {
+        if (rows[i] == NO_ROW)
+            return NULL;
+        codes[i] = (uint16_t)rows[i];
+    }
+    return codes;
+}
+
 static void gather_right(struct join_op *j, const uint32_t *rows, uint32_t n, struct vec *out,
                          struct arena *arena)
 {
     const struct row_store *store = &j->table->rows;
+    const uint16_t *codes = find_codes(store, rows, n, arena);
     for (uint32_t c = 0; c < j->n_cols[RIGHT]; c++) {
-        if (store->n && j->needed[j->n_cols[LEFT] + c])
-            vec_gather(&out[c], &store->cols[c].values, rows, n, false, arena);
-        else
+        const struct vec *all = store->n ? &store->cols[c].values : NULL;
+        if (!all || !j->needed[j->n_cols[LEFT] + c])
             put_nulls(j, RIGHT, c, n, &out[c], arena);
+        else if (codes && all->kind == PHYS_BYTES && !all->valid)
+            out[c] = (struct vec){.kind = PHYS_BYTES,
+                                  .form = VEC_DICT,
+                                  .dec_scale = all->dec_scale,
+                                  .n = n,
+                                  .dict = all,
+                                  .codes = codes};
+        else
+            vec_gather(&out[c], all, rows, n, false, arena);
     }
 }
 

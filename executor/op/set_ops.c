@@ -4,29 +4,34 @@
 
 #include "base/mem.h"
 #include "executor/exec_int.h"
+#include "executor/key_table.h"
 
 /* ---- INTERSECT, EXCEPT ---- */
 
 struct setop_op {
     struct op op;
     uint16_t kind;
-    uint32_t n_cols;
-    uint32_t *cols, *types;
-    struct row_table table;
+    uint32_t *cols;
+    struct key_codec codec;
+    struct key_table table;
     uint64_t *counts; /* right rows not yet used up */
     bool *given;      /* without ALL: already output */
     uint32_t cap;
-    struct arena arena;
     bool built;
 };
 
-static void row_numbers(struct setop_op *s, struct batch *b, struct vec **keys, uint64_t **hashes)
+/* The entries of the batch's live rows, in its arena. */
+static int find_entries(struct setop_op *s, struct batch *b, bool add, uint32_t **entries,
+                        struct err *err)
 {
-    uint32_t live = batch_count(b);
-    *keys = arena_array(b->arena, struct vec, s->n_cols + 1);
-    *hashes = arena_array(b->arena, uint64_t, live + 1);
-    keys_canon(s->op.x, b, s->cols, s->types, s->n_cols, *keys, b->arena);
-    keys_hash(*keys, s->n_cols, live, *hashes);
+    struct key_rows keys;
+    *entries = arena_alloc(b->arena, batch_count(b) * sizeof **entries);
+    if (add)
+        return key_table_add_batch(&s->table, b, s->cols, *entries, err);
+    int rc = key_rows_of(&s->codec, b, s->cols, &keys, err);
+    if (!rc)
+        key_table_find(&s->table, &keys, *entries);
+    return rc;
 }
 
 static void make_room(struct setop_op *s, uint32_t entry)
@@ -48,25 +53,23 @@ static int build_right(struct setop_op *s, struct err *err)
         int rc = op_next(s->op.child[1], BATCH_ROWS, &b, err);
         if (rc || !b)
             return rc;
-        struct vec *keys;
-        uint64_t *hashes;
-        row_numbers(s, b, &keys, &hashes);
-        for (uint32_t i = 0; i < batch_count(b); i++) {
-            bool added;
-            uint32_t e = row_table_find(&s->table, keys, i, hashes[i], true, &added);
-            make_room(s, e);
-            s->counts[e]++;
+        uint32_t *entries;
+        rc = find_entries(s, b, true, &entries, err);
+        for (uint32_t i = 0; !rc && i < batch_count(b); i++) {
+            make_room(s, entries[i]);
+            s->counts[entries[i]]++;
         }
         batch_destroy(b);
+        if (rc)
+            return rc;
     }
 }
 
-static bool gives_row(struct setop_op *s, const struct vec *keys, uint32_t i, uint64_t hash)
+static bool gives_row(struct setop_op *s, uint32_t e)
 {
-    bool added, except = s->kind == PLAN_EXCEPT || s->kind == PLAN_EXCEPT_ALL;
+    bool except = s->kind == PLAN_EXCEPT || s->kind == PLAN_EXCEPT_ALL;
     bool all = s->kind == PLAN_EXCEPT_ALL || s->kind == PLAN_INTERSECT_ALL;
-    uint32_t e = row_table_find(&s->table, keys, i, hash, except && !all, &added);
-    if (e == UINT32_MAX)
+    if (e == KEY_NONE)
         return except;
     make_room(s, e);
     if (all) {
@@ -94,23 +97,22 @@ static int next_setop(struct op *op, uint32_t rows_max, struct batch **out, stru
     int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &b, err);
     if (rc || !b)
         return rc;
-    struct vec *keys;
-    uint64_t *hashes;
-    row_numbers(s, b, &keys, &hashes);
+    uint32_t *entries, n = 0;
     uint16_t *sel = arena_array(b->arena, uint16_t, batch_count(b) + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < batch_count(b); i++)
-        if (gives_row(s, keys, i, hashes[i]))
+    rc = find_entries(s, b, s->kind == PLAN_EXCEPT, &entries, err);
+    for (uint32_t i = 0; !rc && i < batch_count(b); i++)
+        if (gives_row(s, entries[i]))
             sel[n++] = (uint16_t)batch_row(b, i);
     b->sel = sel;
     b->n_sel = n;
     *out = b;
-    return 0;
+    return rc;
 }
 
-static void clear_setop(struct setop_op *s)
+static void clear_setop(struct op *op)
 {
-    row_table_done(&s->table);
+    struct setop_op *s = (struct setop_op *)op;
+    key_table_clear(&s->table);
     free(s->counts);
     free(s->given);
     s->counts = NULL;
@@ -119,32 +121,22 @@ static void clear_setop(struct setop_op *s)
     s->built = false;
 }
 
-static void rewind_setop(struct op *op)
-{
-    struct setop_op *s = (struct setop_op *)op;
-    clear_setop(s);
-    arena_reset(&s->arena);
-    row_table_init(&s->table, s->n_cols, &s->arena);
-}
+static const struct op_vtable setop_vtable = {next_setop, clear_setop, clear_setop};
 
-static void close_setop(struct op *op)
-{
-    clear_setop((struct setop_op *)op);
-    arena_done(&((struct setop_op *)op)->arena);
-}
-
-static const struct op_vtable setop_vtable = {next_setop, rewind_setop, close_setop};
-
-static void all_columns(struct exec *x, const struct plan_op *plan, uint32_t **cols,
-                        uint32_t **types)
+/* A table keyed by all of the operator's columns; returns their numbers. */
+static uint32_t *open_table(struct exec *x, const struct plan_op *plan, struct key_codec *codec,
+                            struct key_table *table)
 {
     const struct plan_col *in = plan_at(&x->plan->plan, plan->cols, struct plan_col);
-    *cols = op_alloc(x, sizeof **cols * (plan->n_cols + 1));
-    *types = op_alloc(x, sizeof **types * (plan->n_cols + 1));
+    uint32_t *cols = op_alloc(x, sizeof *cols * (plan->n_cols + 1));
+    uint32_t *types = op_alloc(x, sizeof *types * (plan->n_cols + 1));
     for (uint32_t i = 0; i < plan->n_cols; i++) {
-        (*cols)[i] = i;
-        (*types)[i] = in[i].type_oid;
+        cols[i] = i;
+        types[i] = in[i].type_oid;
     }
+    key_codec_init(codec, types, plan->n_cols, true, &x->arena);
+    key_table_init(table, codec, x->env.account);
+    return cols;
 }
 
 int op_plan_setop(struct exec *x, const struct plan_setop *plan, struct op **out, struct err *err)
@@ -154,10 +146,8 @@ int op_plan_setop(struct exec *x, const struct plan_setop *plan, struct op **out
         return rc;
     struct setop_op *s = (struct setop_op *)*out;
     s->kind = plan->setop;
-    s->n_cols = plan->op.n_cols;
-    all_columns(x, &plan->op, &s->cols, &s->types);
-    arena_init(&s->arena, x->env.account);
-    row_table_init(&s->table, s->n_cols, &s->arena);
+    s->cols = open_table(x, &plan->op, &s->codec, &s->table);
+    s->op.child[1]->drained = true;
     return 0;
 }
 
@@ -282,30 +272,11 @@ struct recursive_op {
     struct op op;
     uint16_t slot;
     bool distinct, in_recursion;
-    uint32_t *cols, *types;
+    uint32_t *cols;
     struct batch_list working, next;
-    struct row_table seen;
-    struct arena arena;
+    struct key_codec codec;
+    struct key_table seen; /* UNION: rows seen before go no further */
 };
-
-/* UNION: rows seen before go no further. */
-static void drop_seen(struct recursive_op *r, struct batch *b)
-{
-    uint32_t live = batch_count(b), n_cols = r->op.plan->n_cols, n = 0;
-    struct vec *keys = arena_array(b->arena, struct vec, n_cols + 1);
-    uint64_t *hashes = arena_array(b->arena, uint64_t, live + 1);
-    uint16_t *sel = arena_array(b->arena, uint16_t, live + 1);
-    keys_canon(r->op.x, b, r->cols, r->types, n_cols, keys, b->arena);
-    keys_hash(keys, n_cols, live, hashes);
-    for (uint32_t i = 0; i < live; i++) {
-        bool added;
-        row_table_find(&r->seen, keys, i, hashes[i], true, &added);
-        if (added)
-            sel[n++] = (uint16_t)batch_row(b, i);
-    }
-    b->sel = sel;
-    b->n_sel = n;
-}
 
 static int next_recursive(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -313,14 +284,15 @@ static int next_recursive(struct op *op, uint32_t rows_max, struct batch **out, 
     struct spool *spool = exec_spool(op->x, r->slot);
     while (!*out) {
         struct batch *b = NULL;
+        int rc;
         if (!r->in_recursion) {
-            int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &b, err);
+            rc = op_next(op->child[0], op_want(op->child[0], rows_max), &b, err);
             if (rc)
                 return rc;
         } else {
             struct batch_list *before = spool->working;
             spool->working = &r->working;
-            int rc = op_next(op->child[1], op_want(op->child[1], rows_max), &b, err);
+            rc = op_next(op->child[1], op_want(op->child[1], rows_max), &b, err);
             spool->working = before;
             if (rc)
                 return rc;
@@ -336,13 +308,13 @@ static int next_recursive(struct op *op, uint32_t rows_max, struct batch **out, 
             op_rewind(op->child[1]);
             continue;
         }
-        if (r->distinct)
-            drop_seen(r, b);
-        if (batch_count(b) == 0) {
+        rc = r->distinct ? key_table_keep_new(&r->seen, b, r->cols, err) : 0;
+        if (rc == 0 && batch_count(b) == 0) {
             batch_destroy(b);
             continue;
         }
-        int rc = batch_list_add(op->x, &r->next, b, "WITH RECURSIVE", err);
+        if (rc == 0)
+            rc = batch_list_add(op->x, &r->next, b, "WITH RECURSIVE", err);
         if (rc == 0)
             rc = task_check(op->x->env.task, err);
         if (rc) {
@@ -354,30 +326,16 @@ static int next_recursive(struct op *op, uint32_t rows_max, struct batch **out, 
     return 0;
 }
 
-static void clear_recursive(struct recursive_op *r)
+static void clear_recursive(struct op *op)
 {
+    struct recursive_op *r = (struct recursive_op *)op;
     batch_list_clear(&r->working);
     batch_list_clear(&r->next);
-    row_table_done(&r->seen);
+    key_table_clear(&r->seen);
     r->in_recursion = false;
 }
 
-static void rewind_recursive(struct op *op)
-{
-    struct recursive_op *r = (struct recursive_op *)op;
-    clear_recursive(r);
-    arena_reset(&r->arena);
-    row_table_init(&r->seen, op->plan->n_cols, &r->arena);
-}
-
-static void close_recursive(struct op *op)
-{
-    clear_recursive((struct recursive_op *)op);
-    arena_done(&((struct recursive_op *)op)->arena);
-}
-
-static const struct op_vtable recursive_vtable = {next_recursive, rewind_recursive,
-                                                  close_recursive};
+static const struct op_vtable recursive_vtable = {next_recursive, clear_recursive, clear_recursive};
 
 int op_plan_recursive(struct exec *x, const struct plan_recursive *plan, struct op **out,
                       struct err *err)
@@ -391,8 +349,6 @@ int op_plan_recursive(struct exec *x, const struct plan_recursive *plan, struct 
     r->slot = plan->slot;
     r->distinct = plan->distinct;
     r->op.pure = false;
-    all_columns(x, &plan->op, &r->cols, &r->types);
-    arena_init(&r->arena, x->env.account);
-    row_table_init(&r->seen, plan->op.n_cols, &r->arena);
+    r->cols = open_table(x, &plan->op, &r->codec, &r->seen);
     return 0;
 }

@@ -423,9 +423,12 @@ static const char *type_text(uint32_t type)
 /* extract: numeric, with six decimals for seconds and epoch, three for milliseconds. */
 static int extract_rows(struct func_call *call, uint32_t type, struct err *err)
 {
+    const struct bytes_view *unit = NULL; /* mostly a constant */
+    enum field f = F_NONE;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
-        enum field f = field_of(arg_bytes(call, 0, row));
+        if (unit != arg_bytes(call, 0, row))
+            f = field_of(unit = arg_bytes(call, 0, row));
         struct value v;
         if (f == F_NONE || !read_field(call, row, type, f, &v))
             return fail_row(call, i, bad_unit(arg_bytes(call, 0, row), f, type_text(type), err));
@@ -482,9 +485,12 @@ KERNEL(extract_interval)
 static int part_rows(struct func_call *call, uint32_t type, struct err *err)
 {
     static const double unit[] = {1, 10, 100, 1e3, 1e4, 1e5, 1e6};
+    const struct bytes_view *name = NULL; /* mostly a constant */
+    enum field f = F_NONE;
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
-        enum field f = field_of(arg_bytes(call, 0, row));
+        if (name != arg_bytes(call, 0, row))
+            f = field_of(name = arg_bytes(call, 0, row));
         struct value v;
         if (f == F_NONE || !read_field(call, row, type, f, &v))
             return fail_row(call, i, bad_unit(arg_bytes(call, 0, row), f, type_text(type), err));

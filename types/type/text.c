@@ -279,6 +279,8 @@ uint32_t text_bpchar_len(const struct bytes_view *v)
 {
     const uint8_t *p = view_data(v);
     uint32_t n = v->len;
+    for (int words = 0; words < 8 && n >= 8 && memcmp(p + n - 8, "        ", 8) == 0; words++)
+        n -= 8;
     while (n && p[n - 1] == ' ' && !compute_byte(n))
         n--;
     return n;

@@ -170,6 +170,31 @@ static void check_tests(struct prng *p, const struct enc_chunk *c, const struct 
     free(scratch);
 }
 
+/* Rows in any order; and a search in each stretch that ascends. data: room for all rows. */
+static void check_gather(struct prng *p, const struct enc_chunk *c, const struct datum *rows,
+                         void *data)
+{
+    uint32_t picks[16], n = c->n < 16 ? c->n : 16;
+    for (uint32_t i = 0; i < n; i++)
+        picks[i] = (uint32_t)prng_below(p, c->n);
+    enc_gather(c, picks, n, data);
+    for (uint32_t i = 0; i < n; i++) {
+        struct datum d = datum_at(data, c->kind, i);
+        if (!rows[picks[i]].null)
+            assert_same(&d, &rows[picks[i]]);
+    }
+    for (uint32_t i = 0; c->kind <= PHYS_INT64 && !c->null_count && i < n; i++) {
+        uint32_t from = picks[i], to = from + 1, first = from;
+        while (to < c->n && datum_compare(&rows[to - 1], &rows[to]) <= 0)
+            to++;
+        int64_t least = (int64_t)datum_integer(&rows[from + prng_below(p, to - from)]);
+        least += least < INT64_MAX && i % 2;
+        while (first < to && datum_integer(&rows[first]) < least)
+            first++;
+        assert_int_equal(enc_seek(c, from, to, least), first);
+    }
+}
+
 static void check_column(struct prng *p, uint8_t kind, int shape, uint32_t n, uint32_t *seen)
 {
     struct arena a;
@@ -212,6 +237,7 @@ static void check_column(struct prng *p, uint8_t kind, int shape, uint32_t n, ui
         if (!rows[first + sel[i]].null)
             assert_same(&d, &rows[first + sel[i]]);
     }
+    check_gather(p, &c, rows, data);
     check_tests(p, &c, rows, n, &b, &a);
     /* A shorter chunk is refused, never read past. */
     for (uint32_t cut = 0; cut < dir.size_bytes; cut += 1 + cut / 3) {
