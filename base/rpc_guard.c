@@ -53,9 +53,11 @@ int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *over, struc
     *over = !guard;
     if (!guard)
         return 0; /* hanging up tells him */
+    bool could_answer = tls_has_certificate(guard->tls);
     rc = tls_accept(task, guard->tls, TLS_NODES, conn->in, got, &conn->sock, err);
-    *over = !rc && tls_came_by_token(conn->sock);
-    if (*over)
+    /* Before it has a certificate most handshakes fail here, and the callers say why. */
+    *over = rc ? !could_answer : tls_came_by_token(conn->sock);
+    if (*over && !rc)
         guard->admit(task, guard->arg, conn->sock);
     return rc;
 }
