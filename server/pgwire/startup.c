@@ -290,13 +290,25 @@ static struct tls *find_tls(const struct pg_conn *c)
 }
 
 /* What is pending is the beginning of the client's hello, or nothing. */
-static void shake_hands(struct task *task, struct pg_conn *c, struct tls *tls, bool *over)
+static void run_handshake(struct task *task, void *arg)
 {
+    struct pg_conn *c = arg;
     struct err err;
-    *over = tls_accept(task, tls, TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock, &err) != 0;
+    if (tls_accept(task, find_tls(c), TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock, &err))
+        task_group_fail(task->group, &err);
+}
+
+/* In a lower class: a flood of handshakes takes a small share of a core that has work. */
+static void shake_hands(struct task *task, struct pg_conn *c, bool *over)
+{
+    struct task_group group;
+    struct err err;
+    task_group_init(&group, c->core);
+    task_group_spawn(&group, TASK_ANALYTICS, "handshake", run_handshake, c);
+    *over = task_group_wait(task, &group, &err) != 0;
     c->in_at = c->in_len;
     c->was_asked_ssl = c->was_asked_gss = true;
-    if (!*over)
+    if (!*over || c->broken)
         return;
     metric_add(c->core->metrics, METRIC_handshakes_failed, 1);
     log_event(c->node->log, LOG_INFO, "handshake_failed", LOG_TEXT("reason", err.message));
@@ -306,7 +318,7 @@ static void shake_hands(struct task *task, struct pg_conn *c, struct tls *tls, b
 static int start_direct(struct task *task, struct pg_conn *c, bool *over, struct err *err)
 {
     struct tls_facts facts;
-    shake_hands(task, c, find_tls(c), over);
+    shake_hands(task, c, over);
     if (*over)
         return 0;
     tls_describe(c->sock, &facts);
@@ -328,7 +340,7 @@ static int answer_request(struct task *task, struct pg_conn *c, uint32_t code, b
     buf_put_u8(&c->out, tls ? 'S' : 'N');
     int rc = conn_flush(task, c, err);
     if (!rc && tls)
-        shake_hands(task, c, tls, over);
+        shake_hands(task, c, over);
     return rc;
 }
 

@@ -4,13 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/keyring.h"
 #include "base/lock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rpc_guard.h"
 #include "base/sync.h"
 
-enum { PATH_BYTES = 600 };
+static const char sealed_mark[] = "CAIRNKEY";
+enum { PATH_BYTES = 600, MARK_LEN = sizeof sealed_mark - 1 };
 
 /* What the directory holds; empty for what it lacks. */
 struct files {
@@ -80,10 +82,55 @@ static int read_pair(struct task *task, const struct credentials *c, const char 
     return err_hint(err, "It must have mode 0600, or 0640 if it is root's.");
 }
 
+static int write_file(struct task *task, const struct credentials *c, const char *name,
+                      const struct buf *text, struct err *err)
+{
+    char path[PATH_BYTES];
+    snprintf(path, sizeof path, "%s/%s", c->dir, name);
+    return file_replace(task, path, text->data, text->len, err);
+}
+
+/* With it the thief of an encrypted disk could come as a node, and be handed all rows. */
+static struct keyring *find_keyring(const struct credentials *c)
+{
+    return c->config.certs ? NULL : keyring_of(c->env);
+}
+
+static int write_key(struct task *task, const struct credentials *c, const struct buf *key,
+                     struct err *err)
+{
+    struct record_run run = {0};
+    struct buf sealed = {0};
+    if (!find_keyring(c))
+        return write_file(task, c, "ca.key", key, err);
+    buf_put_text(&sealed, sealed_mark);
+    keyring_seal(find_keyring(c), &run, sealed_mark, MARK_LEN, key->data, key->len, &sealed);
+    int rc = write_file(task, c, "ca.key", &sealed, err);
+    record_run_done(&run);
+    buf_done(&sealed);
+    return rc;
+}
+
+/* One that is plain in a store that has got a key since is sealed now. */
+static int unseal_key(struct task *task, const struct credentials *c, struct buf *key,
+                      struct err *err)
+{
+    if (key->len < MARK_LEN || memcmp(key->data, sealed_mark, MARK_LEN) != 0)
+        return key->len && find_keyring(c) ? write_key(task, c, key, err) : 0;
+    struct buf sealed = *key;
+    *key = (struct buf){0};
+    int rc = keyring_unseal(keyring_of(c->env), sealed_mark, MARK_LEN, sealed.data + MARK_LEN,
+                            sealed.len - MARK_LEN, "the authority's key", key, err);
+    buf_done(&sealed);
+    return rc;
+}
+
 static int read_files(struct task *task, const struct credentials *c, struct files *out,
                       struct err *err)
 {
     int rc = read_pair(task, c, "ca", &out->authority, err);
+    if (!rc)
+        rc = unseal_key(task, c, &out->authority.key, err);
     if (!rc)
         rc = read_pair(task, c, "node", &out->given, err);
     if (!rc && !out->given.cert.len)
@@ -98,14 +145,6 @@ static int mark_store(struct task *task, const struct credentials *c, struct err
     snprintf(path, sizeof path, "%s/certs", c->config.store);
     int rc = fs_mkdir(task, path, &result, err);
     return rc || result != FS_OK ? rc : fs_sync_dir(task, c->config.store, err);
-}
-
-static int write_file(struct task *task, const struct credentials *c, const char *name,
-                      const struct buf *text, struct err *err)
-{
-    char path[PATH_BYTES];
-    snprintf(path, sizeof path, "%s/%s", c->dir, name);
-    return file_replace(task, path, text->data, text->len, err);
 }
 
 /* ---- the certificate in use ---- */
@@ -210,7 +249,7 @@ int credentials_adopt(struct task *task, struct credentials *c, const struct cer
     mutex_lock_always(task, &c->changing);
     int rc = mark_store(task, c, err);
     if (!rc)
-        rc = write_file(task, c, "ca.key", &authority->key, err);
+        rc = write_key(task, c, &authority->key, err);
     if (!rc)
         rc = write_file(task, c, "ca.crt", &authority->cert, err);
     if (!rc)

@@ -3,7 +3,8 @@
  * They lie in a directory, certs/ in the store unless --certs names another:
  *
  *     ca.crt               the authorities; all of them are trusted
- *     ca.key               the first key in it signs; a second one waits for its turn
+ *     ca.key               the first key in it signs; a second one waits for its turn. In an
+ *                          encrypted store: "CAIRNKEY", and that text as a record of keyring.h
  *     node.crt, node.key   or tls.crt, tls.key: a certificate that somebody else has made
  *
  * A node without a certificate of the last kind makes its own with ca.key: at every start, when it
