@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/txn_group.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -128,6 +129,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     txn_serve_register(kv);
     txn_deadlock_register(kv);
     txn_upkeep_register(kv);
+    kv_export_register(kv);
     kv_sizes_register(kv);
     *out = kv;
     return 0;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "storage/kv_export.h"
 #include "storage/kv_level.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/entry/kv_read.h"
@@ -304,6 +305,19 @@ static void open_gates(struct kv_txn *txn, uint32_t since)
             *at = (*at)->next;
         else
             at = &(*at)->next;
+}
+
+int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_export *out,
+              struct err *err)
+{
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "snapshots are not exported here");
+}
+
+int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exported,
+              uint32_t realm, enum kv_import *result, struct err *err)
+{
+    *result = KV_IMPORT_UNKNOWN;
+    return 0;
 }
 
 void kv_txn_declare(struct kv_txn *txn, bool read_only, bool deferrable)

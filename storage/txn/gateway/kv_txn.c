@@ -506,14 +506,15 @@ void kv_read_share(struct kv_read *read, const struct kv_read *whole)
     read->pending = whole->pending;
 }
 
-int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
-                   uint32_t n_schemas, struct kv_read *read, struct err *err)
+static int read_latest(struct task *task, struct kv_txn *txn, bool whole,
+                       const struct kv_schema *const *schemas, uint32_t n_schemas,
+                       struct kv_read *read, struct err *err)
 {
     hlc_time read_ts = txn->read_ts;
     uint32_t n_opened = txn->n_opened, n_pending = txn->n_pending;
     const uint32_t *opened = txn->opened;
     const struct kv_pending *pending = txn->pending;
-    int code = choose_snapshot(task, txn, false, false, schemas, n_schemas, err);
+    int code = choose_snapshot(task, txn, false, whole, schemas, n_schemas, err);
     txn->seq++;
     if (!code)
         fill_read(txn, txn->seq, read);
@@ -523,6 +524,17 @@ int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema
     txn->opened = opened;
     txn->pending = pending;
     return code;
+}
+
+int kv_read_latest(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                   uint32_t n_schemas, struct kv_read *read, struct err *err)
+{
+    return read_latest(task, txn, false, schemas, n_schemas, read, err);
+}
+
+int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read, struct err *err)
+{
+    return read_latest(task, txn, true, NULL, 0, read, err);
 }
 
 struct kv_read kv_read_now(struct kv_txn *txn, const struct kv_read *read)

@@ -24,6 +24,10 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
                    const struct buf *body, const struct kv_read *read, struct txn_result *result,
                    struct err *err) MUST_CHECK;
+/* kv_read_latest at a timestamp that holds for all groups. */
+int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
+                       struct err *err) MUST_CHECK;
+void kv_export_register(struct kv *kv);
 /* 54000 for a row that would not fit into one entry, with what may go there before it. */
 int kv_check_row_size(uint64_t size_bytes, struct err *err) MUST_CHECK;
 /* The storage, if this transaction made it. */

@@ -34,6 +34,7 @@ enum txn_method {
     TXN_METHOD_KILL,      /* one-way: a transaction of yours is a deadlock's victim */
     TXN_METHOD_ACTIVE,    /* one-way: oldest read in use at the sender */
     TXN_METHOD_SIZES,     /* one-way: kv_size.h */
+    TXN_METHOD_EXPORT,    /* the snapshot that a transaction of yours has exported */
 };
 
 enum {
@@ -185,6 +186,7 @@ struct kv_txn {
     const struct kv_pending *pending;
     uint16_t n_holds; /* of the last reading */
     const struct kv_hold *holds;
+    struct kv_exported *exported; /* kv_export.c; the last one */
     struct kv_private *privates;
     uint64_t written; /* kv_txn_table_bit of each table that it has written rows to */
     struct kv_gate *gates;
@@ -206,6 +208,8 @@ struct kv_core {
     uint64_t order_next;
     struct mutex id_mutex;
     uint64_t id_next, id_end;
+    hlc_time lent_ts; /* the oldest snapshot that was imported lately; counts as read until: */
+    uint64_t lent_until_ns;
     _Atomic uint64_t oldest_read; /* of the core's transactions; UINT64_MAX = none */
 };
 

@@ -108,6 +108,14 @@ static bool is_cleared(const struct cleared *cleared, const struct kv_txn_id *id
     return false;
 }
 
+/* Could who was prepared below the timestamp, and came out above it, have been acknowledged before
+ * the snapshot was taken? Not where every group was asked for it: all his Prepares lie below. */
+static bool may_miss_acknowledged(const struct txn_group *g, const struct kv_read *read)
+{
+    return !(g->kv->faults & TXN_FAULT_NO_RESTART) &&
+           (read->isolation == KV_READ_COMMITTED || !kv_read_is_opened(read, group_id(g->group)));
+}
+
 /* Whether the reading would have to know more of the outcome: it is open at or below the limit; or
  * it came out above the timestamp although it may have been acknowledged before. */
 static bool matters(const struct txn_group *g, const struct kv_read *read, hlc_time limit,
@@ -117,7 +125,7 @@ static bool matters(const struct txn_group *g, const struct kv_read *read, hlc_t
         return false;
     if (!txn->settling)
         return txn->prep_ts <= limit;
-    return txn->outcome_ts > read->read_ts && !(g->kv->faults & TXN_FAULT_NO_RESTART) &&
+    return txn->outcome_ts > read->read_ts && may_miss_acknowledged(g, read) &&
            (txn->prep_ts <= read->read_ts || txn->outcome_ts <= raise_limit(g, read, limit));
 }
 
@@ -182,7 +190,7 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
             return 0;
         }
         if (prep_ts <= read->read_ts && outcome_ts > read->read_ts &&
-            !(g->kv->faults & TXN_FAULT_NO_RESTART))
+            may_miss_acknowledged(g, read))
             return txn_fail_restart(result, err);
     }
     return 0;

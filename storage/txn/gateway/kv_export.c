@@ -1,0 +1,123 @@
+/* A snapshot goes from gateway to gateway. TXN_METHOD_EXPORT:
+ *
+ *     request   transaction number (u64), boot epoch, number of the export (u32)
+ *     answer    nothing: there is no such; else timestamp (u64), realm, groups opened (u32)
+ */
+#include "storage/kv_export.h"
+
+#include <assert.h>
+
+#include "storage/txn/gateway/kv_txn.h"
+
+/* By then the importer's node has told all that it reads there (txn_upkeep.c). */
+#define LENT_NS (UINT64_C(5000) * TXN_MS)
+
+struct kv_exported {
+    struct kv_exported *older;
+    uint32_t number, realm, n_groups;
+    hlc_time ts;
+};
+
+int kv_export(struct task *task, struct kv_txn *txn, uint32_t realm, struct kv_export *out,
+              struct err *err)
+{
+    struct kv_read read = {.read_ts = txn->read_ts, .n_opened = txn->n_opened};
+    if (txn->options.isolation == KV_READ_COMMITTED && kv_read_all_groups(task, txn, &read, err))
+        return err->code;
+    assert(read.read_ts && txn->oldest_ts && txn->oldest_ts <= read.read_ts);
+    struct kv_exported *e = txn->exported;
+    if (!e || e->ts != read.read_ts) {
+        e = arena_new(&txn->arena, struct kv_exported);
+        *e = (struct kv_exported){txn->exported, txn->exported ? txn->exported->number + 1 : 1,
+                                  realm, read.n_opened, read.read_ts};
+        txn->exported = e;
+    }
+    *out = (struct kv_export){txn->id, e->number};
+    return 0;
+}
+
+struct lending {
+    struct kv_core *core;
+    uint64_t txn_number;
+    uint32_t number;
+    struct buf *answer;
+};
+
+static void lend(struct task *task, void *arg)
+{
+    const struct lending *l = arg;
+    const struct kv_txn *txn = intmap_get(&l->core->txns, l->txn_number);
+    const struct kv_exported *e = txn ? txn->exported : NULL;
+    uint64_t now = env_mono_ns(task->env);
+    while (e && e->number != l->number)
+        e = e->older;
+    if (!e)
+        return;
+    if (now >= l->core->lent_until_ns || e->ts < l->core->lent_ts)
+        l->core->lent_ts = e->ts;
+    l->core->lent_until_ns = now + LENT_NS;
+    buf_put_le64(l->answer, e->ts);
+    buf_put_le32(l->answer, e->realm);
+    buf_put_le32(l->answer, e->n_groups);
+}
+
+static int serve_export(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                        struct err *err)
+{
+    struct kv *kv = ctx;
+    if (!out || in->msg_len != 16)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a snapshot is malformed");
+    struct lending l = {NULL, load_le64(in->msg), load_le32(in->msg + 12), &out->msg};
+    uint64_t core = l.txn_number >> TXN_CORE_SHIFT;
+    if (!atomic_load(&kv->ready) || load_le32(in->msg + 8) != kv->boot_epoch || core >= kv->n_cores)
+        return 0;
+    l.core = kv->cores[core];
+    core_call(task, l.core->core, TASK_TXN, lend, &l);
+    return 0;
+}
+
+void kv_export_register(struct kv *kv)
+{
+    rpc_handle(kv->rpc, TXN_METHOD_EXPORT, "txn_export", serve_export, kv);
+}
+
+static void adopt(struct kv_txn *txn, hlc_time ts, uint32_t n_groups)
+{
+    uint32_t *opened = arena_array(&txn->arena, uint32_t, n_groups + 1);
+    for (uint32_t i = 0; i < n_groups; i++)
+        opened[i] = PLACE_SYSTEM_GROUP + i;
+    hlc_merge_trusted(txn->kv->hlc, ts);
+    txn->read_ts = ts;
+    txn->oldest_ts = txn->oldest_ts && txn->oldest_ts < ts ? txn->oldest_ts : ts;
+    txn->opened = opened;
+    txn->n_opened = (uint16_t)n_groups;
+    txn->n_pending = 0;
+    txn->statements += 2; /* no statement is the first, which may take another snapshot */
+}
+
+int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exported,
+              uint32_t realm, enum kv_import *result, struct err *err)
+{
+    uint8_t request[16];
+    struct rpc_reply reply;
+    struct rpc_call call = {.to = exported->txn.gateway,
+                            .method = TXN_METHOD_EXPORT,
+                            .cls = RPC_STATEMENT,
+                            .msg = request,
+                            .msg_len = sizeof request};
+    assert(txn->options.isolation == KV_REPEATABLE_READ && !txn->serializable);
+    *result = KV_IMPORT_UNKNOWN;
+    if (!call.to || call.to > TXN_NODES_MAX || !node_set_has(store_nodes(txn->kv->store), call.to))
+        return 0;
+    store_le64(request, exported->txn.number);
+    store_le32(request + 8, exported->txn.boot_epoch);
+    store_le32(request + 12, exported->number);
+    if (rpc_call(task, txn->kv->rpc, &call, &reply, err))
+        return err->code;
+    if (reply.msg_len == 16 && load_le32(reply.msg + 12) <= TXN_GROUP_ID_MAX)
+        *result = load_le32(reply.msg + 8) == realm ? KV_IMPORTED : KV_IMPORT_OTHER_REALM;
+    if (*result == KV_IMPORTED)
+        adopt(txn, load_le64(reply.msg), load_le32(reply.msg + 12));
+    rpc_reply_done(&reply);
+    return 0;
+}
