@@ -26,11 +26,6 @@ static const char *after(const char *source, const char *prefix)
     return strncmp(source, prefix, n) == 0 && source[n] ? source + n : NULL;
 }
 
-bool key_source_is_named(const char *source)
-{
-    return after(source, file_prefix) || after(source, command_prefix);
-}
-
 /* Returns 0 or an errno. */
 static int read_to_end(int fd, struct text *text)
 {

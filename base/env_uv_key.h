@@ -12,8 +12,6 @@
 #include "base/err.h"
 #include "base/seal.h"
 
-/* Is it spelled as one? */
-bool key_source_is_named(const char *source);
 /* F0000 for all that goes wrong. */
 int key_source_read(const char *source, struct operator_keys *out, struct err *err) MUST_CHECK;
 

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/env_uv_key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_sealed.h"
 #include "client/backup/backup_text.h"
 #include "client/backup/backup_world.h"
 #include "client/cairnctl_ask.h"
@@ -30,6 +32,7 @@ static const char usage[] =
     "  --url ADDRESS[,ADDRESS...]    http address of any node. Default: $CAIRN_URL, else\n"
     "                                http://127.0.0.1:7480. The role is $PGUSER, else cairn\n"
     "  --database NAME               of the connection and --table. Default: $PGDATABASE, cairn\n"
+    "  --key KEY                     the backup is encrypted: file:PATH or command:LINE\n"
     "  --endpoint URL                of the object store. Default: $AWS_ENDPOINT_URL\n"
     "  --region NAME                 Default: $AWS_REGION, us-east-1. Credentials: the usual\n"
     "                                AWS_ variables, else ~/.aws/credentials\n"
@@ -70,6 +73,7 @@ enum option {
     AS,
     ENDPOINT,
     REGION,
+    KEY,
     TIMEOUT,
     JSON,
     DRY_RUN,
@@ -82,21 +86,14 @@ static const struct {
     const char *name;
     int verbs;
 } options[OPTION_COUNT] = {
-    [URL] = {"--url", ANY},
-    [DATABASE] = {"--database", WRITES | RESTORE},
-    [EVERY] = {"--every", ARCHIVE},
-    [PACE] = {"--pace", WRITES},
-    [AS_OF] = {"--as-of", RESTORE},
-    [TABLE] = {"--table", RESTORE},
-    [AS] = {"--as", RESTORE},
-    [ENDPOINT] = {"--endpoint", ANY},
-    [REGION] = {"--region", ANY},
-    [TIMEOUT] = {"--timeout", ANY},
-    [WAIT] = {"--wait", ANY},
-    [JSON] = {"--json", ANY},
-    [DRY_RUN] = {"--dry-run", ANY},
-    [HELP] = {"--help", ANY},
-    [H] = {"-h", ANY},
+    [URL] = {"--url", ANY},         [DATABASE] = {"--database", WRITES | RESTORE},
+    [EVERY] = {"--every", ARCHIVE}, [PACE] = {"--pace", WRITES},
+    [AS_OF] = {"--as-of", RESTORE}, [TABLE] = {"--table", RESTORE},
+    [AS] = {"--as", RESTORE},       [ENDPOINT] = {"--endpoint", ANY},
+    [REGION] = {"--region", ANY},   [KEY] = {"--key", ANY},
+    [TIMEOUT] = {"--timeout", ANY}, [WAIT] = {"--wait", ANY},
+    [JSON] = {"--json", ANY},       [DRY_RUN] = {"--dry-run", ANY},
+    [HELP] = {"--help", ANY},       [H] = {"-h", ANY},
 };
 
 struct line {
@@ -277,8 +274,13 @@ static int run(const struct verb *verb, const char *dir, const char *const *valu
 {
     struct backup_chain *chain = &job->chain;
     struct backup_store *store;
-    if (open_store(dir, values, &store, err))
+    struct operator_keys keys;
+    if ((values[KEY] && key_source_read(values[KEY], &keys, err)) ||
+        open_store(dir, values, &store, err))
         return err->code;
+    if (values[KEY])
+        store = backup_sealed_open(store, &keys);
+    seal_wipe(&keys, sizeof keys);
     if (verb->kind & WRITES && !job->dry_run && lock_store(store, job->lock_wait_us, err)) {
         store->ops->close(store);
         return err->code;

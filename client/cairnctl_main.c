@@ -30,6 +30,9 @@ static const char usage[] =
     "                                  A node is added by starting it: cairnd start --join\n"
     "  cairnctl rebalance status       each node's share of copies and leaders, and what moves\n"
     "  cairnctl rebalance plan         every move that would even them out, with its reason\n"
+    "  cairnctl encryption status      which key each node's files are under (cairnd --store-key)\n"
+    "  cairnctl encryption rotate      all read their key again, and write under a new one\n"
+    "  cairnctl encryption rewrite     what is plain or under an older key is written anew\n"
     "  cairnctl upgrade check          which versions run, and whether it can be finalised\n"
     "  cairnctl upgrade finalize       new features from now on, and no way back\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
@@ -730,6 +733,8 @@ static const struct ctl_order orders[] = {
     {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
     {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
     {"rebalance", "status", .only_looks = true}, {"rebalance", "plan", .only_looks = true},
+    {"encryption", "status", .only_looks = true}, {"encryption", "rotate"},
+    {"encryption", "rewrite"},
 };
 
 static int run_order(struct options *o, const char *const words[3])

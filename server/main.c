@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "base/env_uv.h"
+#include "base/env_uv_key.h"
+#include "base/keyring.h"
 #include "base/mem.h"
 #include "server/node/node.h"
 
@@ -43,6 +45,7 @@ static const char help_text[] =
     "  --cores N              threads that serve (default: core_count of the settings, else CPUs - "
     "1, at least 1)\n"
     "  --settings FILE        lines of name = value, the names as in SHOW ALL\n"
+    "  --store-key KEY        encrypts the store: file:PATH or command:LINE, with 64 hex digits\n"
     "  --accept-loss          a node that is alone goes on without what its damaged log lost; it "
     "says first what that is\n"
     "  --recover plan         the other nodes are lost for good: says how this one goes on alone\n"
@@ -69,6 +72,7 @@ static const char help_text[] =
     "(default ./cairn-demo)\n"
     "  --sql-port PORT        node i serves SQL on PORT + i - 1   (default 7432)\n"
     "  --settings FILE        for every node, as with start\n"
+    "  --store-key KEY        likewise\n"
     "  --insecure             likewise\n"
     "  --no-shell             do not open a shell; stop with SIGTERM or Ctrl-C\n"
     "\n"
@@ -76,7 +80,7 @@ static const char help_text[] =
     "cluster, 70 the store failed.\n";
 
 struct options {
-    const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover;
+    const char *store, *sql, *rpc, *http, *join, *dir, *settings, *recover, *store_key;
     const char *token, *token_file, *names, *certs, *socket_dir;
     int cores, nodes, sql_port;
     bool insecure, of_demo, no_shell, accept_loss;
@@ -122,6 +126,7 @@ static int read_options(int argc, char **argv, struct options *o)
         {"--of-demo", .flag = &o->of_demo, .only = "start"},
         {"--dir", .text = &o->dir, .only = "demo"},
         {"--settings", .text = &o->settings},
+        {"--store-key", .text = &o->store_key},
         {"--cores", .number = &o->cores, .lo = 1, .hi = 256},
         {"--nodes", .number = &o->nodes, .lo = 1, .hi = 16, .only = "demo"},
         {"--sql-port", .number = &o->sql_port, .lo = 1, .hi = 65000, .only = "demo"},
@@ -329,6 +334,7 @@ static int start_server(const struct options *o)
                                               .http = o->http,
                                               .join = o->join,
                                               .settings = o->settings,
+                                              .store_key = {o->store_key, key_source_read},
                                               .accept_loss = o->accept_loss,
                                               .recover = o->recover,
                                               .ready = say_ready,
@@ -348,13 +354,17 @@ static int start_server(const struct options *o)
     struct runtime_config runtime_config = {.core_count = (uint32_t)o->cores};
     read_early_settings(o->settings, &runtime_config);
     struct runtime *runtime;
-    if (env_uv_create(&env_config, &server.node.env, &err) ||
+    int rc = env_uv_create(&env_config, &server.node.env, &err);
+    if (!rc && o->store_key)
+        keyring_install(server.node.env);
+    if (rc ||
         runtime_start(server.node.env, &runtime_config, node_run, &server.node, &runtime, &err)) {
         say_why(&err);
         return 1;
     }
     obey_signals(&server, &signals);
     runtime_join(runtime);
+    keyring_remove(server.node.env);
     env_uv_destroy(server.node.env);
     if (o->recover && !server.exit_code)
         fputs(buf_text(&server.node.report), stdout);
@@ -399,7 +409,7 @@ static void plan_demo(struct demo *d, const struct options *o)
 }
 
 static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n, const char *cores,
-                        const char *settings)
+                        const struct options *o)
 {
     char log[640];
     snprintf(log, sizeof log, "%s.log", n->store);
@@ -423,13 +433,18 @@ static pid_t spawn_node(const char *program, struct demo *d, struct demo_node *n
                     "--cores",       (char *)cores,
                     d->mode,         NULL,
                     NULL,            NULL,
+                    NULL,            NULL,
                     NULL,            NULL};
     size_t n_args = 0;
     while (args[n_args])
         n_args++;
-    if (settings) {
+    if (o->settings) {
         args[n_args++] = "--settings";
-        args[n_args++] = (char *)settings;
+        args[n_args++] = (char *)o->settings;
+    }
+    if (o->store_key) {
+        args[n_args++] = "--store-key";
+        args[n_args++] = (char *)o->store_key;
     }
     if (d->n > 1) {
         args[n_args++] = "--join";
@@ -598,7 +613,7 @@ static int run_demo(const char *argv0, const struct options *o)
     char cores[16];
     snprintf(cores, sizeof cores, "%d", o->cores ? o->cores : 1);
     for (int i = 0; i < d.n; i++)
-        d.nodes[i].pid = spawn_node(program, &d, &d.nodes[i], cores, o->settings);
+        d.nodes[i].pid = spawn_node(program, &d, &d.nodes[i], cores, o);
     int rc = wait_for_all(&d);
     if (!rc) {
         for (int i = 0; i < d.n; i++)

@@ -185,7 +185,7 @@ $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(B)/obj/tests/si
 
 # The whole cluster, from SQL clients to disks, in the simulator: build/tests/sim/cluster_sim --seeds 1..50.
 OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster_*.c)) tests/sim/sql_client.c \
-	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c restore.c store.c text.c dir.c))
+	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c restore.c sealed.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)
@@ -194,7 +194,7 @@ $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,ser
 		$(LIBS_SYS)
 
 # Decoders of the engine, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_sst, then run it.
-FUZZ_ENGINE := key row sst wal manifest roster
+FUZZ_ENGINE := seal key row sst wal manifest roster
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_ENGINE),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(GEN_HDR_base) $(GEN_HDR_raft) $(GEN_HDR_storage)
 $(foreach f,$(FUZZ_ENGINE),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/lib/libstorage.a \

@@ -267,6 +267,9 @@ static int open_directory(struct task *task, struct node *node, struct err *err)
         return err_hint(
             err,
             "Another server runs on this directory; stop it, or give another one with --store.");
+    if (!rc)
+        rc = encryption_open(task, &node->sql, node->dir, &node->config.store_key,
+                             &node->encryption, err);
     char temp[512];
     snprintf(temp, sizeof temp, "%s/temp", node->config.store);
     return rc ? rc : spill_space_open(task, &node->sql.spill, temp, err);
@@ -310,6 +313,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
+    encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
     struct address a;
@@ -626,6 +630,7 @@ static void stop_all(struct task *task, struct node *node)
         ; /* nothing is left that they could wait for */
     temp_sweep_stop(task, &node->sql);
     notify_stop(task, &node->sql);
+    encryption_close(task, node->encryption);
     if (node->grower)
         task_join(task, node->grower);
     if (node->ddl_ready)

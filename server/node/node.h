@@ -34,6 +34,7 @@
 #include "base/env_local.h"
 #include "base/token.h"
 #include "server/sql/statement/sql.h"
+#include "server/sql/status/encryption.h"
 #include "storage/placement/placement.h"
 
 struct node_config {
@@ -42,6 +43,7 @@ struct node_config {
     const char *join;                               /* NULL = alone */
     const char *settings;                           /* file of "name = value" lines; NULL = none */
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
+    struct encryption_config store_key;
     bool accept_loss; /* store_config */
     const char *recover; /* the node does not serve, but does this and ends: survivor.h */
     uint64_t build;   /* struct rpc_version */
@@ -69,6 +71,7 @@ struct node {
     struct rpc *rpc;
     struct exec_remote *fragments; /* runs fragments for others, and sends ours */
     struct store_dir *dir;         /* until store_open takes it */
+    struct encryption *encryption;
     struct store_port *port;
     struct placement *placement;
     struct store *store;

@@ -229,6 +229,8 @@ static int check_fresh(struct task *task, struct store_dir *dir, struct err *err
 /* What a store that never got its identity may have left. */
 static bool is_of_fresh_store(const char *name, bool locked_before)
 {
+    if (locked_before && strncmp(name, "KEYS", 4) == 0)
+        return true;
     return strcmp(name, "LOCK") == 0 || strcmp(name, "lost+found") == 0 ||
            strncmp(name, "IDENTITY", 8) == 0 || strcmp(name, "RESERVE") == 0 ||
            strcmp(name, "log") == 0 || strcmp(name, "certs") == 0 ||

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/keyring.h"
 #include "base/log.h"
 #include "server/node/node.h"
 #include "storage/placement/steward.h"
@@ -107,6 +108,23 @@ static void wipe(struct machine *m)
     m->founds = m->has_left = false;
 }
 
+static int read_key(const char *source, struct operator_keys *out, struct err *err)
+{
+    *out = (struct operator_keys){.n = 1, .keys = {{{42}}}};
+    return 0;
+}
+
+/* In every fifth world stores are encrypted: of node 1 from its first start on, of the others from
+ * their second. Older programs know nothing of that. */
+static void give_key(struct world *w, uint32_t i, struct node *node)
+{
+    if (w->config->seed % 5 || w->config->versions || (i && !sim_node_boots(w->sim, i)))
+        return;
+    keyring_remove(node->env);
+    keyring_install(node->env);
+    node->config.store_key = (struct encryption_config){"simulated", read_key};
+}
+
 static void boot(struct world *w, uint32_t i)
 {
     struct machine *m = &w->machines[i];
@@ -133,6 +151,7 @@ static void boot(struct world *w, uint32_t i)
                                            .fatal = note_fatal,
                                            .ended = note_ended,
                                            .arg = m};
+    give_key(w, i, m->node);
     world_say(w, "node %u starts, at level %u", i + 1, level);
     w->result->boots++;
     sim_clock_skew(w->sim, i, prng_range(sim_prng(w->sim), -80000, 80000),
