@@ -3,10 +3,9 @@
  *     request   transaction number (u64), boot epoch, number of the export (u32)
  *     answer    nothing: there is no such; else timestamp (u64), realm, groups opened (u32)
  */
-#include "storage/kv_export.h"
-
 #include <assert.h>
 
+#include "storage/kv_export.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* By then the importer's node has told all that it reads there (txn_upkeep.c). */
