@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "executor/trigger_host.h"
+#include "executor/writers.h"
 #include "types/type/array.h"
 #include "types/type/numeric.h"
 #include "types/type/numeric_vec.h"
@@ -41,7 +42,7 @@ int triggers_open(struct target *t, struct err *err)
 {
     struct exec *x = t->x;
     const struct plan *bytes = &x->plan->plan;
-    if (!t->plan->triggers.n)
+    if (!t->plan->triggers.n && !t->plan->has_whole)
         return 0;
     if (bug_if(!x->env.triggers, err))
         return err->code;
@@ -62,6 +63,8 @@ int triggers_open(struct target *t, struct err *err)
         all->before_row |= is_of(g, TRIGGER_ROW | TRIGGER_BEFORE, events) ? events : 0;
         all->waiting |= is_of(g, TRIGGER_ROW, events) || p->has_tables ? events : 0;
         all->with_tables |= p->has_tables ? events : 0;
+        if (p->has_tables && t->plan->gathers_moves)
+            all->waiting = all->with_tables = TRIGGER_INSERT | TRIGGER_DELETE | TRIGGER_UPDATE;
         if (program_open(x, p->when, &g->when, err))
             return err->code;
     }
@@ -328,8 +331,8 @@ static int choose_rows(struct target *t, uint32_t event, struct batch *b, struct
     return 0;
 }
 
-int triggers_note(struct target *t, const struct batch *old, const struct batch *new_rows,
-                  struct err *err)
+static int note_own(struct target *t, const struct batch *old, const struct batch *new_rows,
+                    struct err *err)
 {
     uint32_t event = event_of(old, new_rows);
     struct triggers *all = t->triggers;
@@ -349,6 +352,42 @@ int triggers_note(struct target *t, const struct batch *old, const struct batch 
     if (choose_rows(t, event, &b, err))
         return err->code;
     return b.n_sel ? batch_list_add(t->x, &all->queue, &b, "AFTER triggers", err) : 0;
+}
+
+/* The rows with the columns of the table that the statement names. */
+static const struct batch *as_whole(const struct target *t, const struct batch *rows,
+                                    struct batch *out)
+{
+    if (!rows)
+        return NULL;
+    *out = *rows;
+    out->n_cols = t->plan->whole.n;
+    out->cols = arena_array(rows->arena, struct vec, out->n_cols + 1);
+    for (uint32_t c = 0; c < out->n_cols; c++)
+        out->cols[c] = rows->cols[plan_list_get(&t->x->plan->plan, t->plan->whole, c)];
+    return out;
+}
+
+int triggers_note(struct target *t, const struct batch *old, const struct batch *new_rows,
+                  struct err *err)
+{
+    struct target *whole = t->plan->has_whole ? *writers_whole(t->x) : NULL;
+    struct batch views[2];
+    if (whole && whole->triggers &&
+        note_own(whole, as_whole(t, old, &views[0]), as_whole(t, new_rows, &views[1]), err))
+        return err->code;
+    return note_own(t, old, new_rows, err);
+}
+
+uint32_t triggers_mark(const struct target *t)
+{
+    return t && t->triggers ? t->triggers->queue.n : 0;
+}
+
+void triggers_forget(struct target *t, uint32_t mark)
+{
+    while (triggers_mark(t) > mark)
+        batch_destroy(t->triggers->queue.batches[--t->triggers->queue.n]);
 }
 
 static int add_record(struct target *t, const struct datum *values, struct buf *bytes,
@@ -379,7 +418,7 @@ static int make_table(struct target *t, uint32_t event, bool of_new, struct err 
         for (uint32_t row = 0; !rc && row < b->n_rows; row++) {
             struct trigger_call call = read_event(all, b, row);
             const struct datum *values = of_new ? call.new_row : call.old;
-            if (call.event == event && values)
+            if ((call.event == event || t->plan->gathers_moves) && values)
                 rc = add_record(t, values, &bytes, &rows, err);
         }
     }
@@ -394,7 +433,8 @@ static int fire_after(struct target *t, struct err *err)
     struct triggers *all = t->triggers;
     int rc = 0;
     for (uint32_t i = 0; !rc && i < 2 * EVENT_COUNT; i++)
-        if (all->with_tables & (uint32_t)TRIGGER_INSERT << i / 2)
+        if (all->with_tables & (uint32_t)TRIGGER_INSERT << i / 2 &&
+            (!t->plan->gathers_moves || TRIGGER_INSERT << i / 2 == TRIGGER_UPDATE))
             rc = make_table(t, (uint32_t)TRIGGER_INSERT << i / 2, i % 2, err);
     for (uint32_t i = 0; !rc && i < all->queue.n; i++) {
         const struct batch *b = all->queue.batches[i];

@@ -34,6 +34,10 @@ int triggers_before(struct target *t, struct batch *old, const struct bytes_view
 int triggers_note(struct target *t, const struct batch *old, const struct batch *new_rows,
                   struct err *err) MUST_CHECK;
 
+/* How much was noted; and forgetting what was since, for rows that will come again. */
+uint32_t triggers_mark(const struct target *t);
+void triggers_forget(struct target *t, uint32_t mark);
+
 /* Functions and triggers may change the rows that their statement is about to. target_watch before
  * it reads them; then, just before these locked rows (dense; keys: the table's) are replaced, 27000
  * if one is not as it was read. */

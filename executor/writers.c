@@ -17,6 +17,7 @@ struct unsettled {
 struct writers {
     struct written *tables;
     struct unsettled *first, **last;
+    struct target *whole;
 };
 
 static struct writers *writers_of(struct exec *x)
@@ -26,6 +27,11 @@ static struct writers *writers_of(struct exec *x)
         x->writers->last = &x->writers->first;
     }
     return x->writers;
+}
+
+struct target **writers_whole(struct exec *x)
+{
+    return &writers_of(x)->whole;
 }
 
 static struct row_table *find_keys(struct exec *x, uint32_t table_oid)

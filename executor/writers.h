@@ -13,6 +13,7 @@
 #include "executor/exec_int.h"
 
 struct foreign_keys;
+struct target;
 
 /* Of n rows of a table, by their keys: clears live[i] where the statement has written the row. With
  * `note` the other live ones count as written from now on. */
@@ -22,6 +23,8 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
  * statement, by writers_finish. */
 int writers_settle(struct foreign_keys *f, bool shares, struct err *err) MUST_CHECK;
 int writers_finish(struct exec *x, struct err *err) MUST_CHECK;
+/* While an operator writes tables below the one that its statement names: that one's target. */
+struct target **writers_whole(struct exec *x);
 void writers_close(struct exec *x);
 
 #endif

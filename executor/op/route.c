@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "base/compute.h"
+#include "executor/trigger.h"
 #include "executor/write_int.h"
+#include "executor/writers.h"
 #include "types/type/type.h"
 
 struct route_op {
@@ -127,10 +129,13 @@ static int next_route(struct op *op, uint32_t rows_max, struct batch **out, stru
         int rc = op_next(op->child[0], BATCH_ROWS, &in, err);
         if (rc || !in)
             return rc;
+        struct target *whole = *writers_whole(op->x);
+        uint32_t noted = triggers_mark(whole);
         rc = write_batch(r, in, err);
         batch_destroy(in);
         if (rc) {
             op->x->affected = affected; /* for who goes on from this batch (exec_env.before) */
+            triggers_forget(whole, noted);
             return rc;
         }
     }

@@ -6,6 +6,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_assign.h"
 #include "planner/bind/bind_index.h"
+#include "planner/bind/bind_partition.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
@@ -87,6 +88,7 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);
     }
+    bind_partition_target(b, *out, verb[0] == 'i');
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/inherit.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/array.h"
 #include "types/type/text.h"
@@ -38,7 +39,7 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
 void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)
 {
     const struct cat_relation *r = obj->relation;
-    rel->partitioned = r->partition_key.n && !only;
+    rel->partitioned = !only && (r->partition_key.n || has_heirs(b->view, obj));
     rel->columns = arena_array(b->arena, struct rel_column, r->n_columns + 3);
     rel->n_columns = 0;
     for (uint32_t i = 0; i < r->n_columns; i++) {
@@ -68,7 +69,7 @@ struct rel *bind_object_rel(struct binder *b, const struct cat_object *obj)
 {
     bind_depend(b, obj->oid);
     struct rel *rel = bind_new_rel(b, REL_TABLE, obj->name);
-    bind_table_columns(b, rel, obj, false);
+    bind_table_columns(b, rel, obj, !is_partitioned(obj));
     return rel;
 }
 
@@ -150,8 +151,8 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
         return bind_error(b, &rv->node, err);
     }
     *out = bind_object_rel(b, obj);
-    if (rv->only && (*out)->partitioned)
-        bind_table_columns(b, *out, obj, true);
+    if ((*out)->partitioned || obj->relation->had_heirs)
+        bind_table_columns(b, *out, obj, rv->only);
     if (rv->alias)
         (*out)->alias = rv->alias->name;
     return 0;

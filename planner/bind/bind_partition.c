@@ -1,6 +1,65 @@
 #include "planner/bind/bind_partition.h"
 
+#include <string.h>
+
 #include "planner/bind/binder.h"
+#include "planner/catalog/inherit.h"
+
+static bool is_alike(const struct rel_column *a, const struct cat_column *c)
+{
+    return c && a->type == c->type_oid && a->typmod == c->typmod && strcmp(a->name, c->name) == 0;
+}
+
+static void add_column(struct binder *b, struct rel *rel, const struct cat_column *c,
+                       int32_t attnum, uint32_t *capacity)
+{
+    rel->columns = bind_grow(b, rel->columns, rel->n_columns, capacity, sizeof *rel->columns);
+    rel->columns[rel->n_columns++] = (struct rel_column){.name = c->name,
+                                                         .type = c->type_oid,
+                                                         .typmod = c->typmod,
+                                                         .collation = c->collation,
+                                                         .attnum = attnum};
+}
+
+/* Its indexes and its key may be made of them. */
+static void add_own_columns(struct binder *b, struct rel *rel)
+{
+    const struct cat_relation *r = rel->object->relation;
+    uint32_t n = rel->n_columns, capacity = n;
+    for (uint32_t i = 0; i < r->n_columns; i++) {
+        bool is_there = r->columns[i].dropped;
+        for (uint32_t k = 0; k < n && !is_there; k++)
+            is_there = rel->columns[k].attnum == r->columns[i].attnum;
+        if (!is_there)
+            add_column(b, rel, &r->columns[i], r->columns[i].attnum, &capacity);
+    }
+}
+
+void bind_partition_target(struct binder *b, struct rel *rel, bool inserts)
+{
+    const struct cat_object **family;
+    if (!rel->partitioned || is_partitioned(rel->object))
+        return;
+    if (inserts) {
+        bind_table_columns(b, rel, rel->object, true);
+        return;
+    }
+    uint32_t n = inherit_family(b->view, rel->object, b->arena, &family);
+    uint32_t capacity = rel->n_columns, first = --rel->n_columns;
+    struct rel_column key = rel->columns[first]; /* stays the last */
+    for (uint32_t t = 1; t < n; t++) {
+        const struct cat_relation *r = family[t]->relation;
+        for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
+            bool is_there = c->dropped || cat_column_named(rel->object->relation, c->name);
+            for (uint32_t k = first; k < rel->n_columns && !is_there; k++)
+                is_there = is_alike(&rel->columns[k], c);
+            if (!is_there)
+                add_column(b, rel, c, REL_OF_HEIRS, &capacity);
+        }
+    }
+    rel->columns = bind_grow(b, rel->columns, rel->n_columns, &capacity, sizeof key);
+    rel->columns[rel->n_columns++] = key;
+}
 
 struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
                                const struct cat_object *table)
@@ -12,14 +71,22 @@ struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
     for (struct rel_column *c = other->columns; c < other->columns + other->n_columns; c++) {
         if (c->attnum == CATALOG_ROWID && !table->relation->hidden_rowid)
             c->attnum = REL_TABLEOID;
+        if (c->attnum == REL_OF_HEIRS) {
+            const struct cat_column *own = cat_column_named(table->relation, c->name);
+            c->attnum = is_alike(c, own) ? own->attnum : REL_TABLEOID;
+            continue;
+        }
         if (c->attnum < 0 || c->attnum == CATALOG_ROWID)
             continue;
         const struct cat_column *own = cat_column_named(
             table->relation, cat_column_at(rel->object->relation, c->attnum)->name);
         /* While a statement changes the tree, a column may be in one table and not yet in
          * another. */
-        c->attnum = own ? own->attnum : REL_TABLEOID;
+        c->attnum = own && own->type_oid == c->type && own->typmod == c->typmod ? own->attnum
+                                                                                : REL_TABLEOID;
     }
+    if (is_heir(table))
+        add_own_columns(b, other);
     return other;
 }
 

@@ -39,7 +39,8 @@ struct rel_column {
     int32_t
         attnum; /* TABLE: attnum; CATALOG_ROWID for the hidden row id, REL_KEY for the key bytes */
 };
-enum { REL_KEY = -100, REL_TABLEOID = -6, REL_XMAX = -5 }; /* pseudo attnums */
+/* Pseudo attnums. REL_OF_HEIRS: a column that tables below this one have, by its name and type. */
+enum { REL_OF_HEIRS = -101, REL_KEY = -100, REL_TABLEOID = -6, REL_XMAX = -5 };
 
 struct rel {
     uint32_t number; /* in planner->rels */
@@ -65,10 +66,13 @@ struct rel {
     uint8_t wait;
     struct rel_access *access;  /* what it takes to use it; NULL: nothing */
     struct write_view *through; /* a DML target that was named by a view (write_view.h) */
-    /* TABLE with its partitions (opt/partitioned.h); those that its scan reads, once planned. */
+    /* TABLE with its partitions or heirs (opt/partitioned.h); those that its scan reads, once
+     * planned. */
     bool partitioned;
     struct partition_node *read;
+    bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
     bool routed; /* a partition that is written for a statement about its parent */
+    const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
 
 /* Join tree: a leaf is one relation. */

@@ -2,15 +2,19 @@
 
 #include <string.h>
 
+#include "planner/bind/bind_partition.h"
 #include "planner/bind/binder.h"
+#include "planner/catalog/routine.h"
 
 enum { FUNC_BOOLEQ = 60 };
 
 /* ---- which views can be written ---- */
 
+/* One that is seen through. */
 static bool is_view(const struct rel *rel)
 {
-    return rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v';
+    return rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v' &&
+           !rel->takes_writes;
 }
 
 static struct rel *rel_below(const struct binder *b, const struct rel *view)
@@ -23,8 +27,9 @@ static bool reads_one_relation(const struct binder *b, const struct rel *view)
     if (!view->query->from || !view->query->from->is_leaf)
         return false;
     const struct rel *below = rel_below(b, view);
-    return is_view(below) || (below->kind == REL_TABLE && !below->object->relation->system &&
-                              !below->object->relation->view_query);
+    return is_view(below) || below->takes_writes ||
+           (below->kind == REL_TABLE && !below->object->relation->system &&
+            !below->object->relation->view_query);
 }
 
 /* What it is about the view's own query; NULL: nothing. */
@@ -76,26 +81,52 @@ static bool has_plain_column(const struct binder *b, struct rel *view, bool deep
     return false;
 }
 
-static int bind_view(struct binder *b, const struct ast_range_var *name, struct rel **out,
-                     struct err *err)
+static uint8_t command_of(const char *verb)
+{
+    return verb[0] == 'i' ? PLAN_INSERT : verb[0] == 'd' ? PLAN_DELETE : PLAN_UPDATE;
+}
+
+bool write_view_has_trigger(const struct catalog_view *v, const struct cat_object *view,
+                            uint8_t command, struct arena *arena)
+{
+    const struct cat_object **all;
+    uint32_t wanted = TRIGGER_INSTEAD | (command == PLAN_INSERT   ? TRIGGER_INSERT
+                                         : command == PLAN_DELETE ? TRIGGER_DELETE
+                                                                  : TRIGGER_UPDATE);
+    for (uint32_t n = cat_triggers_of(v, view->oid, arena, &all); n-- > 0;)
+        if ((all[n]->trigger->type & wanted) == wanted)
+            return true;
+    return false;
+}
+
+/* command: what it is written by; PLAN_SELECT: its triggers do not matter. */
+static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t command,
+                     struct rel **out, struct err *err)
 {
     struct scope alone = {.query = arena_new(b->arena, struct query)};
     struct join_node *leaf;
     int rc = bind_from_item(b, &alone, &name->node, &leaf, err);
-    if (rc == 0)
-        *out = b->rels[leaf->rel];
-    return rc;
+    if (rc)
+        return rc;
+    *out = b->rels[leaf->rel];
+    for (struct rel *v = *out; command != PLAN_SELECT && is_view(v); v = rel_below(b, v)) {
+        v->takes_writes = write_view_has_trigger(b->view, v->object, command, b->arena);
+        if (v->takes_writes || !v->query->from || !v->query->from->is_leaf)
+            break;
+    }
+    return 0;
 }
 
 int write_view_examine(const struct planner_options *options, const struct cat_object *view,
-                       bool deep, struct arena *arena, struct view_updatable *out, struct err *err)
+                       bool deep, uint8_t command, bool with_triggers, struct arena *arena,
+                       struct view_updatable *out, struct err *err)
 {
     struct binder b;
     struct rel *top;
     struct ast_range_var *name = ast_new(arena, range_var);
     name->name = arena_printf(arena, "\x01%u", view->oid);
     bind_init(&b, options, arena);
-    int rc = bind_view(&b, name, &top, err);
+    int rc = bind_view(&b, name, with_triggers ? command : PLAN_SELECT, &top, err);
     if (rc)
         return rc;
     *out = (struct view_updatable){.columns = arena_array(arena, bool, top->n_visible + 1)};
@@ -106,7 +137,7 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
         }
     }
     for (uint32_t i = 0; i < top->n_visible; i++) {
-        out->columns[i] = trace_column(&b, top, i, deep) != 0;
+        out->columns[i] = top->takes_writes || trace_column(&b, top, i, deep) != 0;
         out->any_column |= out->columns[i];
     }
     return 0;
@@ -125,11 +156,13 @@ static int check_updatable(struct binder *b, struct rel *top, const char *verb, 
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s view \"%s\"", verb,
                 v->object->name);
         err_detail(err, "%s", word_obstacle(b, obstacle));
-        return err_hint(err, "To enable %s the view, provide an INSTEAD OF %s trigger.",
+        return err_hint(err,
+                        "To enable %s the view, provide an INSTEAD OF %s trigger or an "
+                        "unconditional ON %s DO INSTEAD rule.",
                         inserts   ? "inserting into"
                         : deletes ? "deleting from"
                                   : "updating",
-                        command);
+                        command, command);
     }
     return 0;
 }
@@ -186,7 +219,7 @@ static void lead_to_row(struct binder *b, struct write_view *v, struct rel *rel,
 static int bind_again(struct binder *b, struct write_view *v, struct rel *row, struct rel **out,
                       struct err *err)
 {
-    int rc = bind_view(b, v->name, out, err);
+    int rc = bind_view(b, v->name, command_of(v->verb), out, err);
     if (rc == 0)
         lead_to_row(b, v, *out, row);
     return rc;
@@ -218,22 +251,49 @@ static void take_defaults(struct binder *b, struct rel *view, struct cat_relatio
     }
 }
 
+/* The relation that is written for what `below` names, with `table` as its definition. A view that
+ * takes the writes itself is read for its old rows. */
+static int make_target(struct binder *b, const struct rel *below, const struct cat_object *table,
+                       uint8_t command, struct rel **target, struct err *err)
+{
+    struct ast_range_var *name = ast_new(b->arena, range_var);
+    name->name = arena_printf(b->arena, "\x01%u", table->oid);
+    if (!below->takes_writes || command == PLAN_INSERT) {
+        *target = bind_object_rel(b, table);
+        bind_table_columns(b, *target, table, !below->partitioned);
+        bind_partition_target(b, *target, command == PLAN_INSERT);
+    } else if (bind_view(b, name, command, target, err)) {
+        return err->code;
+    }
+    (*target)->object = table;
+    (*target)->takes_writes = below->takes_writes;
+    if (below->takes_writes)
+        (*target)->n_columns = (*target)->n_visible;
+    return 0;
+}
+
 int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
                     struct rel **target, struct err *err)
 {
     struct write_view *v = arena_new(b->arena, struct write_view);
     *v = (struct write_view){.name = name, .verb = verb, .last = &v->levels};
-    int rc = bind_view(b, name, &v->named, err);
+    int rc = bind_view(b, name, command_of(verb), &v->named, err);
     if (rc == 0)
         rc = check_updatable(b, v->named, verb, err);
     if (rc)
         return rc;
+    if (v->named->takes_writes) {
+        rc = make_target(b, v->named, v->named->object, command_of(verb), target, err);
+        (*target)->alias = v->named->alias;
+        return rc;
+    }
     const struct cat_object *table = copy_table(b, table_below(b, v->named)->object);
     take_defaults(b, v->named, table->relation);
     v->columns = arena_array(b->arena, const struct cat_column *, v->named->n_visible + 1);
     for (uint32_t i = 0; i < v->named->n_visible; i++)
         v->columns[i] = cat_column_at(table->relation, trace_column(b, v->named, i, true));
-    *target = bind_object_rel(b, table);
+    if (make_target(b, table_below(b, v->named), table, command_of(verb), target, err))
+        return err->code;
     (*target)->through = v;
     lead_to_row(b, v, v->named, *target);
     return 0;

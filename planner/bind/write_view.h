@@ -6,6 +6,9 @@
  *
  *     view's columns -> columns of the view it reads -> ... -> of its table -> the target's
  *
+ * The way ends early at a view with an INSTEAD OF trigger for the command, which is the target then
+ * (rel->takes_writes).
+ *
  * Rewriting changes subqueries in place, so each use of the view's conditions binds the view anew.
  */
 #ifndef CAIRN_PLANNER_BIND_WRITE_VIEW_H
@@ -70,9 +73,13 @@ struct view_updatable {
     bool any_column;
     bool *columns; /* by position: can be written */
 };
-/* `deep`: the views that it reads count too. */
+/* Has it an INSTEAD OF trigger for this enum plan_command? */
+bool write_view_has_trigger(const struct catalog_view *v, const struct cat_object *view,
+                            uint8_t command, struct arena *arena);
+/* `deep`: the views that it reads count too. command: so do its rules, and perhaps its triggers
+ * (PLAN_SELECT: none). */
 int write_view_examine(const struct planner_options *options, const struct cat_object *view,
-                       bool deep, struct arena *arena, struct view_updatable *out,
-                       struct err *err) MUST_CHECK;
+                       bool deep, uint8_t command, bool with_triggers, struct arena *arena,
+                       struct view_updatable *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -74,6 +74,7 @@ struct cat_column {
     uint32_t domain_oid; /* the domain, or array of one, it was declared with; 0 = none */
     uint32_t collation;
     bool not_null, dropped, has_default;
+    bool inherited;             /* and not the table's own too (inherit.h) */
     char identity;              /* 0, 'a', 'd' */
     const char *default_expr;   /* bound text; NULL = none */
     const char *generated_expr; /* bound text; NULL = none */
@@ -109,6 +110,7 @@ struct cat_index {
     uint32_t constraint_oid;
     storage_id storage;
     bool primary, unique, nulls_not_distinct, valid;
+    bool clustered, identifies; /* CLUSTER ON, REPLICA IDENTITY USING INDEX */
     uint8_t form;    /* enum index_form */
     uint32_t method; /* pg_am; 0: btree */
     uint32_t n_options;
@@ -136,6 +138,7 @@ struct cat_constraint {
     int32_t *set_columns; /* ON DELETE SET NULL or SET DEFAULT changes only these; none = all */
     char match, on_update, on_delete; /* as pg_constraint has them */
     bool deferrable, initially_deferred, validated;
+    bool inherited, no_inherit; /* of a check (inherit.h) */
 };
 
 struct cat_sequence {
@@ -174,6 +177,11 @@ struct cat_relation {
     uint32_t n_options;
     const char **options;
     struct cat_texts partition_key, partition_bound; /* partition.h; n == 0: none */
+    uint32_t n_parents;
+    uint32_t *parents;     /* that it INHERITS from (inherit.h) */
+    char replica_identity; /* pg_class.relreplident; 0: the default */
+    bool had_heirs;        /* false: it has none */
+    uint32_t of_type;      /* CREATE TABLE ... OF: the composite type's relation; 0 = none */
     uint32_t n_depends;
     uint32_t *depends; /* a view's relations */
     uint32_t n_referenced_by;
@@ -208,6 +216,7 @@ struct cat_setting {
 struct cat_type;
 struct cat_function;
 struct cat_trigger;
+struct cat_rule;
 
 struct cat_object {
     uint32_t oid, db_oid, class_oid, namespace_oid, owner;
@@ -230,6 +239,7 @@ struct cat_object {
     struct cat_type *type;         /* CLASS_TYPE */
     struct cat_function *function; /* CLASS_PROC (routine.h) */
     struct cat_trigger *trigger;   /* CLASS_TRIGGER */
+    struct cat_rule *rule;         /* CLASS_RULE (rule.h) */
     struct cat_policy *policy;     /* CLASS_POLICY (policy.h) */
     uint32_t n_acls;
     struct acl *acls; /* of the object and its columns (acl.h) */

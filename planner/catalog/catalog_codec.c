@@ -66,6 +66,7 @@ static void column_out(struct arena *arena, const struct cat_column *c, pb_colum
     out->collation = c->collation;
     out->ndims = c->ndims;
     out->domain_oid = c->domain_oid;
+    out->inherited = c->inherited;
 }
 
 static void column_in(struct arena *arena, const pb_column *c, struct cat_column *out)
@@ -85,6 +86,7 @@ static void column_in(struct arena *arena, const pb_column *c, struct cat_column
         .sequence_oid = c->sequence_oid,
         .ndims = c->ndims,
         .domain_oid = c->domain_oid,
+        .inherited = c->inherited,
     };
     if (c->absent.len) {
         out->absent = arena_memdup(arena, c->absent.data, c->absent.len);
@@ -103,6 +105,8 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
     out->unique = x->unique;
     out->nulls_not_distinct = x->nulls_not_distinct;
     out->valid = x->valid;
+    out->clustered = x->clustered;
+    out->identifies = x->identifies;
     out->n_keys = x->n_keys;
     out->keys = arena_array(arena, pb_key_part *, x->n_keys);
     for (uint32_t i = 0; i < x->n_keys; i++) {
@@ -141,6 +145,8 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
         .unique = x->unique,
         .nulls_not_distinct = x->nulls_not_distinct,
         .valid = x->valid,
+        .clustered = x->clustered,
+        .identifies = x->identifies,
         .n_keys = (uint32_t)x->n_keys,
         .n_include = (uint32_t)x->n_include,
         .include = arena_memdup(arena, x->include, x->n_include * sizeof *x->include),
@@ -212,6 +218,8 @@ static void constraint_out(struct arena *arena, const struct cat_constraint *c, 
     out->deferrable = c->deferrable;
     out->initially_deferred = c->initially_deferred;
     out->validated = c->validated;
+    out->inherited = c->inherited;
+    out->no_inherit = c->no_inherit;
 }
 
 static void constraint_in(struct arena *arena, const pb_constraint *c, struct cat_constraint *out)
@@ -236,6 +244,8 @@ static void constraint_in(struct arena *arena, const pb_constraint *c, struct ca
         .deferrable = c->deferrable,
         .initially_deferred = c->initially_deferred,
         .validated = c->validated,
+        .inherited = c->inherited,
+        .no_inherit = c->no_inherit,
     };
     if (out->check_expr) /* earlier programs wrote none where there are several */
         cat_check_columns(out, arena);
@@ -288,6 +298,11 @@ static pb_relation *relation_out(struct arena *arena, const struct cat_relation 
     out->partition_key = (char **)r->partition_key.items;
     out->n_partition_bound = r->partition_bound.n;
     out->partition_bound = (char **)r->partition_bound.items;
+    out->n_parents = r->n_parents;
+    out->parents = r->parents;
+    out->had_heirs = r->had_heirs;
+    out->replica_identity = (uint8_t)r->replica_identity;
+    out->of_type = r->of_type;
     out->n_depends = r->n_depends;
     out->depends = r->depends;
     out->n_referenced_by = r->n_referenced_by;
@@ -365,6 +380,11 @@ static int relation_in(struct arena *arena, const pb_relation *r, struct cat_rel
         rel->options[i] = arena_strdup(arena, r->options[i]);
     rel->partition_key = texts_in(arena, r->partition_key, r->n_partition_key);
     rel->partition_bound = texts_in(arena, r->partition_bound, r->n_partition_bound);
+    rel->n_parents = (uint32_t)r->n_parents;
+    rel->parents = arena_memdup(arena, r->parents, r->n_parents * sizeof *r->parents);
+    rel->had_heirs = r->had_heirs;
+    rel->replica_identity = (char)r->replica_identity;
+    rel->of_type = r->of_type;
     rel->n_depends = (uint32_t)r->n_depends;
     rel->depends = arena_memdup(arena, r->depends, r->n_depends * sizeof *r->depends);
     rel->n_referenced_by = (uint32_t)r->n_referenced_by;

@@ -57,6 +57,9 @@ static void visit_relation(const struct walk *w, const struct cat_relation *r)
 {
     for (uint32_t i = 0; i < r->n_depends; i++)
         visit_oid(w, CAT_WHOLE, 0, r->depends[i]);
+    for (uint32_t i = 0; i < r->n_parents; i++)
+        visit_oid(w, CAT_WHOLE, 0, r->parents[i]);
+    visit_oid(w, CAT_WHOLE, 0, r->of_type);
     visit_text(w, CAT_WHOLE, 0, r->view_query);
     for (uint32_t i = 0; i < r->partition_key.n; i++)
         visit_text(w, CAT_WHOLE, 0, r->partition_key.items[i]);

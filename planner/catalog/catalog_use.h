@@ -6,7 +6,7 @@
  *
  *     the types of its columns
  *     every name "\x01<oid>" in its bound texts (catalog.h), of a relation, type or function
- *     cat_relation.depends, cat_object.uses
+ *     cat_relation.depends, .parents and .of_type; cat_object.uses
  *
  * Foreign keys and the sequences that defaults draw from have their own ways.
  */

@@ -289,7 +289,7 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
         int rc = system_def_expr(view, c->check_expr, table->oid, out, err);
         if (rc)
             return rc;
-        buf_put_text(out, ")");
+        buf_put_text(out, c->no_inherit ? ") NO INHERIT" : ")");
     }
     if (c->deferrable)
         buf_put_text(out, c->initially_deferred ? " DEFERRABLE INITIALLY DEFERRED" : " DEFERRABLE");

@@ -8,7 +8,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/index_kind.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/inherit.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
@@ -121,7 +121,10 @@ static void add_partitioning(struct system_rows *rows, const struct cat_object *
 {
     uint64_t at = 0;
     struct buf bound = {0};
-    system_row_bool(rows, "relhassubclass", partition_next(rows->view, obj, &at) != NULL);
+    system_row_bool(rows, "relhassubclass",
+                    obj->relation->had_heirs || partition_next(rows->view, obj, &at));
+    const struct cat_object *type = catalog_view_object(rows->view, obj->relation->of_type);
+    system_row_int(rows, "reloftype", type ? cat_object_type(type) : 0);
     if (!is_partition(obj))
         return;
     partition_put_bound(&obj->relation->partition_bound, &bound);
@@ -155,7 +158,10 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
                     has_foreign_keys(r) ||
                         cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", !r->unpopulated);
-    system_row_char(rows, "relreplident", r->kind == 'r' && !r->system ? 'd' : 'n');
+    system_row_char(rows, "relreplident",
+                    r->replica_identity            ? r->replica_identity
+                    : r->kind == 'r' && !r->system ? 'd'
+                                                   : 'n');
     add_partitioning(rows, obj);
     if (r->n_options)
         system_row_texts(rows, "reloptions", r->options, r->n_options);
@@ -202,8 +208,9 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
         system_row_text(rows, "attidentity", zero);
     system_row_text(rows, "attgenerated", c->generated_expr ? "s" : "");
     system_row_bool(rows, "attisdropped", c->dropped);
-    system_row_bool(rows, "attislocal", !is_partition(obj));
-    system_row_int(rows, "attinhcount", is_partition(obj));
+    system_row_bool(rows, "attislocal", !is_partition(obj) && !c->inherited);
+    system_row_int(rows, "attinhcount",
+                   c->dropped ? 0 : inherit_count_column(rows->view, obj, c->name));
     system_row_int(rows, "attcollation", c->collation);
 }
 
@@ -305,6 +312,8 @@ static void add_indexes(struct system_rows *rows, const struct cat_object *obj)
         system_row_bool(rows, "indisprimary", x->primary || (c && c->kind == 'p'));
         system_row_bool(rows, "indisexclusion", c && c->kind == 'x');
         system_row_bool(rows, "indimmediate", !c || !c->deferrable);
+        system_row_bool(rows, "indisclustered", x->clustered);
+        system_row_bool(rows, "indisreplident", x->identifies);
         system_row_bool(rows, "indisvalid", partition_index_is_whole(rows->view, obj, x));
         system_row_bool(rows, "indisready", true);
         system_row_bool(rows, "indislive", true);
@@ -376,9 +385,9 @@ static void add_constraint(struct system_rows *rows, const struct cat_object *ob
     const struct cat_object *parent = partition_parent(rows->view, obj);
     const struct cat_constraint *above = parent ? partition_match_constraint(obj, c, parent) : NULL;
     system_row_int(rows, "conparentid", above && c->kind != 'c' ? above->oid : 0);
-    system_row_bool(rows, "conislocal", !above);
-    system_row_int(rows, "coninhcount", above != NULL);
-    system_row_bool(rows, "connoinherit", c->kind != 'c');
+    system_row_bool(rows, "conislocal", !above && !c->inherited);
+    system_row_int(rows, "coninhcount", inherit_count_constraint(rows->view, obj, c));
+    system_row_bool(rows, "connoinherit", !inherit_passes(c));
     add_attnums(rows, "conkey", c->columns, c->n_columns);
     add_attnums(rows, "confkey", c->ref_columns, c->n_ref_columns);
     add_attnums(rows, "confdelsetcols", c->set_columns, c->n_set_columns);

@@ -464,6 +464,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_FUNCTION_SCAN:
         buf_printf(title, "Function Scan on %s", function_name(p, n->rel));
         break;
+    case PLAN_OP_FIRE:
     case PLAN_OP_ROUTE:
         buf_printf(title, "%s on %s",
                    n->query->command == PLAN_INSERT   ? "Insert"

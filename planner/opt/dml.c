@@ -48,6 +48,11 @@ static uint32_t row_exprs(struct planner *p, const struct rel *rel, struct expr 
     return n;
 }
 
+static bool is_view(const struct rel *rel)
+{
+    return rel->object->relation->kind == 'v';
+}
+
 static struct pnode *make_insert(struct planner *p, struct query *q, struct pnode *source)
 {
     struct rel *rel = p->b->rels[q->target_rel];
@@ -61,7 +66,7 @@ static struct pnode *make_insert(struct planner *p, struct query *q, struct pnod
     node_outs(p, project, row, q->n_targets);
     project->defs = project->outs;
     node_price(p, project);
-    struct pnode *n = node_new(p, PLAN_OP_INSERT, project, NULL);
+    struct pnode *n = node_new(p, is_view(rel) ? PLAN_OP_FIRE : PLAN_OP_INSERT, project, NULL);
     struct expr **outs = arena_array(p->arena, struct expr *, rel->n_columns + 1);
     n->n_outs = row_exprs(p, rel, outs, false);
     n->outs = outs;
@@ -118,9 +123,12 @@ static struct pnode *make_modify(struct planner *p, struct query *q, struct pnod
     struct expr **terms;
     uint32_t n_terms;
     recheck_terms(p, q, &terms, &n_terms);
+    if (is_view(rel)) /* no row is locked */
+        n_terms = 0;
     for (uint32_t i = 0; i < n_terms; i++)
         expr_walk(terms[i], add_carried, &carried);
-    struct pnode *m = node_new(p, PLAN_OP_MODIFY, carry(p, q, source, &carried), NULL);
+    struct pnode *m = node_new(p, is_view(rel) ? PLAN_OP_FIRE : PLAN_OP_MODIFY,
+                               carry(p, q, source, &carried), NULL);
     struct expr **outs = arena_array(p->arena, struct expr *, rel->n_columns + carried.n + 1);
     m->n_outs = row_exprs(p, rel, outs, false);
     for (uint32_t i = 0; i < carried.n; i++)

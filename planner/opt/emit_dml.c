@@ -269,7 +269,18 @@ static int emit_storages(struct planner *p, const struct rel *rel, const struct 
     t.row_cols = plan_put_list(&p->pb, cols, total);
     t.not_null = plan_put_list(&p->pb, not_null, n_not_null);
     *out = t;
-    return emit_indexes(p, rel, row, &out->indexes, err);
+    return r->schema && !rel->partitioned ? emit_indexes(p, rel, row, &out->indexes, err) : 0;
+}
+
+/* Where a table's full row has the columns of one above it. */
+static struct plan_list emit_places(struct planner *p, const struct cat_relation *whole,
+                                    const struct cat_relation *r)
+{
+    uint32_t width = row_width(whole), *places = arena_array(p->arena, uint32_t, width + 1);
+    for (uint32_t i = 0; i < width; i++)
+        places[i] =
+            (uint32_t)row_position(r, cat_column_named(r, live_column(whole, i)->name)->attnum);
+    return plan_put_list(&p->pb, places, width);
 }
 
 static int emit_target(struct planner *p, const struct rel *rel, uint8_t command,
@@ -287,7 +298,11 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
         rc = emit_foreign_keys(p, obj, command, emit_columns_set(p, obj, set), &t.foreign_keys,
                                err);
     if (rc == 0)
-        rc = emit_triggers(p, obj, command, set, rel->routed, &t.triggers, err);
+        rc = emit_triggers(p, obj, command, set, rel->routed ? FIRE_ROWS : FIRE_ALL, &t.triggers,
+                           err);
+    t.has_whole = rel->whole != NULL;
+    if (rel->whole)
+        t.whole = emit_places(p, rel->whole->relation, obj->relation);
     if (rc == 0)
         *out = plan_put(&p->pb, &t, sizeof t);
     return rc;
@@ -388,6 +403,30 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
     if (rc == 0)
         *out = plan_put(&p->pb, &m, sizeof m);
     return rc;
+}
+
+static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                     struct err *err)
+{
+    const struct query *q = n->query;
+    struct expr **set = q->conflict ? q->conflict->set : q->set_exprs;
+    struct plan_fire f = {
+        .role = role_of(q), .command = q->command, .instead = !n->rel->partitioned};
+    struct plan_target t;
+    emit_base(p, n, kids, &f.op);
+    if (f.instead ? emit_target(p, n->rel, q->command, set, &f.target, err)
+                  : emit_storages(p, n->rel, row_input(p, n->rel), &t, err) ||
+                        emit_triggers(p, n->rel->object, q->command, set, FIRE_STATEMENT,
+                                      &t.triggers, err))
+        return err->code;
+    if (!f.instead) {
+        t.gathers_moves = q->command == PLAN_UPDATE;
+        f.target = plan_put(&p->pb, &t, sizeof t);
+    }
+    if (f.instead && q->set_exprs && emit_set(p, n->child[0], NULL, n->rel, set, &f.set, err))
+        return err->code;
+    *out = plan_put(&p->pb, &f, sizeof f);
+    return 0;
 }
 
 struct lock_rels {
@@ -510,6 +549,8 @@ int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, 
         return emit_modify(p, n, kids, out, err);
     case PLAN_OP_FILL:
         return emit_fill(p, n, kids, out, err);
+    case PLAN_OP_FIRE:
+        return emit_fire(p, n, kids, out, err);
     case PLAN_OP_ROUTE:
         return emit_route(p, n, child, out, err);
     case PLAN_OP_LOCK_ROWS:

@@ -37,8 +37,18 @@ static int emit_when(struct planner *p, const struct cat_object *table, const ch
               : emit_program(p, row_node(p, rows[0]), row_node(p, rows[1]), &e, 1, false, out, err);
 }
 
+bool has_statement_triggers(struct planner *p, const struct cat_object *table)
+{
+    const struct cat_object **all;
+    for (uint32_t n = cat_triggers_of(p->opt->view, table->oid, p->arena, &all); n-- > 0;)
+        if (!(all[n]->trigger->type & TRIGGER_ROW))
+            return true;
+    return false;
+}
+
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
-                  struct expr *const *set, bool rows_only, struct plan_list *out, struct err *err)
+                  struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
+                  struct err *err)
 {
     const struct cat_object **all;
     uint32_t n_all = cat_triggers_of(p->opt->view, table->oid, p->arena, &all), n = 0;
@@ -54,8 +64,11 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
                                        .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),
                                        .enabled = t->enabled,
                                        .has_tables = t->old_table || t->new_table};
-        if (!(t->type & events) || t->enabled == 'D' || (rows_only && !(t->type & TRIGGER_ROW)))
+        if (!(t->type & events) || t->enabled == 'D' ||
+            choice == (t->type & TRIGGER_ROW ? FIRE_STATEMENT : FIRE_ROWS))
             continue;
+        if (t->type & TRIGGER_INSTEAD) /* it is shown each row, and may change or drop it */
+            trigger.type |= TRIGGER_BEFORE;
         if (t->when && emit_when(p, table, t->when, &trigger.when, err))
             return err->code;
         items[n++] = plan_put(&p->pb, &trigger, sizeof trigger);

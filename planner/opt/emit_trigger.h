@@ -4,9 +4,13 @@
 
 #include "planner/opt/opt.h"
 
+/* A table and those below it share out their triggers. */
+enum trigger_choice { FIRE_ALL, FIRE_ROWS, FIRE_STATEMENT };
+
+bool has_statement_triggers(struct planner *p, const struct cat_object *table);
 /* set: what an UPDATE or ON CONFLICT DO UPDATE assigns, by full-row position. */
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
-                  struct expr *const *set, bool rows_only, struct plan_list *out,
+                  struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
                   struct err *err) MUST_CHECK;
 /* `set` as it is where a BEFORE ROW trigger may change any column: none of it is NULL. */
 struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,

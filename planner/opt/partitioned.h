@@ -7,6 +7,11 @@
  *     reading   Append( Project( [Filter once] ( any way into partition 1 )), ... )
  *     writing   Route( rows with their partition's OID ) -> Insert | Modify of each partition
  *
+ * A table with heirs (catalog/inherit.h) is planned so too: it is the first of them itself, none is
+ * left out, and an UPDATE or DELETE carries the columns that only they have (REL_OF_HEIRS).
+ *
+ * The statement's own triggers fire in a Fire above all Routes.
+ *
  * An UPDATE that sets a part of the key locks its rows first and computes them once; those that
  * belong elsewhere then are deleted and inserted.
  */

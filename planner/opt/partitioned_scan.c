@@ -86,7 +86,7 @@ static int scan_partition(struct scan *s, const struct partition_node *node, str
     struct planner *p = s->p;
     struct rel *part = bind_partition_rel(p->b, s->rel, node->table);
     struct stand_in stand_in = {part, arena_array(p->arena, uint64_t, part->n_columns / 64 + 1)};
-    for (uint32_t i = 0; i < part->n_columns; i++)
+    for (uint32_t i = 0; i < s->rel->n_columns; i++)
         if (is_used(p->used[part->number], i) && part->columns[i].attnum != REL_TABLEOID)
             stand_in.used[i / 64] |= (uint64_t)1 << (i % 64);
     if (part->lock)
@@ -130,8 +130,9 @@ static struct partition_node *keep_leaves(struct partition_node *root, uint32_t 
         else
             *at = (*at)->next;
     }
-    *n += !root->next;
-    return root->next ? root->next : root;
+    bool with_root = !root->next || !is_partitioned(root->table);
+    *n += with_root;
+    return with_root ? root : root->next;
 }
 
 int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,

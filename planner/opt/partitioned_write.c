@@ -3,6 +3,7 @@
 
 #include "planner/bind/write_view.h"
 #include "planner/catalog/routine.h"
+#include "planner/opt/emit_trigger.h"
 #include "planner/opt/partitioned.h"
 
 struct columns {
@@ -16,6 +17,7 @@ struct writing {
     struct rel *rel;
     writer_maker *make;
     struct expr *oid; /* the relation's column */
+    bool fires;       /* the table has triggers for the statement */
     struct err *err;
     int rc; /* the first failure: what is built after it is not used */
 };
@@ -106,7 +108,8 @@ static struct expr *translate(struct translation *t, struct expr *e)
 static struct expr **translate_row(struct translation *t, struct expr *const *row)
 {
     uint32_t n = t->w->rel->n_visible;
-    struct expr **own = row ? arena_array(t->w->p->arena, struct expr *, n + 1) : NULL;
+    struct expr **own =
+        row ? arena_array(t->w->p->arena, struct expr *, t->part->n_visible + 1) : NULL;
     for (uint32_t i = 0; row && i < n; i++)
         own[t->places[i]] = translate(t, row[i]);
     return own;
@@ -117,7 +120,7 @@ static void find_places(struct translation *t)
     struct writing *w = t->w;
     const struct rel *same = bind_partition_rel(w->p->b, w->rel, t->part->object);
     t->places = arena_array(w->p->arena, int32_t, same->n_columns);
-    for (uint32_t i = 0; i < same->n_columns; i++) {
+    for (uint32_t i = 0; i < w->rel->n_columns; i++) {
         t->places[i] = -1;
         for (uint32_t k = 0; k < t->part->n_columns; k++)
             if (t->part->columns[k].attnum == same->columns[i].attnum)
@@ -196,6 +199,7 @@ static void make_way(struct writing *w, const struct query *q, const struct pnod
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
     bind_table_columns(p->b, part, way->table, true);
     part->routed = true;
+    part->whole = w->fires ? w->rel->object : NULL;
     struct translation t = {w, part, UINT32_MAX};
     if (q->conflict && q->conflict->set) {
         t.excluded = q->conflict->excluded_rel;
@@ -465,12 +469,24 @@ static bool is_fed_from_outside(const struct planner *p, const struct query *q)
     return q->from && q->from->is_leaf && p->b->rels[q->from->rel]->is_source;
 }
 
+static struct pnode *add_triggers(const struct writing *w, struct query *q, struct pnode *writers)
+{
+    if (!w->fires || w->rc)
+        return writers;
+    struct pnode *n = node_new(w->p, PLAN_OP_FIRE, writers, NULL);
+    n->query = q;
+    n->rel = w->rel;
+    node_price(w->p, n);
+    return n;
+}
+
 int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *source,
                            struct expr **recheck, uint32_t n_recheck, writer_maker *make,
                            struct pnode **out, struct err *err)
 {
     struct writing w = {.p = p, .rel = p->b->rels[q->target_rel], .make = make, .err = err};
     struct columns returned = {.p = p};
+    w.fires = has_statement_triggers(p, w.rel->object);
     for (uint32_t i = 0; i < w.rel->n_columns; i++) {
         if (w.rel->columns[i].attnum == REL_TABLEOID)
             w.oid = rel_column_expr(p->b, w.rel, i);
@@ -493,12 +509,13 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                           .shares = !is_fed_from_outside(p, q)}; /* COPY may go on from any batch */
     set_returned(p, own, &returned);
     if (q->command != PLAN_INSERT) {
-        *out = modify_rows(&w, own, source);
+        *out = add_triggers(&w, own, modify_rows(&w, own, source));
         return w.rc;
     }
     struct expr **row = arena_array(p->arena, struct expr *, q->n_targets + 1);
     for (uint32_t i = 0; i < q->n_targets; i++)
         row[i] = q->targets[i].expr;
     *out = insert_rows(&w, own, q->has_srf ? plan_srf(p, row, q->n_targets, source) : source, row);
+    *out = add_triggers(&w, own, *out);
     return w.rc;
 }

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/inherit.h"
 #include "planner/opt/opt.h"
 #include "types/type/collator.h"
 
@@ -292,10 +294,28 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
     return rc;
 }
 
+/* Temporary tables of other sessions are theirs alone. */
+static void add_heirs(struct planner *p, struct partition_node *last)
+{
+    const struct cat_object **family;
+    uint32_t n = inherit_family(p->b->view, last->table, p->arena, &family);
+    for (uint32_t i = 1; i < n; i++) {
+        if (temp_is_others(p->b->view, family[i]->namespace_oid))
+            continue;
+        last = last->next = arena_new(p->arena, struct partition_node);
+        last->table = family[i];
+        bind_depend(p->b, family[i]->oid);
+    }
+}
+
 int prune_partitions(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      struct partition_node **out, struct err *err)
 {
     struct partition_node *last = *out = arena_new(p->arena, struct partition_node);
     last->table = rel->object;
-    return add_below(p, rel, input, *out, &last, err);
+    if (is_partitioned(rel->object))
+        return add_below(p, rel, input, *out, &last, err);
+    if (!input->row)
+        add_heirs(p, last);
+    return 0;
 }

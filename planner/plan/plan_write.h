@@ -96,6 +96,11 @@ struct plan_target {
     bool hidden_rowid;
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */
+    /* The statement names a table above this one, whose transition tables get the rows too: where
+     * the full row has that one's columns. */
+    bool has_whole;
+    struct plan_list whole;
+    bool gathers_moves; /* of such a table: a row that goes and one that comes were an UPDATE */
 };
 
 /* What a writing operator is to its statement. */
@@ -136,6 +141,20 @@ struct plan_modify {
     struct plan_list
         set; /* UPDATE: one program per full-row position over the child's columns; 0 = unchanged */
     plan_off recheck; /* the statement's qualification over the child's columns; 0 = always true */
+};
+
+/* The triggers of a relation that is not written itself; its target has no storages.
+ *
+ * instead: a view. Child and output as those of an INSERT, UPDATE or DELETE without a key; each row
+ * goes to its INSTEAD OF triggers. Else a table with partitions or heirs: the child writes those,
+ * and its rows pass. */
+struct plan_fire {
+    struct plan_op op;
+    plan_off target;
+    struct plan_role role;
+    uint8_t command;
+    bool instead;
+    struct plan_list set; /* as plan_modify's */
 };
 
 /* SELECT ... FOR UPDATE / SHARE. Child columns: the query's, of which for each locked relation a

@@ -422,8 +422,8 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
         struct query *sub = rel->query;
         /* Its ORDER BY is what an array_agg or string_agg above sees, as in PostgreSQL. The terms
          * of one that reads its neighbours need a place below the outer join that has them all. */
-        if (!is_simple(sub) || sub->n_sort || !targets_allow(sub, nullable || q->n_sets) ||
-            (q->n_sets && !are_distinct(sub)) ||
+        if (!is_simple(sub) || sub->n_sort || rel->takes_writes ||
+            !targets_allow(sub, nullable || q->n_sets) || (q->n_sets && !are_distinct(sub)) ||
             (sub->n_params && (nullable || reads_beyond(sub, side) ||
                                reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
                                has_lateral(p, sub->from) || binds_outer(sub->from, false)))) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "planner/catalog/partition.h"
 #include "server/sql/copy/copy_int.h"
 #include "types/charset/charset.h"
 
@@ -144,7 +145,9 @@ static int table_query(struct utility_run *u, const struct ast_copy_stmt *stmt,
     const struct ast_range_var *rv = stmt->relation;
     const struct cat_object *table = catalog_view_relation(&u->s->view, rv->schema, rv->name);
     struct ast_select_stmt *select = ast_new(arena, select_stmt);
-    select->from = ast_list_add(arena, NULL, stmt->relation);
+    struct ast_range_var *read = arena_memdup(arena, rv, sizeof *rv);
+    read->only = !is_partitioned(table);
+    select->from = ast_list_add(arena, NULL, read);
     struct copy_columns columns = {0};
     int rc = table && table->relation
                  ? copy_choose_columns(table, stmt->columns, arena, &columns, err)

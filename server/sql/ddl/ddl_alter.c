@@ -10,6 +10,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/ddl_inherit.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/ddl/ddl_view_option.h"
@@ -455,8 +456,12 @@ static int add_constraint_now(struct ddl *d, uint32_t oid, const struct ast_cons
                               struct err *err)
 {
     const struct cat_object *old = catalog_view_object(d->view, oid);
+    bool merged;
+    int rc = ddl_inherit_add_check(d, old, c, &merged, err);
+    if (rc || merged)
+        return rc;
     struct cat_object *copy = cat_object_copy(old);
-    int rc = ddl_add_constraint(d, copy, c, err);
+    rc = ddl_add_constraint(d, copy, c, err);
     const struct cat_constraint *con =
         rc ? NULL : &copy->relation->constraints[copy->relation->n_constraints - 1];
     for (uint32_t i = 0; !rc && con->kind == 'p' && con->deferrable && i < con->n_columns; i++)
@@ -776,9 +781,6 @@ static const char *name_refused(const struct ast_alter_table_cmd *cmd)
     case AST_AT_ENABLE_RULE:
     case AST_AT_DISABLE_RULE:
         return "enabling or disabling a rule";
-    case AST_AT_INHERIT:
-    case AST_AT_NO_INHERIT:
-        return "table inheritance";
     case AST_AT_OF_TYPE:
     case AST_AT_NOT_OF_TYPE:
         return "a typed table";
@@ -790,6 +792,9 @@ static const char *name_refused(const struct ast_alter_table_cmd *cmd)
         return "this form of ALTER TABLE";
     }
 }
+
+static int change_table(struct ddl *d, const struct cat_object *old,
+                        const struct ast_alter_table_cmd *cmd, struct err *err);
 
 static int run_command(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
@@ -819,8 +824,17 @@ static int run_command(struct ddl *d, const struct cat_object *old,
         return ddl_view_set_options(d, old, cmd->options, cmd->kind == AST_AT_RESET_OPTIONS, err);
     if (view && (cmd->kind == AST_AT_SET_DEFAULT || cmd->kind == AST_AT_DROP_DEFAULT))
         return set_default(d, old, cmd, err);
-    if (!table)
-        return session_unsupported(err, "this form of ALTER for a relation that is not a table");
+    if (table)
+        return change_table(d, old, cmd, err);
+    err_set(err, ERR_WRONG_OBJECT_TYPE, "this ALTER action cannot be performed on relation \"%s\"",
+            old->name);
+    return err_detail(err, "This operation is not supported for %ss.",
+                      ddl_kind_name(cat_relkind(old->relation)));
+}
+
+static int change_table(struct ddl *d, const struct cat_object *old,
+                        const struct ast_alter_table_cmd *cmd, struct err *err)
+{
     switch (cmd->kind) {
     case AST_AT_ADD_COLUMN:
         return add_column(d, old, cmd, err);
@@ -855,6 +869,9 @@ static int run_command(struct ddl *d, const struct cat_object *old,
         return ddl_alter_constraint(d, old, cmd, err);
     case AST_AT_VALIDATE_CONSTRAINT:
         return validate_constraint(d, old, cmd, err);
+    case AST_AT_INHERIT:
+    case AST_AT_NO_INHERIT:
+        return ddl_inherit_alter(d, old, cmd, err);
     default:
         return session_unsupported(err, name_refused(cmd));
     }

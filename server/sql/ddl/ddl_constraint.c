@@ -319,7 +319,8 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
     con->kind = 'c';
     con->check_expr = arena_strdup(table->arena, bound);
     cat_check_columns(con, table->arena);
-    con->validated = !c->not_valid;
+    con->validated = !c->not_valid || !table->relation->schema;
+    con->no_inherit = c->no_inherit;
     return 0;
 }
 

@@ -195,6 +195,7 @@ int ddl_analyze_next(struct ddl *d, struct err *err) MUST_CHECK;
  * taken in, the others added to *later (constraint nodes with keys filled in). */
 int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_column_def *def,
                    struct ast_list **later, struct err *err) MUST_CHECK;
+bool ddl_is_serial(const struct ast_type_name *type);
 /* GENERATED ... AS IDENTITY on a column of the table being built or changed. */
 int ddl_add_identity(struct ddl *d, struct cat_object *table, struct cat_column *c,
                      const struct ast_constraint *con, struct err *err) MUST_CHECK;
@@ -205,6 +206,12 @@ int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast
  * them, the rest (ddl_like.c). */
 int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct ast_list **elements,
                       struct err *err) MUST_CHECK;
+/* The same of a parent: with defaults, generation and checks, and perhaps its keys. */
+int ddl_like_all(struct ddl *d, struct ast_range_var *table, bool keys, struct ast_list **elements,
+                 struct err *err) MUST_CHECK;
+/* The elements with those of each LIKE among them, which then stands for the rest alone. */
+int ddl_like_spell_out(struct ddl *d, const struct ast_list *elements, struct ast_list **out,
+                       struct err *err) MUST_CHECK;
 int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_object *table,
                   struct err *err) MUST_CHECK;
 /* COLLATE as written, for a type. */

@@ -22,6 +22,23 @@ static bool includes(const struct ast_table_like *like, const char *what)
     return in;
 }
 
+static void include(struct ddl *d, struct ast_table_like *like, const char *what)
+{
+    struct ast_def_elem *e = ast_new(d->arena, def_elem);
+    e->name = what;
+    e->action = AST_DEF_ADD;
+    like->options = ast_list_add(d->arena, like->options, e);
+}
+
+/* The last option of a LIKE whose elements stand before it; no user can write it. */
+static const char spelled_out[] = "spelled out";
+
+static bool is_spelled_out(const struct ast_table_like *like)
+{
+    uint32_t n = ast_count(like->options);
+    return n && strcmp(ast_to(def_elem, like->options->items[n - 1])->name, spelled_out) == 0;
+}
+
 static void put_identity(struct ddl *d, const struct cat_column *c, struct buf *out)
 {
     const struct cat_object *obj = catalog_view_object(d->view, c->sequence_oid);
@@ -96,7 +113,8 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     struct parse_result parsed;
     struct buf sql = {0};
     int rc = ddl_find(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, &from, err);
-    if (rc)
+    *elements = NULL;
+    if (rc || is_spelled_out(like))
         return rc;
     buf_put_text(&sql, "CREATE TABLE t (");
     rc = put_elements(d, from, like, &sql, err);
@@ -108,6 +126,37 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     if (!rc)
         *elements = ast_to(create_stmt, parsed.statements[0].node)->elements;
     return rc;
+}
+
+int ddl_like_all(struct ddl *d, struct ast_range_var *table, bool keys, struct ast_list **elements,
+                 struct err *err)
+{
+    struct ast_table_like like = {.relation = table};
+    include(d, &like, "defaults");
+    include(d, &like, "generated");
+    include(d, &like, "constraints");
+    if (keys)
+        include(d, &like, "indexes");
+    return ddl_like_elements(d, &like, elements, err);
+}
+
+int ddl_like_spell_out(struct ddl *d, const struct ast_list *elements, struct ast_list **out,
+                       struct err *err)
+{
+    *out = NULL;
+    for (uint32_t i = 0; i < ast_count(elements); i++) {
+        struct ast_node *e = elements->items[i];
+        struct ast_list *alike = NULL;
+        if (ast_is(table_like, e)) {
+            if (ddl_like_elements(d, ast_to(table_like, e), &alike, err))
+                return err->code;
+            include(d, ast_to(table_like, e), spelled_out);
+        }
+        for (uint32_t k = 0; k < ast_count(alike); k++)
+            *out = ast_list_add(d->arena, *out, alike->items[k]);
+        *out = ast_list_add(d->arena, *out, e);
+    }
+    return 0;
 }
 
 /* ---- what no element makes ---- */

@@ -2,6 +2,9 @@
 
 #include <string.h>
 
+#include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_inherit.h"
+
 /* ---- CREATE TABLE ---- */
 
 static struct ast_def_elem *make_option(struct ddl *d, const char *name)
@@ -60,17 +63,13 @@ static void take_tablets(struct ddl *d, const struct cat_object *parent,
 static int spell_out(struct ddl *d, struct ast_range_var *of, struct ast_create_stmt *stmt,
                      const struct cat_object **parent, struct err *err)
 {
-    static const char *const included[] = {"defaults", "generated", "constraints", "indexes"};
-    struct ast_table_like like = {.relation = of};
     struct ast_list *elements;
     if (ddl_find(d, of, "r", KV_ACCESS_EXCLUSIVE, false, parent, err))
         return err->code;
     if (!is_partitioned(*parent))
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "\"%s\" is not partitioned",
                        (*parent)->name);
-    for (size_t i = 0; i < sizeof included / sizeof *included; i++)
-        like.options = ast_list_add(d->arena, like.options, make_option(d, included[i]));
-    if (ddl_like_elements(d, &like, &elements, err))
+    if (ddl_like_all(d, of, true, &elements, err))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->elements); i++) {
         struct ast_node *own = stmt->elements->items[i];
@@ -178,6 +177,10 @@ static int settle(struct ddl *d, ddl_command *command, const struct cat_object *
     uint64_t at = 0;
     if (locked && locked->version > old->version)
         return ddl_again(d, old->name, err);
+    if (!is_partitioned(old) && !is_partition(old)) {
+        int rc = only ? 0 : ddl_partition_follow(d, command, old, stmt, err);
+        return rc ? rc : ddl_inherit_settle(d, old, only, err);
+    }
     if (only && partition_next(d->view, old, &at) &&
         (!may_go_alone(stmt) || !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION, "the partitions of \"%s\" must be changed too",
@@ -190,7 +193,8 @@ static int settle(struct ddl *d, ddl_command *command, const struct cat_object *
 
 static bool is_in_tree(const struct cat_object *table)
 {
-    return is_partitioned(table) || is_partition(table);
+    return is_partitioned(table) || is_partition(table) || is_heir(table) ||
+           (table && table->relation && table->relation->had_heirs);
 }
 
 static int change_table(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
@@ -201,7 +205,8 @@ static int change_table(struct ddl *d, ddl_command *command, const struct ast_no
     if (!is_in_tree(old)) {
         int rc = command(d, stmt, err);
         /* It may have been attached while the statement waited for it. */
-        if (rc || !old || !is_in_tree(catalog_view_object(d->view, old->oid)))
+        if (rc || !old || !is_in_tree(catalog_find(d->view->catalog, old->oid)) ||
+            catalog_find(d->view->catalog, old->oid)->version <= old->version)
             return rc;
         return ddl_again(d, old->name, err);
     }
@@ -238,21 +243,32 @@ static int drop_indexes(struct ddl *d, ddl_command *command, const struct ast_dr
 
 /* ---- statements about many tables ---- */
 
-/* Adds the names of all partitions below. The table is locked first, so that none comes
+/* Adds the names of all tables below. The table is locked first, so that none comes
  * meanwhile. */
 static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_table_lock mode,
                      struct ast_list **names, struct err *err)
 {
-    const struct cat_object *table = catalog_view_relation(d->view, rv->schema, rv->name), *below;
-    if (rv->only || !is_partitioned(table))
+    const struct cat_object *table = catalog_view_relation(d->view, rv->schema, rv->name), **family;
+    uint32_t n = 0, n_locks;
+    if (rv->only || !(is_partitioned(table) || has_heirs(d->view, table)))
         return 0;
-    int rc = ddl_find(d, rv, "r", mode, false, &table, err);
-    for (uint64_t at = 0; !rc && (below = partition_next(d->view, table, &at));) {
-        struct ast_range_var *name = ddl_partition_name(d, below);
+    if (ddl_find(d, rv, "r", mode, false, &table, err))
+        return err->code;
+    do {
+        n_locks = object_lock_count(d->s);
+        n = inherit_family(d->view, catalog_view_object(d->view, table->oid), d->arena, &family);
+        for (uint32_t i = 1; i < n; i++)
+            if (ddl_lock_object(d, family[i]->oid, mode, err))
+                return err->code;
+    } while (object_lock_count(d->s) != n_locks);
+    for (uint32_t i = 1; i < n; i++) {
+        if (temp_is_others(d->view, family[i]->namespace_oid))
+            continue;
+        struct ast_range_var *name = ddl_partition_name(d, family[i]);
+        name->only = true;
         *names = ast_list_add(d->arena, *names, name);
-        rc = add_below(d, name, mode, names, err);
     }
-    return rc;
+    return 0;
 }
 
 static int widen_list(struct ddl *d, struct ast_list **tables, enum kv_table_lock mode,
@@ -306,6 +322,8 @@ static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
     const struct ast_create_stmt *create =
         ast_is(create_stmt, stmt) ? ast_to(create_stmt, stmt) : 0;
     int rc = 0;
+    if (create && create->inherits)
+        return ddl_inherit_create(d, command, create, err);
     if (create && (create->partition_by || create->partition_of))
         return create_table(d, command, create, err);
     if (is_partition_cmd(stmt)) {

@@ -1,5 +1,6 @@
 /* ddl_partition_admit.c: what a partitioned table cannot have or lose, whichever statement asks. */
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/inherit.h"
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "storage/kv_level.h"
@@ -57,15 +58,50 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
     return 0;
 }
 
+static bool has_rows_and_tables(const struct cat_trigger *t)
+{
+    return (t->type & TRIGGER_ROW) && (t->old_table || t->new_table);
+}
+
+static int check_trigger(struct ddl *d, const struct cat_object *table, const struct cat_trigger *t,
+                         struct err *err)
+{
+    if (is_partitioned(table) && !(t->type & TRIGGER_ROW))
+        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS,
+                              "create a statement trigger on a partitioned table", err);
+    if (!has_rows_and_tables(t) ||
+        !(is_partitioned(table) || is_partition(table) || is_heir(table)))
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "ROW triggers with transition tables are not supported on %s",
+                   is_heir(table)        ? "inheritance children"
+                   : is_partition(table) ? "partitions"
+                                         : "partitioned tables");
+}
+
+/* Of a table that comes to stand below another. */
+static int check_row_triggers(struct ddl *d, const struct cat_object *old,
+                              const struct cat_object *new, struct err *err)
+{
+    const struct cat_object **all;
+    if (!old || is_partition(old) || is_heir(old) || !(is_partition(new) || is_heir(new)))
+        return 0;
+    for (uint32_t n = cat_triggers_of(d->view, new->oid, d->arena, &all); n-- > 0;)
+        if (has_rows_and_tables(all[n]->trigger))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "trigger \"%s\" prevents table \"%s\" from becoming %s", all[n]->name,
+                           new->name, is_heir(new) ? "an inheritance child" : "a partition");
+    return 0;
+}
+
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                         struct err *err)
 {
     const struct cat_trigger *t = new->trigger;
-    if (t && is_partitioned(catalog_view_object(d->view, new->parent_oid)) &&
-        (!(t->type & TRIGGER_ROW) || t->old_table || t->new_table))
-        return session_unsupported(
-            err, t->type & TRIGGER_ROW ? "a trigger with transition tables on a partitioned table"
-                                       : "a statement trigger on a partitioned table");
+    if (t && check_trigger(d, catalog_view_object(d->view, new->parent_oid), t, err))
+        return err->code;
+    if (check_row_triggers(d, old, new, err))
+        return err->code;
     if (!is_partitioned(new))
         return 0;
     const struct cat_relation *r = new->relation;
@@ -73,6 +109,9 @@ int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struc
                                  : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
                                                   "create a partitioned table", err);
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        if (r->constraints[i].no_inherit)
+            rc = err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                         "cannot add NO INHERIT constraint to partitioned table \"%s\"", new->name);
         if (r->constraints[i].kind == 'x')
             rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                          "exclusion constraints are not supported on partitioned tables");

@@ -1,7 +1,7 @@
 /* ddl_partition_attach.c: ATTACH and DETACH. No row moves. */
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_partition.h"
+#include "server/sql/ddl/ddl_inherit.h"
 
 /* ---- may it be one? ---- */
 
@@ -23,6 +23,11 @@ static int check_place(const struct ddl *d, const struct cat_object *parent,
     uint32_t levels = count_levels_below(d, table);
     if (is_partition(table))
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is already a partition", table->name);
+    if (is_heir(table) || has_heirs(d->view, table) || table->relation->of_type)
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot attach %s as partition",
+                       is_heir(table)             ? "inheritance child"
+                       : table->relation->of_type ? "a typed table"
+                                                  : "inheritance parent");
     for (const struct cat_object *up = parent; up; up = partition_parent(d->view, up), levels++)
         if (up->oid == table->oid)
             return err_set(err, ERR_DUPLICATE_TABLE, "circular inheritance not allowed");
@@ -40,20 +45,11 @@ static int check_place(const struct ddl *d, const struct cat_object *parent,
 static int check_column(const struct cat_column *c, const struct cat_object *table, struct err *err)
 {
     const struct cat_column *own = cat_column_named(table->relation, c->name);
-    if (!own)
-        return err_set(err, ERR_DATATYPE_MISMATCH, "child table is missing column \"%s\"", c->name);
-    if (own->type_oid != c->type_oid || own->typmod != c->typmod ||
-        own->domain_oid != c->domain_oid)
+    if (ddl_inherit_check_column(c, table, err))
+        return err->code;
+    if (!c->generated_expr && own->generated_expr)
         return err_set(err, ERR_DATATYPE_MISMATCH,
-                       "child table \"%s\" has different type for column \"%s\"", table->name,
-                       c->name);
-    if (c->not_null && !own->not_null)
-        return err_set(err, ERR_DATATYPE_MISMATCH,
-                       "column \"%s\" in child table must be marked NOT NULL", c->name);
-    if (!c->generated_expr != !own->generated_expr)
-        return err_set(err, ERR_DATATYPE_MISMATCH,
-                       "column \"%s\" in child table must %sbe a generated column", c->name,
-                       c->generated_expr ? "" : "not ");
+                       "column \"%s\" in child table must not be a generated column", c->name);
     return 0;
 }
 
@@ -196,6 +192,7 @@ int ddl_partition_attach(struct ddl *d, ddl_command *command, uint32_t parent_oi
         bound.items[i] = arena_strdup(copy->arena, bound.items[i]);
     bound.items = arena_memdup(copy->arena, bound.items, bound.n * sizeof *bound.items);
     copy->relation->partition_bound = bound;
+    copy->relation->had_heirs = false;
     copy->parent_oid = parent_oid;
     if (put_both(d, parent, copy, err) || ddl_partition_complete(d, command, oid, err))
         return err->code;

@@ -1,17 +1,27 @@
-/* ddl_partition_follow.c: a partition follows its parent. What the parent has lost or got is found
+/* ddl_partition_follow.c: a partition or an heir follows its parent. What the parent has lost or got is found
  * by comparing its two forms, and is done to the partition by the statement that a user would
  * write. */
 #include <string.h>
 
 #include "planner/catalog/system_def.h"
-#include "server/sql/ddl/ddl_partition.h"
+#include "server/sql/ddl/ddl_inherit.h"
+
+/* Heirs that several ways lead to, and that the statement has reached by one. */
+struct reached {
+    struct reached *next;
+    uint32_t oid;
+};
 
 struct following {
     struct ddl *d;
     ddl_command *command;
     const struct cat_object *old, *new; /* the parent; old NULL: all that it has is new */
     uint32_t oid;                       /* the partition */
+    struct reached **reached;
+    bool is_heir, was_reached;
 };
+
+static int follow_below(struct following f, const struct ast_node *stmt, struct err *err);
 
 struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table)
 {
@@ -35,8 +45,11 @@ static int run(const struct following *f, const struct ast_node *stmt, struct er
     struct command_result said = *d->result;
     d->text = d->po.text = NULL; /* positions in it mean nothing here */
     int rc = f->command(d, ast_copy(d->arena, stmt), err);
+    if (!rc && f->is_heir)
+        rc = ddl_inherit_mark_new(d, before, err);
     if (!rc)
-        rc = ddl_partition_follow(d, f->command, before, stmt, err);
+        rc = follow_below((struct following){d, f->command, before, .reached = f->reached}, stmt,
+                          err);
     d->text = d->po.text = text;
     *d->result = said;
     return rc;
@@ -101,6 +114,9 @@ static int keep_constraint(const struct following *f, const struct cat_constrain
     const struct cat_constraint *is = constraint_of(f->new, was->oid);
     bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
     struct buf sql = {0};
+    if (f->is_heir && !is &&
+        (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
+        return 0;
     if (is && !renamed && (!is->validated || own->validated || !strchr("cf", is->kind)))
         return 0;
     begin_alter(f,
@@ -124,10 +140,11 @@ static int follow_old_parts(const struct following *f, struct err *err)
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *own =
             partition_match_constraint(f->old, &r->constraints[i], table);
-        rc = own ? keep_constraint(f, &r->constraints[i], own, err) : 0;
+        if (own && (!f->is_heir || inherit_passes(&r->constraints[i])))
+            rc = keep_constraint(f, &r->constraints[i], own, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++) {
-        bool goes = !x->constraint_oid && !has_index(f->new, x->oid);
+        bool goes = !f->is_heir && !x->constraint_oid && !has_index(f->new, x->oid);
         const struct cat_index *own = goes ? partition_match_index(f->old, x, table) : NULL;
         struct buf sql = {0};
         if (!own)
@@ -178,21 +195,41 @@ static int add_new_parts(const struct following *f, struct err *err)
     int rc = 0;
     for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
-        if (!constraint_of(f->old, c->oid) &&
+        if (!constraint_of(f->old, c->oid) && (!f->is_heir || inherit_passes(c)) &&
             !partition_match_constraint(f->new, c, partition_now(f)))
             rc = add_constraint(f, c, err);
     }
     for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
-        if (!x->constraint_oid && !has_index(f->old, x->oid) &&
+        if (!f->is_heir && !x->constraint_oid && !has_index(f->old, x->oid) &&
             !partition_match_index(f->new, x, partition_now(f)))
             rc = add_index(f, x, err);
     return rc;
 }
 
+/* An heir does not get its parent's primary key, but what that has made NOT NULL. */
+static int add_not_null(const struct following *f, struct err *err)
+{
+    const struct cat_relation *r = f->new->relation;
+    for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
+        const struct cat_column *was = cat_column_at(f->old->relation, c->attnum),
+                                *own = cat_column_named(partition_now(f)->relation, c->name);
+        struct buf sql = {0};
+        if (!c->not_null || (was && was->not_null) || !own || own->not_null)
+            continue;
+        begin_alter(f, "ALTER", &sql);
+        system_def_name(&sql, c->name);
+        buf_put_text(&sql, " SET NOT NULL");
+        if (run_text(f, &sql, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, struct err *err)
 {
     const struct cat_object *parent = partition_parent(d->view, catalog_view_object(d->view, oid));
-    return add_new_parts(&(struct following){d, command, NULL, parent, oid}, err);
+    struct reached *reached = NULL;
+    return add_new_parts(&(struct following){d, command, NULL, parent, oid, &reached}, err);
 }
 
 /* ---- columns ---- */
@@ -204,22 +241,16 @@ static int define_column(const struct following *f, struct ast_alter_table_cmd *
     struct ddl *d = f->d;
     const char *name = ast_to(column_def, (*cmd)->def)->name;
     const struct cat_column *c = cat_column_named(f->new->relation, name);
-    struct ast_node *stmt;
     struct ast_list *columns;
-    struct buf sql = {0};
     if (c && c->identity)
         return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                        "cannot recursively add identity column to table that has child tables");
-    buf_put_text(&sql, "CREATE TABLE t (LIKE ");
-    system_def_relation(d->view, f->new, true, &sql);
-    buf_put_text(&sql, " INCLUDING DEFAULTS INCLUDING GENERATED)");
-    if (parse_one(d, &sql, &stmt, err) ||
-        ddl_like_elements(d, ast_to(table_like, ast_to(create_stmt, stmt)->elements->items[0]),
-                          &columns, err))
+    if (ddl_like_all(d, ddl_partition_name(d, f->new), false, &columns, err))
         return err->code;
     *cmd = arena_memdup(d->arena, *cmd, sizeof **cmd);
     for (uint32_t i = 0; i < ast_count(columns); i++)
-        if (strcmp(ast_to(column_def, columns->items[i])->name, name) == 0)
+        if (ast_is(column_def, columns->items[i]) &&
+            strcmp(ast_to(column_def, columns->items[i])->name, name) == 0)
             (*cmd)->def = columns->items[i];
     return 0;
 }
@@ -241,6 +272,37 @@ static bool is_about_column(const struct ast_alter_table_cmd *cmd)
     }
 }
 
+/* A column stays with an heir that has it for its own sake, or another parent's. */
+static bool loses_column(const struct following *f, const char *name)
+{
+    const struct cat_object *heir = partition_now(f);
+    const struct cat_column *was = cat_column_named(f->old->relation, name),
+                            *own = cat_column_named(heir->relation, name);
+    uint32_t comes_again = cat_column_named(f->new->relation, name) != NULL;
+    return was && cat_column_at(f->new->relation, was->attnum)->dropped && own && own->inherited &&
+           inherit_count_column(f->d->view, heir, name) == comes_again;
+}
+
+static int concerns_heir(const struct following *f, const struct ast_alter_table_cmd *cmd,
+                         bool *concerns, struct err *err)
+{
+    *concerns = cmd->kind == AST_AT_DROP_COLUMN ? loses_column(f, cmd->name) : !f->was_reached;
+    if (cmd->kind != AST_AT_ADD_COLUMN)
+        return 0;
+    const char *name = ast_to(column_def, cmd->def)->name;
+    const struct cat_object *heir = partition_now(f);
+    const struct cat_column *c = cat_column_named(f->new->relation, name);
+    bool is_new = c && !cat_column_at(f->old->relation, c->attnum);
+    *concerns = is_new && (!cat_column_named(heir->relation, name) || loses_column(f, name));
+    if (!is_new || *concerns)
+        return 0;
+    if (ddl_inherit_check_type(c, heir, err))
+        return err->code;
+    session_notice(f->d->s, "NOTICE", ERR_OK,
+                   "merging definition of column \"%s\" for child \"%s\"", name, heir->name);
+    return 0;
+}
+
 static int follow_columns(const struct following *f, const struct ast_node *stmt, struct err *err)
 {
     struct arena *arena = f->d->arena;
@@ -248,7 +310,7 @@ static int follow_columns(const struct following *f, const struct ast_node *stmt
     if (ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_COLUMN) {
         struct ast_rename_stmt own = *ast_to(rename_stmt, stmt);
         own.relation = name;
-        return run(f, &own.node, err);
+        return f->was_reached ? 0 : run(f, &own.node, err);
     }
     if (!ast_is(alter_table_stmt, stmt))
         return 0;
@@ -258,32 +320,77 @@ static int follow_columns(const struct following *f, const struct ast_node *stmt
     own.cmds = NULL;
     for (uint32_t i = 0; i < ast_count(cmds); i++) {
         struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
-        if (cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
+        bool concerns = is_about_column(cmd);
+        if (concerns && f->is_heir && concerns_heir(f, cmd, &concerns, err))
             return err->code;
-        if (is_about_column(cmd))
+        if (concerns && cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
+            return err->code;
+        if (concerns)
             own.cmds = ast_list_add(arena, own.cmds, cmd);
     }
     return own.cmds ? run(f, &own.node, err) : 0;
 }
 
-int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
-                         const struct ast_node *stmt, struct err *err)
+/* What an heir has decides what is done to it: so it is locked before it is looked at. */
+static bool looks_at_heirs(const struct ast_node *stmt)
 {
-    struct following f = {d, command, old, catalog_view_object(d->view, old->oid)};
+    const struct ast_list *cmds =
+        ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
+    for (uint32_t i = 0; i < ast_count(cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
+        if (is_about_column(cmd) || cmd->kind == AST_AT_DROP_CONSTRAINT ||
+            (cmd->kind == AST_AT_ADD_CONSTRAINT &&
+             ast_to(constraint, cmd->def)->kind != AST_CONSTR_FOREIGN))
+            return true;
+    }
+    return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->sub_name;
+}
+
+static void reach(struct following *f, const struct cat_object *table)
+{
+    f->oid = table->oid;
+    f->is_heir = is_heir(table);
+    f->was_reached = false;
+    if (table->relation->n_parents < 2)
+        return;
+    for (const struct reached *r = *f->reached; r; r = r->next)
+        f->was_reached |= r->oid == table->oid;
+    struct reached *one = arena_new(f->d->arena, struct reached);
+    *one = (struct reached){*f->reached, table->oid};
+    *f->reached = one;
+}
+
+static int follow_below(struct following f, const struct ast_node *stmt, struct err *err)
+{
+    struct ddl *d = f.d;
+    const struct cat_object *old = f.old;
+    f.new = catalog_view_object(d->view, old->oid);
     const struct cat_object *partition;
     int rc = 0;
-    for (uint64_t at = 0;
-         !rc && f.new != old && (partition = partition_next(d->view, f.new, &at));) {
-        f.oid = partition->oid;
+    for (uint64_t at = 0; !rc && f.new != old && (partition = inherit_next(d->view, f.new, &at));) {
+        reach(&f, partition);
         rc = task_check(d->task, err);
+        if (!rc && f.is_heir && looks_at_heirs(stmt))
+            rc = ddl_lock_object(d, f.oid, KV_ACCESS_EXCLUSIVE, err);
+        if (!rc && !partition_now(&f))
+            continue;
         if (!rc)
             rc = follow_old_parts(&f, err);
         if (!rc)
             rc = follow_columns(&f, stmt, err);
         if (!rc)
             rc = add_new_parts(&f, err);
+        if (!rc && f.is_heir)
+            rc = add_not_null(&f, err);
     }
     return rc;
+}
+
+int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                         const struct ast_node *stmt, struct err *err)
+{
+    struct reached *reached = NULL;
+    return follow_below((struct following){d, command, old, .reached = &reached}, stmt, err);
 }
 
 /* ---- what a partition must keep ---- */

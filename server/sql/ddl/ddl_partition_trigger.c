@@ -11,10 +11,15 @@ struct triggers {
     const struct cat_object **all;
 };
 
+/* Those for each row. */
 static struct triggers triggers_of(struct ddl *d, uint32_t table_oid)
 {
     struct triggers t;
-    t.n = cat_triggers_of(d->view, table_oid, d->arena, &t.all);
+    uint32_t n = cat_triggers_of(d->view, table_oid, d->arena, &t.all);
+    t.n = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (t.all[i]->trigger->type & TRIGGER_ROW)
+            t.all[t.n++] = t.all[i];
     return t;
 }
 
@@ -147,10 +152,11 @@ static int check_copies_kept(struct ddl *d, const struct cat_object *table, stru
     const struct cat_object *parent = partition_parent(d->view, table);
     for (uint32_t i = 0; parent && i < before.n; i++) {
         const struct cat_object *was = before.all[i], *is = named(d, table, was->name);
-        if (is == was || (is && !replaces) || !named(d, parent, was->name))
+        const struct cat_object *above = named(d, parent, was->name);
+        if (is == was || (is && !replaces) || !above || !(above->trigger->type & TRIGGER_ROW))
             continue;
         return err_set(
-            err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+            err, is ? ERR_DUPLICATE_OBJECT : ERR_DEPENDENT_OBJECTS_STILL_EXIST,
             "cannot %s trigger %s on table %s because trigger %s on table %s requires it",
             catalog_view_object(d->view, was->oid) ? "change" : "drop", was->name, table->name,
             was->name, parent->name);

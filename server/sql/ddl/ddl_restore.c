@@ -86,7 +86,7 @@ static void cut_ties(struct cat_object *table)
     uint32_t kept = 0;
     for (struct cat_column *c = rel->columns; c < rel->columns + rel->n_columns; c++) {
         c->default_expr = c->generated_expr = NULL;
-        c->has_default = false;
+        c->has_default = c->inherited = false;
         c->identity = 0;
         c->sequence_oid = c->domain_oid = 0;
     }
@@ -97,7 +97,7 @@ static void cut_ties(struct cat_object *table)
     rel->n_referenced_by = rel->n_depends = table->n_column_comments = 0;
     table->comment = rel->view_query = NULL;
     rel->unpopulated = false;
-    table->parent_oid = rel->partition_bound.n = 0;
+    table->parent_oid = rel->partition_bound.n = rel->n_parents = rel->of_type = 0;
 }
 
 static int check_table(struct ddl_restore *r, struct err *err)

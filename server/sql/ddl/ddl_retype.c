@@ -41,7 +41,7 @@ static int make_twin(struct ddl *d, const struct cat_object *table, struct cat_o
         c->identity = 0;
         c->sequence_oid = 0;
     }
-    r->n_constraints = r->n_referenced_by = 0;
+    r->n_constraints = r->n_referenced_by = r->n_parents = r->of_type = 0;
     if (!rc)
         rc = ddl_create_storages(d, twin, true, err);
     if (rc) {

@@ -32,6 +32,11 @@ static uint32_t serial_type(const struct ast_type_name *t)
     return 0;
 }
 
+bool ddl_is_serial(const struct ast_type_name *type)
+{
+    return serial_type(type) != 0;
+}
+
 static struct cat_column *append_column(struct ddl *d, struct cat_object *table)
 {
     struct cat_relation *r = table->relation;
@@ -349,7 +354,7 @@ static int add_options(struct ddl *d, struct cat_object *table, const struct ast
 static int refuse_forms(const struct ast_create_stmt *stmt, struct err *err)
 {
     if (ast_count(stmt->inherits))
-        return session_unsupported(err, "table inheritance");
+        return session_unsupported(err, "table inheritance within CREATE SCHEMA");
     if (stmt->of_type)
         return session_unsupported(err, "CREATE TABLE ... OF");
     if (stmt->partition_of || stmt->partition_by) /* else ddl_partition.c has seen to it */

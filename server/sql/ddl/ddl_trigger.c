@@ -21,10 +21,30 @@ static int touch_table(struct ddl *d, uint32_t oid, struct err *err)
 
 /* ---- CREATE ---- */
 
+static int check_on_view(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
+                         const struct cat_object *view, const struct cat_trigger *t,
+                         struct err *err)
+{
+    bool instead = t->type & TRIGGER_INSTEAD;
+    const char *refused = !instead && (t->type & TRIGGER_ROW) ? "row-level BEFORE or AFTER triggers"
+                          : t->type & TRIGGER_TRUNCATE        ? "TRUNCATE triggers"
+                          : stmt->referencing                 ? "triggers with transition tables"
+                                                              : NULL;
+    if (refused) {
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is a view", view->name);
+        return err_detail(err, "Views cannot have %s.", refused);
+    }
+    if (instead && (!(t->type & TRIGGER_ROW) || stmt->when || t->n_columns))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "INSTEAD OF triggers %s",
+                       !(t->type & TRIGGER_ROW) ? "must be FOR EACH ROW"
+                       : stmt->when             ? "cannot have WHEN conditions"
+                                                : "cannot have column lists");
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "create a trigger on a view",
+                          err);
+}
+
 static int check_kind(const struct cat_object *table, const struct cat_trigger *t, struct err *err)
 {
-    if (table->relation->kind == 'v')
-        return session_unsupported(err, "a trigger on a view");
     if (table->relation->view_query) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "relation \"%s\" cannot have triggers", table->name);
         return err_detail(err, "This operation is not supported for materialized views.");
@@ -148,7 +168,9 @@ static int define(struct ddl *d, const struct ast_create_trigger_stmt *stmt,
                               .initially_deferred = stmt->initially_deferred};
     if (stmt->from)
         return session_unsupported(err, "CREATE CONSTRAINT TRIGGER ... FROM");
-    if (read_events(d, table, stmt->events, obj, err) || check_kind(table, t, err))
+    if (read_events(d, table, stmt->events, obj, err) ||
+        (table->relation->kind == 'v' ? check_on_view(d, stmt, table, t, err)
+                                      : check_kind(table, t, err)))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->referencing); i++)
         if (read_table(ast_to(def_elem, stmt->referencing->items[i]), obj, err))

@@ -87,7 +87,7 @@ static int put_checked(struct ddl *d, const struct cat_object *old, struct cat_o
     int rc = ddl_put(d, old, take_view, err);
     if (rc || !has_check_option(take_view->relation))
         return rc;
-    rc = write_view_examine(&d->po, take_view, false, d->arena, &how, err);
+    rc = write_view_examine(&d->po, take_view, false, PLAN_SELECT, false, d->arena, &how, err);
     if (rc || how.any_column)
         return rc;
     err_set(err, ERR_FEATURE_NOT_SUPPORTED,

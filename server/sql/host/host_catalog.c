@@ -38,9 +38,10 @@ static bool is_pretty(const struct host_answer *a, uint32_t arg)
     return a->n_args > arg && !a->args[arg].null && a->args[arg].u.b;
 }
 
-static int answer_updatable(struct host_answer *a, bool of_column, struct err *err)
+/* Can rows of the relation be written so? column: 0, or the one that is asked about. */
+static int can_write(struct host_answer *a, uint8_t command, int32_t column, bool *can,
+                     struct err *err)
 {
-    enum { UPDATES = 4, INSERTS = 8, DELETES = 16 };
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
     const struct cat_relation *r = obj ? obj->relation : NULL;
     bool table = r && r->kind == 'r' && !r->view_query, view = r && r->kind == 'v' && !r->system;
@@ -48,14 +49,29 @@ static int answer_updatable(struct host_answer *a, bool of_column, struct err *e
     struct planner_options options;
     session_planner_options(a->host->session, &a->host->host.env, NULL, 0, &options);
     options.view = a->view;
-    if (view && write_view_examine(&options, obj, true, a->arena, &how, err))
+    bool with_triggers = a->args[a->n_args - 1].u.b;
+    if (view &&
+        write_view_examine(&options, obj, true, command, with_triggers, a->arena, &how, err))
         return err->code;
+    *can = command == PLAN_DELETE ? !how.why_not
+           : column && view       ? (uint32_t)column <= r->n_columns && how.columns[column - 1]
+                                  : how.any_column;
+    return 0;
+}
+
+static int answer_updatable(struct host_answer *a, bool of_column, struct err *err)
+{
+    enum { UPDATES = 4, INSERTS = 8, DELETES = 16 };
     int32_t attnum = of_column ? a->args[1].u.i16 : 0;
+    bool updates = false, inserts = false, deletes = false;
+    if (attnum >= of_column && (can_write(a, PLAN_UPDATE, attnum, &updates, err) ||
+                                can_write(a, PLAN_DELETE, 0, &deletes, err) ||
+                                (!of_column && can_write(a, PLAN_INSERT, 0, &inserts, err))))
+        return err->code;
     if (of_column)
-        answer_bool(a, attnum > 0 && (table || (view && (uint32_t)attnum <= r->n_columns &&
-                                                how.columns[attnum - 1])));
+        answer_bool(a, updates && deletes);
     else
-        answer_int(a, (how.why_not ? 0 : DELETES) | (how.any_column ? INSERTS | UPDATES : 0));
+        answer_int(a, updates * UPDATES | inserts * INSERTS | deletes * DELETES);
     return 0;
 }
 
