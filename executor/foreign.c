@@ -583,15 +583,47 @@ static int cascade_moves(struct foreign_keys *fk, const struct plan_foreign_key 
 
 enum { PARENTS_KEPT_MAX = 16384 };
 
+/* Where the keys of a statement are searched. */
+struct searched {
+    const struct plan_foreign_key *f,
+        *last; /* the key; as it is for the storage that `read` is of */
+    struct kv_read read;
+    struct program choice;
+};
+
+static int turn_to_partition(struct exec *x, struct searched *s, uint32_t oid, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    const struct plan_foreign_key *found = s->f;
+    for (uint32_t low = 0, high = s->f->partitions.n; low < high && found == s->f;) {
+        uint32_t middle = (low + high) / 2;
+        const struct plan_foreign_key *f =
+            plan_at(bytes, plan_list_get(bytes, s->f->partitions, middle), struct plan_foreign_key);
+        if (f->other_oid == oid)
+            found = f;
+        else if (f->other_oid < oid)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (found == s->last)
+        return 0;
+    s->last = found;
+    return kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[found->schema], 1, &s->read,
+                          err);
+}
+
 /* other: the same rows' other versions, or NULL. stay: keys that need no look, or NULL: a parent's
  * that are there still; a child's that were looked for before, and are locked or waited for. */
-static int check_batch(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                       struct kv_read *read, struct batch *rows, struct batch *other,
-                       struct row_table *stay, struct err *err)
+static int check_batch(struct foreign_keys *fk, struct searched *s, struct batch *rows,
+                       struct batch *other, struct row_table *stay, struct err *err)
 {
+    const struct plan_foreign_key *f = s->f;
     uint64_t *hashes = NULL;
+    uint32_t type = TYPE_OID, n_ok;
+    struct vec oids;
     bool added;
-    int rc = 0;
+    int rc = f->choice ? programs_eval(fk->t->x, &s->choice, 1, &type, rows, &oids, &n_ok, err) : 0;
     const struct vec *keys = stay ? key_vectors(fk->t, f, rows, &hashes, rows->arena) : NULL;
     for (uint32_t r = 0; r < rows->n_rows && !rc; r++) {
         if (other && same_key(fk->t, f, rows, r, other, r))
@@ -599,7 +631,10 @@ static int check_batch(struct foreign_keys *fk, const struct plan_foreign_key *f
         bool keeps = stay && !f->reverse && stay->n < PARENTS_KEPT_MAX;
         if (stay && row_table_find(stay, keys, r, hashes[r], keeps, &added) != NO_MOVE && !added)
             continue;
-        rc = check_row(fk, f, read, rows, f->reverse ? other : NULL, r, err);
+        if (f->choice)
+            rc = turn_to_partition(fk->t->x, s, (uint32_t)vec_datum(&oids, r).u.i64, err);
+        if (!rc)
+            rc = check_row(fk, s->last, &s->read, rows, f->reverse ? other : NULL, r, err);
     }
     return rc;
 }
@@ -612,13 +647,16 @@ static int check_key(struct foreign_keys *fk, const struct plan_foreign_key *f, 
     const struct batch_list *others = fk->moved;
     if (!f->reverse)
         others = fk->moved == &fk->added ? &fk->removed : NULL;
-    struct kv_read read;
+    struct searched where = {f, f};
     if (!s->n)
         return 0;
     /* Actions of the keys before this one have written. */
-    int rc = kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[f->schema], 1, &read, err);
+    int rc =
+        kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[f->schema], 1, &where.read, err);
     if (!rc && f->action == 'c' && fk->moved)
-        return cascade_moves(fk, f, &read, err);
+        return cascade_moves(fk, f, &where.read, err);
+    if (!rc)
+        rc = program_open(x, f->choice, &where.choice, err);
     struct arena arena;
     struct row_table added;
     bool may_stay = f->reverse && !f->action && !f->restricts && fk->added.n;
@@ -629,7 +667,7 @@ static int check_key(struct foreign_keys *fk, const struct plan_foreign_key *f, 
     if (may_stay)
         list_added(fk, f, &added);
     for (uint32_t b = 0; b < s->n && !rc; b++)
-        rc = check_batch(fk, f, &read, s->batches[b], others ? others->batches[b] : NULL,
+        rc = check_batch(fk, &where, s->batches[b], others ? others->batches[b] : NULL,
                          may_stay || (!f->reverse && s->rows > 1) ? &added : NULL, err);
     row_table_done(&added);
     arena_done(&arena);

@@ -227,7 +227,8 @@ static int bind_cte_rel(struct binder *b, struct scope *s, struct cte *cte,
     for (struct scope *l = s; cte_varies(cte) && l && !has_cte(l, cte); l = l->parent)
         if (l->query)
             l->query->reads_varying = true;
-    rel->n_columns = rel->n_visible = cte->n_columns;
+    rel->n_columns = cte->n_columns;
+    rel->n_visible = cte->n_columns - (cte->in_recursion ? cte->n_added : cte->n_hidden);
     rel->columns = arena_memdup(b->arena, cte->columns, cte->n_columns * sizeof *cte->columns);
     *out = rel;
     return rename_columns(b, rel, rv->alias, err);

@@ -1,6 +1,8 @@
 /* bind_trigger.c: the WHEN condition of a trigger, as it is written and as it is stored. */
 #include <string.h>
 
+#include <string.h>
+
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 
@@ -77,6 +79,16 @@ static int number_column(struct ast_node *node, void *arg)
     return 0;
 }
 
+static int find_new_tableoid(struct ast_node *node, void *found)
+{
+    const struct ast_list *names =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    *(bool *)found |= ast_count(names) == 2 && ast_is(string, names->items[1]) &&
+                      strcmp(ast_string_at(names, 0), "new") == 0 &&
+                      strcmp(ast_string_at(names, 1), "tableoid") == 0;
+    return 0;
+}
+
 int bind_trigger_when(const struct planner_options *options, struct ast_node *when,
                       const struct cat_object *table, uint32_t type, struct arena *arena,
                       const char **bound, struct err *err)
@@ -89,6 +101,12 @@ int bind_trigger_when(const struct planner_options *options, struct ast_node *wh
     if (bind_when(&b, table, when, false, check.rows, &e, err))
         return err->code;
     expr_walk(e, check_use, &check);
+    bool reads_system = false;
+    ast_walk(when, arena, find_new_tableoid, &reads_system);
+    if (reads_system && (type & TRIGGER_BEFORE)) {
+        check.code = ERR_FEATURE_NOT_SUPPORTED;
+        check.problem = "BEFORE trigger's WHEN condition cannot reference NEW system columns";
+    }
     if (check.problem) {
         err_set(err, (enum err_code)check.code, "%s", check.problem);
         return bind_error(&b, when, err);

@@ -1,6 +1,7 @@
 /* bind_with.c: common table expressions. */
 #include <string.h>
 
+#include "planner/bind/bind_search.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 
@@ -67,6 +68,8 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
         rc = bind_query(b, &level, recursion_start(b, stmt), false, &q->arms[0], err);
     if (rc == 0)
         rc = name_columns(b, cte, q->arms[0], def, err);
+    if (rc == 0 && (def->search || def->cycle))
+        rc = bind_search_start(b, def, cte, bind_expr, &q->arms[0], err);
     if (rc)
         return rc;
     cte->recursive = cte->materialize = cte->in_recursion = true;
@@ -74,6 +77,8 @@ static int bind_recursive(struct binder *b, struct scope *s, struct cte *cte,
     rc = bind_query(b, &level, stmt->arms->items[ast_count(stmt->arms) - 1], false, &q->arms[1],
                     err);
     cte->in_recursion = false;
+    if (rc == 0 && cte->n_added && count_columns(q->arms[1]) + cte->n_added == cte->n_columns)
+        rc = bind_search_step(b, def, cte, bind_expr, &q->arms[1], err);
     if (rc)
         return rc;
     if (count_columns(q->arms[1]) != cte->n_columns)
@@ -136,14 +141,14 @@ int bind_with(struct binder *b, struct scope *s, const struct ast_with_clause *w
                 return bind_error(b, &def->node, err);
             }
         }
-        if (def->search || def->cycle)
-            return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s clause of WITH is not supported",
-                           def->search ? "SEARCH" : "CYCLE");
+        bool recursive = with->recursive && recursion_mentions(b, def->query, def->name);
+        if ((def->search || def->cycle) && !recursive)
+            return err_set(err, ERR_SYNTAX_ERROR, "WITH query is not recursive");
         struct cte *cte = arena_new(b->arena, struct cte);
         cte->name = def->name;
         cte->slot = b->n_ctes++;
         cte->materialize = def->materialize == AST_CTE_MATERIALIZED;
-        if (with->recursive && recursion_mentions(b, def->query, def->name)) {
+        if (recursive) {
             rc = bind_recursive(b, s, cte, def, err);
             if (rc)
                 return rc;

@@ -71,6 +71,7 @@ struct rel {
     bool partitioned;
     struct partition_node *read;
     bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
+    bool is_left;      /* a partition whose rows are deleted because they go to another */
     bool routed; /* a partition that is written for a statement about its parent */
     const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
@@ -138,6 +139,7 @@ struct cte {
     uint32_t n_refs;
     uint32_t n_columns;
     struct rel_column *columns;
+    uint32_t n_added, n_hidden; /* its last columns: those of SEARCH and CYCLE; of these nobody's */
     bool in_recursion;  /* binding its own recursive term */
     struct pnode *body; /* its plan, once made (planner/opt) */
     double rows;        /* estimated; 0 = not planned yet */

@@ -189,6 +189,8 @@ const struct cat_object *catalog_domain_constraint(const struct catalog_view *v,
 
 bool catalog_type_is_ordered(const struct catalog_view *v, uint32_t type)
 {
+    if (type == TYPE_RECORD_ARRAY) /* as a record: its fields decide when they are compared */
+        return true;
     if (!(type & USER_TYPE_ROW))
         return type_info(type) && (type_info(type)->flags & TYPE_ORDERED);
     struct intmap rows;

@@ -2,9 +2,12 @@
  * foreign keys. */
 #include <string.h>
 
+#include <stdlib.h>
+
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/inherit.h"
 #include "planner/opt/emit_index.h"
 #include "planner/opt/emit_trigger.h"
 #include "planner/opt/partitioned.h"
@@ -78,7 +81,8 @@ static bool are_alike(const struct cat_relation *a, const int32_t *here,
 /* here: columns of the table written; there: of the table searched. */
 static int emit_foreign_key(struct planner *p, const struct cat_object *self,
                             const struct cat_object *other, const struct cat_constraint *c,
-                            bool reverse, char action, plan_off *out, struct err *err)
+                            bool reverse, char action, struct plan_foreign_key *out,
+                            struct err *err)
 {
     const int32_t *here = reverse ? c->ref_columns : c->columns,
                   *there = reverse ? c->columns : c->ref_columns;
@@ -125,7 +129,83 @@ static int emit_foreign_key(struct planner *p, const struct cat_object *self,
     f.other_types = plan_put_list(&p->pb, types, n);
     f.other_typmods = plan_put_list(&p->pb, typmods, n);
     bind_use(p->b, other->oid, KV_ROW_SHARE);
-    *out = plan_put(&p->pb, &f, sizeof f);
+    *out = f;
+    return 0;
+}
+
+/* The key with the referenced columns as a partition of the referenced table numbers them. */
+static const struct cat_constraint *key_into(struct planner *p, const struct cat_constraint *c,
+                                             const struct cat_object *referenced,
+                                             const struct cat_object *partition)
+{
+    struct cat_constraint *own = arena_memdup(p->arena, c, sizeof *c);
+    own->ref_columns = arena_array(p->arena, int32_t, c->n_columns);
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        const char *name = cat_column_at(referenced->relation, c->ref_columns[i])->name;
+        own->ref_columns[i] = cat_column_named(partition->relation, name)->attnum;
+    }
+    return own;
+}
+
+struct pointing {
+    struct planner *p;
+    const struct rel *child, *parent;
+    const struct cat_constraint *key;
+};
+
+/* A unique key of a partitioned table has all columns that its partitions go by. */
+static struct expr *take_from_child(struct expr *e, void *arg, struct err *err)
+{
+    const struct pointing *k = arg;
+    for (uint32_t i = 0; e->op == EXPR_COLUMN && i < k->key->n_columns; i++) {
+        if (k->parent->columns[e->index].attnum != k->key->ref_columns[i])
+            continue;
+        uint32_t at = (uint32_t)row_position(k->child->object->relation, k->key->columns[i]);
+        struct expr *own = rel_column_expr(k->p->b, (struct rel *)k->child, at);
+        return coerce_to(k->p->b, own, e->type, -1, COERCE_EXPLICIT, &own, err) ? NULL : own;
+    }
+    return e;
+}
+
+static int compare_others(const void *a, const void *b)
+{
+    uint32_t x = ((const struct plan_foreign_key *)a)->other_oid,
+             y = ((const struct plan_foreign_key *)b)->other_oid;
+    return x < y ? -1 : x > y;
+}
+
+static int emit_key_partitions(struct planner *p, const struct rel *rel,
+                               const struct cat_object *parent, const struct cat_constraint *c,
+                               struct plan_foreign_key *f, struct err *err)
+{
+    struct rel *whole = bind_object_rel(p->b, parent);
+    struct partition_node *tables;
+    struct plan_foreign_key *all = NULL;
+    struct expr *choice;
+    uint32_t n = 0, capacity = 0;
+    if (prune_partitions(p, whole, &(struct prune_input){0}, &tables, err))
+        return err->code;
+    const struct partition_node *first = tables;
+    if (prune_choice(p, whole, &first, &choice, err) ||
+        expr_rewrite(p->arena, choice, take_from_child, &(struct pointing){p, rel, whole, c},
+                     &choice, err) ||
+        emit_program(p, row_input(p, rel), NULL, &choice, 1, false, &f->choice, err))
+        return err->code;
+    for (const struct partition_node *node = tables; node; node = node->next) {
+        if (is_partitioned(node->table))
+            continue;
+        all = bind_grow(p->b, all, n, &capacity, sizeof *all);
+        if (emit_foreign_key(p, rel->object, node->table, key_into(p, c, parent, node->table),
+                             false, 0, &all[n], err))
+            return err->code;
+        all[n++].other_table = f->other_table;
+    }
+    uint32_t *items = arena_array(p->arena, uint32_t, n + 1);
+    if (n)
+        qsort(all, n, sizeof *all, compare_others);
+    for (uint32_t i = 0; i < n; i++)
+        items[i] = plan_put(&p->pb, &all[i], sizeof *all);
+    f->partitions = plan_put_list(&p->pb, items, n);
     return 0;
 }
 
@@ -139,38 +219,76 @@ static bool sets_any(const struct cat_relation *r, struct expr *const *set, cons
     return false;
 }
 
+struct key_list {
+    uint32_t *items, n, capacity;
+};
+
+static void add_key(struct planner *p, struct key_list *keys, const struct plan_foreign_key *f)
+{
+    keys->items = bind_grow(p->b, keys->items, keys->n, &keys->capacity, sizeof *keys->items);
+    keys->items[keys->n++] = plan_put(&p->pb, f, sizeof *f);
+}
+
+/* Keys that point at `above`: the written table, or one that it is a partition of. A row that
+ * leaves for another partition is not deleted: no action is taken for it, and nothing may point at
+ * the key that it had.
+ *
+ * An action is taken on a partitioned table as a whole, so that its rows may move. of_partitions:
+ * the keys that stand for such a one, which only look. */
+static int add_keys_to(struct planner *p, const struct rel *rel, const struct cat_object *above,
+                       uint8_t command, struct expr *const *set, bool of_partitions,
+                       struct key_list *keys, struct err *err)
+{
+    const struct cat_object *self = rel->object;
+    for (uint32_t i = 0; i < above->relation->n_referenced_by; i++) {
+        const struct cat_object *other =
+            catalog_view_object(p->opt->view, above->relation->referenced_by[i]);
+        for (uint32_t k = 0; other && k < other->relation->n_constraints; k++) {
+            const struct cat_constraint *c = &other->relation->constraints[k];
+            struct plan_foreign_key f;
+            if (c->kind != 'f' || c->ref_table != above->oid ||
+                (is_partition(other) && inherit_count_constraint(p->opt->view, other, c)) !=
+                    of_partitions)
+                continue;
+            c = key_into(p, c, above, self);
+            if (command != PLAN_DELETE &&
+                !sets_any(self->relation, set, c->ref_columns, c->n_columns))
+                continue;
+            char action = rel->is_left ? 'a' : command == PLAN_DELETE ? c->on_delete : c->on_update;
+            if (of_partitions && action != 'r')
+                action = 'a';
+            if (emit_foreign_key(p, self, other, c, true, action, &f, err))
+                return err->code;
+            add_key(p, keys, &f);
+        }
+    }
+    return 0;
+}
+
 /* Those that the statement may break: the tables at the ends of the others are not locked. */
-static int emit_foreign_keys(struct planner *p, const struct cat_object *self, uint8_t command,
+static int emit_foreign_keys(struct planner *p, const struct rel *rel, uint8_t command,
                              struct expr *const *set, struct plan_list *out, struct err *err)
 {
-    uint32_t *items = NULL, n = 0, cap = 0;
-    const struct cat_relation *r = self->relation;
+    struct key_list keys = {0};
+    const struct cat_relation *r = rel->object->relation;
     for (uint32_t i = 0; command != PLAN_DELETE && i < r->n_constraints; i++) {
         const struct cat_constraint *c = &r->constraints[i];
         const struct cat_object *other =
             c->kind == 'f' ? catalog_view_object(p->opt->view, c->ref_table) : NULL;
+        struct plan_foreign_key f;
         if (!other || (command == PLAN_UPDATE && !sets_any(r, set, c->columns, c->n_columns)))
             continue;
-        items = bind_grow(p->b, items, n, &cap, sizeof *items);
-        int rc = emit_foreign_key(p, self, other, c, false, 0, &items[n++], err);
-        if (rc)
-            return rc;
+        if (emit_foreign_key(p, rel->object, other, c, false, 0, &f, err) ||
+            (is_partitioned(other) && emit_key_partitions(p, rel, other, c, &f, err)))
+            return err->code;
+        add_key(p, &keys, &f);
     }
-    for (uint32_t i = 0; (command == PLAN_DELETE || set) && i < r->n_referenced_by; i++) {
-        const struct cat_object *other = catalog_view_object(p->opt->view, r->referenced_by[i]);
-        for (uint32_t k = 0; other && k < other->relation->n_constraints; k++) {
-            const struct cat_constraint *c = &other->relation->constraints[k];
-            if (c->kind != 'f' || c->ref_table != self->oid ||
-                (command != PLAN_DELETE && !sets_any(r, set, c->ref_columns, c->n_columns)))
-                continue;
-            items = bind_grow(p->b, items, n, &cap, sizeof *items);
-            char action = command == PLAN_DELETE ? c->on_delete : c->on_update;
-            int rc = emit_foreign_key(p, self, other, c, true, action, &items[n++], err);
-            if (rc)
-                return rc;
-        }
-    }
-    *out = plan_put_list(&p->pb, items, n);
+    for (const struct cat_object *above = rel->object; above && (command == PLAN_DELETE || set);
+         above = partition_parent(p->opt->view, above))
+        if (add_keys_to(p, rel, above, command, set, false, &keys, err) ||
+            add_keys_to(p, rel, above, command, set, true, &keys, err))
+            return err->code;
+    *out = plan_put_list(&p->pb, keys.items, keys.n);
     return 0;
 }
 
@@ -295,8 +413,8 @@ static int emit_target(struct planner *p, const struct rel *rel, uint8_t command
     if (rc == 0 && command != PLAN_DELETE)
         rc = emit_checks(p, rel, row, &t.checks, err);
     if (rc == 0 && !obj->relation->keys_disabled)
-        rc = emit_foreign_keys(p, obj, command, emit_columns_set(p, obj, set), &t.foreign_keys,
-                               err);
+        rc =
+            emit_foreign_keys(p, rel, command, emit_columns_set(p, obj, set), &t.foreign_keys, err);
     if (rc == 0)
         rc = emit_triggers(p, obj, command, set, rel->routed ? FIRE_ROWS : FIRE_ALL, &t.triggers,
                            err);

@@ -37,15 +37,6 @@ static int emit_when(struct planner *p, const struct cat_object *table, const ch
               : emit_program(p, row_node(p, rows[0]), row_node(p, rows[1]), &e, 1, false, out, err);
 }
 
-bool has_statement_triggers(struct planner *p, const struct cat_object *table)
-{
-    const struct cat_object **all;
-    for (uint32_t n = cat_triggers_of(p->opt->view, table->oid, p->arena, &all); n-- > 0;)
-        if (!(all[n]->trigger->type & TRIGGER_ROW))
-            return true;
-    return false;
-}
-
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
                   struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
                   struct err *err)

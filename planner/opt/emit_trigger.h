@@ -7,7 +7,6 @@
 /* A table and those below it share out their triggers. */
 enum trigger_choice { FIRE_ALL, FIRE_ROWS, FIRE_STATEMENT };
 
-bool has_statement_triggers(struct planner *p, const struct cat_object *table);
 /* set: what an UPDATE or ON CONFLICT DO UPDATE assigns, by full-row position. */
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
                   struct expr *const *set, enum trigger_choice choice, struct plan_list *out,

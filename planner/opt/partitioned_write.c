@@ -3,7 +3,6 @@
 
 #include "planner/bind/write_view.h"
 #include "planner/catalog/routine.h"
-#include "planner/opt/emit_trigger.h"
 #include "planner/opt/partitioned.h"
 
 struct columns {
@@ -199,6 +198,7 @@ static void make_way(struct writing *w, const struct query *q, const struct pnod
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
     bind_table_columns(p->b, part, way->table, true);
     part->routed = true;
+    part->is_left = q->leaves;
     part->whole = w->fires ? w->rel->object : NULL;
     struct translation t = {w, part, UINT32_MAX};
     if (q->conflict && q->conflict->set) {
@@ -264,33 +264,11 @@ static void set_returned(struct planner *p, struct query *q, const struct column
 
 /* ---- where a row belongs ---- */
 
-/* The OID of the partition below *node that takes a row, or of the last table on the way that has
- * none for it. *node moves behind all that is below. */
 static struct expr *make_choice(struct writing *w, const struct partition_node **node)
 {
-    struct planner *p = w->p;
-    const struct cat_object *table = (*node)->table;
-    struct columns args = {.p = p};
-    struct expr *otherwise = make_oid(p, table);
-    for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid && !w->rc;) {
-        const struct cat_object *partition = (*node)->table;
-        struct expr *pair[2] = {NULL, make_choice(w, node)};
-        if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
-            otherwise = pair[1];
-            continue;
-        }
-        if (!w->rc)
-            w->rc = bind_partition_condition(p->b, w->rel, partition, &pair[0], w->err);
-        for (int i = 0; i < 2; i++) {
-            args.items = bind_grow(p->b, args.items, args.n, &args.cap, sizeof(struct expr *));
-            args.items[args.n++] = pair[i];
-        }
-    }
-    if (!args.n || w->rc)
-        return otherwise;
-    struct expr *choice = expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, args.n + 1);
-    memcpy(choice->args, args.items, args.n * sizeof(struct expr *));
-    choice->args[args.n] = otherwise;
+    struct expr *choice = make_oid(w->p, (*node)->table);
+    if (!w->rc)
+        w->rc = prune_choice(w->p, w->rel, node, &choice, w->err);
     return choice;
 }
 
@@ -467,6 +445,15 @@ static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnod
 static bool is_fed_from_outside(const struct planner *p, const struct query *q)
 {
     return q->from && q->from->is_leaf && p->b->rels[q->from->rel]->is_source;
+}
+
+static bool has_statement_triggers(struct planner *p, const struct cat_object *table)
+{
+    const struct cat_object **all;
+    for (uint32_t n = cat_triggers_of(p->opt->view, table->oid, p->arena, &all); n-- > 0;)
+        if (!(all[n]->trigger->type & TRIGGER_ROW))
+            return true;
+    return false;
 }
 
 static struct pnode *add_triggers(const struct writing *w, struct query *q, struct pnode *writers)

@@ -319,3 +319,32 @@ int prune_partitions(struct planner *p, const struct rel *rel, const struct prun
         add_heirs(p, last);
     return 0;
 }
+
+int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
+                 struct expr **out, struct err *err)
+{
+    const struct cat_object *table = (*node)->table;
+    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
+    struct expr *otherwise = expr_const(p->arena, TYPE_OID, -1, &oid), **args = NULL;
+    uint32_t n = 0, capacity = 0;
+    for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid;) {
+        const struct cat_object *partition = (*node)->table;
+        struct expr *pair[2];
+        if (prune_choice(p, rel, node, &pair[1], err))
+            return err->code;
+        if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
+            otherwise = pair[1];
+            continue;
+        }
+        if (bind_partition_condition(p->b, rel, partition, &pair[0], err))
+            return err->code;
+        for (int i = 0; i < 2; i++) {
+            args = bind_grow(p->b, args, n, &capacity, sizeof(struct expr *));
+            args[n++] = pair[i];
+        }
+    }
+    *out = n ? expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, n + 1) : otherwise;
+    for (uint32_t i = 0; n && i <= n; i++)
+        (*out)->args[i] = i < n ? args[i] : otherwise;
+    return 0;
+}

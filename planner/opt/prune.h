@@ -27,5 +27,9 @@ struct prune_input {
 /* The first node is the relation's own table. The plan depends on all that are left. */
 int prune_partitions(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      struct partition_node **out, struct err *err) MUST_CHECK;
+/* Over a row of `rel`: the OID of the partition below *node that takes it, or of the last table on
+ * the way that has none for it. *node moves behind all that is below. */
+int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
+                 struct expr **out, struct err *err) MUST_CHECK;
 
 #endif

@@ -72,6 +72,11 @@ struct plan_foreign_key {
     struct plan_list other_columns; /* stable column ids on the other side, pairwise with columns */
     struct plan_list other_types;   /* and their types: an int8 may point at an int4 */
     struct plan_list other_typmods;
+    /* A partitioned parent: a program over the full row that gives the OID of the partition to
+     * search, and the same key for each, by OID. A key without one is searched in the parent's own
+     * storage, which is empty. */
+    plan_off choice;
+    struct plan_list partitions;
 };
 
 /* One of the table's triggers that the operator may fire. */

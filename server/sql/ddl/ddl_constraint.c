@@ -7,6 +7,7 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/run/run.h"
 #include "storage/kv_level.h"
 #include "types/func/func.h"
@@ -596,7 +597,8 @@ int ddl_reference(struct ddl *d, uint32_t parent_oid, uint32_t child_oid, bool a
         cat_object_unref(copy);
         return rc;
     }
-    return ddl_put(d, parent, copy, err);
+    rc = ddl_put(d, parent, copy, err);
+    return rc || !add ? rc : ddl_partition_referenced(d, parent_oid, err);
 }
 
 int ddl_add_constraint(struct ddl *d, struct cat_object *table, const struct ast_constraint *c,
@@ -712,7 +714,8 @@ int ddl_validate_foreign_key(struct ddl *d, const struct cat_object *table,
     put_table(d, table, &sql);
     buf_put_text(&sql, " AS c WHERE ");
     put_asked(table, c, &sql);
-    buf_put_text(&sql, " AND NOT EXISTS (SELECT 1 FROM ONLY ");
+    buf_put_text(&sql, " AND NOT EXISTS (SELECT 1 FROM ");
+    buf_put_text(&sql, is_partitioned(parent) ? "" : "ONLY ");
     put_table(d, parent, &sql);
     buf_put_text(&sql, " AS p WHERE ");
     for (uint32_t i = 0; i < c->n_columns; i++) {

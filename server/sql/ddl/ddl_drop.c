@@ -5,6 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/ddl_class.h"
@@ -227,6 +228,30 @@ static void note_foreign_keys(struct ddl *d, struct drop_plan *p, const struct c
     }
 }
 
+/* Keys that point at a table above a partition cannot do without it. */
+static void note_keys_above(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
+{
+    for (const struct cat_object *up = partition_parent(d->view, obj);
+         up && !has_oid(&p->drop, up->oid); up = partition_parent(d->view, up)) {
+        for (uint32_t i = 0; i < up->relation->n_referenced_by; i++) {
+            const struct cat_object *child =
+                catalog_view_object(d->view, up->relation->referenced_by[i]);
+            for (uint32_t k = 0; child && k < child->relation->n_constraints; k++) {
+                const struct cat_constraint *c = &child->relation->constraints[k];
+                struct cat_use use = {CAT_CONSTRAINT, c->oid};
+                if (c->kind != 'f' || c->ref_table != up->oid || has_oid(&p->drop, child->oid) ||
+                    is_lost(p, child->oid, &use))
+                    continue;
+                struct lost_part *part = arena_new(d->arena, struct lost_part);
+                *part = (struct lost_part){p->parts, child->oid, use};
+                p->parts = part;
+                add_oid(d, &p->loses, child->oid);
+                note_dependant(d, p, ddl_describe_part(d, child, &use), obj);
+            }
+        }
+    }
+}
+
 static void note_defaults(struct ddl *d, struct drop_plan *p, const struct cat_object *obj)
 {
     uint64_t at = 0;
@@ -320,6 +345,7 @@ static void find_dependants(struct ddl *d, struct drop_plan *p)
         if (!obj)
             continue;
         note_foreign_keys(d, p, obj);
+        note_keys_above(d, p, obj);
         note_defaults(d, p, obj);
         note_parts(d, p, obj);
     }
@@ -642,24 +668,25 @@ static int truncate_one(struct ddl *d, const struct cat_object *table, struct er
 static int check_references(struct ddl *d, struct oid_list *tables, bool cascade, struct err *err)
 {
     for (uint32_t i = 0; i < tables->n; i++) {
-        const struct cat_object *t = catalog_view_object(d->view, tables->oids[i]);
-        for (uint32_t k = 0; t && k < t->relation->n_referenced_by; k++) {
-            const struct cat_object *child =
-                catalog_view_object(d->view, t->relation->referenced_by[k]);
-            if (!child || has_oid(tables, child->oid))
-                continue;
-            if (!cascade) {
-                err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                        "cannot truncate a table referenced in a foreign key constraint");
-                err_detail(err, "Table \"%s\" references \"%s\".", child->name, t->name);
-                return err_hint(
-                    err, "Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
-                    child->name);
+        for (const struct cat_object *t = catalog_view_object(d->view, tables->oids[i]); t;
+             t = partition_parent(d->view, t))
+            for (uint32_t k = 0; k < t->relation->n_referenced_by; k++) {
+                const struct cat_object *child =
+                    catalog_view_object(d->view, t->relation->referenced_by[k]);
+                if (!child || has_oid(tables, child->oid))
+                    continue;
+                if (!cascade) {
+                    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                            "cannot truncate a table referenced in a foreign key constraint");
+                    err_detail(err, "Table \"%s\" references \"%s\".", child->name, t->name);
+                    return err_hint(
+                        err, "Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
+                        child->name);
+                }
+                session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
+                               child->name);
+                add_oid(d, tables, child->oid);
             }
-            session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
-                           child->name);
-            add_oid(d, tables, child->oid);
-        }
     }
     return 0;
 }

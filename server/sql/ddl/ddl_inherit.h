@@ -25,7 +25,8 @@ int ddl_inherit_mark_new(struct ddl *d, const struct cat_object *before,
                          struct err *err) MUST_CHECK;
 /* After a statement about a table that was `old`, and all following: invariant 1 holds for it and
  * below it, and what no parent has any more is the heir's own. */
-int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only, struct err *err) MUST_CHECK;
+int ddl_inherit_settle(struct ddl *d, const struct cat_object *old, bool only,
+                       struct err *err) MUST_CHECK;
 /* ADD CONSTRAINT. *merged: it says what the table has inherited already, and all is done. */
 int ddl_inherit_add_check(struct ddl *d, const struct cat_object *table,
                           const struct ast_constraint *said, bool *merged,

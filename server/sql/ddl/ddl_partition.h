@@ -9,6 +9,7 @@
  *     ddl_partition_attach.c  ATTACH and DETACH
  *     ddl_partition_bound.c   keys and bounds as they are written; overlaps
  *     ddl_partition_follow.c  a partition follows its parent's columns, indexes and constraints
+ *     ddl_partition_foreign.c foreign keys that point at a partitioned table
  *     ddl_partition_trigger.c ... and its triggers
  *     ddl_partition_admit.c   what no statement may make of such a table
  */
@@ -27,7 +28,14 @@ int ddl_partition_run(struct ddl *d, ddl_command *command, const struct ast_node
 int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                         struct err *err) MUST_CHECK;
 
+/* A foreign key has come to point at the table: its partitions' writers must know. */
+int ddl_partition_referenced(struct ddl *d, uint32_t oid, struct err *err) MUST_CHECK;
+
 /* ---- among these files ---- */
+
+/* 23503 if a row points at one of the partition's. */
+int ddl_partition_check_unreferenced(struct ddl *d, const struct cat_object *partition,
+                                     struct err *err) MUST_CHECK;
 
 struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table);
 

@@ -58,6 +58,24 @@ static int check_key_columns(const struct cat_object *old, const struct cat_obje
     return 0;
 }
 
+/* Keys are checked anew when a column changes its type: before the partitions have followed. */
+static int check_referenced(struct ddl *d, const struct cat_object *old,
+                            const struct cat_object *new, struct err *err)
+{
+    const struct cat_relation *r = new->relation;
+    for (const struct cat_index *x = r->indexes; old && x && x < r->indexes + r->n_indexes; x++) {
+        for (uint32_t k = 0; x->unique && k < x->n_keys; k++) {
+            const struct cat_column *was = cat_column_at(old->relation, x->keys[k].attnum),
+                                    *is = cat_column_at(r, x->keys[k].attnum);
+            if (was && (was->type_oid != is->type_oid || was->typmod != is->typmod))
+                return session_unsupported(
+                    err, "changing the type of a key of a partitioned table that is referenced");
+        }
+    }
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "reference a partitioned table",
+                          err);
+}
+
 static bool has_rows_and_tables(const struct cat_trigger *t)
 {
     return (t->type & TRIGGER_ROW) && (t->old_table || t->new_table);
@@ -115,11 +133,9 @@ int ddl_partition_admit(struct ddl *d, const struct cat_object *old, const struc
         if (r->constraints[i].kind == 'x')
             rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                          "exclusion constraints are not supported on partitioned tables");
-        if (r->constraints[i].kind == 'f' && r->constraints[i].ref_table == new->oid)
-            rc = session_unsupported(err, "a foreign key that references a partitioned table");
     }
     if (!rc && r->n_referenced_by)
-        rc = session_unsupported(err, "a foreign key that references a partitioned table");
+        rc = check_referenced(d, old, new, err);
     for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
         if (r->indexes[i].unique || r->indexes[i].primary)
             rc = check_unique(new, &r->indexes[i], err);

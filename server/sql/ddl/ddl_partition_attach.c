@@ -206,7 +206,8 @@ static int detach(struct ddl *d, const struct cat_object *parent, const struct c
         return err_set(err, ERR_UNDEFINED_TABLE,
                        "relation \"%s\" is not a partition of relation \"%s\"", table->name,
                        parent->name);
-    if (ddl_partition_pass_triggers(d, parent->oid, table->oid, false, err))
+    if (ddl_partition_check_unreferenced(d, table, err) ||
+        ddl_partition_pass_triggers(d, parent->oid, table->oid, false, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(catalog_view_object(d->view, table->oid));
     copy->relation->partition_bound = (struct cat_texts){0};

@@ -1,6 +1,6 @@
-/* ddl_partition_follow.c: a partition or an heir follows its parent. What the parent has lost or got is found
- * by comparing its two forms, and is done to the partition by the statement that a user would
- * write. */
+/* ddl_partition_follow.c: a partition or an heir follows its parent. What the parent has lost or
+ * got is found by comparing its two forms, and is done to the partition by the statement that a
+ * user would write. */
 #include <string.h>
 
 #include "planner/catalog/system_def.h"
@@ -114,6 +114,14 @@ static int keep_constraint(const struct following *f, const struct cat_constrain
     const struct cat_constraint *is = constraint_of(f->new, was->oid);
     bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
     struct buf sql = {0};
+    if (is && is->kind == 'f' &&
+        (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred)) {
+        begin_alter(f, "ALTER CONSTRAINT", &sql);
+        system_def_name(&sql, own->name);
+        buf_put_text(&sql, is->deferrable ? " DEFERRABLE" : " NOT DEFERRABLE");
+        buf_put_text(&sql, is->initially_deferred ? " INITIALLY DEFERRED" : "");
+        return run_text(f, &sql, err);
+    }
     if (f->is_heir && !is &&
         (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
         return 0;

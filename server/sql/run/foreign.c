@@ -103,7 +103,8 @@ static void put_action(struct session *s, const struct key *k, const struct exec
 {
     const struct cat_constraint *c = k->constraint;
     bool removes = e->action == 'c' && !e->new_key;
-    buf_put_text(sql, removes ? "DELETE FROM ONLY " : "UPDATE ONLY ");
+    buf_put_text(sql, removes ? "DELETE FROM " : "UPDATE ");
+    buf_put_text(sql, is_partitioned(k->child) ? "" : "ONLY ");
     put_table(s, k->child, sql);
     bool some = c->n_set_columns && !e->new_key;
     for (uint32_t i = 0; !removes && i < (some ? c->n_set_columns : c->n_columns); i++) {
@@ -200,7 +201,7 @@ static int any_row(struct task *task, struct session *s, const struct key *k, bo
     const int32_t *columns = of_parent ? k->constraint->ref_columns : k->constraint->columns;
     struct buf sql = {0};
     uint64_t n = 0;
-    buf_put_text(&sql, "SELECT 1 FROM ONLY ");
+    buf_put_text(&sql, is_partitioned(table) ? "SELECT 1 FROM " : "SELECT 1 FROM ONLY ");
     put_table(s, table, &sql);
     buf_put_text(&sql, " AS x");
     put_match(k, table, columns, w->types, &sql);
