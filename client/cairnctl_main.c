@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "client/backup/backup_text.h"
+#include "client/cairnctl_advise.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_backup.h"
 #include "client/cairnctl_cluster.h"
+#include "client/cairnctl_cost.h"
 #include "client/cairnctl_json.h"
 #include "client/cairnctl_order.h"
 #include "client/cairnctl_security.h"
@@ -35,6 +37,8 @@ static const char usage[] =
     "  cairnctl encryption rewrite     what is plain or under an older key is written anew\n"
     "  cairnctl upgrade check          which versions run, and whether it can be finalised\n"
     "  cairnctl upgrade finalize       new features from now on, and no way back\n"
+    "  cairnctl cost-model show N      the cost models of node N; also train, promote, rollback\n"
+    "  cairnctl index advise < FILE    indexes for its statements; `index try` measures them too\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
     "  cairnctl user, token, cert, rules    who gets in: see cairnctl user --help\n"
     "\n"
@@ -716,6 +720,10 @@ static int run(const struct options *o, bool tablets)
     int rc;
     if (!l.has_joined)
         rc = report_no_cluster(o, &l);
+    else if (o->order.verb && strcmp(o->order.noun, "cost-model") == 0)
+        rc = ctl_cost_model(&l.cluster, &o->order);
+    else if (o->order.verb && strcmp(o->order.noun, "index") == 0)
+        rc = ctl_index_advise(&l.cluster, &o->order);
     else if (o->order.verb)
         rc = ctl_order_give(&l.cluster, &o->order);
     else if (!tablets)
@@ -733,6 +741,9 @@ static const struct ctl_order orders[] = {
     {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
     {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
     {"rebalance", "status", .only_looks = true}, {"rebalance", "plan", .only_looks = true},
+    {"cost-model", "show", .has_node = true},    {"cost-model", "train", .has_node = true},
+    {"cost-model", "promote", .has_node = true}, {"cost-model", "rollback", .has_node = true},
+    {"index", "advise", .only_looks = true},     {"index", "try"},
     {"encryption", "status", .only_looks = true}, {"encryption", "rotate"},
     {"encryption", "rewrite"},
 };

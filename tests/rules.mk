@@ -51,6 +51,7 @@ model-all: $(EXPLORERS)
 	@failed=; for e in $^; do $$e all || failed=1; done; [ -z "$$failed" ]
 bench-tools: $(B)/tests/bench/tpch_gen $(B)/tests/bench/bench_failover $(B)/tests/bench/bench_idle
 include tests/bench/adversity/rules.mk
+include tests/bench/plans/rules.mk
 bench-test: $(B)/tests/bench/tpch_gen
 	@tests/bench/tpch_test.sh $<
 
@@ -250,7 +251,7 @@ $(B)/tests/fuzz/fuzz_raft_msg: $(B)/obj/tests/fuzz/fuzz_raft_msg.o $(B)/lib/libr
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
 
 # What a client may send: a node in the same process answers. Notifications from another node.
-FUZZ_SERVER := login pgwire notes
+FUZZ_SERVER := login pgwire notes cost_model
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): CFLAGS_ALL += -DFUZZ_STANDALONE
 $(foreach f,$(FUZZ_SERVER),$(B)/obj/tests/fuzz/fuzz_$(f).o): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(foreach f,$(FUZZ_SERVER),$(B)/tests/fuzz/fuzz_$(f)): $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o \

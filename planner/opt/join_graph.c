@@ -15,9 +15,9 @@ struct member {
     double distinct;
 };
 
-struct class
-{
+struct key_class {
     uint64_t units;
+    const struct edge *first;
     struct member members[SEARCH_MAX]; /* by unit: each has one column at most */
 };
 
@@ -25,8 +25,8 @@ struct class
 struct edge {
     uint64_t units;
     struct expr *term;
-    struct expr *keys[2]; /* of an equality of two units, the earlier one's first; else NULL */
-    struct class *class;  /* NULL: the term is asked as it stands */
+    struct expr *keys[2];      /* of an equality of two units, the earlier one's first; else NULL */
+    struct key_class *keys_in; /* NULL: the term is asked as it stands */
     double share;
 };
 
@@ -35,7 +35,7 @@ struct join_graph {
     double rows[SEARCH_MAX]; /* of a semi- or anti-join's right side: the share it keeps */
     uint64_t neighbours[SEARCH_MAX];
     struct edge *edges;
-    struct class **classes;
+    struct key_class **classes;
 };
 
 static uint32_t first_of(uint64_t set)
@@ -59,24 +59,25 @@ static uint64_t units_of(const struct group *g, const struct relset *rels)
 
 /* ---- classes ---- */
 
-static struct class *class_of(const struct join_graph *graph, uint32_t unit, const struct expr *e)
+static struct key_class *class_of(const struct join_graph *graph, uint32_t unit,
+                                  const struct expr *e)
 {
     for (uint32_t i = 0; i < graph->n_classes; i++) {
-        struct class *c = graph->classes[i];
+        struct key_class *c = graph->classes[i];
         if ((c->units >> unit & 1) && expr_equal(c->members[unit].column, e))
             return c;
     }
     return NULL;
 }
 
-static struct class *enter(struct planner *p, struct join_graph *graph, uint32_t unit,
-                           struct expr *column)
+static struct key_class *enter(struct planner *p, struct join_graph *graph, uint32_t unit,
+                               struct expr *column)
 {
-    struct class *c = class_of(graph, unit, column);
+    struct key_class *c = class_of(graph, unit, column);
     struct column_facts facts;
     if (c)
         return c;
-    c = graph->classes[graph->n_classes++] = arena_new(p->arena, struct class);
+    c = graph->classes[graph->n_classes++] = arena_new(p->arena, struct key_class);
     c->units = (uint64_t)1 << unit;
     c->members[unit] = (struct member){
         column, column_facts_of(p, column, &facts) ? facts.distinct : graph->rows[unit]};
@@ -94,11 +95,11 @@ static bool is_chained(const struct edge *e)
 /* Two columns of one unit are not equal before a join says so: their classes stay apart. */
 static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
 {
-    struct class *a = enter(p, graph, first_of(e->units), e->keys[0]);
-    struct class *b = enter(p, graph, last_of(e->units), e->keys[1]);
+    struct key_class *a = enter(p, graph, first_of(e->units), e->keys[0]);
+    struct key_class *b = enter(p, graph, last_of(e->units), e->keys[1]);
     if (a != b && (a->units & b->units))
         return;
-    e->class = a;
+    e->keys_in = a;
     if (a == b)
         return;
     for (uint64_t rest = b->units; rest; rest &= rest - 1)
@@ -106,11 +107,11 @@ static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
     a->units |= b->units;
     b->units = 0;
     for (struct edge *other = graph->edges; other < e; other++)
-        other->class = other->class == b ? a : other->class;
+        other->keys_in = other->keys_in == b ? a : other->keys_in;
 }
 
 /* The one with the fewest values: all that are equal to it have no more. */
-static uint32_t narrowest(const struct class *c, uint64_t set)
+static uint32_t narrowest(const struct key_class *c, uint64_t set)
 {
     uint32_t best = first_of(set);
     for (; set; set &= set - 1)
@@ -205,7 +206,7 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
     struct join_graph *graph = arena_new(p->arena, struct join_graph);
     graph->n_units = g->n_units;
     graph->edges = arena_array(p->arena, struct edge, g->n_terms + 1);
-    graph->classes = arena_array(p->arena, struct class *, 2 * g->n_terms + 1);
+    graph->classes = arena_array(p->arena, struct key_class *, 2 * g->n_terms + 1);
     for (uint32_t i = 0; i < g->n_units; i++) {
         graph->rows[i] = g->units[i].node->rows;
         if (g->units[i].tests)
@@ -215,12 +216,15 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
         add_edge(p, g, graph, t);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < graph->n_classes; i++) {
-        struct class *c = graph->classes[i];
+        struct key_class *c = graph->classes[i];
         connect_all(graph, c->units);
         if (c->units & (c->units - 1))
             graph->classes[kept++] = c;
     }
     graph->n_classes = kept;
+    for (uint32_t i = graph->n_edges; i-- > 0;)
+        if (graph->edges[i].keys_in)
+            graph->edges[i].keys_in->first = &graph->edges[i];
     return graph;
 }
 
@@ -233,7 +237,7 @@ uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set)
 }
 
 /* Grows from one member, by equalities that were written while there are any. */
-static double class_share(const struct join_graph *graph, const struct class *c, uint64_t set)
+static double class_share(const struct join_graph *graph, const struct key_class *c, uint64_t set)
 {
     const struct edge *end = graph->edges + graph->n_edges;
     uint64_t reached = set & -set;
@@ -241,7 +245,7 @@ static double class_share(const struct join_graph *graph, const struct class *c,
     while (reached != set) {
         uint64_t before = reached;
         for (const struct edge *e = graph->edges; e < end; e++) {
-            if (e->class != c || (e->units & ~set) || !(e->units & reached) ||
+            if (e->keys_in != c || (e->units & ~set) || !(e->units & reached) ||
                 !(e->units & ~reached))
                 continue;
             share *= e->share;
@@ -263,7 +267,7 @@ double graph_rows(const struct join_graph *graph, uint64_t set)
     for (uint64_t rest = set; rest; rest &= rest - 1)
         ln += log(graph->rows[first_of(rest)]);
     for (const struct edge *e = graph->edges; e < graph->edges + graph->n_edges; e++)
-        if (!e->class && !(e->units & ~set))
+        if (!e->keys_in && !(e->units & ~set))
             ln += log(e->share);
     for (uint32_t i = 0; i < graph->n_classes; i++)
         ln += log(class_share(graph, graph->classes[i], graph->classes[i]->units & set));
@@ -281,22 +285,14 @@ static bool has_both(uint64_t units, uint64_t l, uint64_t r)
 static struct expr *class_term(struct planner *p, const struct join_graph *graph,
                                const struct edge *first, uint64_t l, uint64_t r)
 {
-    const struct class *c = first->class;
+    const struct key_class *c = first->keys_in;
     for (const struct edge *e = first; e < graph->edges + graph->n_edges; e++)
-        if (e->class == c && has_both(e->units, l, r))
+        if (e->keys_in == c && has_both(e->units, l, r))
             return e->term;
     struct expr *term = expr_clone(p->arena, first->term);
     term->args[0] = c->members[narrowest(c, c->units & l)].column;
     term->args[1] = c->members[narrowest(c, c->units & r)].column;
     return term;
-}
-
-static bool is_first_of_class(const struct join_graph *graph, const struct edge *e)
-{
-    for (const struct edge *other = graph->edges; other < e; other++)
-        if (other->class == e->class)
-            return false;
-    return true;
 }
 
 static uint32_t edges_between(struct planner *p, const struct join_graph *graph, uint64_t l,
@@ -305,12 +301,12 @@ static uint32_t edges_between(struct planner *p, const struct join_graph *graph,
     uint32_t n = 0;
     for (uint32_t i = 0; i < graph->n_edges; i++) {
         const struct edge *e = &graph->edges[i];
-        if (e->class ? !has_both(e->class->units, l, r) || !is_first_of_class(graph, e)
-                     : !has_both(e->units, l, r) || (e->units & ~(l | r)))
+        if (e->keys_in ? !has_both(e->keys_in->units, l, r) || e != e->keys_in->first
+                       : !has_both(e->units, l, r) || (e->units & ~(l | r)))
             continue;
         if (!*out)
             *out = arena_array(p->arena, struct expr *, graph->n_edges - i);
-        (*out)[n++] = e->class ? class_term(p, graph, e, l, r) : e->term;
+        (*out)[n++] = e->keys_in ? class_term(p, graph, e, l, r) : e->term;
     }
     return n;
 }

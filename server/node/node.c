@@ -16,6 +16,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/host/host.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/run/cost_models.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/statement/grow_tables.h"
 #include "server/sql/statement/temp_sweep.h"
@@ -660,6 +661,7 @@ static void stop_all(struct task *task, struct node *node)
     exec_remote_destroy(node->fragments);
     node_catalog_destroy(node->sql.catalog);
     zone_cache_destroy(node->sql.zones);
+    cost_models_destroy(node->sql.models);
     session_settings_unref(node->sql.defaults);
     free(node->listeners);
 }
