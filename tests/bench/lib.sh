@@ -16,7 +16,8 @@ QUIET_MAX=${QUIET_MAX:-30}
 FOREIGN_MAX=${FOREIGN_MAX:-10}
 TRIES=${TRIES:-3}
 BENCH_DIR=${BENCH_DIR:-${TMPDIR:-/tmp}/cairn-bench}
-BIN=${BIN:-$(cd "$(dirname "$0")/../.." && pwd)/build/tests/bench}
+HERE=$(cd "$(dirname "$0")" && pwd)
+BIN=${BIN:-$HERE/../../build/tests/bench}
 
 note() { printf '%s %s\n' "$(date +%H:%M:%S)" "$*" >&2; }
 fail() { note "$*"; exit 1; }
@@ -76,6 +77,23 @@ wait_quiet() {
     [ "$QUIET_MAX" = 0 ] || note "still $_busy% busy after $QUIET_MAX s: measured anyway"
     return 0
 }
+
+percentiles() { # tag tail; microseconds on stdin
+    sort -n | awk -v tag="$1" -v end="$2" '
+        { v[NR] = $1 }
+        END {
+            if (!NR) exit
+            split("50 95 99", p, " ")
+            for (i = 1; i <= 3; i++) {
+                n = int(NR * p[i] / 100) + 1
+                if (n > NR) n = NR
+                printf "FIG %s metric=p%s value=%.3f unit=ms %s\n", tag, p[i], v[n] / 1000, end
+            }
+            printf "FIG %s metric=max value=%.3f unit=ms %s\n", tag, v[NR] / 1000, end
+        }'
+}
+
+pg_bin() { echo "${PGBIN:-$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -1)}"; }
 
 # Connection options shared by the load scripts: -h -p -U -d as in psql.
 HOST=127.0.0.1 PORT=5432 DBUSER=postgres DB=postgres

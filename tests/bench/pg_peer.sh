@@ -12,7 +12,7 @@
 set -eu
 . "$(dirname "$0")/lib.sh"
 DIR=${PEER_DIR:-$BENCH_DIR/pg} PORT=${PEER_PORT:-5632} U=postgres
-PGBIN=${PGBIN:-$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -1)}
+PGBIN=$(pg_bin)
 [ -x "$PGBIN/postgres" ] || fail "no PostgreSQL server below /usr/lib/postgresql"
 as() { if [ "$(id -un)" = "$U" ]; then "$@"; else runuser -u "$U" -- "$@"; fi; }
 ask() { psql -X -q -t -A -h 127.0.0.1 -p "$1" -U "$U" -d postgres -c "$2"; }

@@ -29,21 +29,6 @@ run_once() { # kind mode clients
         >"$W/out" 2>"$W/err" || { note "pgbench failed: $1 $2 $3 clients"; cat "$W/err" >&2; bad=1; }
 }
 
-percentiles() { # tag tail
-    cat "$W"/log* 2>/dev/null | awk '{ print $3 }' | sort -n | awk -v tag="$1" -v end="$2" '
-        { v[NR] = $1 }
-        END {
-            if (!NR) exit
-            split("50 95 99", p, " ")
-            for (i = 1; i <= 3; i++) {
-                n = int(NR * p[i] / 100) + 1
-                if (n > NR) n = NR
-                printf "FIG %s metric=p%s value=%.3f unit=ms %s\n", tag, p[i], v[n] / 1000, end
-            }
-            printf "FIG %s metric=max value=%.3f unit=ms %s\n", tag, v[NR] / 1000, end
-        }'
-}
-
 verify() { # the four sums of TPC-B
     sums=$(run_psql -F ' ' -c "select (select coalesce(sum(abalance), 0) from pgbench_accounts),
         (select coalesce(sum(tbalance), 0) from pgbench_tellers),
@@ -77,7 +62,7 @@ for s in $SCALES; do
             fig "$tag metric=tps value=$(awk '/^tps =/ { t = $3 } END { print t + 0 }' "$W/out") unit=tps $end"
             failed=$(awk '/failed transactions/ { print $5 }' "$W/out")
             [ "${failed:-0}" = 0 ] || fig "$tag metric=failed value=$failed unit=count $end"
-            percentiles "$tag" "$end"
+            cat "$W"/log* 2>/dev/null | awk '{ print $3 }' | percentiles "$tag" "$end"
             r=$((r + 1))
         done
         [ $VERIFY = 1 ] && [ "$k" = tpcb ] && verify

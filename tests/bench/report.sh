@@ -1,21 +1,24 @@
 #!/bin/sh
 # report.sh: figures of a server beside its peers' of the same sitting.
 #
-#   report.sh -t cairn -p "pg pg-sync" FIGURES...
+#   report.sh -t cairn -p "pg pg-sync" [-s CHART.svg] FIGURES...
 #
 # Reduces repetitions to medians and prints, for each load, the server's median, each peer's and the ratio
 # server / peer (times: below 1 is faster; rates: above 1 is faster). Figures disturbed by others (foreign
 # above 10) are marked with !. Absolute values are this machine's, ratios are what may be quoted.
 set -eu
-T=cairn PEERS=pg
-while getopts t:p: o; do case $o in
-    t) T=$OPTARG ;; p) PEERS=$OPTARG ;; *) sed -n '2,9p' "$0"; exit 2 ;;
+T=cairn PEERS=pg CHART=
+while getopts t:p:s: o; do case $o in
+    t) T=$OPTARG ;; p) PEERS=$OPTARG ;; s) CHART=$OPTARG ;; *) sed -n '2,8p' "$0"; exit 2 ;;
 esac; done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n '2,9p' "$0"; exit 2; }
-echo "machine: $(nproc) x $(awk -F ': ' '/model name/ { print $2; exit }' /proc/cpuinfo)," \
-    "$(awk '/^MemTotal/ { printf "%.0f GB", $2 / 1e6 }' /proc/meminfo), $(uname -sr)"
-cat "$@" | awk -v server="$T" -v peers="$PEERS" '
+[ $# -gt 0 ] || { sed -n '2,8p' "$0"; exit 2; }
+MACHINE="$(nproc) x $(awk -F ': ' '/model name/ { print $2; exit }' /proc/cpuinfo)"
+MACHINE="$MACHINE, $(awk '/^MemTotal/ { printf "%.0f GB", $2 / 1e6 }' /proc/meminfo), $(uname -sr)"
+FACTORS=$(mktemp)
+trap 'rm -f "$FACTORS"' EXIT
+echo "machine: $MACHINE"
+cat "$@" | awk -v server="$T" -v peers="$PEERS" -v factors="$FACTORS" '
 function median(list, n,    a, i, j, t) {
     split(list, a, " ")
     for (i = 2; i <= n; i++)
@@ -52,7 +55,10 @@ END {
             if (!((key, peer[p]) in counts)) { printf " %12s %7s", "-", "-"; continue }
             q = median(values[key, peer[p]], counts[key, peer[p]])
             printf " %11.6g%1s %7s", q, shaky[key, peer[p]], q ? sprintf("%.2f", m / q) : "-"
+            if (m > 0 && q > 0 && key !~ / (p50|p95|max)$/)
+                printf "%s\t%s\t%f\n", key, peer[p], (seen[key] == "tps" ? m / q : q / m) > factors
         }
         printf "  %s\n", seen[key]
     }
 }'
+[ -z "$CHART" ] || awk -v server="$T" -v machine="$MACHINE" -f "$(dirname "$0")/chart.awk" "$FACTORS" >"$CHART"

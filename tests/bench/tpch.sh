@@ -2,119 +2,92 @@
 # tpch.sh: TPC-H: generates, loads, runs the 22 queries, compares answers.
 #
 #   tpch.sh load [options]      generates (once) and loads by COPY, then makes keys and indexes
-#   tpch.sh run [options]       runs the queries REPS times, one figure each, and the geometric mean
-#   tpch.sh answers [options]   writes the answers to -a DIRECTORY
+#   tpch.sh run [options]       runs the queries REPS times after one unmeasured; answers go to -a DIRECTORY
+#   tpch.sh answers [options]   each query once, for its answer
 #   tpch.sh compare -a DIR -b DIR   compares two directories of answers; exit status 1 when they differ
+#   tpch.sh beside [options]    a point SELECT a hundred times a second, for -T seconds, beside the queries
 #   tpch.sh verify [options]    the specification's demands on the loaded data (consistency.sql)
-#   options: [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-q "01 03 ..."] [-r REPS] [-a DIR] [-K]
-#   -K  no keys and indexes after the load
-# Answers are compared as text, lines sorted where the query leaves their order open (ties), numbers as sent.
+#   options: [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-q "01 03 ..."] [-r REPS] [-a DIR] [-T SECONDS]
+#   -K  no keys and indexes after the load          ENGINE=duckdb DB_FILE=FILE: load and run in DuckDB
 set -u
 . "$(dirname "$0")/lib.sh"
-HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/engine.sh"
 COMMAND=${1:-}
 [ $# -gt 0 ] && shift
-SCALE=1 REPS=3 A= B= KEYS=1
+SCALE=1 REPS=3 A=$BENCH_DIR/answers/tpch-$TARGET B= KEYS=1 SECS=15
 QUERIES="01 02 03 04 05 06 07 08 09 10 11 12 13 14 15 16 17 18 19 20 21 22"
-while getopts h:p:U:d:s:q:r:a:b:K o; do case $o in
+while getopts h:p:U:d:s:q:r:a:b:T:K o; do case $o in
     h) HOST=$OPTARG ;; p) PORT=$OPTARG ;; U) DBUSER=$OPTARG ;; d) DB=$OPTARG ;; s) SCALE=$OPTARG ;;
-    q) QUERIES=$OPTARG ;; r) REPS=$OPTARG ;; a) A=$OPTARG ;; b) B=$OPTARG ;; K) KEYS=0 ;; *) exit 2 ;;
+    q) QUERIES=$OPTARG ;; r) REPS=$OPTARG ;; a) A=$OPTARG ;; b) B=$OPTARG ;; T) SECS=$OPTARG ;; K) KEYS=0 ;;
+    *) exit 2 ;;
 esac; done
 DATA=$BENCH_DIR/tpch-$SCALE
-TABLES="region nation supplier customer part partsupp orders lineitem"
-FRACTION=$(awk -v s="$SCALE" 'BEGIN { printf "%.10f", 0.0001 / s }')
+TAGS="bench=tpch scale=$SCALE"
+W=$(mktemp -d)
+trap 'rm -rf "$W"' EXIT
 
 generate() {
     [ -f "$DATA/done" ] && return
-    [ -x "$BIN/tpch_gen" ] || fail "$BIN/tpch_gen is not built: make build/tests/bench/tpch_gen"
+    [ -x "$BIN/tpch_gen" ] || fail "$BIN/tpch_gen is not built: make bench-tools"
     mkdir -p "$DATA"
     t=$(now)
     "$BIN/tpch_gen" -s "$SCALE" -o "$DATA" || exit 1
+    sync "$DATA"/*.tbl
     : >"$DATA/done"
     note "generated scale $SCALE in $(since "$t") s"
 }
 
+# DuckDB reads no index for these queries, and is given none.
 load() {
     generate
-    run_psql -f "$HERE/tpch/drop.sql" 2>/dev/null
-    run_psql -f "$HERE/tpch/schema.sql" || exit 1
-    wait_quiet
-    t=$(now)
-    for table in $TABLES; do
-        run_psql -c "\\copy $table from '$DATA/$table.tbl' with (format text, delimiter '|')" || exit 1
-    done
-    copy=$(since "$t")
-    bytes=$(cat "$DATA"/*.tbl | wc -c)
-    fig "bench=tpch target=$TARGET scale=$SCALE metric=copy value=$copy unit=s rep=1"
-    fig "bench=tpch target=$TARGET scale=$SCALE metric=copy_rate" \
-        "value=$(awk -v b="$bytes" -v t="$copy" 'BEGIN { printf "%.1f", b / 1e6 / t }') unit=MB/s rep=1"
-    [ $KEYS = 0 ] && return
-    t=$(now)
-    run_psql -f "$HERE/tpch/keys.sql" || exit 1
-    fig "bench=tpch target=$TARGET scale=$SCALE metric=keys value=$(since "$t") unit=s rep=1"
-    run_psql -c "vacuum analyze" >/dev/null 2>&1 || run_psql -c analyze >/dev/null 2>&1 || note "no ANALYZE"
-}
-
-query() { run_psql -v fraction="$FRACTION" -f "$HERE/tpch/q$1.sql"; }
-
-run() {
-    r=1 bad=0
-    W=$(mktemp -d)
-    trap 'rm -rf "$W"' EXIT
-    while [ "$r" -le "$REPS" ]; do
-        for q in $QUERIES; do
-            [ "$r" = 1 ] && query "$q" >/dev/null 2>&1 # warm
-            try=1
-            while :; do
-                wait_quiet
-                cpu_begin
-                t=$(now)
-                query "$q" >"$W/out" 2>"$W/err" || { note "Q$q: $(head -1 "$W/err")"; bad=1; break; }
-                took=$(since "$t")
-                cpu_end
-                disturbed "$try" || break
-                try=$((try + 1))
-            done
-            [ -s "$W/err" ] && continue
-            echo "$took" >>"$W/times.$r"
-            fig "bench=tpch target=$TARGET scale=$SCALE query=$q metric=seconds value=$took unit=s rep=$r" \
-                "foreign=$FOREIGN"
+    {
+        echo "--: -"
+        cat "$HERE/tpch/drop.sql" "$HERE/tpch/schema.sql"
+        echo "--: copy"
+        for table in region nation supplier customer part partsupp orders lineitem; do
+            echo "--: load $table tbl $DATA/$table.tbl"
         done
-        [ -s "$W/times.$r" ] && awk -v tag="bench=tpch target=$TARGET scale=$SCALE" -v r="$r" '
-            { s += log($1 > 0.0005 ? $1 : 0.0005) }
-            END { printf "FIG %s queries=%d metric=geomean value=%.4f unit=s rep=%d\n", tag, NR, exp(s / NR), r }
-        ' "$W/times.$r"
-        r=$((r + 1))
-    done
-    exit $bad
+        [ "$ENGINE" = duckdb ] && echo "checkpoint;"
+        [ "$ENGINE" = psql ] && [ $KEYS = 1 ] && echo "--: keys" && cat "$HERE/tpch/keys.sql"
+        printf '%s\n' "--: analyze" "$([ "$ENGINE" = psql ] && echo vacuum) analyze;"
+    } | measure "$TAGS" 0 "$W"
 }
 
-answers() {
-    [ -n "$A" ] || fail "answers needs -a DIRECTORY"
-    mkdir -p "$A"
-    bad=0
+queries() {
+    fraction=$(awk -v s="$SCALE" 'BEGIN { printf "%.10f", 0.0001 / s }')
     for q in $QUERIES; do
-        query "$q" >"$A/q$q.out" 2>"$A/q$q.err" || { note "Q$q: $(head -1 "$A/q$q.err")"; bad=1; }
-        [ -s "$A/q$q.err" ] || rm -f "$A/q$q.err"
+        echo "--: q$q"
+        sed "s/:fraction/$fraction/" "$HERE/tpch/q$q.sql"
     done
-    exit $bad
 }
+
+run() { queries | measure_all "$TAGS" "$REPS" "$A"; }
+answers() { queries | measure "$TAGS" 0 "$A" >/dev/null; }
 
 compare() {
     [ -d "$A" ] && [ -d "$B" ] || fail "compare needs -a DIRECTORY -b DIRECTORY"
-    bad=0
-    for q in $QUERIES; do
-        if [ ! -f "$A/q$q.out" ] || [ ! -f "$B/q$q.out" ]; then
-            echo "Q$q missing"; bad=1
-        elif cmp -s "$A/q$q.out" "$B/q$q.out"; then
-            echo "Q$q same ($(wc -l <"$A/q$q.out") rows)"
-        elif [ "$(sort "$A/q$q.out" | cksum)" = "$(sort "$B/q$q.out" | cksum)" ]; then
-            echo "Q$q same rows, other order ($(wc -l <"$A/q$q.out") rows)"
-        else
-            echo "Q$q DIFFERS"; diff "$A/q$q.out" "$B/q$q.out" | head -6; bad=1
-        fi
-    done
-    exit $bad
+    compare_answers "$A" "$B" cmp
+}
+
+# A point's time is from its sending to its answer, without pgbench's own lag behind its schedule.
+beside() {
+    customers=$(run_psql -c "select max(c_custkey) from customer") || exit 1
+    printf '%s\n' "\\set k random(1, $customers)" "select c_name from customer where c_custkey = :k" >"$W/point.sql"
+    queries | grep -v '^--' >"$W/queries.sql"
+    wait_quiet
+    cpu_begin
+    psql -X -q -o /dev/null -h "$HOST" -p "$PORT" -U "$DBUSER" -d "$DB" -v ON_ERROR_STOP=1 2>"$W/err" <<SQL &
+$(seq 2000 | sed "s|.*|\\\\i $W/queries.sql|")
+SQL
+    long=$!
+    pgbench -h "$HOST" -p "$PORT" -U "$DBUSER" -n -M prepared -f "$W/point.sql" -R 100 -T "$SECS" -l \
+        --log-prefix="$W/log" "$DB" >"$W/out" 2>&1
+    status=$?
+    cpu_end
+    kill -INT "$long" 2>/dev/null || { note "the queries ended early: $(head -1 "$W/err")"; status=1; }
+    wait "$long"
+    [ $status = 0 ] || fail "$(tail -1 "$W/out")"
+    cat "$W"/log* | awk '{ print $3 - $7 }' | percentiles "bench=beside target=$TARGET scale=$SCALE" "rep=1 foreign=$FOREIGN"
 }
 
 verify() {
@@ -124,6 +97,6 @@ verify() {
 }
 
 case $COMMAND in
-load | run | answers | compare | verify) $COMMAND ;;
-*) sed -n '2,12p' "$0"; exit 2 ;;
+load | run | answers | compare | beside | verify) $COMMAND ;;
+*) sed -n '2,11p' "$0"; exit 2 ;;
 esac
