@@ -217,17 +217,16 @@ int row_find_from(const void *row, size_t len, struct row_place *place, uint32_t
         r.at = (const uint8_t *)row + place->offset;
     for (;;) {
         uint32_t id = 0;
-        struct datum d;
-        int got = row_next(&r, &id, &d);
+        struct datum other;
+        struct buf_reader ahead = {.at = r.at, .end = r.end};
+        int got = row_next(&r, &id, take_varint(&ahead) == column_id ? value : &other);
         if (got <= 0)
             return got;
         if (id > column_id)
             return 0;
         *place = (struct row_place){(uint32_t)(r.at - (const uint8_t *)row), id + 1};
-        if (id == column_id) {
-            *value = d;
+        if (id == column_id)
             return 1;
-        }
     }
 }
 

@@ -36,6 +36,7 @@ struct target {
     uint32_t n_indexes;
     struct target_index *indexes;
     struct program *checks, *generated;
+    uint32_t first_index; /* of target_replace and target_remove; 1: the table has been written */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
@@ -114,7 +115,11 @@ void target_name(struct target *t, struct err *err);
 /* Old rows become new ones, row by row: deletes before inserts over the whole batch, so that a key
  * one row frees may be taken by another. */
 int target_replace(struct target *t, struct batch *old, struct batch *new_rows, struct err *err);
-/* The same for a statement of many batches. */
+/* The table's part of it, or of a removal (new_rows NULL), for rows that are not locked yet and
+ * keep their keys. results: as kv_write_unchanged has them. */
+int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint32_t n,
+                           struct batch *new_rows, uint8_t *results, struct err *err);
+/* target_replace for a statement of many batches. */
 int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
                        struct err *err);
 /* leaving: NULL, or the keys of rows that go to another table. They are stored as having moved to

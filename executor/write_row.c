@@ -180,7 +180,7 @@ static int compare_all(struct target *t, struct batch *old, struct batch *new_ro
     uint32_t n = old->n_rows;
     struct index_change *changes = *out = arena_array(arena, struct index_change, t->n_indexes + 1);
     int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
         struct index_change *c = &changes[x];
         c->moves = arena_array(arena, bool, n + 1);
         c->puts = arena_array(arena, bool, n + 1);
@@ -197,7 +197,7 @@ static int delete_old(struct target *t, struct batch *old, struct index_change *
 {
     uint8_t *results = arena_array(arena, uint8_t, old->n_rows + 1);
     int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++)
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++)
         rc = changes[x].gone.n
                  ? target_write_entries(t, x, KV_DELETE, false, &changes[x].gone, err)
                  : target_write(t, x, KV_DELETE, old, changes[x].was, results, false,
@@ -210,7 +210,7 @@ static int insert_new(struct target *t, struct batch *new_rows, struct index_cha
 {
     uint8_t *results = arena_array(arena, uint8_t, new_rows->n_rows + 1);
     int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
         struct index_change *c = &changes[x];
         rc = c->added.n
                  ? target_write_entries(t, x, KV_PUT, false, &c->added, err)
@@ -239,6 +239,23 @@ int target_replace(struct target *t, struct batch *old, struct batch *new_rows, 
     return rc;
 }
 
+int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint32_t n,
+                           struct batch *new_rows, uint8_t *results, struct err *err)
+{
+    struct exec *x = t->x;
+    struct vec *columns = NULL;
+    int rc = new_rows ? target_values(t, 0, new_rows, &columns, new_rows->arena, err) : 0;
+    struct kv_write w = {.schema = t->indexes[0].schema,
+                         .op = new_rows ? KV_PUT : KV_DELETE,
+                         .wait = KV_WAIT,
+                         .n_rows = n,
+                         .keys = keys,
+                         .columns = columns,
+                         .read_ts = x->read.read_ts};
+    x->wrote = true;
+    return rc ? rc : kv_write_unchanged(x->env.task, x->env.txn, &w, results, err);
+}
+
 int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
                        struct err *err)
 {
@@ -264,7 +281,7 @@ int target_remove(struct target *t, struct batch *old, const struct bytes_view *
     arena_init(&arena, t->x->env.account);
     uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
     int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
         bool *own;
         rc = target_own_entries(t, x, old, NULL, &own, &arena, err);
         if (rc == 0)

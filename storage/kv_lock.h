@@ -97,4 +97,21 @@ int kv_txn_victim(struct kv_txn *txn, struct err *err) MUST_CHECK;
 /* After that: a deadlock ends if it goes ahead of those who came first. True once. */
 bool kv_txn_passes(struct kv_txn *txn);
 
+/* ---- locking rows and writing them in one request ------------------------------------------- */
+
+/* UPDATE and DELETE lock the rows they have read, hear which of them have changed since, and then
+ * write. Hardly any has; a statement over many rows so passes each through a leader twice, and
+ * twice through its side tablet. Here the leader writes a row at once if it is as it was read. */
+
+struct kv_read;
+struct kv_write;
+
+/* False: some leader may not know how (level 8), or the reading is not the transaction's own. */
+bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read);
+/* kv_write with KV_PUT or KV_DELETE, of rows that a reading at write->read_ts has shown. results:
+ * KV_ROW_OK, or KV_ROW_CHANGED: not written, kv_lock says what has become of it. Above READ
+ * COMMITTED another's change is 40001 instead. */
+int kv_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_write *write,
+                       uint8_t *results, struct err *err) MUST_CHECK;
+
 #endif

@@ -3,6 +3,9 @@
  * All input is read before the first write. Each row is locked; if it changed since the statement's
  * snapshot (READ COMMITTED), the statement's qualification runs again on the new version with the
  * other relations' columns as they were read.
+ *
+ * Many rows that nothing else in the statement minds are written with the request that locks them
+ * (kv_write_unchanged); only those that have changed go the way above.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +17,8 @@
 #include "executor/write_int.h"
 #include "executor/writers.h"
 #include "types/type/type.h"
+
+enum { MANY_ROWS = 64 };
 
 struct modify_op {
     struct op op;
@@ -28,6 +33,7 @@ struct modify_op {
     struct arena arena;
     uint32_t at;
     bool update, filled, done, returns;
+    bool may_repeat;  /* a row may come more than once */
     bool writes_each; /* a trigger may look for the rows before its own */
 };
 
@@ -35,6 +41,10 @@ struct modify_op {
 static void drop_repeats(struct modify_op *m, struct batch *rows, bool *live)
 {
     const struct vec *keys = &rows->cols[m->target.n_row];
+    if (!m->may_repeat) {
+        memset(live, 1, rows->n_rows);
+        return;
+    }
     uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
     keys_hash(keys, 1, rows->n_rows, hashes);
     for (uint32_t i = 0; i < rows->n_rows; i++) {
@@ -154,6 +164,78 @@ static int run_triggers(struct modify_op *m, struct batch **old, struct batch **
     return 0;
 }
 
+/* Output: the row as it is now (UPDATE) or was (DELETE), then the carried columns. */
+static int add_output(struct modify_op *m, struct batch *old, struct batch *new_rows,
+                      struct err *err)
+{
+    uint32_t n_row = m->target.n_row, n = n_row + m->plan->n_carried;
+    struct batch view = *old;
+    struct vec *cols = arena_array(old->arena, struct vec, n + 1);
+    memcpy(cols, (new_rows ? new_rows : old)->cols, n_row * sizeof *cols);
+    memcpy(cols + n_row, old->cols + n_row + 1, m->plan->n_carried * sizeof *cols);
+    view.cols = cols;
+    view.n_cols = n;
+    return batch_list_add(m->op.x, &m->out, &view, "RETURNING", err);
+}
+
+static bool may_write_at_once(const struct modify_op *m, const struct batch *rows)
+{
+    const struct exec *x = m->op.x;
+    return rows->n_rows >= MANY_ROWS && !m->target.triggers && !m->writes_each &&
+           !m->plan->role.shares && !m->plan->role.leaves && !m->plan->key_changes &&
+           !(m->update && m->target.plan->generated.n) && !rows->cols[m->target.n_row].valid &&
+           kv_may_write_unchanged(x->env.txn, &x->read);
+}
+
+/* All else that goes with rows which the table has taken. */
+static int follow_table(struct modify_op *m, struct batch *old, struct batch *new_rows,
+                        struct err *err)
+{
+    struct target *t = &m->target;
+    int rc = note_foreign(m, old, new_rows, err);
+    t->first_index = 1;
+    if (rc == 0)
+        rc = new_rows ? target_replace(t, old, new_rows, err) : target_remove(t, old, NULL, err);
+    t->first_index = 0;
+    if (m->plan->role.counts)
+        m->op.x->affected += old->n_rows;
+    return rc || !m->returns ? rc : add_output(m, old, new_rows, err);
+}
+
+/* Of the live rows those that have changed since they were read stay live. As in PostgreSQL, their
+ * new values were computed and checked once in vain. */
+static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, struct err *err)
+{
+    struct batch *old = memchr(live, 0, rows->n_rows) ? keep_live(m, rows, live) : rows;
+    struct batch *new_rows = NULL, *old_done = NULL, *new_done = NULL;
+    uint8_t *results = arena_array(rows->arena, uint8_t, rows->n_rows + 1);
+    bool *done = arena_array(rows->arena, bool, rows->n_rows + 1);
+    int rc = m->update && old->n_rows ? make_new_rows(m, old, &new_rows, err) : 0;
+    if (rc == 0 && new_rows)
+        rc = target_complete(&m->target, new_rows, err);
+    if (rc == 0)
+        rc = target_write_unchanged(&m->target, keys_of(m, old), old->n_rows, new_rows, results,
+                                    err);
+    for (uint32_t i = 0, k = 0; rc == 0 && i < rows->n_rows; i++) {
+        if (!live[i])
+            continue;
+        done[k] = results[k] == KV_ROW_OK;
+        live[i] = !done[k++];
+    }
+    if (rc == 0 && memchr(done, 0, old->n_rows)) {
+        old_done = keep_live(m, old, done);
+        new_done = new_rows ? keep_live(m, new_rows, done) : NULL;
+    }
+    if (rc == 0 && memchr(done, 1, old->n_rows))
+        rc = follow_table(m, old_done ? old_done : old, new_done ? new_done : new_rows, err);
+    batch_destroy(new_done);
+    batch_destroy(old_done);
+    batch_destroy(new_rows);
+    if (old != rows)
+        batch_destroy(old);
+    return rc;
+}
+
 /* Locks, re-checks and computes one batch; what to write is kept until all batches are through. */
 static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
 {
@@ -163,7 +245,10 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
          *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
     drop_repeats(m, rows, live);
     claim_rows(m, rows, live, false);
-    int rc = relock_rows(&m->lock, rows, live, changed, err);
+    int rc = may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
+    if (rc || !memchr(live, 1, rows->n_rows))
+        return rc;
+    rc = relock_rows(&m->lock, rows, live, changed, err);
     if (rc == 0)
         rc = relock_recheck(x, &m->recheck, rows, live, changed, err);
     if (rc)
@@ -189,20 +274,6 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
     batch_destroy(new_rows);
     batch_destroy(kept);
     return rc;
-}
-
-/* Output: the row as it is now (UPDATE) or was (DELETE), then the carried columns. */
-static int add_output(struct modify_op *m, struct batch *old, struct batch *new_rows,
-                      struct err *err)
-{
-    uint32_t n_row = m->target.n_row, n = n_row + m->plan->n_carried;
-    struct batch view = *old;
-    struct vec *cols = arena_array(old->arena, struct vec, n + 1);
-    memcpy(cols, (new_rows ? new_rows : old)->cols, n_row * sizeof *cols);
-    memcpy(cols + n_row, old->cols + n_row + 1, m->plan->n_carried * sizeof *cols);
-    view.cols = cols;
-    view.n_cols = n;
-    return batch_list_add(m->op.x, &m->out, &view, "RETURNING", err);
 }
 
 static int write_all(struct modify_op *m, struct err *err)
@@ -349,6 +420,13 @@ static void rewind_modify(struct op *op)
     m->done = m->filled = false;
 }
 
+static bool is_one_scan(const struct op *op)
+{
+    while (op && (op->plan->kind == PLAN_OP_FILTER || op->plan->kind == PLAN_OP_PROJECT))
+        op = op->child[0];
+    return op && op->plan->kind == PLAN_OP_SCAN;
+}
+
 static const struct op_vtable modify_vtable = {next_modify, rewind_modify, close_modify};
 
 int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **out, struct err *err)
@@ -363,6 +441,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->op.pure = false;
     m->update = plan->command == PLAN_UPDATE;
     m->returns = plan->role.returns;
+    m->may_repeat = !is_one_scan(m->op.child[0]);
     m->foreign.t = &m->target;
     m->foreign.moved = m->update ? &m->foreign.added : NULL;
     arena_init(&m->arena, x->env.account);

@@ -343,11 +343,12 @@ void lsm_background_done(struct lsm *lsm)
 }
 
 bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
-                  uint32_t last_len)
+                  uint32_t last_len, hlc_time after)
 {
     for (size_t i = 0; i <= lsm->n_frozen; i++) {
+        const struct memtable *m = i ? lsm->frozen[i - 1] : lsm->mem;
         const struct mem_node *n =
-            memtable_seek(i ? lsm->frozen[i - 1] : lsm->mem, first, first_len, HLC_MAX);
+            m->max_ts > after ? memtable_seek(m, first, first_len, HLC_MAX) : NULL;
         if (n && key_compare(mem_node_key(n), n->key_len, last, last_len) <= 0)
             return true;
     }
@@ -357,7 +358,7 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
             const struct manifest_file *f = &run->files[i]->meta;
             if (key_compare(f->max_key, f->max_key_len, first, first_len) < 0)
                 break;
-            if (key_compare(f->min_key, f->min_key_len, last, last_len) <= 0)
+            if (f->max_ts > after && key_compare(f->min_key, f->min_key_len, last, last_len) <= 0)
                 return true;
         }
     }

@@ -178,9 +178,9 @@ int lsm_newest(struct task *task, struct lsm *lsm, const void *key, uint32_t key
 /* Answers from memtables and cached blocks alone: false = would have to wait. */
 bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
                     struct lsm_version_info *info);
-/* False: no version of any key from `first` to `last`, both included, is there. Never waits. */
+/* False: no key from `first` to `last`, both included, has a version above `after`. Never waits. */
 bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
-                  uint32_t last_len);
+                  uint32_t last_len, hlc_time after);
 /* Newest timestamp > `after` of any version (tombstones too) with a key in the span; 0 = none:
  * validation of read spans. May report one that only lies in a block with such keys: exact =
  * false asks no row, reads only indexes. */

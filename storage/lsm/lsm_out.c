@@ -31,19 +31,27 @@ static enum sst_codec choose_codec(const struct lsm_out *out)
     return out->run == 0 && out->schema->home ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
 }
 
+/* Each column costs a block a hundred bytes, however few its rows: wide tables get larger ones. */
+static uint32_t choose_block_bytes(const struct lsm_out *out)
+{
+    enum { COLUMNS = 64, TIMES_MAX = 8 };
+    const struct lsm_node_config *node = &out->node->config;
+    uint32_t times = 1u + out->schema->n_columns / COLUMNS;
+    return (out->large ? node->block_bytes_last : node->block_bytes_upper) *
+           (times < TIMES_MAX ? times : TIMES_MAX);
+}
+
 static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
 {
     char path[PATH_BYTES];
     out->number = manifest_file_number(out->node->manifest);
     out->uid = lsm_new_uid(out->node);
     manifest_file_path(out->node->manifest, out->number, path, sizeof path);
-    const struct lsm_node_config *node = &out->node->config;
-    struct sst_builder_config config = {
-        .schema = out->schema,
-        .uid = out->uid,
-        .block_bytes = out->large ? node->block_bytes_last : node->block_bytes_upper,
-        .for_scans = out->large,
-        .codec = choose_codec(out)};
+    struct sst_builder_config config = {.schema = out->schema,
+                                        .uid = out->uid,
+                                        .block_bytes = choose_block_bytes(out),
+                                        .for_scans = out->large,
+                                        .codec = choose_codec(out)};
     return sst_builder_open(task, path, &config, &out->builder, err);
 }
 

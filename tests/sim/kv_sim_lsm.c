@@ -168,11 +168,12 @@ bool lsm_newest_now(struct lsm *lsm, const void *key, uint32_t key_len,
 }
 
 bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const void *last,
-                  uint32_t last_len)
+                  uint32_t last_len, hlc_time after)
 {
     for (uint32_t i = 0; i < lsm->n_rows; i++)
         if (key_compare(lsm->rows[i].key, lsm->rows[i].key_len, first, first_len) >= 0 &&
-            key_compare(lsm->rows[i].key, lsm->rows[i].key_len, last, last_len) <= 0)
+            key_compare(lsm->rows[i].key, lsm->rows[i].key_len, last, last_len) <= 0 &&
+            lsm->rows[i].versions && lsm->rows[i].versions->ts > after)
             return true;
     return prng_chance(lsm->rng, 0.2);
 }

@@ -89,6 +89,7 @@ enum txn_op {
 enum { TXN_CANCEL_DEADLOCK = 63 };
 /* With the mode of a TXN_OP_LOCK. */
 enum { TXN_LOCK_WITHOUT_ROW = 0x80 };
+enum { TXN_WRITE_UNCHANGED = 0x80 }; /* in a WRITE's op: kv_write_unchanged */
 
 enum txn_status {
     TXN_OK,

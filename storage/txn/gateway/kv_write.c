@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/buf.h"
+#include "storage/kv_level.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -58,6 +59,7 @@ struct share_work {
     struct kv_txn *txn;
     const struct kv_write *write; /* or */
     const struct kv_lock_request *request;
+    uint8_t flags; /* in the write's op */
     uint8_t *results;
     struct batch **changed;
 };
@@ -138,7 +140,7 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     struct kv_part *part = kv_txn_part(txn, share->group);
     buf_put_varint(&body, write->schema->id);
     buf_put_varint(&body, write->schema->version);
-    buf_put_u8(&body, write->op);
+    buf_put_u8(&body, write->op | work->flags);
     buf_put_u8(&body, write->wait);
     buf_put_varint(&body, share->n);
     int code = 0;
@@ -211,8 +213,8 @@ static int check_writable(struct kv_txn *txn, struct err *err)
     return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION, "cannot write in a read-only transaction");
 }
 
-int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write, uint8_t *results,
-             struct err *err)
+static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_write *write,
+                      uint8_t flags, uint8_t *results, struct err *err)
 {
     struct arena arena;
     struct shares shares;
@@ -226,11 +228,31 @@ int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write
     txn->written |= kv_txn_table_bit(write->schema);
     arena_init(&arena, NULL);
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
-    struct share_work work = {.txn = txn, .write = write, .results = results};
+    struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
     if (!code)
         code = do_shares(task, &work, &shares, err);
     arena_done(&arena);
     return code;
+}
+
+int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write, uint8_t *results,
+             struct err *err)
+{
+    return write_rows(task, txn, write, 0, results, err);
+}
+
+bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read)
+{
+    return store_level(txn->kv->store) >= KV_LEVEL_GRANTS &&
+           read->isolation == txn->options.isolation &&
+           (read->isolation == KV_READ_COMMITTED || read->read_ts == txn->read_ts);
+}
+
+int kv_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_write *write,
+                       uint8_t *results, struct err *err)
+{
+    assert(write->read_ts && (write->op == KV_PUT || write->op == KV_DELETE));
+    return write_rows(task, txn, write, TXN_WRITE_UNCHANGED, results, err);
 }
 
 /* ---- locking -------------------------------------------------------------------------------- */

@@ -109,7 +109,8 @@ static bool may_be_spilled(const struct txn_claim *c, const struct lock_txn *txn
     struct buf from = {0}, to = {0};
     txn_spill_key(&from, c->storage, first->shard, first->key, first->key_len);
     txn_spill_key(&to, c->storage, last->shard, last->key, last->key_len);
-    bool may = side && lsm_may_hold(side, from.data, (uint32_t)from.len, to.data, (uint32_t)to.len);
+    bool may =
+        side && lsm_may_hold(side, from.data, (uint32_t)from.len, to.data, (uint32_t)to.len, 0);
     buf_done(&from);
     buf_done(&to);
     return may;
@@ -120,7 +121,7 @@ static bool may_be_committed(const struct txn_claim *c)
     const struct txn_claim_row *first = c->sorted[0], *last = c->sorted[c->n - 1];
     struct lsm *lsm = group_tablet(c->g->group, c->storage, first->shard);
     return first->shard != last->shard || !lsm ||
-           lsm_may_hold(lsm, first->key, first->key_len, last->key, last->key_len);
+           lsm_may_hold(lsm, first->key, first->key_len, last->key, last->key_len, c->after);
 }
 
 /* Up to the first that the other one holds, or of which only its disk could tell. */

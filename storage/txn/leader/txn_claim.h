@@ -34,6 +34,7 @@ struct txn_claim {
     uint64_t storage;
     uint8_t mode; /* enum kv_lock_mode */
     bool has_data;
+    hlc_time after; /* committed versions up to this one are of no interest */
 
     struct txn_claim_row *rows; /* in the order of the request */
     struct txn_claim_row **sorted;

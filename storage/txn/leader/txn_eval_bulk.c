@@ -35,7 +35,8 @@ static bool are_all_new(const struct bulk_serving *s, struct buf_reader in, uint
         last_len = key_len;
     }
     struct lsm *lsm = group_tablet(s->g->group, s->storage, (uint16_t)first_shard);
-    return n && (!lsm || !lsm_may_hold(lsm, first, (uint32_t)first_len, last, (uint32_t)last_len));
+    return n &&
+           (!lsm || !lsm_may_hold(lsm, first, (uint32_t)first_len, last, (uint32_t)last_len, 0));
 }
 
 /* Keys met in this request; the tablet knows those of earlier ones. */

@@ -14,6 +14,7 @@ struct serving {
     uint64_t storage;
     uint32_t version;
     uint8_t wait;
+    bool only_unchanged; /* TXN_WRITE_UNCHANGED */
     struct lsm *lsm;
     uint16_t lsm_shard;
     bool lsm_known;
@@ -300,6 +301,15 @@ static uint8_t choose_mode(uint8_t op)
     return op == KV_PUT ? KV_LOCK_NO_KEY_UPDATE : KV_LOCK_UPDATE;
 }
 
+/* It is not as its writer read it. One that is still there stays locked for him. */
+static void leave_changed(struct serving *s, struct lock_row *row, bool fresh, bool is_gone)
+{
+    if (s->claimed)
+        s->claimed->kept = !is_gone;
+    else if (is_gone && fresh)
+        lock_release(&s->g->locks, s->txn, row);
+}
+
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
@@ -327,7 +337,8 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     *answer = KV_ROW_SKIPPED;
     if (!row && !s->claimed)
         return 0;
-    if (!own && (op == KV_INSERT || s->call->isolation != KV_READ_COMMITTED)) {
+    if (!own &&
+        (op == KV_INSERT || s->only_unchanged || s->call->isolation != KV_READ_COMMITTED)) {
         code = find_newest(s, key, key_len, &info, NULL, err);
         if (code || s->result->status != TXN_OK)
             return code;
@@ -338,9 +349,15 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
             lock_release(&s->g->locks, s->txn, row);
         return own ? 0 : mark_row(s, key, key_len, info.ts, err);
     }
-    if (op != KV_INSERT && !own && s->call->isolation != KV_READ_COMMITTED && info.found &&
-        info.ts > s->call->read_ts && !(s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED))
+    bool is_newer = op != KV_INSERT && info.found && info.ts > s->call->read_ts &&
+                    !(s->g->kv->faults & TXN_FAULT_NEWER_UNCHECKED);
+    if (is_newer && s->call->isolation != KV_READ_COMMITTED)
         return fail_concurrent(s, key, key_len, info.deleted, err);
+    if (s->only_unchanged && (is_newer || own == LOCK_OP_DELETE)) {
+        leave_changed(s, row, fresh, !is_newer || info.deleted);
+        *answer = KV_ROW_CHANGED;
+        return 0;
+    }
     code = mark_row(s, key, key_len, 0, err);
     if (code)
         return code;
@@ -395,6 +412,9 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     uint8_t op = buf_take_u8(&in);
     s.wait = buf_take_u8(&in);
     uint64_t n = buf_take_varint(&in);
+    s.only_unchanged = op & TXN_WRITE_UNCHANGED;
+    op &= (uint8_t)~TXN_WRITE_UNCHANGED;
+    s.claim.after = op == KV_INSERT ? 0 : call->read_ts;
     s.claim.mode = op == KV_UNDO ? KV_LOCK_NONE : choose_mode(op);
     s.claim.has_data = true;
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
