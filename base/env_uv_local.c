@@ -121,7 +121,8 @@ static void look_up_user(struct task *task, void *arg)
 
 static void find_user_name(struct task *task, uint32_t user, char *out, size_t size)
 {
-    struct name_job job = {user, out, size};
+    struct name_job job = {.user = user, .size = size};
+    job.out = out;
     job_run(task, look_up_user, &job);
 }
 

@@ -15,7 +15,7 @@ struct tls_sock {
     SSL *ssl;
     const uint8_t *fresh; /* has arrived, and OpenSSL has not taken it yet */
     size_t fresh_len;
-    struct buf kept; /* where `fresh` lies between two reads */
+    uint8_t *kept;   /* where `fresh` lies between two reads */
     bool has_failed; /* nothing more is said over it */
     bool has_heard;
     sock_ready_fn *ready_fn;

@@ -83,13 +83,9 @@ static int fail(struct tls_sock *s, const char *what, struct err *err)
 /* What OpenSSL has left of a reader's own memory must outlive that reader. */
 static void keep_fresh(struct tls_sock *s)
 {
-    struct buf rest = {0};
-    if (s->fresh_len)
-        buf_put(&rest, s->fresh, s->fresh_len);
-    if (s->kept.data)
-        buf_done(&s->kept);
-    s->kept = rest;
-    s->fresh = rest.data;
+    uint8_t *rest = s->fresh_len ? memcpy(mem_alloc(s->fresh_len), s->fresh, s->fresh_len) : NULL;
+    free(s->kept);
+    s->fresh = s->kept = rest;
 }
 
 static bool has_input(const struct tls_sock *s)
@@ -253,7 +249,7 @@ static void shut_sock(struct sock *sock)
 static void destroy_sock(struct tls_sock *s)
 {
     SSL_free(s->ssl);
-    buf_done(&s->kept);
+    free(s->kept);
     free(s);
 }
 

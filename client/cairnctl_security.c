@@ -68,15 +68,14 @@ static int fail(enum ctl_exit status, const char *what, const char *why)
 
 static int read_file(const char *path, struct buf *out)
 {
-    FILE *f = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    FILE *f = strcmp(path, "-") == 0 ? fdopen(dup(STDIN_FILENO), "r") : fopen(path, "re");
     char block[4096];
     if (!f)
         return fail(CTL_REFUSED, path, strerror(errno));
     while (!feof(f) && !ferror(f))
         buf_put(out, block, fread(block, 1, sizeof block, f));
     int rc = ferror(f) ? fail(CTL_REFUSED, path, "could not be read") : 0;
-    if (f != stdin)
-        fclose(f);
+    fclose(f);
     return rc;
 }
 

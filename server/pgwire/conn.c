@@ -236,7 +236,7 @@ static void drop_stranger(struct pg_conn *c)
  * short, one that is silent gives up its own at once. */
 static void join_strangers(struct pg_conn *c)
 {
-    enum { PLACES_MIN = 100, GRACE_S = 1, CROWDED_S = 10, LOGIN_S = 60 };
+    enum { PLACES_MIN = 100, GRACE_S = 1, CROWDED_S = 10 };
     struct sql_core *sc = sql_core_of(c->core);
     const struct settings *set = &c->node->defaults->s;
     int64_t places = set->max_connections / 4 / c->node->runtime->core_count;
@@ -251,8 +251,8 @@ static void join_strangers(struct pg_conn *c)
         drop_stranger(oldest);
         c->is_surplus = false;
     }
-    bool hurries = sc->n_strangers >= places / 2;
-    uint64_t seconds = hurries ? CROWDED_S : LOGIN_S;
+    bool hurries = sc->n_strangers >= places / 2 && set->authentication_timeout > CROWDED_S;
+    uint64_t seconds = hurries ? CROWDED_S : (uint64_t)set->authentication_timeout;
     core_timer_start(c->core, &c->idle_timer, c->idle_since + seconds * SECOND_NS);
     c->is_stranger = true;
     list_push_back(&sc->strangers, &c->stranger_link);

@@ -46,9 +46,7 @@ static void split_options(struct startup *st)
         takes_value = false;
         if (!setting && strcmp(word, "-c") == 0)
             takes_value = true;
-        else if (!setting && strncmp(word, "-c", 2) == 0)
-            setting = word + 2;
-        else if (!setting && strncmp(word, "--", 2) == 0)
+        else if (!setting && (strncmp(word, "-c", 2) == 0 || strncmp(word, "--", 2) == 0))
             setting = word + 2;
         char *eq = setting ? strchr(setting, '=') : NULL;
         if (!eq || st->n_pairs + 2 > 128)
@@ -215,7 +213,8 @@ static int check_reserve(const struct pg_conn *c, struct err *err)
     const struct settings *set = &c->node->defaults->s;
     const struct session *s = c->session;
     if (!c->node->login || role_is_superuser(&s->view, s->session_role_oid) ||
-        atomic_load(&c->node->n_sessions) + 3 <= set->max_connections)
+        atomic_load(&c->node->n_sessions) + set->superuser_reserved_connections <=
+            set->max_connections)
         return 0;
     return err_set(err, ERR_TOO_MANY_CONNECTIONS,
                    "remaining connection slots are reserved for non-replication superuser "

@@ -271,7 +271,7 @@ static void copy_text(struct buf *to, const struct buf *from)
 {
     *to = (struct buf){0};
     if (from->len)
-        buf_put(to, from->data, from->len);
+        buf_put_long(to, from->data, from->len);
 }
 
 void credentials_authority(struct credentials *c, struct cert_pair *out)

@@ -40,7 +40,7 @@ crowd() { # holds them until it is ended
 
 start insecure $((PORT + 10)) --insecure
 start secure "$PORT"
-url[insecure]=postgresql://cairn@127.0.0.1:$((PORT + 10))/cairn?sslmode=disable
+url[insecure]="postgresql://cairn@127.0.0.1:$((PORT + 10))/cairn?sslmode=disable"
 url[secure]="$("$BUILD/cairnctl" user add bench --url "127.0.0.1:$((PORT + 200))" --out "$DIR" 2>/dev/null)&channel_binding=require&hostaddr=127.0.0.1"
 for target in insecure secure; do pgbench -i -q -I dtGp -s 4 "${url[$target]}" 2>/dev/null; done
 

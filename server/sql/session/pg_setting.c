@@ -20,11 +20,12 @@ static const struct category shared_library_preloading = {
 static const struct category statement_behavior = {
     "Client Connection Defaults / Statement Behavior", "nothing here depends on it"};
 static const struct category authentication = {"Connections and Authentication / Authentication",
-                                               "there are no passwords yet"};
+                                               "passwords are SCRAM-SHA-256 alone"};
 static const struct category connection_settings = {
     "Connections and Authentication / Connection Settings",
     "where a node listens stands on its command line"};
-static const struct category ssl = {"Connections and Authentication / SSL", "there is no TLS yet"};
+static const struct category ssl = {"Connections and Authentication / SSL",
+                                    "certificates lie in the store, or where --certs says"};
 static const struct category developer_options = {"Developer Options",
                                                   "they steer PostgreSQL's own code"};
 static const struct category error_handling = {
