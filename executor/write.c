@@ -230,8 +230,8 @@ static int generate_columns(struct target *t, struct batch *rows, struct err *er
     return rc;
 }
 
-/* Of the first n rows: the CHECK OPTIONs of views, or else the table's own checks. */
-static int run_checks(struct target *t, struct batch *rows, uint32_t n, bool of_views,
+/* Of the first n rows. kinds: a bit for each plan_check_kind that has its turn. */
+static int run_checks(struct target *t, struct batch *rows, uint32_t n, uint32_t kinds,
                       struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
@@ -240,7 +240,7 @@ static int run_checks(struct target *t, struct batch *rows, uint32_t n, bool of_
         uint32_t n_ok;
         const struct plan_check *check =
             plan_at(bytes, plan_list_get(bytes, t->plan->checks, i), struct plan_check);
-        if ((check->kind == PLAN_CHECK_VIEW) != of_views)
+        if (!(kinds >> check->kind & 1))
             continue;
         int rc = expr_eval(t->x->env.task, t->checks[i].exec, rows, n, &v, rows->arena, &n_ok, err);
         if (rc)
@@ -254,11 +254,14 @@ static int run_checks(struct target *t, struct batch *rows, uint32_t n, bool of_
     return 0;
 }
 
-int target_propose(struct target *t, struct batch *rows, struct err *err)
+static int check_new(struct target *t, struct batch *rows, enum plan_check_kind policies,
+                     struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
     uint32_t n = rows->n_rows, bad_row = n, bad_column = 0;
     int rc = generate_columns(t, rows, err);
+    if (rc == 0)
+        rc = run_checks(t, rows, n, 1 << PLAN_CHECK_POLICY | 1 << policies, err);
     if (rc)
         return rc;
     for (uint32_t i = 0; i < t->plan->not_null.n; i++) {
@@ -270,18 +273,23 @@ int target_propose(struct target *t, struct batch *rows, struct err *err)
             }
         }
     }
-    rc = run_checks(t, rows, bad_row, false, err);
+    rc = run_checks(t, rows, bad_row, 1 << PLAN_CHECK_CONSTRAINT | 1 << PLAN_CHECK_PARTITION, err);
     return rc || bad_row == n ? rc : report_null(t, rows, bad_row, bad_column, err);
+}
+
+int target_propose(struct target *t, struct batch *rows, struct err *err)
+{
+    return check_new(t, rows, PLAN_CHECK_POLICY_INSERT, err);
 }
 
 int target_check_views(struct target *t, struct batch *rows, struct err *err)
 {
-    return run_checks(t, rows, rows->n_rows, true, err);
+    return run_checks(t, rows, rows->n_rows, 1 << PLAN_CHECK_VIEW, err);
 }
 
 int target_complete(struct target *t, struct batch *rows, struct err *err)
 {
-    int rc = target_propose(t, rows, err);
+    int rc = check_new(t, rows, PLAN_CHECK_POLICY_UPDATE, err);
     return rc ? rc : target_check_views(t, rows, err);
 }
 

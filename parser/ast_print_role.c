@@ -184,6 +184,25 @@ static void print_reassign_owned_stmt(struct printer *p, const void *node)
     print_clause(p, " TO ", s->new_role);
 }
 
+static void print_policy_stmt(struct printer *p, const void *node)
+{
+    const struct ast_policy_stmt *s = node;
+    print_verb(p, s->is_alter ? "ALTER POLICY " : "CREATE POLICY ", s->name, "");
+    print_clause(p, " ON ", s->relation);
+    print_text(p, s->restrictive ? " AS RESTRICTIVE" : "");
+    print_text(p, s->command == 'r'   ? " FOR SELECT"
+                  : s->command == 'a' ? " FOR INSERT"
+                  : s->command == 'w' ? " FOR UPDATE"
+                  : s->command == 'd' ? " FOR DELETE"
+                                      : "");
+    print_text(p, s->roles ? " TO " : "");
+    print_list(p, s->roles, ", ");
+    print_clause(p, " USING (", s->using_expr);
+    print_text(p, s->using_expr ? ")" : "");
+    print_clause(p, " WITH CHECK (", s->with_check);
+    print_text(p, s->with_check ? ")" : "");
+}
+
 static void print_trigger_events(struct printer *p, const struct ast_create_trigger_stmt *s)
 {
     print_text(p, s->timing == AST_TRIGGER_BEFORE  ? " BEFORE "
@@ -229,6 +248,7 @@ print_fn *print_role_fn(enum ast_tag tag)
 {
     static print_fn *const printers[AST_TAG_COUNT] = {
         [AST_create_trigger_stmt] = print_create_trigger_stmt,
+        [AST_policy_stmt] = print_policy_stmt,
         [AST_role_spec] = print_role_spec,
         [AST_create_role_stmt] = print_create_role_stmt,
         [AST_alter_role_stmt] = print_alter_role_stmt,

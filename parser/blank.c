@@ -78,3 +78,22 @@ void blank_constants(const char *text, size_t len, struct buf *out)
         buf_put(out, instead ? instead : at, instead ? 1 : (size_t)(next - at));
     }
 }
+
+void blank_passwords(char *text)
+{
+    static const char word[] = "password", hidden[] = " ?", blanks[] = " \t\r\n\f";
+    for (char *at = text; (at = strcasestr(at, word));) {
+        at += sizeof word - 1;
+        const char *end = at + strlen(at), *next = at + strspn(at, blanks);
+        while (skip_comment(next, end) != next) {
+            next = skip_comment(next, end);
+            next += strspn(next, blanks);
+        }
+        next += (*next | ' ') == 'e' ? 1 : (*next | ' ') == 'u' && next[1] == '&' ? 2 : 0;
+        /* Within a body the string's end cannot be told: all that follows goes. */
+        if ((*next == '\'' || *next == '$') && end - at >= (ptrdiff_t)sizeof hidden - 1) {
+            memcpy(at, hidden, sizeof hidden);
+            return;
+        }
+    }
+}

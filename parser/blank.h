@@ -10,5 +10,8 @@
 
 /* Appends the text with `?` for each string and number, and without comments. */
 void blank_constants(const char *text, size_t len, struct buf *out);
+/* In place: the text ends with `?` where a string follows the word PASSWORD, at whatever depth of
+ * quoting. */
+void blank_passwords(char *text);
 
 #endif

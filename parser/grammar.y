@@ -140,6 +140,7 @@ stmt(A) ::= create_function_stmt(B). { A = B; }
 stmt(A) ::= create_trigger_stmt(B). { A = &B->node; }
 stmt(A) ::= create_mat_view_stmt(B). { A = B; }
 stmt(A) ::= create_role_stmt(B). { A = B; }
+stmt(A) ::= policy_stmt(B). { A = B; }
 stmt(A) ::= create_schema_stmt(B). { A = B; }
 stmt(A) ::= create_extension_stmt(B). { A = B; }
 stmt(A) ::= create_seq_stmt(B). { A = B; }
@@ -3088,6 +3089,37 @@ drop_owned_stmt(A) ::= DROP(S) OWNED BY role_list(L) opt_drop_behavior(B). {
 reassign_owned_stmt(A) ::= REASSIGN(S) OWNED BY role_list(L) TO role_spec(R). {
     struct ast_reassign_owned_stmt *n = NEW(reassign_owned_stmt, S); n->roles = L; n->new_role = R; A = &n->node; }
 
+%type policy_stmt {struct ast_node *}
+policy_stmt(A) ::= CREATE(S) POLICY name(N) ON qualified_name(T) policy_kind(K) policy_command(C) policy_roles(R)
+                   policy_using(U) policy_check(W). {
+    struct ast_policy_stmt *n = NEW(policy_stmt, S); n->name = N.text; n->relation = T; n->restrictive = K.value;
+    n->command = C.value; n->roles = R; n->using_expr = U; n->with_check = W; A = &n->node; }
+policy_stmt(A) ::= ALTER(S) POLICY name(N) ON qualified_name(T) policy_roles(R) policy_using(U) policy_check(W). {
+    struct ast_policy_stmt *n = NEW(policy_stmt, S); n->is_alter = true; n->name = N.text; n->relation = T;
+    n->roles = R; n->using_expr = U; n->with_check = W; A = &n->node; }
+policy_stmt(A) ::= ALTER(S) POLICY name(C) ON qualified_name(T) RENAME TO name(N). {
+    struct ast_list *names = ast_name_list(ps->arena, T->schema, T->name);
+    A = build_rename(ps, S.start, AST_OBJ_POLICY, AST_OBJ_POLICY, NULL, build_name_node(ps, ADD(names, STRING(C))), NULL, N.text, 0); }
+policy_kind(A) ::= AS IDENT(B). {
+    A = B; A.value = strcmp(B.text, "restrictive") == 0;
+    if (!A.value && strcmp(B.text, "permissive") != 0)
+        build_error(ps, ERR_SYNTAX_ERROR, B.start, "unrecognized row security option \"%s\"", B.text); }
+policy_kind(A) ::= . { A = TOKEN_NONE; }
+policy_command(A) ::= FOR(B) ALL. { A = B; A.value = '*'; }
+policy_command(A) ::= FOR(B) SELECT. { A = B; A.value = 'r'; }
+policy_command(A) ::= FOR(B) INSERT. { A = B; A.value = 'a'; }
+policy_command(A) ::= FOR(B) UPDATE. { A = B; A.value = 'w'; }
+policy_command(A) ::= FOR(B) DELETE. { A = B; A.value = 'd'; }
+policy_command(A) ::= . { A = TOKEN_NONE; A.value = '*'; }
+%type policy_roles {struct ast_list *}
+policy_roles(A) ::= TO role_list(B). { A = B; }
+policy_roles(A) ::= . { A = NULL; }
+%type policy_using {struct ast_node *}
+policy_using(A) ::= USING LPAREN a_expr(B) RPAREN. { A = B; }
+policy_using(A) ::= . { A = NULL; }
+%type policy_check {struct ast_node *}
+policy_check(A) ::= WITH CHECK LPAREN a_expr(B) RPAREN. { A = B; }
+policy_check(A) ::= . { A = NULL; }
 %type grant_stmt {struct ast_node *}
 grant_stmt(A) ::= GRANT(S) privileges(P) ON privilege_target(T) TO grantee_list(G) opt_grant_grant_option(O)
                  opt_granted_by(Y). { A = build_grant(ps, S.start, true, P, &T, G, O.value, Y, 0); }

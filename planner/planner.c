@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "base/stack.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/cost/choice.h"
@@ -45,7 +46,9 @@ static int plan_here(void *arg)
     struct planner p = {.b = b, .opt = b->opt, .arena = a->arena};
     if (p.opt->judge)
         p.opt->judge->choice = (struct cost_choice){0};
-    int rc = bind_check_rels(b, err);
+    int rc = bind_access_settle(b, err);
+    if (rc == 0)
+        rc = bind_check_rels(b, err);
     if (rc == 0)
         rc = check_params(b, err);
     if (rc == 0)
@@ -87,6 +90,7 @@ static int plan_bound(struct binder *b, struct query *q, struct arena *arena, st
     struct plan_args args = {b, q, arena, out, err};
     size_t levels = (size_t)b->n_queries + b->n_rels;
     int rc = stack_call_sized(STACK_RESERVE + levels * LEVEL_STACK_BYTES, plan_here, &args, err);
+    out->refusal = b->refusal;
     return unless_over(rc, err);
 }
 
@@ -126,6 +130,7 @@ static int copy_row(struct binder *b, struct query *q, struct rel *target, struc
         if (c->generated_expr)
             return err_set(err, ERR_INVALID_COLUMN_REFERENCE, "column \"%s\" is a generated column",
                            c->name);
+        bind_access_write(b, target, ACL_INSERT, c->attnum);
         source->columns[n] =
             (struct rel_column){.name = c->name, .type = c->type_oid, .typmod = c->typmod};
         row[row_position(r, c->attnum)] =
@@ -203,7 +208,11 @@ int plan_copy_from(const struct cat_object *table, const struct ast_list *column
                *source = bind_new_rel(&b, REL_VALUES, "*COPY*");
     q->command = PLAN_INSERT;
     q->target_rel = target->number;
+    bind_access_named(&b, target);
+    bind_access_target(target, "insert into");
     int rc = copy_row(&b, q, target, source, columns, err);
+    if (!rc)
+        rc = bind_access_finish_write(&b, NULL, q, err);
     if (!rc && where)
         rc = copy_where(&b, q, target, where, err);
     if (rc)

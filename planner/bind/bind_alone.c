@@ -1,5 +1,6 @@
 /* bind_alone.c: what routines compute without a plan: expressions, casts, the arguments of CALL. */
 #include "planner/bind/bind_routine.h"
+#include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine_def.h"
 
@@ -38,7 +39,7 @@ int plan_expression(const struct ast_node *select, const struct planner_options 
     bind_init(&b, options, arena);
     int rc = bind_query(&b, NULL, ast_copy(arena, select), false, &q, err);
     if (rc || q->n_targets != 1 || (expr_traits(q->targets[0].expr) & NEEDS_PLAN) ||
-        locks_relation(&b))
+        locks_relation(&b) || b.refusal)
         return rc;
     *name = q->targets[0].name;
     return expr_fold(arena, q->targets[0].expr, options->env, false, out, err);
@@ -108,7 +109,11 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
         return err->code;
     options->n_param_types = b.n_params;
     options->param_types = b.param_types;
-    return bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
+    int rc = bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
+    if (rc || !b.refusal || !acl_is_enforced(b.view))
+        return rc;
+    *err = *b.refusal;
+    return err->code;
 }
 
 /* ---- what an aggregate or operator stands on ---- */

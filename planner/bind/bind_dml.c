@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_assign.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/bind_partition.h"
@@ -73,13 +74,19 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
     if (rc)
         return rc;
     const struct cat_object *obj = (*out)->object;
+    bind_access_target(*out, verb);
     if (obj->relation->system) {
         err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied: \"%s\" is a system catalog",
                 obj->name);
         return bind_error(b, &rv->node, err);
     }
-    if (obj->relation->kind == 'v')
-        return write_view_open(b, rv, verb, out, err);
+    if (obj->relation->kind == 'v') {
+        const struct rel *view = *out;
+        rc = write_view_open(b, rv, verb, out, err);
+        if (rc == 0)
+            bind_access_through(b, view, *out, verb);
+        return rc;
+    }
     if (cat_relkind(obj->relation) == 'm' && rv->name[0] != 1) { /* REFRESH goes by its OID */
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);
@@ -389,6 +396,7 @@ static int bind_on_conflict(struct binder *b, struct scope *s, struct query *q,
     }
     struct rel *excluded = bind_new_rel(b, REL_EXCLUDED, "excluded");
     excluded->object = target->object;
+    excluded->access = target->access;
     excluded->columns = target->columns;
     excluded->n_columns = excluded->n_visible = target->n_visible;
     out->excluded_rel = excluded->number;
@@ -426,6 +434,8 @@ int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_
     if (rc == 0 && source && target->through && !stmt->columns)
         rc = write_view_check_row(target->through, source->n_columns, err);
     q->has_srf = s->has_srf;
+    for (uint32_t i = 0; rc == 0 && source && i < source->n_columns; i++)
+        bind_access_write(b, target, ACL_INSERT, columns[i]->attnum);
     return rc ? rc : make_insert_row(b, q, target, source, columns, stmt, err);
 }
 
@@ -478,6 +488,7 @@ static int find_set_column(struct binder *b, const struct ast_res_target *t,
     *column = c;
     if (!c)
         return err->code;
+    bind_access_write(b, row->target, ACL_UPDATE, c->attnum);
     int32_t at = row_position(row->target->object->relation, c->attnum);
     if (!row->values[at] || (row->in_parts[at] && t->indirection))
         return check_assignable(b, c, value, AST_OVERRIDING_NONE, false, err);
@@ -493,6 +504,7 @@ static int set_value(struct binder *b, struct scope *s, const struct ast_res_tar
     if (!t->indirection)
         return coerce_column(b, value, c, &row->values[at], err);
     struct expr *old = row->values[at] ? row->values[at] : rel_column_expr(b, row->target, at);
+    bind_access_read(b, old);
     row->in_parts[at] = true;
     return bind_assign_part(b, s, c, t->indirection, old, value, &row->values[at], err);
 }
@@ -652,8 +664,8 @@ static int bind_delete(struct binder *b, struct scope *parent, const struct ast_
     return rc ? rc : write_view_finish(b, q, err);
 }
 
-int bind_statement(struct binder *b, struct scope *parent, const struct ast_node *stmt,
-                   struct query **out, struct err *err)
+static int bind_command(struct binder *b, struct scope *parent, const struct ast_node *stmt,
+                        struct query **out, struct err *err)
 {
     switch ((enum ast_tag)stmt->tag) {
     case AST_select_stmt:
@@ -673,6 +685,13 @@ int bind_statement(struct binder *b, struct scope *parent, const struct ast_node
         return err_set(err, ERR_INTERNAL_ERROR, "%s cannot be planned",
                        ast_info((enum ast_tag)stmt->tag)->name);
     }
+}
+
+int bind_statement(struct binder *b, struct scope *parent, const struct ast_node *stmt,
+                   struct query **out, struct err *err)
+{
+    int rc = bind_command(b, parent, stmt, out, err);
+    return rc ? rc : bind_access_finish_write(b, stmt, *out, err);
 }
 
 bool bind_writes_in_with(const struct ast_node *query)

@@ -4,6 +4,7 @@
 
 #include "parser/output_name.h"
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_sample.h"
 #include "planner/bind/binder.h"
@@ -155,6 +156,7 @@ int bind_table_rel(struct binder *b, const struct ast_range_var *rv, struct rel 
         bind_table_columns(b, *out, obj, rv->only);
     if (rv->alias)
         (*out)->alias = rv->alias->name;
+    bind_access_named(b, *out);
     return 0;
 }
 
@@ -189,7 +191,9 @@ static int expand_view(struct binder *b, struct rel *rel, struct err *err)
     if (bug_if(parsed.count != 1, err))
         return err->code;
     b->view_depth++;
+    uint32_t as_role = bind_access_enter_view(b, obj);
     rc = bind_query(b, NULL, parsed.statements[0].node, true, &rel->query, err);
+    bind_access_leave_view(b, rel, as_role);
     b->view_depth--;
     rel->kind = REL_SUBQUERY;
     return rc || !obj->relation->system ? rc : cast_view_columns(b, rel, err);
@@ -673,6 +677,8 @@ static int merge_column(struct binder *b, struct scope *s, uint32_t at, uint32_t
                      (j->kind == AST_JOIN_INNER && l->expr->type != type && r->expr->type == type);
         e = pair[right];
     }
+    bind_access_read(b, l->expr);
+    bind_access_read(b, r->expr);
     l->hidden = r->hidden = true;
     *merged = (struct scope_column){.name = name, .expr = e};
     return rc;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
@@ -54,6 +55,7 @@ static uint32_t row_columns(struct binder *b, struct rel *rel, struct target **o
 /* A table's name as a value: its row, as a record that knows the columns' names. */
 struct expr *bind_whole_row(struct binder *b, struct rel *rel)
 {
+    bind_access_read_whole(b, rel);
     if (rel->scalar)
         return rel_column_expr(b, rel, 0);
     struct target *columns;

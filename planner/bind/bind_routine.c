@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/bind/bind_access.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/routine_def.h"
@@ -97,6 +98,7 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
 {
     enum { FUNC_UNNEST = 2331 };
     struct routine_call call = resolve_types(b, func, args);
+    bind_access_call(b, func->info.oid);
     if (call.result == TYPE_TRIGGER) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "trigger functions can only be called as triggers");
         return bind_error(b, &written->node, err);

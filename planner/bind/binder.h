@@ -35,7 +35,7 @@ struct binder {
     uint32_t n_depends, cap_depends;
     uint32_t view_depth;
     uint32_t as_role;          /* whose privileges count: a view's owner; 0: the current user's */
-    const struct err *refusal; /* the first privilege found missing */
+    const struct err *refusal; /* the first privilege found missing (bind_access.h) */
     bool has_guards;           /* leak.h */
     /* Binds what writes within the statement's WITH (bind_statement); NULL: nothing may. */
     int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,

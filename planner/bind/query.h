@@ -64,7 +64,7 @@ struct rel {
     struct expr **rows;
     uint8_t lock; /* enum kv_lock_mode asked by FOR UPDATE ..., or of the DML target */
     uint8_t wait;
-    struct rel_access *access;  /* what it takes to use it; NULL: nothing */
+    struct rel_access *access;  /* what it takes to use it (bind_access.h); NULL: nothing */
     struct write_view *through; /* a DML target that was named by a view (write_view.h) */
     /* TABLE with its partitions or heirs (opt/partitioned.h); those that its scan reads, once
      * planned. */

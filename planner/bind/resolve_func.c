@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/catalog_type.h"
@@ -361,6 +362,7 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     *func = rc ? NULL : chosen.func;
     if (rc || !*func)
         return rc;
+    bind_access_call(b, (*func)->oid);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))
         use_extension(b, *func, at);
     rc = check_element_known(&chosen, call, err);

@@ -1,6 +1,7 @@
 /* scope.c: which column a name means. */
 #include <string.h>
 
+#include "planner/bind/bind_access.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 
@@ -144,6 +145,7 @@ static int report_lateral(struct binder *b, const char *table, const struct ast_
 /* tableoid reads as the table's OID. */
 static struct expr *tableoid_of(struct binder *b, struct rel *rel)
 {
+    bind_access_read_system(b, rel);
     for (uint32_t i = 0; rel->partitioned && i < rel->n_columns; i++)
         if (rel->columns[i].attnum == REL_TABLEOID)
             return rel_column_expr(b, rel, i);
@@ -208,7 +210,9 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
             return scope_no_column(b, s, table, column, at, err);
         if (schema)
             note_name(b, s, level, r->rel, at);
-        *out = scope_outer(b, s, level, rel_column_expr(b, r->rel, (uint32_t)i));
+        struct expr *found = rel_column_expr(b, r->rel, (uint32_t)i);
+        bind_access_read(b, found);
+        *out = scope_outer(b, s, level, found);
         return 0;
     }
     return scope_no_table(b, s, schema, table, at, err);
@@ -267,6 +271,7 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
             return report_lateral(b, column->rel ? column->rel->alias : "unnamed_join", at, err);
         if (found) {
             note_name(b, s, level, column->rel, at);
+            bind_access_read(b, column->expr);
             *out = scope_outer(b, s, level, expr_clone(b->arena, column->expr));
             return 0;
         }
@@ -355,6 +360,7 @@ int scope_find_column(struct binder *b, struct scope *s, const struct ast_column
 static void add_star_target(struct binder *b, const struct scope_column *c, struct target **targets,
                             uint32_t *n, uint32_t *cap)
 {
+    bind_access_read(b, c->expr);
     *targets = bind_grow(b, *targets, *n, cap, sizeof **targets);
     (*targets)[(*n)++] = (struct target){.expr = expr_clone(b->arena, c->expr), .name = c->name};
 }
@@ -421,6 +427,7 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
             return scope_no_table(b, s, schema, table, &ref->node, err);
         if (r->lateral_only)
             return report_lateral(b, table, &ref->node, err);
+        bind_access_read_whole(b, r->rel);
         for (uint32_t i = 0; i < r->rel->n_visible; i++) {
             struct expr *e = scope_outer(b, s, level, rel_column_expr(b, r->rel, i));
             struct scope_column c = {.name = r->rel->columns[i].name, .expr = e};

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_partition.h"
+#include "planner/bind/bind_policy.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/routine.h"
 
@@ -114,6 +116,7 @@ static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t
         if (v->takes_writes || !v->query->from || !v->query->from->is_leaf)
             break;
     }
+    bind_access_pass(b, *out);
     return 0;
 }
 
@@ -378,6 +381,8 @@ int write_view_excluded(struct binder *b, const struct rel *target, struct rel *
 {
     int rc = target->through ? bind_again(b, target->through, *excluded, excluded, err) : 0;
     (*excluded)->alias = "excluded";
+    if (target->through)
+        (*excluded)->access = target->through->named->access;
     return rc;
 }
 
@@ -397,19 +402,38 @@ static struct expr *add_conditions(struct binder *b, struct rel *view, struct ex
     return where;
 }
 
+/* `view` is bound for this use alone. */
+static int restrict_by(struct binder *b, struct rel *target, struct rel *view, struct expr **where,
+                       struct err *err)
+{
+    for (uint32_t depth = 0; is_view(view); view = rel_below(b, view), depth++) {
+        struct rel *again;
+        if (!view->query->is_barrier || !view->query->where) {
+            *where = add_term(b, view->query->where, *where);
+            continue;
+        }
+        if (bind_again(b, target->through, target, &again, err))
+            return err->code;
+        for (uint32_t i = 0; i < depth; i++)
+            again = rel_below(b, again);
+        *where = bind_behind_guard(b, view->query->where, add_conditions(b, again, NULL), *where);
+        b->has_guards = true;
+    }
+    return 0;
+}
+
 static int restrict_rows(struct binder *b, struct query *q, struct rel *target, struct err *err)
 {
     struct write_view *v = target->through;
     struct expr *shown = add_conditions(b, v->named, NULL);
     if (q->recheck || (shown && expr_traits(shown) & EXPR_HAS_SUBQUERY)) {
         struct rel *again;
-        int rc = bind_again(b, v, target, &again, err);
-        if (rc)
-            return rc;
-        q->recheck = add_conditions(b, again, q->recheck ? q->recheck : q->where);
+        q->recheck = q->recheck ? q->recheck : q->where;
+        if (bind_again(b, v, target, &again, err) ||
+            restrict_by(b, target, again, &q->recheck, err))
+            return err->code;
     }
-    q->where = add_term(b, shown, q->where);
-    return 0;
+    return restrict_by(b, target, v->named, &q->where, err);
 }
 
 /* "local", "cascaded" or NULL. */

@@ -30,6 +30,7 @@ struct view_check {
     struct view_check *next; /* inner views come first */
     const char *view;
     struct expr *condition;
+    uint8_t policy_kind; /* enum plan_check_kind of what a policy demands; 0: it is a view's */
 };
 
 struct write_view {

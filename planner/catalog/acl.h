@@ -83,6 +83,9 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
 /* False: there is none. An array type stands for its element's. */
 bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t oid,
                       struct acl_subject *out);
+/* A language or a tablespace; else 42704. */
+int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
+                       uint32_t *oid, struct err *err) MUST_CHECK;
 void acl_subject_parameter(const struct catalog_view *v, const char *name, struct acl_subject *out);
 enum { ACL_NAME_BYTES = 64 };
 void acl_holder_name(const struct acl_subject *subject, char out[ACL_NAME_BYTES]);

@@ -10,6 +10,13 @@
 #include "types/func/func.h"
 #include "types/type/array.h"
 
+enum {
+    LANGUAGE_INTERNAL = 12,
+    LANGUAGE_C = 13,
+    TABLESPACE_DEFAULT = 1663,
+    TABLESPACE_GLOBAL = 1664
+};
+
 static bool begins_with(const char *name, const char *const *beginnings)
 {
     for (; *beginnings; beginnings++)
@@ -138,7 +145,6 @@ static bool find_type(const struct catalog_view *v, uint32_t oid, struct acl_sub
 static bool find_built_in(const struct catalog_view *v, enum acl_kind kind, uint32_t oid,
                           struct acl_subject *out)
 {
-    enum { LANGUAGE_INTERNAL = 12, TABLESPACE_DEFAULT = 1663, TABLESPACE_GLOBAL = 1664 };
     static const char *const languages[] = {"internal", "c", "sql", "plpgsql"};
     const struct func_info *func = kind == ACL_OF_FUNCTION ? func_info(oid) : NULL;
     if (func) {
@@ -170,6 +176,22 @@ bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t
     const struct cat_object *obj = catalog_view_object(v, oid);
     return obj && acl_subject_of(v, obj, out) &&
            (out->kind == kind || (kind == ACL_OF_TABLE && obj->relation));
+}
+
+int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
+                       uint32_t *oid, struct err *err)
+{
+    static const uint32_t oids[] = {LANGUAGE_INTERNAL, LANGUAGE_C,         LANGUAGE_SQL,
+                                    LANGUAGE_PLPGSQL,  TABLESPACE_DEFAULT, TABLESPACE_GLOBAL};
+    struct acl_subject subject;
+    for (size_t i = 0; i < sizeof oids / sizeof *oids; i++) {
+        if (find_built_in(v, kind, oids[i], &subject) && strcmp(subject.name, name) == 0) {
+            *oid = oids[i];
+            return 0;
+        }
+    }
+    return err_set(err, ERR_UNDEFINED_OBJECT, "%s \"%s\" does not exist",
+                   kind == ACL_OF_LANGUAGE ? "language" : "tablespace", name);
 }
 
 void acl_subject_parameter(const struct catalog_view *v, const char *name, struct acl_subject *out)

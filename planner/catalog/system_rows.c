@@ -6,6 +6,7 @@
 
 #include "base/compute.h"
 #include "base/task.h"
+#include "planner/catalog/system_rows_access.h"
 #include "types/type/array.h"
 
 enum { ROW_UNITS = 20 }; /* of compute.h, beside one a column */
@@ -55,6 +56,11 @@ static struct datum *find_slot(struct system_rows *rows, const char *column)
     if (!rows->rc)
         rows->rc = err_set(rows->err, ERR_INTERNAL_ERROR, "no system column \"%s\"", column);
     return NULL;
+}
+
+bool system_row_wants(struct system_rows *rows, const char *column)
+{
+    return find_slot(rows, column) != NULL;
 }
 
 void system_row_int(struct system_rows *rows, const char *column, int64_t value)
@@ -187,12 +193,15 @@ static const struct {
     uint32_t oid;
     system_rows_maker *make;
 } makers[] = {
+    {826, make_pg_default_acl},
     {1213, make_pg_tablespace},
+    {1214, make_pg_shdepend},
     {1247, make_pg_type},
     {1249, make_pg_attribute},
     {1255, make_pg_proc},
     {1259, make_pg_class},
     {1260, make_pg_authid},
+    {1261, make_pg_auth_members},
     {1262, make_pg_database},
     {2224, make_pg_sequence},
     {2396, make_pg_shdescription},
@@ -216,7 +225,9 @@ static const struct {
     {2753, make_pg_opfamily},
     {2964, make_pg_db_role_setting},
     {3079, make_pg_extension},
+    {3256, make_pg_policy},
     {3350, make_pg_partitioned_table},
+    {3394, make_pg_init_privs},
     {3456, make_pg_collation},
     {3501, make_pg_enum},
     {3541, make_pg_range},
@@ -225,8 +236,11 @@ static const struct {
     {3602, make_pg_ts_config},
     {3603, make_pg_ts_config_map},
     {3764, make_pg_ts_template},
+    {6243, make_pg_parameter_acl},
     {12000, make_pg_roles},
+    {12010, make_pg_group},
     {12014, make_pg_user},
+    {12018, make_pg_policies},
     {12028, make_pg_views},
     {12033, make_pg_tables},
     {12038, make_pg_matviews},

@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
 #include "planner/catalog/system_rows_routine.h"
 #include "types/func/agg.h"
@@ -28,6 +29,7 @@ static void add_proc(struct system_rows *rows, const struct func_info *f)
     system_row_text(rows, "proname", f->name);
     system_row_int(rows, "pronamespace", catalog_builtin_schema(rows->view, f->oid));
     system_row_int(rows, "proowner", OID_ROLE_CAIRN);
+    system_row_acl(rows, "proacl", ACL_OF_FUNCTION, f->oid, 0);
     system_row_int(rows, "prolang", LANGUAGE_INTERNAL);
     system_row_float(rows, "procost", f->cost);
     system_row_float(rows, "prorows", f->flags & FUNC_RETSET ? 1000 : 0);
@@ -335,6 +337,7 @@ void make_pg_language(struct system_rows *rows)
         system_row_int(rows, "lanowner", OID_ROLE_CAIRN);
         system_row_bool(rows, "lanispl", languages[i].oid == LANGUAGE_PLPGSQL);
         system_row_bool(rows, "lanpltrusted", languages[i].trusted);
+        system_row_acl(rows, "lanacl", ACL_OF_LANGUAGE, languages[i].oid, 0);
     }
 }
 
@@ -346,6 +349,7 @@ void make_pg_tablespace(struct system_rows *rows)
         system_row_int(rows, "oid", 1663 + i);
         system_row_text(rows, "spcname", names[i]);
         system_row_int(rows, "spcowner", OID_ROLE_CAIRN);
+        system_row_acl(rows, "spcacl", ACL_OF_TABLESPACE, 1663 + i, 0);
     }
 }
 

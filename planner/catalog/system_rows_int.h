@@ -64,6 +64,7 @@ void system_row_texts(struct system_rows *rows, const char *column, const char *
                       uint32_t n);
 void system_row_privileges(struct system_rows *rows, const char *column, const char *const *values,
                            uint32_t n); /* aclitem[] */
+bool system_row_wants(struct system_rows *rows, const char *column); /* for what is dear to make */
 void system_row_char(struct system_rows *rows, const char *column, char value);
 void system_row_bool(struct system_rows *rows, const char *column, bool value);
 

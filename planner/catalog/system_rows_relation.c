@@ -12,6 +12,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
+#include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
@@ -158,6 +159,9 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
                     has_foreign_keys(r) ||
                         cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
     system_row_bool(rows, "relispopulated", !r->unpopulated);
+    system_row_bool(rows, "relrowsecurity", r->row_security);
+    system_row_bool(rows, "relforcerowsecurity", r->force_row_security);
+    system_row_acl(rows, "relacl", ACL_OF_TABLE, obj->oid, 0);
     system_row_char(rows, "relreplident",
                     r->replica_identity            ? r->replica_identity
                     : r->kind == 'r' && !r->system ? 'd'
@@ -212,6 +216,8 @@ static void add_attribute(struct system_rows *rows, const struct cat_object *obj
     system_row_int(rows, "attinhcount",
                    c->dropped ? 0 : inherit_count_column(rows->view, obj, c->name));
     system_row_int(rows, "attcollation", c->collation);
+    if (c->attnum > 0 && !c->dropped)
+        system_row_acl(rows, "attacl", ACL_OF_TABLE, obj->oid, c->attnum);
 }
 
 static void add_index_attributes(struct system_rows *rows, const struct cat_object *obj,

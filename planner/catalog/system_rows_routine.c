@@ -5,6 +5,7 @@
 
 #include "planner/catalog/partition.h"
 #include "planner/catalog/routine_def.h"
+#include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
 #include "types/type/array.h"
 
@@ -67,6 +68,7 @@ void add_stored_procs(struct system_rows *rows)
         system_row_text(rows, "proname", obj->name);
         system_row_int(rows, "pronamespace", obj->namespace_oid);
         system_row_int(rows, "proowner", obj->owner);
+        system_row_acl(rows, "proacl", ACL_OF_FUNCTION, obj->oid, 0);
         system_row_int(rows, "prolang", f->language);
         system_row_float(rows, "procost", f->cost);
         system_row_float(rows, "prorows", f->rows);

@@ -2,6 +2,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
+#include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
 
 enum { FUNC_DOMAIN_IN = 2597, FUNC_DOMAIN_RECV = 2598 };
@@ -16,6 +17,7 @@ static void add_type(struct system_rows *rows, const struct type_info *t,
     system_row_int(rows, "typnamespace",
                    obj ? obj->namespace_oid : catalog_builtin_schema(rows->view, t->oid));
     system_row_int(rows, "typowner", obj ? obj->owner : OID_ROLE_CAIRN);
+    system_row_acl(rows, "typacl", ACL_OF_TYPE, t->oid, 0);
     system_row_int(rows, "typlen", t->len);
     system_row_bool(rows, "typbyval", t->byval);
     system_row_char(rows, "typtype", t->kind);

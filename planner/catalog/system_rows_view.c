@@ -5,6 +5,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
+#include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
 
 enum { VIEW_OID_FIRST = 12000, OID_TEMPLATE1 = 1 };
@@ -51,7 +52,7 @@ void make_pg_tables(struct system_rows *rows)
         system_row_bool(rows, "hastriggers",
                         obj->relation->n_referenced_by > 0 ||
                             cat_triggers_of(rows->view, obj->oid, rows->arena, &triggers));
-        system_row_bool(rows, "rowsecurity", false);
+        system_row_bool(rows, "rowsecurity", obj->relation->row_security);
     }
 }
 
@@ -161,19 +162,21 @@ static void add_role(struct system_rows *rows, const struct cat_object *obj, boo
     system_row_begin(rows);
     system_row_text(rows, "rolname", obj->name);
     system_row_bool(rows, "rolsuper", obj->role->superuser);
-    system_row_bool(rows, "rolinherit", true);
+    system_row_bool(rows, "rolinherit", !obj->role->no_inherit);
     system_row_bool(rows, "rolcreaterole", obj->role->create_role);
     system_row_bool(rows, "rolcreatedb", obj->role->create_db);
     system_row_bool(rows, "rolcanlogin", obj->role->login);
-    system_row_bool(rows, "rolreplication", obj->role->superuser);
-    system_row_bool(rows, "rolbypassrls", obj->role->superuser);
-    system_row_int(rows, "rolconnlimit", -1);
+    system_row_bool(rows, "rolreplication", obj->role->replication || obj->oid == OID_ROLE_CAIRN);
+    system_row_bool(rows, "rolbypassrls", obj->role->bypass_rls || obj->oid == OID_ROLE_CAIRN);
+    system_row_int(rows, "rolconnlimit",
+                   obj->role->is_limited ? (int64_t)obj->role->connection_limit : -1);
+    if (obj->role->expires)
+        system_row_int(rows, "rolvaliduntil", obj->role->valid_until);
     const char **settings;
     uint32_t n_settings = authid ? 0 : list_settings(rows, obj, 0, &settings);
     if (n_settings)
         system_row_texts(rows, "rolconfig", settings, n_settings);
-    if (!authid)
-        system_row_text(rows, "rolpassword", "********");
+    system_row_text(rows, "rolpassword", authid ? obj->role->password : "********");
     system_row_int(rows, "oid", obj->oid);
 }
 
@@ -181,9 +184,8 @@ static void make_roles(struct system_rows *rows, bool authid)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_ROLE, &at)))
-        if (obj->role)
-            add_role(rows, obj, authid);
+    while ((obj = role_next(rows->view, &at)))
+        add_role(rows, obj, authid);
 }
 
 void make_pg_authid(struct system_rows *rows)
@@ -208,8 +210,8 @@ void make_pg_user(struct system_rows *rows)
         system_row_int(rows, "usesysid", obj->oid);
         system_row_bool(rows, "usecreatedb", obj->role->create_db);
         system_row_bool(rows, "usesuper", obj->role->superuser);
-        system_row_bool(rows, "userepl", obj->role->superuser);
-        system_row_bool(rows, "usebypassrls", obj->role->superuser);
+        system_row_bool(rows, "userepl", obj->role->replication || obj->oid == OID_ROLE_CAIRN);
+        system_row_bool(rows, "usebypassrls", obj->role->bypass_rls || obj->oid == OID_ROLE_CAIRN);
         system_row_text(rows, "passwd", "********");
     }
 }
@@ -225,6 +227,7 @@ void make_pg_database(struct system_rows *rows)
         system_row_int(rows, "oid", obj->oid);
         system_row_text(rows, "datname", obj->name);
         system_row_int(rows, "datdba", obj->owner);
+        system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
         system_row_int(rows, "encoding", 6);
         system_row_char(rows, "datlocprovider", 'c');
         system_row_bool(rows, "datistemplate", obj->oid == OID_TEMPLATE1);
@@ -242,13 +245,7 @@ static void add_namespace(struct system_rows *rows, uint32_t oid, const char *na
     system_row_int(rows, "oid", oid);
     system_row_text(rows, "nspname", name);
     system_row_int(rows, "nspowner", owner);
-    const struct cat_object *role = catalog_view_object(rows->view, owner);
-    if (!role || strcmp(name, "public") != 0)
-        return;
-    /* Everybody may use it, as PostgreSQL 15 makes it. */
-    const char *const acl[] = {arena_printf(rows->arena, "%s=UC/%s", role->name, role->name),
-                               arena_printf(rows->arena, "=U/%s", role->name)};
-    system_row_privileges(rows, "nspacl", acl, 2);
+    system_row_acl(rows, "nspacl", ACL_OF_SCHEMA, oid, 0);
 }
 
 void make_pg_namespace(struct system_rows *rows)

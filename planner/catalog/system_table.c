@@ -42,7 +42,8 @@ enum { PG_SEQUENCES = 12048 };
 static const char sequences_query[] =
     "SELECT n.nspname, c.relname, pg_catalog.pg_get_userbyid(c.relowner), "
     "s.seqtypid::pg_catalog.regtype, s.seqstart, s.seqmin, s.seqmax, s.seqincrement, s.seqcycle, "
-    "s.seqcache, pg_catalog.pg_sequence_last_value(c.oid::pg_catalog.regclass) "
+    "s.seqcache, CASE WHEN pg_catalog.has_sequence_privilege(c.oid, 'SELECT, USAGE') "
+    "THEN pg_catalog.pg_sequence_last_value(c.oid::pg_catalog.regclass) END "
     "FROM pg_catalog.pg_sequence s JOIN pg_catalog.pg_class c ON c.oid = s.seqrelid "
     "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace";
 

@@ -330,7 +330,8 @@ static int emit_checks(struct planner *p, const struct rel *rel, const struct pn
         table = partition_parent(p->b->view, table);
     }
     for (const struct view_check *v = views; v; v = v->next)
-        if (emit_condition(p, row, PLAN_CHECK_VIEW, v->view, v->condition, &items[n++], err))
+        if (emit_condition(p, row, v->policy_kind ? v->policy_kind : PLAN_CHECK_VIEW, v->view,
+                           v->condition, &items[n++], err))
             return err->code;
     *out = plan_put_list(&p->pb, items, n);
     return 0;

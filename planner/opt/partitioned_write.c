@@ -168,7 +168,7 @@ static struct write_view *translate_checks(struct translation *t, const struct w
     struct view_check **last = &own->checks;
     for (const struct view_check *c = through->checks; c; c = c->next) {
         *last = arena_new(arena, struct view_check);
-        **last = (struct view_check){.view = c->view, .condition = translate(t, c->condition)};
+        **last = (struct view_check){NULL, c->view, translate(t, c->condition), c->policy_kind};
         last = &(*last)->next;
     }
     return own;

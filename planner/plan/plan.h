@@ -210,6 +210,8 @@ struct plan {
     const uint8_t *data; /* 16-byte aligned */
     uint32_t size;
     uint64_t hash; /* of the bytes */
+    /* Of the planner, and not among the bytes: a privilege that the role lacks. NULL: none. */
+    const struct err *refusal;
 };
 
 #define plan_at(plan, off, type) ((const type *)(const void *)((plan)->data + (off)))

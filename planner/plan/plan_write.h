@@ -38,7 +38,15 @@ struct plan_item_source {
     uint32_t class_oid, type_oid;
 };
 
-enum plan_check_kind { PLAN_CHECK_CONSTRAINT, PLAN_CHECK_PARTITION, PLAN_CHECK_VIEW };
+enum plan_check_kind {
+    PLAN_CHECK_CONSTRAINT,
+    PLAN_CHECK_PARTITION,
+    PLAN_CHECK_VIEW,
+    /* Before all others, of every new row or of one kind. Their programs fail by themselves. */
+    PLAN_CHECK_POLICY,
+    PLAN_CHECK_POLICY_INSERT,
+    PLAN_CHECK_POLICY_UPDATE,
+};
 struct plan_check {
     uint8_t kind;  /* enum plan_check_kind */
     plan_off name; /* of the constraint or the view */

@@ -6,6 +6,7 @@
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/session/audit.h"
 #include "types/type/text.h"
 
 /* ---- out ---- */
@@ -44,6 +45,8 @@ static void log_failed(const struct pg_conn *c, const struct err *e, bool fatal)
     enum { ERROR = 8, FATAL = 10 }; /* of log_min_error_statement's words */
     const struct session *s = c->session;
     const struct settings *set = s ? &s->settings->s : &c->node->defaults->s;
+    if (s && e->code == ERR_INSUFFICIENT_PRIVILEGE)
+        audit_refusal(c->session, e);
     if (set->log_min_error_statement > (fatal ? FATAL : ERROR))
         return;
     log_event(c->node->log, LOG_INFO, fatal ? "connection_failed" : "statement_failed",

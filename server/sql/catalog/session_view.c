@@ -10,6 +10,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/session_role.h"
 
 struct path_walk {
     struct session *s;
@@ -25,6 +26,9 @@ static void add_schema(void *ctx, const char *name)
     s->temp.is_first |= !w->n && strcmp(name, "pg_temp") == 0;
     uint32_t oid = catalog_view_namespace(&s->view, name);
     if (temp_is_others(&s->view, oid))
+        return;
+    if (!s->who.is_superuser && acl_is_enforced(&s->view) &&
+        !acl_allows(&s->view, s->role_oid, ACL_OF_SCHEMA, oid, ACL_USAGE))
         return;
     for (uint32_t i = 0; i < w->n; i++)
         if (s->search_path[i] == oid)
@@ -83,6 +87,23 @@ static int find_temp_schema(struct session *s, struct err *err)
                          "dropped the session's schema.");
 }
 
+static int follow_role(struct session *s, struct err *err)
+{
+    char on[8];
+    bool may_go_on = session_role_follow(s);
+    s->view.role_oid = s->role_oid;
+    s->view.refuses_policies = s->settings->n_custom &&
+                               session_settings_plain(s->settings, "row_security", on, sizeof on) &&
+                               strcmp(on, "off") == 0;
+    if (may_go_on)
+        return 0;
+    s->view_number = 0;
+    s->terminate = true;
+    s->client->ops->terminate(s->client);
+    return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
+                   "the role of this session was dropped");
+}
+
 int session_view_refresh(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
@@ -103,7 +124,7 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     leave_catalog(s);
     s->view = (struct catalog_view){
         .catalog = c, .overlay = t->overlay, .db_oid = s->db_oid, .role_oid = s->role_oid};
-    if (s->temp.oid && find_temp_schema(s, err))
+    if (follow_role(s, err) || (s->temp.oid && find_temp_schema(s, err)))
         return err->code;
     struct path_walk walk = {.s = s};
     s->temp.is_first = false;
@@ -128,6 +149,7 @@ uint64_t session_view_key(const struct session *s)
                               s->view_changes ? s->txn.portals : 0,
                               s->settings->plan_hash,
                               s->role_oid,
+                              s->view.refuses_policies,
                               s->view.temp_oid,
                               s->txn.tables_only};
     uint64_t key = hash_bytes(parts, sizeof parts, 0);

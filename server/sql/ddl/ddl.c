@@ -9,6 +9,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_temp.h"
@@ -97,7 +98,11 @@ static int lock_namespace(struct ddl *d, const char *name, uint32_t *oid, struct
     uint32_t locked = 0;
     while ((*oid = find_namespace(d, name)) && *oid != locked) {
         locked = *oid;
-        int rc = ddl_lock_object(d, locked, KV_ACCESS_SHARE, err);
+        int rc = locked == d->view->temp_oid
+                     ? 0
+                     : session_need(d->s, ACL_OF_SCHEMA, locked, ACL_CREATE, err);
+        if (!rc)
+            rc = ddl_lock_object(d, locked, KV_ACCESS_SHARE, err);
         if (rc)
             return rc;
     }
@@ -244,6 +249,13 @@ int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
              enum kv_table_lock mode, bool missing_ok, const struct cat_object **out,
              struct err *err)
 {
+    return ddl_find_for(d, rv, kinds, mode, missing_ok, DDL_NEEDS_OWNER, out, err);
+}
+
+int ddl_find_for(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
+                 enum kv_table_lock mode, bool missing_ok, uint32_t needs,
+                 const struct cat_object **out, struct err *err)
+{
     *out = NULL;
     if (rv->catalog && strcmp(rv->catalog, d->s->database) != 0)
         return session_unsupported(err, "a reference to another database");
@@ -258,6 +270,8 @@ int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
         int rc = check_kind(obj, kinds, err);
         if (!rc)
             rc = temp_check_access(d->view, obj, err);
+        if (!rc)
+            rc = ddl_need(d, obj, needs, err);
         if (rc)
             return rc;
         if (obj->oid == locked) {
@@ -277,6 +291,8 @@ int ddl_role(struct ddl *d, const struct ast_role_spec *spec, uint32_t *oid, str
         *oid = d->s->session_role_oid;
         return 0;
     }
+    if (spec->kind == AST_ROLE_PUBLIC)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "role \"public\" does not exist");
     if (spec->kind != AST_ROLE_NAME) {
         *oid = d->s->role_oid;
         return 0;
@@ -401,15 +417,6 @@ static int check_current(struct ddl *d, const struct cat_object *old, struct err
     return rc;
 }
 
-/* Nobody drops a role that is being given an object. */
-static int use_owner(struct ddl *d, uint32_t oid, struct err *err)
-{
-    int rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
-    if (!rc && oid >= CATALOG_OID_FIRST && !catalog_view_object(d->view, oid))
-        rc = err_set(err, ERR_UNDEFINED_OBJECT, "role %u was concurrently dropped", oid);
-    return rc;
-}
-
 int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
             struct err *err)
 {
@@ -418,8 +425,8 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
         rc = ddl_temp_admit(d, old, take_new, err);
     if (!rc && take_new)
         rc = ddl_partition_admit(d, old, take_new, err);
-    if (!rc && take_new && (!old || old->owner != take_new->owner))
-        rc = use_owner(d, take_new->owner, err);
+    if (!rc && take_new)
+        rc = ddl_access_admit(d, old, take_new, err);
     if (!rc && take_new)
         rc = ddl_admit(d, old, take_new, err);
     if (!rc)
@@ -429,6 +436,7 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
         return rc;
     }
     uint32_t oid = take_new ? take_new->oid : old->oid;
+    ddl_note_changed(d, oid);
     if (!d->s->txn.overlay) {
         d->s->txn.overlay = catalog_overlay_create();
         d->s->view.overlay = d->s->txn.overlay;

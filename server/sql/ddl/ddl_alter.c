@@ -9,8 +9,10 @@
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_inherit.h"
+#include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/ddl/ddl_view_option.h"
@@ -678,6 +680,8 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
     if (!rc)
         rc = ddl_free_column_of_triggers(d, table, c, true, cascade, err);
     if (!rc)
+        rc = ddl_free_column_of_policies(d, table, c, true, cascade, err);
+    if (!rc)
         rc = cut_generated(d, oid, attnum, what, cascade, err);
     if (!rc)
         rc = ddl_drop_owned(d, oid, attnum, what, cascade, err);
@@ -739,11 +743,7 @@ static int set_owner(struct ddl *d, const struct cat_object *old,
 {
     uint32_t owner;
     int rc = ddl_role(d, ast_to(role_spec, cmd->def), &owner, err);
-    if (rc)
-        return rc;
-    struct cat_object *copy = cat_object_copy(old);
-    copy->owner = owner;
-    return ddl_put(d, old, copy, err);
+    return rc ? rc : ddl_give(d, old, owner, err);
 }
 
 static int set_options(struct ddl *d, const struct cat_object *old,
@@ -773,11 +773,6 @@ static int cluster_on(const struct cat_object *table, const char *index, struct 
 static const char *name_refused(const struct ast_alter_table_cmd *cmd)
 {
     switch (cmd->kind) {
-    case AST_AT_ENABLE_ROW_SECURITY:
-    case AST_AT_DISABLE_ROW_SECURITY:
-    case AST_AT_FORCE_ROW_SECURITY:
-    case AST_AT_NO_FORCE_ROW_SECURITY:
-        return "row-level security";
     case AST_AT_ENABLE_RULE:
     case AST_AT_DISABLE_RULE:
         return "enabling or disabling a rule";
@@ -853,6 +848,11 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_SET_OPTIONS:
     case AST_AT_RESET_OPTIONS:
         return set_options(d, old, cmd, err);
+    case AST_AT_ENABLE_ROW_SECURITY:
+    case AST_AT_DISABLE_ROW_SECURITY:
+    case AST_AT_FORCE_ROW_SECURITY:
+    case AST_AT_NO_FORCE_ROW_SECURITY:
+        return ddl_switch_row_security(d, old, cmd, err);
     case AST_AT_ENABLE_TRIGGER:
     case AST_AT_DISABLE_TRIGGER:
         return ddl_switch_triggers(d, old, cmd, err);

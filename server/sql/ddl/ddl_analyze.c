@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/run/run.h"
 
@@ -61,6 +62,14 @@ static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
     const struct cat_object *table = catalog_view_object(d->view, oid);
     if (!table)
         return 0;
+    const struct cat_object *database = catalog_view_object(d->view, d->s->db_oid);
+    if (!session_acts_as(d->s, table->owner) &&
+        !(database && session_acts_as(d->s, database->owner))) {
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "skipping \"%s\" --- only table or database owner can %s it", table->name,
+                       name_work(d));
+        return 0;
+    }
     uint32_t seq = kv_savepoint(d->txn), n_locks = object_lock_count(d->s);
     int rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
     if (rc == ERR_LOCK_NOT_AVAILABLE && d->nowait) {
@@ -109,8 +118,9 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
             continue;
         }
         /* Who may give the name to another table is waited for. */
-        int rc =
-            table && d->nowait ? 0 : ddl_find(d, rv, "rm", KV_ACCESS_SHARE, false, &table, err);
+        int rc = table && d->nowait ? 0
+                                    : ddl_find_for(d, rv, "rm", KV_ACCESS_SHARE, false,
+                                                   DDL_NEEDS_NOTHING, &table, err);
         if (rc)
             return rc;
         buf_put_le32(oids, table->oid);

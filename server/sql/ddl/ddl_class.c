@@ -5,18 +5,21 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/relkind.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
+#include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 
 static const struct {
     enum ast_object_kind kind;
     const struct ddl_class *class;
 } classes[] = {
-    {AST_OBJ_TYPE, &ddl_class_type},           {AST_OBJ_DOMAIN, &ddl_class_type},
-    {AST_OBJ_EXTENSION, &ddl_class_extension}, {AST_OBJ_FUNCTION, &ddl_class_function},
-    {AST_OBJ_PROCEDURE, &ddl_class_function},  {AST_OBJ_ROUTINE, &ddl_class_function},
-    {AST_OBJ_TRIGGER, &ddl_class_trigger},     {AST_OBJ_AGGREGATE, &ddl_class_function},
-    {AST_OBJ_OPERATOR, &ddl_class_function},   {AST_OBJ_COLLATION, &ddl_class_collation},
+    {AST_OBJ_POLICY, &ddl_class_policy},       {AST_OBJ_TYPE, &ddl_class_type},
+    {AST_OBJ_DOMAIN, &ddl_class_type},         {AST_OBJ_EXTENSION, &ddl_class_extension},
+    {AST_OBJ_FUNCTION, &ddl_class_function},   {AST_OBJ_PROCEDURE, &ddl_class_function},
+    {AST_OBJ_ROUTINE, &ddl_class_function},    {AST_OBJ_TRIGGER, &ddl_class_trigger},
+    {AST_OBJ_AGGREGATE, &ddl_class_function},  {AST_OBJ_OPERATOR, &ddl_class_function},
+    {AST_OBJ_COLLATION, &ddl_class_collation},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)
@@ -47,9 +50,8 @@ int ddl_find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_n
         if (rc || !*out || (*out)->oid == locked)
             return rc;
         locked = (*out)->oid;
-        rc = ddl_lock_object(d, locked, mode, err);
-        if (rc)
-            return rc;
+        if (ddl_need(d, *out, DDL_NEEDS_OWNER, err) || ddl_lock_object(d, locked, mode, err))
+            return err->code;
     }
 }
 

@@ -6,6 +6,7 @@
 #include "parser/ast_print.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/run/run.h"
@@ -527,13 +528,16 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     int rc = 0;
     bool own = is_named(d, table, c->pk_table);
     if (!own)
-        rc = ddl_find(d, c->pk_table, "r", KV_SHARE_ROW_EXCLUSIVE, false, &parent, err);
+        rc = ddl_find_for(d, c->pk_table, "r", KV_SHARE_ROW_EXCLUSIVE, false, DDL_NEEDS_NOTHING,
+                          &parent, err);
     if (!rc)
         rc = key_columns(d, table, c->keys, table->arena, true, &columns, err);
     if (!rc)
         rc = check_actions(table->relation, c, columns, n, err);
     if (!rc)
         rc = parent_columns(d, table, parent, c, &ref, &n_ref, &index, err);
+    if (!rc && !own)
+        rc = ddl_need_columns(d, parent, ref, n_ref, ACL_REFERENCES, err);
     if (rc)
         return rc;
     if (n != n_ref)

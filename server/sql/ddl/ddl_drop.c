@@ -8,6 +8,7 @@
 #include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/host/sequence.h"
@@ -426,9 +427,16 @@ int ddl_drop_owned(struct ddl *d, uint32_t table_oid, int32_t attnum, const char
 
 int ddl_drop_cascading(struct ddl *d, uint32_t oid, struct err *err)
 {
-    struct drop_plan p = {.cascade = true};
-    add_oid(d, &p.drop, oid);
-    add_oid(d, &p.asked, oid);
+    return ddl_drop_all(d, &oid, 1, true, err);
+}
+
+int ddl_drop_all(struct ddl *d, const uint32_t *oids, uint32_t n, bool cascade, struct err *err)
+{
+    struct drop_plan p = {.cascade = cascade};
+    for (uint32_t i = 0; i < n; i++) {
+        add_oid(d, &p.drop, oids[i]);
+        add_oid(d, &p.asked, oids[i]);
+    }
     int rc = finish_plan(d, &p, err);
     buf_done(&p.detail);
     return rc;
@@ -542,7 +550,7 @@ static int find_relation(struct ddl *d, const struct ast_range_var *rv, char kin
         return hint_at_kind(obj, err);
     }
     *found = obj->oid;
-    return 0;
+    return ddl_need(d, obj, DDL_NEEDS_OWNER, err);
 }
 
 static int plan_relation(struct ddl *d, struct drop_plan *p, const struct ast_range_var *rv,
@@ -683,7 +691,9 @@ static int check_references(struct ddl *d, struct oid_list *tables, bool cascade
                         err, "Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.",
                         child->name);
                 }
-                session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
+                if (ddl_need(d, child, ACL_TRUNCATE, err))
+                return err->code;
+            session_notice(d->s, "NOTICE", ERR_OK, "truncate cascades to table \"%s\"",
                                child->name);
                 add_oid(d, tables, child->oid);
             }
@@ -700,7 +710,9 @@ static int restart_owned(struct ddl *d, uint32_t table_oid, struct err *err)
         const struct cat_sequence *q = seq->relation->sequence;
         if (!q || q->owner_table != table_oid)
             continue;
-        rc = ddl_lock_object(d, seq->oid, KV_ACCESS_EXCLUSIVE, err);
+        rc = ddl_need(d, seq, DDL_NEEDS_OWNER, err);
+        if (!rc)
+            rc = ddl_lock_object(d, seq->oid, KV_ACCESS_EXCLUSIVE, err);
         seq = catalog_view_object(d->view, seq->oid);
         if (!rc && seq)
             rc = sequence_restart(d->task, d->s, seq, seq->relation->sequence->start, err);
@@ -716,8 +728,9 @@ int ddl_truncate(struct ddl *d, const struct ast_truncate_stmt *stmt, struct err
     ddl_tag(d, "TRUNCATE TABLE");
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *table;
-        int rc = ddl_find(d, ast_to(range_var, stmt->relations->items[i]), "r", KV_ACCESS_EXCLUSIVE,
-                          false, &table, err);
+        const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
+        int rc =
+            ddl_find_for(d, rv, "r", KV_ACCESS_EXCLUSIVE, false, ddl_needs_of(d, rv), &table, err);
         if (rc)
             return rc;
         add_oid(d, &tables, table->oid);

@@ -9,6 +9,7 @@
 #include "planner/fill.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/session/row_id.h"
+#include "server/sql/session/session_role.h"
 
 /* Full rows, out of a scan or one batch. */
 struct row_source {
@@ -68,8 +69,12 @@ static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv
     int rc = plan_fill(wish, &d->po, d->arena, &plan, err);
     const struct kv_read *read_before = d->host.read;
     d->host.read = read;
+    /* A table's expressions are its owner's code: who fills it for him lends it no privileges. */
+    uint32_t owner = wish->table->owner;
+    uint32_t acting = session_act_as(s, owner == s->role_oid ? s->who.acting_oid : owner);
     if (!rc)
         rc = exec_run(&plan, &env, err);
+    session_act_as(s, acting);
     d->host.read = read_before;
     return rc;
 }

@@ -3,6 +3,7 @@
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_type.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "types/type/array.h"
 
@@ -421,8 +422,9 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
         return ddl_oid(d, &routine->oid, err);
     routine->oid = (*old)->oid;
     routine->owner = (*old)->owner;
+    acl_store(routine, 0, acl_stored(*old, 0));
     routine->comment = (*old)->comment ? arena_strdup(routine->arena, (*old)->comment) : NULL;
-    return 0;
+    return ddl_need(d, *old, DDL_NEEDS_OWNER, err);
 }
 
 static int create_function(struct ddl *d, const struct ast_create_function_stmt *stmt,

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "storage/kv_level.h"
 
 enum { INDEX_COLUMNS_MAX = 32 };
@@ -152,6 +154,8 @@ int ddl_create_index(struct ddl *d, const struct ast_index_stmt *stmt, struct er
     struct cat_object *table = cat_object_copy(old);
     struct cat_index *x = NULL;
     rc = ddl_shape_index(d, table, stmt, "idx", &x, err);
+    if (!rc && !temp_is_own(d->view, old->oid))
+        rc = session_need(d->s, ACL_OF_SCHEMA, old->namespace_oid, ACL_CREATE, err);
     if (!rc) {
         x->valid = !stmt->concurrent;
         rc = ddl_build_index(d, old, table, x, err);

@@ -16,7 +16,8 @@
  *     ddl_rename.c      RENAME, SET SCHEMA, OWNER; ddl_comment.c: COMMENT ON
  *     ddl_drop.c        DROP, TRUNCATE
  *     ddl_class.c       these for objects that are no relations
- *     ddl_object.c      schemas, databases, roles, views, GRANT; ddl_setting.c: their SET
+ *     ddl_object.c      schemas, databases, views; ddl_setting.c: their SET
+ *     ddl_access.h      who may; roles, GRANT, policies
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
  *     ddl_restore.c     objects and rows out of a backup
  */
@@ -46,6 +47,11 @@ struct ddl {
     uint32_t new_schema;  /* OID, for the elements of a CREATE SCHEMA */
     bool changes_nothing; /* LOCK TABLE */
     bool nowait;
+    uint32_t needs;      /* of each table that the statement lists (ddl_access.h) */
+    bool drops;          /* DROP, which the owner of a schema may do to all in it */
+    bool reads_as_user;  /* ddl_run_latest runs a user's query, not one of its own */
+    uint32_t acting;     /* session.acting_oid when it began */
+    struct buf changed;  /* OIDs, for the audit log */
     bool quiet; /* what CASCADE takes along is not told */
     struct ddl_reshaped *reshaped; /* row types it has changed (ddl_reshape.c) */
     bool restores_all; /* objects come in any order, before those they use too */
@@ -102,7 +108,7 @@ int ddl_use_read(struct ddl *d, const uint32_t *oids, uint32_t n, struct err *er
 int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
             struct err *err) MUST_CHECK;
 /* Relations by range_var. kinds: relkinds allowed ("r", "rv"); *out NULL with missing_ok. Locks at
- * `mode`. */
+ * `mode`, for its owner alone (ddl_access.h). */
 int ddl_find(struct ddl *d, const struct ast_range_var *rv, const char *kinds,
              enum kv_table_lock mode, bool missing_ok, const struct cat_object **out,
              struct err *err) MUST_CHECK;

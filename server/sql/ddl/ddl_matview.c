@@ -4,6 +4,7 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_type.h"
 
 /* It is empty. */
@@ -162,6 +163,9 @@ int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, stru
     if (rc == ERR_WRONG_OBJECT_TYPE)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" is not a materialized view",
                        stmt->relation->name);
+    d->reads_as_user = true;
+    if (!rc)
+        rc = ddl_act_as_owner(d, obj, err);
     if (!rc && stmt->concurrent)
         rc = check_concurrent(d, obj, stmt->no_data, err);
     if (rc || stmt->concurrent)

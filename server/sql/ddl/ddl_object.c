@@ -1,9 +1,10 @@
-/* ddl_object.c: views, schemas, databases, roles, GRANT. */
+/* ddl_object.c: views, schemas, databases. */
 #include <string.h>
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/ddl/ddl_view_option.h"
@@ -220,6 +221,8 @@ int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt, 
     obj->owner = owner;
     rc = ddl_put(d, NULL, obj, err);
     d->new_schema = oid;
+    if (!rc && stmt->elements) /* what they make is its owner's */
+        rc = ddl_act_as_owner(d, catalog_view_object(d->view, oid), err);
     return rc ? rc : run_elements(d, stmt, err);
 }
 
@@ -232,7 +235,8 @@ static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
     if (rc)
         return rc;
     struct cat_object *ns = cat_object_create(CLASS_NAMESPACE, oid, db_oid, "public");
-    ns->owner = d->s->role_oid;
+    ns->owner = OID_ROLE_CAIRN;
+    acl_init_public(ns);
     ns->comment = arena_strdup(ns->arena, "standard public schema");
     return ddl_put(d, NULL, ns, err);
 }
@@ -333,6 +337,8 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
     }
     if (!obj)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", stmt->name);
+    if (ddl_need(d, obj, DDL_NEEDS_OWNER, err))
+        return err->code;
     if (obj->oid == d->s->db_oid)
         return err_set(err, ERR_OBJECT_IN_USE, "cannot drop the currently open database");
     if (strcmp(obj->name, "template1") == 0)
@@ -341,166 +347,4 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
     if (!rc)
         rc = drop_contents(d, obj->oid, err);
     return rc ? rc : ddl_put(d, obj, NULL, err);
-}
-
-/* ---- roles ---- */
-
-static int read_role_options(struct ddl *d, struct cat_role *role, const struct ast_list *options,
-                             struct err *err)
-{
-    for (uint32_t i = 0; i < ast_count(options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
-        int64_t on = 1;
-        (void)ddl_int_of(e->arg, &on);
-        if (strcmp(e->name, "superuser") == 0)
-            role->superuser = on;
-        else if (strcmp(e->name, "canlogin") == 0)
-            role->login = on;
-        else if (strcmp(e->name, "createdb") == 0)
-            role->create_db = on;
-        else if (strcmp(e->name, "createrole") == 0)
-            role->create_role = on;
-        else if (strcmp(e->name, "password") == 0 && e->arg)
-            session_notice(d->s, "WARNING", ERR_OK,
-                           "passwords are not kept: connections are trusted");
-        else if (strcmp(e->name, "addroleto") == 0 || strcmp(e->name, "rolemembers") == 0 ||
-                 strcmp(e->name, "adminmembers") == 0)
-            return session_unsupported(err, "membership of roles");
-    }
-    return 0;
-}
-
-int ddl_create_role(struct ddl *d, const struct ast_create_role_stmt *stmt, struct err *err)
-{
-    uint32_t oid;
-    ddl_tag(d, "CREATE ROLE");
-    if (strncmp(stmt->name, "pg_", 3) == 0)
-        return err_set(err, ERR_RESERVED_NAME, "role name \"%s\" is reserved", stmt->name);
-    if (catalog_view_named(d->view, CLASS_ROLE, 0, stmt->name))
-        return err_set(err, ERR_DUPLICATE_OBJECT, "role \"%s\" already exists", stmt->name);
-    int rc = ddl_oid(d, &oid, err);
-    if (rc)
-        return rc;
-    struct cat_object *obj = cat_object_create(CLASS_ROLE, oid, 0, stmt->name);
-    obj->role = arena_new(obj->arena, struct cat_role);
-    obj->role->login = stmt->kind == AST_ROLE_USER;
-    rc = read_role_options(d, obj->role, stmt->options, err);
-    if (rc) {
-        cat_object_unref(obj);
-        return rc;
-    }
-    return ddl_put(d, NULL, obj, err);
-}
-
-int ddl_alter_role(struct ddl *d, const struct ast_alter_role_stmt *stmt, struct err *err)
-{
-    uint32_t oid;
-    ddl_tag(d, "ALTER ROLE");
-    int rc = ddl_role(d, stmt->role, &oid, err);
-    /* Looked at before the wait: who has renamed it meanwhile makes ddl_put begin again. */
-    const struct cat_object *old = rc ? NULL : catalog_view_object(d->view, oid);
-    if (!rc)
-        rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
-    if (rc)
-        return rc;
-    if (!old)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
-    struct cat_object *copy = cat_object_copy(old);
-    rc = read_role_options(d, copy->role, stmt->options, err);
-    if (rc) {
-        cat_object_unref(copy);
-        return rc;
-    }
-    return ddl_put(d, old, copy, err);
-}
-
-static int check_role_unused(struct ddl *d, const struct cat_object *role, struct err *err)
-{
-    uint64_t at = 0;
-    const struct cat_object *obj;
-    if (role->oid == d->s->role_oid)
-        return err_set(err, ERR_OBJECT_IN_USE, "current user cannot be dropped");
-    while ((obj = catalog_view_next(d->view, 0, &at))) {
-        if (obj->owner != role->oid || obj->class_oid == CLASS_ROLE)
-            continue;
-        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                "role \"%s\" cannot be dropped because some objects depend on it", role->name);
-        return err_detail(err, "owner of %s", ddl_describe(d, obj));
-    }
-    for (at = 0; (obj = catalog_next(d->view->catalog, &at));) {
-        const struct cat_object *database = catalog_view_object(d->view, obj->db_oid);
-        if (obj->owner != role->oid || !database || database->oid == d->s->db_oid)
-            continue;
-        /* PostgreSQL's belongs to whoever has the database, not to who made that. */
-        if (obj->class_oid == CLASS_NAMESPACE && strcmp(obj->name, "public") == 0)
-            continue;
-        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                "role \"%s\" cannot be dropped because some objects depend on it", role->name);
-        return err_detail(err, "objects in database %s", database->name);
-    }
-    return 0;
-}
-
-int ddl_drop_role(struct ddl *d, const struct ast_drop_role_stmt *stmt, struct err *err)
-{
-    ddl_tag(d, "DROP ROLE");
-    for (uint32_t i = 0; i < ast_count(stmt->roles); i++) {
-        const struct ast_role_spec *spec = ast_to(role_spec, stmt->roles->items[i]);
-        const struct cat_object *role =
-            spec->name ? catalog_view_named(d->view, CLASS_ROLE, 0, spec->name) : NULL;
-        if (!role && stmt->missing_ok) {
-            session_notice(d->s, "NOTICE", ERR_OK, "role \"%s\" does not exist, skipping",
-                           spec->name ? spec->name : "");
-            continue;
-        }
-        if (!role)
-            return err_set(err, ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist",
-                           spec->name ? spec->name : "");
-        int rc = ddl_lock_object(d, role->oid, KV_ACCESS_EXCLUSIVE, err);
-        if (!rc)
-            rc = check_role_unused(d, role, err);
-        if (!rc)
-            rc = ddl_put(d, role, NULL, err);
-        if (rc)
-            return rc;
-    }
-    return 0;
-}
-
-/* ---- GRANT, REVOKE ---- */
-
-static int check_grantee(struct ddl *d, const struct ast_role_spec *spec, struct err *err)
-{
-    uint32_t oid;
-    if (spec->kind == AST_ROLE_PUBLIC)
-        return 0;
-    int rc = ddl_role(d, spec, &oid, err);
-    if (rc)
-        return rc;
-    const struct cat_object *role = catalog_view_object(d->view, oid);
-    return role && role->role && role->role->superuser
-               ? 0
-               : session_unsupported(err, "privileges of roles that are not superusers");
-}
-
-/* Superusers have every privilege: granting one to them changes nothing. Anything that would have
- * to be enforced is refused. */
-int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err)
-{
-    ddl_tag(d, stmt->is_grant ? "GRANT" : "REVOKE");
-    for (uint32_t i = 0; i < ast_count(stmt->grantees); i++) {
-        int rc = check_grantee(d, ast_to(role_spec, stmt->grantees->items[i]), err);
-        if (rc)
-            return rc;
-    }
-    for (uint32_t i = 0; i < ast_count(stmt->objects) && stmt->target == AST_GRANT_OBJECT; i++) {
-        const struct cat_object *obj;
-        if (!ast_is(range_var, stmt->objects->items[i]))
-            continue;
-        int rc = ddl_find(d, ast_to(range_var, stmt->objects->items[i]), "rvSm", KV_ACCESS_SHARE,
-                          false, &obj, err);
-        if (rc)
-            return rc;
-    }
-    return 0;
 }

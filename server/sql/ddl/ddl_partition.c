@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_inherit.h"
 
 /* ---- CREATE TABLE ---- */
@@ -252,7 +253,7 @@ static int add_below(struct ddl *d, const struct ast_range_var *rv, enum kv_tabl
     uint32_t n = 0, n_locks;
     if (rv->only || !(is_partitioned(table) || has_heirs(d->view, table)))
         return 0;
-    if (ddl_find(d, rv, "r", mode, false, &table, err))
+    if (ddl_find_for(d, rv, "r", mode, false, ddl_needs_of(d, rv), &table, err))
         return err->code;
     do {
         n_locks = object_lock_count(d->s);

@@ -17,6 +17,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/tablet_fit.h"
 #include "server/sql/run/run.h"
@@ -229,6 +230,9 @@ static int begin_many(struct ddl *d, const struct ast_reindex_stmt *stmt, bool c
     else if (!rc && strcmp(stmt->name, d->s->database) != 0)
         rc =
             err_set(err, ERR_FEATURE_NOT_SUPPORTED, "can only reindex the currently open database");
+    const struct cat_object *all = catalog_view_object(d->view, schema ? schema : d->s->db_oid);
+    if (!rc && all)
+        rc = ddl_need(d, all, DDL_NEEDS_OWNER, err);
     if (!rc && !system) /* catalogs have no indexes */
         *b = (struct index_build){
             .step = BUILD_TABLES, .schema = schema, .concurrently = concurrently};

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_type.h"
 
 const char *ddl_last_name(const struct ast_node *object, const char **schema)
@@ -25,9 +26,8 @@ int ddl_find_index(struct ddl *d, const struct ast_range_var *rv, enum kv_table_
     while ((*table = catalog_view_index(d->view, rv->schema, rv->name, at)) &&
            (*table)->oid != locked) {
         locked = (*table)->oid;
-        int rc = ddl_lock_object(d, locked, mode, err);
-        if (rc)
-            return rc;
+        if (ddl_need(d, *table, DDL_NEEDS_OWNER, err) || ddl_lock_object(d, locked, mode, err))
+            return err->code;
     }
     return 0;
 }
@@ -153,9 +153,10 @@ int ddl_find_named(struct ddl *d, enum ast_object_kind kind, const char *name,
     uint32_t locked = 0;
     while ((*out = catalog_view_named(d->view, class_oid, 0, name)) && (*out)->oid != locked) {
         locked = (*out)->oid;
-        int rc = ddl_lock_object(d, locked, mode, err);
-        if (rc)
-            return rc;
+        /* Who shares the lock changes nothing of it. */
+        if (ddl_need(d, *out, mode == KV_ACCESS_SHARE ? DDL_NEEDS_NOTHING : DDL_NEEDS_OWNER, err) ||
+            ddl_lock_object(d, locked, mode, err))
+            return err->code;
     }
     if (*out)
         return 0;
@@ -176,6 +177,8 @@ static int rename_named(struct ddl *d, const struct ast_rename_stmt *stmt, struc
     int rc = ddl_find_named(d, stmt->kind, name ? name : "", mode, &obj, err);
     if (rc)
         return rc;
+    if (obj->role && ddl_check_role_rename(d, obj, stmt->new_name, err))
+        return err->code;
     if (stmt->kind == AST_OBJ_DATABASE && obj->oid == d->s->db_oid)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "current database cannot be renamed");
     struct cat_object *copy = cat_object_copy(obj);
@@ -285,9 +288,5 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
                              err);
     else if (!rc)
         rc = ddl_find_named(d, stmt->kind, name, KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
-    if (rc)
-        return rc;
-    struct cat_object *copy = cat_object_copy(obj);
-    copy->owner = owner;
-    return ddl_put(d, obj, copy, err);
+    return rc ? rc : ddl_give(d, obj, owner, err);
 }

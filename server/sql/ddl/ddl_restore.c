@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
@@ -60,7 +61,8 @@ static int check_unused(struct ddl_restore *r, struct kv_txn *within, struct err
     /* What was dropped here does not come back (node_catalog.h, invariant 3). */
     for (size_t i = 0; i < r->wish.objects->entry_count; i++) {
         const struct cat_object *obj = r->wish.objects->entries[i].value;
-        if (obj->oid < CATALOG_OID_FIRST_FREE && !catalog_find(d->view->catalog, obj->oid))
+        if (obj->oid < CATALOG_OID_FIRST_FREE && obj->oid != OID_CLUSTER &&
+            !catalog_find(d->view->catalog, obj->oid))
             return refuse_used(err);
     }
     return 0;
@@ -189,9 +191,12 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
     if (!rc)
         rc = check_unused(r, d->txn, err);
     for (uint64_t at = 0; !rc && (obj = catalog_next(first, &at));)
-        rc = ddl_put(d, obj, NULL, err);
-    for (size_t i = 0; !rc && i < objects->entry_count; i++)
-        rc = put_object(r, cat_object_copy(objects->entries[i].value), err);
+        rc = obj->oid == OID_CLUSTER ? 0 : ddl_put(d, obj, NULL, err);
+    for (size_t i = 0; !rc && i < objects->entry_count; i++) {
+        obj = objects->entries[i].value;
+        if (obj->oid != OID_CLUSTER) /* who gets in, and what is enforced, stays as it is here */
+            rc = put_object(r, cat_object_copy(obj), err);
+    }
     add_target(r, CATALOG_COUNTER, NULL);
     add_target(r, CATALOG_SEQUENCE, NULL);
     return rc;
@@ -231,6 +236,7 @@ static int put_table(struct ddl_restore *r, struct err *err)
     struct cat_relation *rel = table->relation;
     table->db_oid = d->s->db_oid;
     table->owner = d->s->role_oid;
+    table->n_acls = 0;
     table->namespace_oid = r->namespace_oid;
     table->name = arena_strdup(table->arena, r->wish.name);
     cut_ties(table);

@@ -12,6 +12,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_type.h"
 #include "server/sql/run/run.h"
@@ -348,6 +349,8 @@ static int retype_column(struct ddl *d, const struct cat_object *old,
     rc = ddl_check_views(d, old, c, err);
     if (!rc)
         rc = ddl_free_column_of_triggers(d, old, c, false, false, err);
+    if (!rc)
+        rc = ddl_free_column_of_policies(d, old, c, false, false, err);
     for (uint32_t i = 0; i < old->relation->n_columns && !rc; i++) {
         if (!bound_uses(old->relation->columns[i].generated_expr, c->attnum))
             continue;

@@ -6,6 +6,7 @@
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
+#include "server/sql/session/session_role.h"
 
 uint16_t ddl_shards(const struct cat_relation *r)
 {
@@ -152,8 +153,8 @@ int ddl_run_latest(struct ddl *d, const char *sql,
     if (rc)
         return rc;
     d->s->txn.reads_latest = true;
-    rc = session_run_nested(d->task, d->s, parsed.statements[0].node, sql, each, ctx, &affected,
-                            err);
+    rc = (d->reads_as_user ? session_run_nested : session_run_trusted)(
+            d->task, d->s, parsed.statements[0].node, sql, each, ctx, &affected, err);
     d->s->txn.reads_latest = false;
     return rc;
 }

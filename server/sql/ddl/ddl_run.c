@@ -1,10 +1,12 @@
 /* ddl_run.c: one statement from the first look at it to its answer. */
 #include <string.h>
 
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_matview.h"
 #include "server/sql/ddl/ddl_partition.h"
+#include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_type.h"
 
@@ -32,6 +34,8 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_alter_default_privileges_stmt:
     case AST_drop_owned_stmt:
     case AST_reassign_owned_stmt:
+    case AST_policy_stmt:
+    case AST_alter_system_stmt:
     case AST_drop_stmt:
     case AST_truncate_stmt:
     case AST_alter_table_stmt:
@@ -70,10 +74,6 @@ static int refuse(const struct ast_node *stmt, struct err *err)
         const char *name;
     } names[] = {
         {AST_alter_database_stmt, "ALTER DATABASE"},
-        {AST_grant_role_stmt, "GRANT of a role"},
-        {AST_alter_default_privileges_stmt, "ALTER DEFAULT PRIVILEGES"},
-        {AST_drop_owned_stmt, "DROP OWNED"},
-        {AST_reassign_owned_stmt, "REASSIGN OWNED"},
         {AST_cluster_stmt, "CLUSTER"},
         {AST_create_range_stmt, "CREATE TYPE ... AS RANGE"},
     };
@@ -83,6 +83,26 @@ static int refuse(const struct ast_node *stmt, struct err *err)
     if (ast_is(unsupported_stmt, stmt))
         return session_unsupported(err, ast_to(unsupported_stmt, stmt)->name);
     return session_unsupported(err, "this statement");
+}
+
+static int dispatch_access(struct ddl *d, const struct ast_node *stmt, struct err *err)
+{
+    switch (ast_tag_of(stmt)) {
+    case AST_grant_role_stmt:
+        return ddl_grant_role(d, ast_to(grant_role_stmt, stmt), err);
+    case AST_alter_default_privileges_stmt:
+        return ddl_alter_default_privileges(d, ast_to(alter_default_privileges_stmt, stmt), err);
+    case AST_drop_owned_stmt:
+        return ddl_drop_owned_by(d, ast_to(drop_owned_stmt, stmt), err);
+    case AST_reassign_owned_stmt:
+        return ddl_reassign_owned(d, ast_to(reassign_owned_stmt, stmt), err);
+    case AST_policy_stmt:
+        return ddl_define_policy(d, ast_to(policy_stmt, stmt), err);
+    case AST_alter_system_stmt:
+        return ddl_alter_system(d, ast_to(alter_system_stmt, stmt), err);
+    default:
+        return refuse(stmt, err);
+    }
 }
 
 static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err *err)
@@ -105,7 +125,8 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
     case AST_composite_type_stmt:
         return ddl_create_composite(d, ast_to(composite_type_stmt, stmt), err);
     default:
-        return ddl_routine_handles(stmt) ? ddl_routine_run(d, stmt, err) : refuse(stmt, err);
+        return ddl_routine_handles(stmt) ? ddl_routine_run(d, stmt, err)
+                                         : dispatch_access(d, stmt, err);
     }
 }
 
@@ -185,6 +206,7 @@ int ddl_begin(struct ddl *d, struct err *err)
 {
     struct session *s = d->s;
     session_views_keep(s);
+    d->acting = s->who.acting_oid;
     d->view = &s->view;
     session_host_init(&d->host, s, &s->view, session_clock(s));
     session_planner_options(s, &d->host.host.env, d->text, d->text ? strlen(d->text) : 0, &d->po);
@@ -206,6 +228,8 @@ int ddl_begin(struct ddl *d, struct err *err)
 
 void ddl_done(struct ddl *d)
 {
+    session_act_as(d->s, d->acting);
+    buf_done(&d->changed);
     session_views_drop(d->s);
     arena_done(d->arena);
 }
@@ -225,6 +249,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
                     .changes_nothing = ast_is(lock_stmt, stmt),
                     .result = result};
     int rc = ddl_begin(&d, err);
+    if (!rc)
+        rc = ddl_access_begin(&d, stmt, err);
     /* Binding marks names in the tree it is given: a tree of its own keeps the statement's good for
      * another run. */
     if (!rc)
@@ -233,6 +259,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_reshape(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
+    ddl_access_end(&d, stmt, rc, err);
     ddl_done(&d);
     return rc;
 }
@@ -286,6 +313,8 @@ static int lock_all(struct ddl *d, const struct cat_object *named, uint8_t mode,
         if (!obj)
             continue;
         rc = pass_gate(d, obj, mode, n_locks, err);
+        if (!rc)
+            rc = ddl_need_locks_below(d, obj, err);
         n = add_read(d, obj, &oids, n);
     }
     return rc;
@@ -301,8 +330,9 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
     for (uint32_t i = 0; i < ast_count(stmt->relations); i++) {
         const struct cat_object *obj;
         uint32_t n_locks = object_lock_count(d->s);
-        int rc = ddl_find(d, ast_to(range_var, stmt->relations->items[i]), "rv",
-                          (enum kv_table_lock)stmt->mode, false, &obj, err);
+        const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
+        int rc = ddl_find_for(d, rv, "rv", (enum kv_table_lock)stmt->mode, false,
+                              ddl_needs_of(d, rv), &obj, err);
         if (!rc)
             rc = lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err);
         if (rc)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
@@ -29,6 +30,8 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
     *name = arena_strdup(d->arena, *name);
     buf_done(&text);
     buf_done(&now);
+    if (!rc)
+        rc = session_need_setting(d->s, *name, err);
     if (!rc && *value && strcasecmp(*name, "role") == 0)
         return session_unsupported(err, "a role that sessions begin with");
     if (!rc)
@@ -57,7 +60,10 @@ static int change_settings(struct ddl *d, const struct cat_object *old, uint32_t
     for (uint32_t i = 0; i < copy->n_settings; i++) {
         const struct cat_setting *s = &copy->settings[i];
         bool gone = s->db_oid && !catalog_view_object(d->view, s->db_oid);
-        if (!gone && !(s->db_oid == db_oid && (!name || strcasecmp(s->name, name) == 0)))
+        struct err kept; /* RESET ALL leaves what the user could not have set */
+        bool is_meant =
+            name ? strcasecmp(s->name, name) == 0 : !session_need_setting(d->s, s->name, &kept);
+        if (!gone && !(s->db_oid == db_oid && is_meant))
             list[n++] = *s;
     }
     if (value)
@@ -101,5 +107,7 @@ int ddl_set_for_role(struct ddl *d, const struct ast_alter_role_set_stmt *stmt, 
     const struct cat_object *role = catalog_view_object(d->view, oid);
     if (!role)
         return err_set(err, ERR_UNDEFINED_OBJECT, "role with OID %u does not exist", oid);
+    if (ddl_need_role(d, role, true, err))
+        return err->code;
     return change_settings(d, role, database ? database->oid : 0, stmt->set, err);
 }

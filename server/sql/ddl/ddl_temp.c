@@ -3,12 +3,17 @@
 
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "storage/kv_level.h"
 
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)
 {
     struct session *s = d->s;
+    if (session_require(
+            s, acl_allows(d->view, s->role_oid, ACL_OF_DATABASE, s->db_oid, ACL_TEMPORARY), err,
+            "permission denied to create temporary tables in database \"%s\"", s->database))
+        return err->code;
     if (s->temp.oid && catalog_view_object(d->view, s->temp.oid)) {
         *oid = s->temp.oid;
         return 0;

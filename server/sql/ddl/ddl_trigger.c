@@ -4,6 +4,7 @@
 #include "executor/trigger_host.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/variable.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "storage/kv_level.h"
 
@@ -201,7 +202,8 @@ int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt
     ddl_tag(d, "CREATE TRIGGER");
     if (stmt->replace && stmt->is_constraint)
         return session_unsupported(err, "CREATE OR REPLACE CONSTRAINT TRIGGER");
-    if (ddl_find(d, stmt->relation, "rv", KV_SHARE_ROW_EXCLUSIVE, false, &table, err))
+    if (ddl_find_for(d, stmt->relation, "rv", KV_SHARE_ROW_EXCLUSIVE, false, ACL_TRIGGER, &table,
+                     err))
         return err->code;
     const struct cat_object *old =
         catalog_view_named(d->view, CLASS_TRIGGER, table->oid, stmt->name);
@@ -250,6 +252,12 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
     if (!found)
         return refuse_missing(cmd->name, table, err);
     bool keys = !cmd->name && strcmp(cmd->name2, "all") == 0; /* in PostgreSQL they are triggers */
+    bool has_keys = table->relation->n_referenced_by > 0;
+    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
+        has_keys |= table->relation->constraints[i].kind == 'f';
+    if (session_require(d->s, d->s->who.is_superuser || !keys || !has_keys, err,
+                        "must be superuser to switch the triggers of foreign keys"))
+        return err->code;
     if (keys && disables &&
         kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, "disable foreign keys", err))
         return err->code;

@@ -36,7 +36,6 @@ static const char *find_word(const char *const *words, const char *text)
     return *words;
 }
 
-/* All may do everything, so that the two about security hold whatever they say. */
 static int read_option(struct ddl *d, const struct ast_def_elem *e, const char **value,
                        struct err *err)
 {

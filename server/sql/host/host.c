@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/notify/notify.h"
@@ -257,6 +258,8 @@ static int host_call(struct expr_host *host, enum host_func func, const struct d
     struct host_answer a = {
         .host = h, .view = h->view, .args = args, .n_args = n_args, .arena = arena, .out = out};
     bool handled;
+    if (host_admit(NULL, &a, func, err))
+        return err->code;
     int rc = host_routine_call(&a, func, &handled, err);
     if (!rc && !handled)
         rc = host_catalog_call(&a, func, &handled, err);
@@ -394,7 +397,9 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     const struct cat_object *db;
     int64_t value = 0;
     bool main;
-    int rc;
+    int rc = host_admit(task, &a, func, err);
+    if (rc)
+        return rc;
     switch (func) {
     case HOST_NEXTVAL:
         rc = sequence_nextval(task, s, h->view, arg_oid(&a, 0), host->rows_ahead, &value, err);

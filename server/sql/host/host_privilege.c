@@ -1,79 +1,19 @@
-/* host_privilege.c: has_*_privilege, pg_has_role, acldefault.
+/* host_privilege.c: has_*_privilege, pg_has_role, row_security_active, and those on aclitem.
  *
- * The server checks no privileges: every role may do what a superuser may, and GRANT to any other
- * kind of role is refused. The answer for a role that exists is therefore true; what is checked as
- * PostgreSQL does are the names of roles, objects and privileges. Membership is a fact of the
- * catalog: a superuser is a member of every role, any other role of itself alone.
- */
+ * The forms of one function differ in their arguments alone, so these are read by their types: a
+ * role as name or oid, an object as text or oid, a column as text or int2. The answers are by the
+ * lists, also where refusals are only reported. */
 #include <string.h>
 #include <strings.h>
 
-#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/acl.h"
+#include "planner/catalog/policy.h"
 #include "server/sql/host/host_int.h"
+#include "server/sql/session/session_role.h"
 #include "types/type/array.h"
+#include "types/type/record.h"
 
-enum privilege_on {
-    ON_TABLE,
-    ON_COLUMN,
-    ON_SCHEMA,
-    ON_DATABASE,
-    ON_FUNCTION,
-    ON_SEQUENCE,
-    ON_TYPE
-};
-enum privilege_user { USER_CURRENT, USER_NAME, USER_ID };
-
-struct privilege_call {
-    enum host_func func;
-    enum privilege_on on;
-    enum privilege_user user;
-    bool by_name; /* the object */
-};
-
-static const struct privilege_call calls[] = {
-    {HOST_HAS_TABLE_PRIVILEGE_NAME_NAME, ON_TABLE, USER_NAME, true},
-    {HOST_HAS_TABLE_PRIVILEGE_NAME_ID, ON_TABLE, USER_NAME, false},
-    {HOST_HAS_TABLE_PRIVILEGE_ID_NAME, ON_TABLE, USER_ID, true},
-    {HOST_HAS_TABLE_PRIVILEGE_ID_ID, ON_TABLE, USER_ID, false},
-    {HOST_HAS_TABLE_PRIVILEGE_NAME, ON_TABLE, USER_CURRENT, true},
-    {HOST_HAS_TABLE_PRIVILEGE_ID, ON_TABLE, USER_CURRENT, false},
-    {HOST_HAS_COLUMN_PRIVILEGE_NAME_NAME, ON_COLUMN, USER_CURRENT, true},
-    {HOST_HAS_COLUMN_PRIVILEGE_ID_NAME, ON_COLUMN, USER_CURRENT, false},
-    {HOST_HAS_SCHEMA_PRIVILEGE_NAME_NAME, ON_SCHEMA, USER_NAME, true},
-    {HOST_HAS_SCHEMA_PRIVILEGE_NAME_ID, ON_SCHEMA, USER_NAME, false},
-    {HOST_HAS_SCHEMA_PRIVILEGE_NAME, ON_SCHEMA, USER_CURRENT, true},
-    {HOST_HAS_SCHEMA_PRIVILEGE_ID, ON_SCHEMA, USER_CURRENT, false},
-    {HOST_HAS_DATABASE_PRIVILEGE_NAME_NAME, ON_DATABASE, USER_NAME, true},
-    {HOST_HAS_DATABASE_PRIVILEGE_NAME_ID, ON_DATABASE, USER_NAME, false},
-    {HOST_HAS_DATABASE_PRIVILEGE_NAME, ON_DATABASE, USER_CURRENT, true},
-    {HOST_HAS_DATABASE_PRIVILEGE_ID, ON_DATABASE, USER_CURRENT, false},
-    {HOST_HAS_FUNCTION_PRIVILEGE_ID, ON_FUNCTION, USER_CURRENT, false},
-    {HOST_HAS_SEQUENCE_PRIVILEGE_NAME, ON_SEQUENCE, USER_CURRENT, true},
-    {HOST_HAS_SEQUENCE_PRIVILEGE_ID, ON_SEQUENCE, USER_CURRENT, false},
-    {HOST_HAS_TYPE_PRIVILEGE_ID, ON_TYPE, USER_CURRENT, false},
-};
-
-/* Privileges by what they are on, each between bars. RULE is PostgreSQL's own leftover. */
-static const char *const privileges[] = {
-    [ON_TABLE] = "|SELECT|INSERT|UPDATE|DELETE|TRUNCATE|REFERENCES|TRIGGER|RULE|",
-    [ON_COLUMN] = "|SELECT|INSERT|UPDATE|REFERENCES|",
-    [ON_SCHEMA] = "|CREATE|USAGE|",
-    [ON_DATABASE] = "|CREATE|CONNECT|TEMPORARY|TEMP|",
-    [ON_FUNCTION] = "|EXECUTE|",
-    [ON_SEQUENCE] = "|USAGE|SELECT|UPDATE|",
-    [ON_TYPE] = "|USAGE|",
-};
-
-static bool is_listed(const char *list, const char *word, size_t len)
-{
-    for (const char *at = list; at[1];) {
-        size_t n = strcspn(++at, "|");
-        if (n == len && strncasecmp(at, word, len) == 0)
-            return true;
-        at += n;
-    }
-    return false;
-}
+/* ---- arguments ---- */
 
 static size_t cut_suffix(const char *text, size_t len, const char *suffix)
 {
@@ -81,9 +21,14 @@ static size_t cut_suffix(const char *text, size_t len, const char *suffix)
     return len > n && strncasecmp(text + len - n, suffix, n) == 0 ? len - n : len;
 }
 
+/* Of pg_has_role; USAGE is as elsewhere. */
+enum { ASKS_MEMBER = ACL_CREATE, ASKS_ROLE = ASKS_MEMBER | ACL_USAGE };
+
 /* "select, insert with grant option". */
-static int check_words(const char *text, const char *list, bool admin, struct err *err)
+static int read_privileges(const char *text, uint32_t known, bool of_role, uint32_t *asked,
+                           struct err *err)
 {
+    *asked = 0;
     for (const char *at = text;; at++) {
         size_t full = strcspn(at, ","), len = full;
         const char *word = at;
@@ -92,173 +37,306 @@ static int check_words(const char *text, const char *list, bool admin, struct er
         while (len && strchr(" \t\r\n", word[len - 1]))
             len--;
         size_t bare = cut_suffix(word, len, " WITH GRANT OPTION");
-        if (admin && bare == len)
+        if (of_role && bare == len)
             bare = cut_suffix(word, len, " WITH ADMIN OPTION");
-        if (!is_listed(list, word, bare))
+        uint32_t one = acl_privilege_named(word, bare) & known;
+        if (of_role)
+            one =
+                bare == 6 && strncasecmp(word, "member", bare) == 0 ? ASKS_MEMBER : one & ACL_USAGE;
+        bool is_leftover =
+            (known & ACL_TRIGGER) && bare == 4 && strncasecmp(word, "rule", bare) == 0;
+        if (!one && !is_leftover)
             return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                            "unrecognized privilege type: \"%.*s\"", err_shown(len), word);
+        *asked |= bare < len ? one << ACL_OPTION : one;
         at += full;
         if (!*at)
             return 0;
     }
 }
 
-static const struct cat_object *role_of(const struct host_answer *a, uint32_t oid)
+static int read_role(struct host_answer *a, const struct func_info *f, uint32_t at, bool or_public,
+                     uint32_t *role, struct err *err)
 {
-    const struct cat_object *obj = catalog_view_object(a->view, oid);
-    return obj && obj->class_oid == CLASS_ROLE ? obj : NULL;
-}
-
-static int find_role(struct host_answer *a, uint32_t arg, const struct cat_object **role,
-                     struct err *err)
-{
-    *role = catalog_view_named(a->view, CLASS_ROLE, 0, arg_text(a, arg));
-    return *role
-               ? 0
-               : err_set(err, ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", arg_text(a, arg));
-}
-
-/* *known false: an OID that is no role has no privileges. "public" and 0 are all roles. */
-static int check_user(struct host_answer *a, enum privilege_user user, bool *known, struct err *err)
-{
-    const struct cat_object *role;
-    *known = true;
-    if (user == USER_NAME && strcmp(arg_text(a, 0), "public") != 0)
-        return find_role(a, 0, &role, err);
-    if (user == USER_ID)
-        *known = arg_oid(a, 0) == 0 || role_of(a, arg_oid(a, 0));
+    if (f->args[at] == TYPE_OID) {
+        *role = arg_oid(a, at);
+        return 0;
+    }
+    const struct cat_object *found = catalog_view_named(a->view, CLASS_ROLE, 0, arg_text(a, at));
+    if (!found && !(or_public && strcmp(arg_text(a, at), "public") == 0))
+        return err_set(err, ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", arg_text(a, at));
+    *role = found ? found->oid : ROLE_PUBLIC;
     return 0;
 }
 
-static int find_named(struct host_answer *a, enum privilege_on on, const char *name,
-                      const struct cat_object **obj, struct err *err)
+static int find_named(struct host_answer *a, enum acl_kind kind, const char *name, uint32_t *oid,
+                      struct err *err)
 {
-    uint32_t index_oid;
-    switch (on) {
-    case ON_SCHEMA:
-        return catalog_view_namespace(a->view, name)
-                   ? 0
-                   : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", name);
-    case ON_DATABASE:
-        return catalog_view_named(a->view, CLASS_DATABASE, 0, name)
-                   ? 0
-                   : err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", name);
-    default:
-        return host_relation_of(a, name, obj, &index_oid, err);
-    }
-}
-
-/* By OID: false = no such object, the answer is null. */
-static bool find_id(struct host_answer *a, enum privilege_on on, uint32_t oid,
-                    const struct cat_object **obj)
-{
-    uint32_t at;
-    *obj = catalog_view_object(a->view, oid);
-    switch (on) {
-    case ON_SCHEMA:
-        return catalog_view_namespace_name(a->view, oid) != NULL;
-    case ON_DATABASE:
-        return *obj && (*obj)->class_oid == CLASS_DATABASE;
-    case ON_FUNCTION:
-        return func_info(oid) != NULL || (*obj && (*obj)->function);
-    case ON_TYPE:
-        return oid < USER_TYPE_FIRST ? type_info(oid) != NULL
-                                     : catalog_type_object(a->view, oid) != NULL;
-    default:
-        if (!*obj)
-            *obj = catalog_view_index_by_oid(a->view, oid, &at);
-        return *obj && (*obj)->relation;
-    }
-}
-
-static int answer_privilege(struct host_answer *a, const struct privilege_call *c, struct err *err)
-{
-    bool known;
     const struct cat_object *obj = NULL;
-    uint32_t at = c->user != USER_CURRENT;
-    int rc = check_user(a, c->user, &known, err);
-    if (!rc && c->by_name)
-        rc = find_named(a, c->on, arg_text(a, at), &obj, err);
-    bool there = rc || c->by_name || find_id(a, c->on, arg_oid(a, at), &obj);
-    if (!rc && there && c->on == ON_COLUMN && !cat_column_named(obj->relation, arg_text(a, at + 1)))
-        rc = err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
-                     arg_text(a, at + 1), obj->name);
-    if (!rc)
-        rc = check_words(arg_text(a, a->n_args - 1), privileges[c->on], false, err);
-    if (!rc && there && c->on == ON_SEQUENCE && obj->relation->kind != 'S')
-        rc = err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", obj->name);
-    if (there)
-        answer_bool(a, known);
-    else
+    uint32_t index_oid;
+    switch (kind) {
+    case ACL_OF_SCHEMA:
+        *oid = catalog_view_namespace(a->view, name);
+        return *oid ? 0
+                    : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", name);
+    case ACL_OF_DATABASE:
+        if (!(obj = catalog_view_named(a->view, CLASS_DATABASE, 0, name)))
+            return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", name);
+        break;
+    case ACL_OF_FUNCTION:
+        return host_oper_of(a->host, TYPE_REGPROCEDURE, name, a->arena, oid, err);
+    case ACL_OF_TYPE:
+        return host_type_of(a->host, name, a->arena, oid, err);
+    case ACL_OF_LANGUAGE:
+    case ACL_OF_TABLESPACE:
+        return acl_built_in_named(a->view, kind, name, oid, err);
+    default:
+        if (host_relation_of(a, name, &obj, &index_oid, err) ||
+            session_need(a->host->session, ACL_OF_SCHEMA, obj->namespace_oid, ACL_USAGE, err))
+            return err->code;
+    }
+    *oid = obj->oid;
+    return 0;
+}
+
+/* *is_there false: no object has that OID, and the answer is null. */
+static int read_subject(struct host_answer *a, const struct func_info *f, uint32_t at,
+                        enum acl_kind kind, struct acl_subject *subject, bool *is_there,
+                        struct err *err)
+{
+    uint32_t oid = f->args[at] == TYPE_OID ? arg_oid(a, at) : 0, index_at;
+    *is_there = true;
+    if (kind == ACL_OF_PARAMETER) {
+        acl_subject_parameter(a->view, arg_text(a, at), subject);
+        return 0;
+    }
+    if (f->args[at] != TYPE_OID && find_named(a, kind, arg_text(a, at), &oid, err))
+        return err->code;
+    bool is_relation = kind == ACL_OF_TABLE || kind == ACL_OF_COLUMN || kind == ACL_OF_SEQUENCE;
+    const struct cat_object *table =
+        is_relation ? catalog_view_index_by_oid(a->view, oid, &index_at) : NULL;
+    *is_there = acl_subject_find(a->view, is_relation ? ACL_OF_TABLE : kind,
+                                 table ? table->oid : oid, subject);
+    if (*is_there && kind == ACL_OF_SEQUENCE && subject->kind != kind)
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a sequence", subject->name);
+    return 0;
+}
+
+static int read_column(struct host_answer *a, const struct func_info *f, uint32_t at,
+                       const struct acl_subject *table, int32_t *attnum, bool *is_there,
+                       struct err *err)
+{
+    enum { SYSTEM_COLUMNS = 6 };
+    bool by_name = f->args[at] == TYPE_TEXT;
+    *attnum = by_name ? 0 : a->args[at].u.i16;
+    const struct cat_column *c = by_name ? cat_column_named(table->relation, arg_text(a, at))
+                                         : cat_column_at(table->relation, *attnum);
+    if (!c && by_name && strncmp(arg_text(a, at), "........pg.dropped.", 19) != 0)
+        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
+                       arg_text(a, at), table->name);
+    *is_there = c ? !c->dropped : *attnum < 0 && *attnum >= -SYSTEM_COLUMNS;
+    *attnum = c ? c->attnum : *attnum;
+    return 0;
+}
+
+/* ---- answers ---- */
+
+static int answer_privilege(struct host_answer *a, const struct func_info *f, enum acl_kind kind,
+                            struct err *err)
+{
+    bool names_column = strcmp(f->name, "has_column_privilege") == 0, is_there;
+    uint32_t at = a->n_args > 2U + names_column, role = a->host->session->role_oid, asked;
+    struct acl_subject subject;
+    int32_t attnum = 0;
+    if ((at && read_role(a, f, 0, true, &role, err)) ||
+        read_subject(a, f, at, kind, &subject, &is_there, err) ||
+        (names_column && is_there &&
+         read_column(a, f, at + 1, &subject, &attnum, &is_there, err)) ||
+        read_privileges(arg_text(a, a->n_args - 1), acl_all(kind), false, &asked, err))
+        return err->code;
+    if (!is_there)
         answer_null(a);
+    else if (kind == ACL_OF_COLUMN && !names_column)
+        answer_bool(a, acl_any_column_rights(a->view, role, &subject) & asked);
+    else
+        answer_bool(a, acl_column_rights(a->view, role, &subject, attnum) & asked);
+    return 0;
+}
+
+static int answer_member(struct host_answer *a, const struct func_info *f, struct err *err)
+{
+    uint32_t at = a->n_args > 2, member = a->host->session->role_oid, role, asked;
+    if ((at && read_role(a, f, 0, false, &member, err)) || read_role(a, f, at, false, &role, err) ||
+        read_privileges(arg_text(a, at + 1), ASKS_ROLE, true, &asked, err))
+        return err->code;
+    answer_bool(a, ((asked >> ACL_OPTION) && role_is_admin(a->view, member, role)) ||
+                       ((asked & ASKS_MEMBER) && role_is_member(a->view, member, role)) ||
+                       ((asked & ACL_USAGE) && role_acts_as(a->view, member, role)));
+    return 0;
+}
+
+static int answer_row_security(struct host_answer *a, const struct func_info *f, struct err *err)
+{
+    struct acl_subject table;
+    bool is_there;
+    if (read_subject(a, f, 0, ACL_OF_TABLE, &table, &is_there, err))
+        return err->code;
+    answer_bool(a, is_there && !table.is_built_in &&
+                       policies_bind(a->view, table.lists, a->host->session->role_oid));
+    return 0;
+}
+
+/* ---- aclitem ---- */
+
+static struct datum make_item(struct host_answer *a, const struct acl_item *item)
+{
+    struct buf text = {0};
+    acl_item_print(a->view, item, &text);
+    struct datum value =
+        datum_bytes(arena_memdup(a->arena, text.data, text.len), (uint32_t)text.len);
+    buf_done(&text);
+    return value;
+}
+
+static int read_item(struct host_answer *a, const struct datum *value, struct acl_item *item,
+                     struct err *err)
+{
+    if (value->null)
+        return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED, "ACL arrays must not contain null values");
+    const char *text =
+        arena_strndup(a->arena, (const char *)view_data(&value->u.bytes), value->u.bytes.len);
+    return acl_item_parse(a->view, text, item, err);
+}
+
+static int answer_default(struct host_answer *a, struct err *err)
+{
+    char letter = arg_text(a, 0)[0];
+    uint32_t owner = arg_oid(a, 1);
+    struct acl acl = {0};
+    struct array_builder list;
+    if (letter && strchr("crsdflnptT", letter))
+        acl = acl_default((enum acl_kind)letter, owner, a->arena);
+    else if (letter && strchr("LFS", letter)) /* large objects, foreign wrappers and servers */
+        acl_add(&acl,
+                &(struct acl_item){owner, owner,
+                                   letter == 'L' ? ACL_SELECT | ACL_UPDATE : ACL_USAGE, 0},
+                a->arena);
+    else
+        return err_set(err, ERR_INTERNAL_ERROR, "unrecognized objtype abbreviation: %c", letter);
+    array_begin(&list, TYPE_ACLITEM);
+    for (uint32_t i = 0; i < acl.n; i++) {
+        struct datum item = make_item(a, &acl.items[i]);
+        array_add(&list, &item);
+    }
+    *a->out = array_end(&list, a->arena);
+    return 0;
+}
+
+static void add_exploded(struct array_builder *rows, const struct acl_item *item,
+                         uint32_t privilege)
+{
+    const char *name = acl_privilege_name(privilege);
+    struct datum grantor = datum_i64(item->grantor), grantee = datum_i64(item->grantee);
+    struct datum word = datum_bytes(name, (uint32_t)strlen(name));
+    struct datum grantable = {
+        .kind = PHYS_BOOL, .dec_scale = -1, .u.b = item->grantable & privilege};
+    struct buf row = {0};
+    record_begin(&row, 4);
+    record_add(&row, TYPE_OID, "", 0, &grantor);
+    record_add(&row, TYPE_OID, "", 0, &grantee);
+    record_add(&row, TYPE_TEXT, "", 0, &word);
+    record_add(&row, TYPE_BOOL, "", 0, &grantable);
+    struct datum value = datum_bytes(row.data, (uint32_t)row.len);
+    array_add(rows, &value);
+    buf_done(&row);
+}
+
+static int answer_explode(struct host_answer *a, struct err *err)
+{
+    struct array list;
+    struct array_builder rows;
+    struct datum value;
+    struct acl_item item = {0};
+    int rc = 0;
+    array_begin(&rows, TYPE_RECORD);
+    for (bool more = array_open(&a->args[0].u.bytes, &list);
+         more && !rc && array_next(&list, &value);) {
+        rc = read_item(a, &value, &item, err);
+        for (uint32_t left = rc ? 0 : item.privileges; left; left &= left - 1)
+            add_exploded(&rows, &item, left & -left);
+    }
+    *a->out = array_end(&rows, a->arena);
     return rc;
 }
 
-static int answer_member(struct host_answer *a, bool user_given, bool by_name, struct err *err)
+static int answer_contains(struct host_answer *a, struct err *err)
 {
-    const struct cat_object *user = role_of(a, a->view->role_oid), *role = NULL;
-    int rc = user_given ? find_role(a, 0, &user, err) : 0;
-    if (!rc && by_name)
-        rc = find_role(a, user_given, &role, err);
-    if (!rc)
-        rc = check_words(arg_text(a, a->n_args - 1), "|USAGE|MEMBER|", true, err);
-    if (rc)
-        return rc;
-    uint32_t oid = by_name ? role->oid : arg_oid(a, user_given);
-    answer_bool(a, user && (user->role->superuser || user->oid == oid));
-    return 0;
+    struct array list;
+    struct datum value;
+    struct acl_item wanted = {0}, item = {0};
+    bool found = false;
+    int rc = read_item(a, &a->args[1], &wanted, err);
+    for (bool more = array_open(&a->args[0].u.bytes, &list);
+         more && !rc && array_next(&list, &value);) {
+        rc = read_item(a, &value, &item, err);
+        found |= item.grantee == wanted.grantee && item.grantor == wanted.grantor &&
+                 !(wanted.privileges & ~item.privileges) && !(wanted.grantable & ~item.grantable);
+    }
+    answer_bool(a, found);
+    return rc;
 }
 
-/* What an object's owner and everybody may do when nothing was granted or revoked. */
-static int answer_default(struct host_answer *a, struct err *err)
+static int answer_make(struct host_answer *a, struct err *err)
 {
-    static const struct {
-        char kind;
-        const char *everybody, *owner;
-    } defaults[] = {
-        {'c', NULL, NULL}, {'r', NULL, "arwdDxt"}, {'s', NULL, "rwU"}, {'d', "Tc", "CTc"},
-        {'f', "X", "X"},   {'l', "U", "U"},        {'L', NULL, "rw"},  {'n', NULL, "UC"},
-        {'p', NULL, "sA"}, {'t', NULL, "C"},       {'F', NULL, "U"},   {'S', NULL, "U"},
-        {'T', "U", "U"},
-    };
-    char kind = arg_text(a, 0)[0];
-    const struct cat_object *role = role_of(a, arg_oid(a, 1));
-    const char *name = role ? role->name : arena_printf(a->arena, "%u", arg_oid(a, 1));
-    for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++) {
-        if (defaults[i].kind != kind)
-            continue;
-        struct array_builder list;
-        const char *both[2] = {defaults[i].everybody, defaults[i].owner};
-        array_begin(&list, TYPE_ACLITEM);
-        for (int k = 0; k < 2; k++) {
-            if (!both[k])
-                continue;
-            const char *text = arena_printf(a->arena, "%s=%s/%s", k ? name : "", both[k], name);
-            struct datum item = datum_bytes(text, (uint32_t)strlen(text));
-            array_add(&list, &item);
-        }
-        *a->out = array_end(&list, a->arena);
-        return 0;
-    }
-    return err_set(err, ERR_INTERNAL_ERROR, "unrecognized objtype abbreviation: %c", kind);
+    struct acl_item item = {arg_oid(a, 0), arg_oid(a, 1), 0, 0};
+    item.privileges = acl_privilege_named(arg_text(a, 2), strlen(arg_text(a, 2)));
+    if (!item.privileges)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized privilege type: \"%s\"",
+                       arg_text(a, 2));
+    item.grantable = a->args[3].u.b ? item.privileges : 0;
+    *a->out = make_item(a, &item);
+    return 0;
 }
 
 int host_privilege_call(struct host_answer *a, enum host_func func, bool *handled, struct err *err)
 {
-    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
-        if (calls[i].func == func)
-            return answer_privilege(a, &calls[i], err);
+    static const uint32_t oids[] = {
+#define HOST(NAME, oid, waits) [HOST_##NAME] = (oid),
+#include "types/expr/host.def"
+#undef HOST
+    };
+    static const struct {
+        const char *name;
+        enum acl_kind kind;
+    } kinds[] = {{"has_table_privilege", ACL_OF_TABLE},
+                 {"has_column_privilege", ACL_OF_COLUMN},
+                 {"has_any_column_privilege", ACL_OF_COLUMN},
+                 {"has_sequence_privilege", ACL_OF_SEQUENCE},
+                 {"has_schema_privilege", ACL_OF_SCHEMA},
+                 {"has_database_privilege", ACL_OF_DATABASE},
+                 {"has_function_privilege", ACL_OF_FUNCTION},
+                 {"has_type_privilege", ACL_OF_TYPE},
+                 {"has_language_privilege", ACL_OF_LANGUAGE},
+                 {"has_parameter_privilege", ACL_OF_PARAMETER},
+                 {"has_tablespace_privilege", ACL_OF_TABLESPACE}};
+    const struct func_info *f = func_info(oids[func]);
+    for (size_t i = 0; f->name[0] == 'h' && i < sizeof kinds / sizeof *kinds; i++)
+        if (strcmp(f->name, kinds[i].name) == 0)
+            return answer_privilege(a, f, kinds[i].kind, err);
+    if (strcmp(f->name, "pg_has_role") == 0)
+        return answer_member(a, f, err);
     switch (func) {
+    case HOST_ROW_SECURITY_ACTIVE:
+    case HOST_ROW_SECURITY_ACTIVE_NAME:
+        return answer_row_security(a, f, err);
     case HOST_ACLDEFAULT:
         return answer_default(a, err);
-    case HOST_PG_HAS_ROLE_NAME_NAME:
-        return answer_member(a, true, true, err);
-    case HOST_PG_HAS_ROLE_NAME_ID:
-        return answer_member(a, true, false, err);
-    case HOST_PG_HAS_ROLE_NAME:
-        return answer_member(a, false, true, err);
-    case HOST_PG_HAS_ROLE_ID:
-        return answer_member(a, false, false, err);
+    case HOST_ACLEXPLODE:
+        return answer_explode(a, err);
+    case HOST_ACLCONTAINS:
+        return answer_contains(a, err);
+    case HOST_MAKEACLITEM:
+        return answer_make(a, err);
     default:
         *handled = false;
         return 0;

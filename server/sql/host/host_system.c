@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_login.h"
 #include "server/sql/lock/object_lock.h"
@@ -180,7 +181,7 @@ static void add_time(struct system_rows *rows, const char *column, uint64_t wall
         system_row_int(rows, column, (int64_t)(wall_us - SQL_EPOCH_US));
 }
 
-static void add_backend(struct system_rows *rows, const struct session_info *i)
+static void add_backend(struct system_rows *rows, const struct session_info *i, bool is_shown)
 {
     char host[64];
     int port;
@@ -192,6 +193,10 @@ static void add_backend(struct system_rows *rows, const struct session_info *i)
     system_row_int(rows, "usesysid", i->role_oid);
     system_row_text(rows, "usename", i->role);
     system_row_text(rows, "application_name", i->application_name);
+    if (!is_shown) {
+        system_row_text(rows, "query", "<insufficient privilege>");
+        return;
+    }
     if (host_split_address(i->client_address, host, sizeof host, &port)) {
         system_row_text(rows, "client_addr", host);
         system_row_int(rows, "client_port", port);
@@ -252,7 +257,7 @@ static int add_activity(struct system_rows *rows, const struct session *s, bool 
     arena_init(&arena, NULL);
     int rc = activity_list(task_running(), s->node, true, &arena, &infos, &n, err);
     for (uint32_t i = 0; i < n && !rc && !locks; i++)
-        add_backend(rows, &infos[i]);
+        add_backend(rows, &infos[i], host_may_watch(s, infos[i].role_oid));
     for (uint32_t i = 0; i < n && !rc && locks; i++)
         for (uint32_t k = 0; k < infos[i].n_locks; k++)
             add_lock(rows, s, &infos[i], &infos[i].locks[k]);

@@ -403,6 +403,11 @@ int sequence_currval(struct session *s, const struct catalog_view *view, uint32_
     return 0;
 }
 
+uint32_t sequence_last_used(const struct session *s)
+{
+    return s->sequences ? ((const struct session_sequences *)s->sequences)->last_oid : 0;
+}
+
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err)
 {

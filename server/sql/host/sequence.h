@@ -19,6 +19,7 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
                      uint32_t oid, uint32_t n_ahead, int64_t *value, struct err *err) MUST_CHECK;
 int sequence_currval(struct session *s, const struct catalog_view *view, uint32_t oid,
                      int64_t *value, struct err *err) MUST_CHECK;
+uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err) MUST_CHECK;
 int sequence_setval(struct task *task, struct session *s, const struct catalog_view *view,

@@ -10,6 +10,7 @@
 #include "base/stack.h"
 #include "planner/catalog/routine_def.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/session/session_role.h"
 
 enum {
     ROUTINES_MAX = 512,   /* that a session keeps */
@@ -231,12 +232,6 @@ static int set_named(struct session *s, const struct cat_function *function,
     return rc;
 }
 
-static void put_role(struct session *s, uint32_t oid, const char *name)
-{
-    s->role_oid = oid;
-    (void)snprintf(s->role, sizeof s->role, "%s", name);
-}
-
 static int enter_settings(struct frame *f, struct err *err)
 {
     struct routine *r = f->routine;
@@ -246,9 +241,8 @@ static int enter_settings(struct frame *f, struct err *err)
                                          ? catalog_view_object(&s->view, r->object->owner)
                                          : NULL;
     if (owner) {
-        f->role_outside = s->role_oid;
-        memcpy(f->role_name_outside, s->role, sizeof s->role);
-        put_role(s, owner->oid, owner->name);
+        f->acting_outside = session_act_as(s, owner->oid);
+        f->acts_as_owner = true;
     }
     if (!function || !function->n_settings)
         return 0;
@@ -272,9 +266,9 @@ static void leave_settings(struct frame *f)
 {
     struct routine *r = f->routine;
     struct session *s = f->s;
-    if (f->role_outside)
-        put_role(s, f->role_outside, f->role_name_outside);
-    f->role_outside = 0;
+    if (f->acts_as_owner)
+        session_act_as(s, f->acting_outside);
+    f->acts_as_owner = false;
     if (!f->settings_outside)
         return;
     bool untouched =

@@ -110,8 +110,8 @@ struct frame {
     uint32_t read_seq; /* kv_read.read_seq that its statements share; 0: each has its own */
     bool may_commit;
     struct session_settings *settings_outside; /* counted; NULL: it has set none */
-    uint32_t role_outside;                     /* 0: it runs as its caller */
-    char role_name_outside[64];
+    bool acts_as_owner;                        /* SECURITY DEFINER */
+    uint32_t acting_outside;
     const struct pl_stmt *stmt; /* NULL: at its beginning or end, as `phase` says */
     const char *phase;
     const char *running; /* the text of the statement that it waits for */

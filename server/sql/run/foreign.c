@@ -16,6 +16,7 @@
 #include "planner/catalog/system_def.h"
 #include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/session_role.h"
 #include "types/type/type.h"
 
 /* A row whose key goes may take others along, and they others: each is a statement inside the one
@@ -146,8 +147,12 @@ static int run_action(void *arg)
         values[i] = i < e->n ? e->key[i] : e->new_key[i - e->n];
     }
     put_action(a->s, &k, e, &sql);
+    /* The child's triggers and defaults are its owner's business, not that of who wrote here. */
+    uint32_t owner = k.child->owner;
+    uint32_t acting = session_act_as(a->s, owner == a->s->role_oid ? a->s->who.acting_oid : owner);
     int rc =
         statement_run_text(a->task, a->s, buf_text(&sql), types, values, n, NULL, NULL, a->err);
+    session_act_as(a->s, acting);
     buf_done(&sql);
     arena_done(&arena);
     return rc;

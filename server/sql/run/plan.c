@@ -74,6 +74,8 @@ int plan_load(struct session *s, const struct plan *plan, struct cached_plan **o
     p->arena = arena;
     p->refs = 1;
     p->exec = exec;
+    if (plan->refusal)
+        p->refusal = arena_memdup(&p->arena, plan->refusal, sizeof *plan->refusal);
     const struct plan_header *h = plan_head(plan);
     p->flags = h->flags;
     p->command = h->command;

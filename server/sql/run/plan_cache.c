@@ -61,6 +61,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put_le32(out, s->db_oid);
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
+    buf_put_le32(out, s->view.refuses_policies);
     buf_put_le64(out, s->settings->plan_hash);
     buf_put_le64(out, (reads ? reads : s->settings)->plan_hash);
     buf_put_le32(out, n_types);
@@ -156,6 +157,9 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     options.param_types = pr->types;
     options.params_extend = !pr->settled;
     options.variables = pr->variables;
+    struct catalog_view trusted = s->view;
+    trusted.is_trusted = true;
+    options.view = pr->is_trusted ? &trusted : options.view;
     struct plan plan;
     struct session_judge judge;
     session_judge_open(task, s, &judge, &options);
@@ -232,6 +236,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         return make_plan(task, s, pr, out, err);
     struct buf key = {0};
     make_key(s, pr->settings, pr->text, pr->len, pr->types, pr->n_types, &key);
+    if (pr->is_trusted) /* no client's text holds this byte */
+        buf_put(&key, "", 1);
     struct cached_plan *p = look_up(s, &key);
     if (p && !sizes_hold(task, s, p)) {
         forget(s->sql_core->plans, p);

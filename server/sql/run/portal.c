@@ -9,6 +9,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
+#include "server/sql/run/portal_access.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/advisory.h"
@@ -289,7 +290,9 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     }
     if (!rc)
         rc = check_params(task, s, p, err);
-    return rc ? rc : portal_check_read_only(s, p->plan, err);
+    if (!rc)
+        rc = portal_check_read_only(s, p->plan, err);
+    return rc ? rc : portal_admit(s, p, err);
 }
 
 /* The statement whose snapshot this one, of a STABLE routine, shares; NULL: it takes its own. */
@@ -395,10 +398,12 @@ static int pull(struct portal *p, uint64_t most, struct batch **out, struct err 
     s->running = p->caller;
     p->computes = false;
     p->pinned = pinned;
-    if (rc)
+    if (rc) {
         p->state = PORTAL_FAILED;
-    else if (!*out)
+        portal_cut_detail(s, p->plan, err);
+    } else if (!*out) {
         p->affected = exec_affected(p->exec);
+    }
     return rc;
 }
 

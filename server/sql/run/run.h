@@ -25,6 +25,7 @@ struct cached_plan {
     struct exec_plan *exec;
     uint32_t flags;   /* enum plan_flags */
     uint16_t command; /* enum plan_command */
+    const struct err *refusal; /* of a privilege that its role lacks; NULL: it may run */
     uint32_t n_params;
     const uint32_t *params;
     struct result_shape shape; /* formats all text */
@@ -106,6 +107,7 @@ struct prepared {
     size_t len;
     struct ast_node *node; /* NULL: empty, or not parsed yet */
     bool parsed, empty, plannable, from_sql;
+    bool is_trusted; /* the server's own: catalog_view.is_trusted */
     bool composed; /* a tree put together by a command, not by its text alone: no plan is shared */
     const char *source; /* the query string with its PREPARE; NULL: as `whole` */
     const char *whole;  /* the query string the node's offsets count in */
@@ -279,7 +281,7 @@ int foreign_set_modes(struct task *task, struct session *s,
 /* ---- statements ---- */
 
 bool statement_is_plannable(const struct ast_node *node);
-/* Runs a statement of ours with parameters, planned once and kept like a client's. Rows go to
+/* Runs a statement of ours with parameters, trusted, planned once and kept. Rows go to
  * `each`. */
 int statement_run_text(struct task *task, struct session *s, const char *text,
                        const uint32_t *types, const struct datum *values, uint32_t n,

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/session_role.h"
 #include "types/type/type.h"
 
 enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
@@ -358,6 +359,8 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
 {
+    if (!options->view->is_trusted && session_need_schemas(s, statement, NULL, err))
+        return err->code;
     if (options->text_len > PLAN_INLINE_BYTES) {
         struct plan_job job = {statement, *options, arena, out, err};
         session_job(task, arena, run_plan_job, &job);

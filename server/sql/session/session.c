@@ -6,6 +6,7 @@
 #include "base/metric.h"
 #include "base/stack.h"
 #include "base/utf8.h"
+#include "parser/blank.h"
 #include "server/sql/session/row_id.h"
 #include "storage/tablet/store.h"
 
@@ -102,6 +103,7 @@ static void show_text(struct session *s, const char *text, size_t len)
     size_t n = utf8_cut(text, len, sizeof s->statement_text - 1);
     memcpy(s->statement_text, text, n);
     s->statement_text[n] = 0;
+    blank_passwords(s->statement_text);
 }
 
 /* What is left of the time that began with the statement's first message. */

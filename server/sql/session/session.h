@@ -43,6 +43,7 @@
 #include "planner/planner.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
+#include "server/sql/session/session_who.h"
 #include "storage/kv.h"
 #include "types/expr/host.h"
 
@@ -108,6 +109,7 @@ struct sql_core {
     struct list connections;    /* of pgwire */
     struct list strangers;      /* those of them that have not logged in, the oldest first */
     uint32_t n_connections, n_strangers;
+    uint64_t let_pass[64]; /* audit.c: what it has told of late */
 };
 struct sql_core *sql_core_of(struct core *core);
 
@@ -252,6 +254,7 @@ struct session {
     uint32_t secret;
     uint64_t number;
     uint32_t db_oid, role_oid, session_role_oid;
+    struct session_who who;
     char database[64], role[64], session_role[64];
     char client_address[64];
     const struct login_facts *login; /* its client's; NULL: it has none, or --insecure */

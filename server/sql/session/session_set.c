@@ -4,7 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/sql/session/audit.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/session_role.h"
 
 static const char *isolation_word(const struct session *s)
 {
@@ -26,7 +28,16 @@ static const char *special_value(const struct session *s, const char *name)
     if (strcasecmp(name, "session_authorization") == 0)
         return s->session_role;
     if (strcasecmp(name, "role") == 0)
-        return s->role_oid == s->session_role_oid ? "none" : s->role;
+        return s->settings->role_oid ? role_name(&s->view, s->settings->role_oid) : "none";
+    if (strcasecmp(name, "is_superuser") == 0)
+        return role_is_superuser(&s->view, s->settings->role_oid ? s->settings->role_oid
+                                                                 : s->session_role_oid)
+                   ? "on"
+                   : "off";
+    if (strcasecmp(name, "privileges") == 0)
+        return acl_is_enforced(&s->view) ? "enforce" : "report";
+    if (strcasecmp(name, "audit") == 0)
+        return audit_setting(s->view.catalog);
     return strcasecmp(name, "seed") == 0 ? "unavailable" : NULL;
 }
 
@@ -37,20 +48,6 @@ bool setting_value(struct session *s, const char *name, struct buf *out, const c
         return session_settings_show(s->settings, name, out, spelled);
     buf_put_text(out, special);
     return true;
-}
-
-static int set_role(struct session *s, const char *name, bool session_auth, bool reset,
-                    struct err *err)
-{
-    const char *wanted = reset || strcasecmp(name, "none") == 0 || strcasecmp(name, "default") == 0
-                             ? s->session_role
-                             : name;
-    const struct cat_object *role = catalog_view_named(&s->view, CLASS_ROLE, 0, wanted);
-    if (!role)
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "role \"%s\" does not exist", wanted);
-    s->role_oid = role->oid;
-    snprintf(s->role, sizeof s->role, "%s", role->name);
-    return 0;
 }
 
 static int set_mode(struct session *s, const char *name, const char *text, struct err *err)
@@ -77,13 +74,15 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
         if (strcasecmp(name, modes[i]) == 0)
             return text ? set_mode(s, modes[i], text, err) : 0;
     if (strcasecmp(name, "role") == 0)
-        return set_role(s, text ? text : "", false, !text, err);
+        return session_role_set(s, text, false, local, err);
     if (strcasecmp(name, "session_authorization") == 0)
-        return set_role(s, text ? text : "", true, !text, err);
+        return session_role_set(s, text, true, local, err);
     if (strcasecmp(name, "seed") == 0) {
         prng_init(&s->random, (uint64_t)(strtod(text ? text : "0", NULL) * 9007199254740992.0));
         s->random_seeded = true;
         return 0;
     }
+    if (session_need_setting(s, name, err))
+        return err->code;
     return session_setting_set(s, name, text, local, err);
 }

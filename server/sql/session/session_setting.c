@@ -12,6 +12,7 @@
 #include "base/utf8.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/session.h"
+#include "server/sql/session/session_role.h"
 #include "types/charset/charset.h"
 #include "types/type/tz.h"
 
@@ -186,6 +187,8 @@ static struct session_settings *copy_settings(const struct session_settings *fro
     s->s = from->s;
     s->env = from->env;
     s->plan_hash = from->plan_hash;
+    s->role_oid = from->role_oid;
+    s->session_role_oid = from->session_role_oid;
     memcpy(s->given, from->given, sizeof s->given);
     s->n_custom = from->n_custom;
     s->custom = mem_zalloc(from->n_custom + 1, sizeof *s->custom);
@@ -556,6 +559,8 @@ static struct session_settings *rebase(const struct session_settings *s,
                                        const struct session_settings *defaults)
 {
     struct session_settings *next = copy_settings(defaults);
+    next->role_oid = s->role_oid;
+    next->session_role_oid = s->session_role_oid;
     for (int i = 0; i < SETTING_COUNT; i++) {
         char text[SETTING_TEXT_MAX];
         struct err err;
@@ -616,11 +621,55 @@ int session_setting_set(struct session *s, const char *name, const char *value, 
     return 0;
 }
 
+static struct session_settings *with_roles(struct session_settings *from, uint32_t role,
+                                           uint32_t session_role)
+{
+    if (from->role_oid == role && from->session_role_oid == session_role)
+        return session_settings_ref(from);
+    struct session_settings *next = copy_settings(from);
+    next->role_oid = role;
+    next->session_role_oid = session_role;
+    return next;
+}
+
+void session_settings_set_role(struct session *s, uint32_t role, bool of_session, bool local)
+{
+    struct session_settings **snapshots[] = {&s->settings, &s->settings_session};
+    for (size_t i = 0; i < (local ? 1 : 2); i++) {
+        struct session_settings *from = *snapshots[i];
+        take_over(snapshots[i], of_session ? with_roles(from, 0, role)
+                                           : with_roles(from, role, from->session_role_oid));
+    }
+}
+
+void session_settings_reset(struct session *s, bool roles_too)
+{
+    struct session_settings **snapshots[] = {&s->settings, &s->settings_session};
+    for (size_t i = 0; i < 2; i++) {
+        const struct session_settings *kept = roles_too ? s->settings_start : *snapshots[i];
+        take_over(snapshots[i],
+                  with_roles(s->settings_start, kept->role_oid, kept->session_role_oid));
+    }
+    s->type_env = s->settings->env;
+}
+
+/* Poolers go by these two. */
+static void report_role(struct session *s)
+{
+    session_role_follow(s);
+    bool is_superuser = role_is_superuser(&s->view, s->session_role_oid);
+    s->client->ops->parameter(s->client, "is_superuser", is_superuser ? "on" : "off");
+    s->client->ops->parameter(s->client, "session_authorization", s->session_role);
+}
+
 void session_setting_report(struct session *s)
 {
     int n = 0;
     if (s->reported_settings == s->settings || !s->started)
         return;
+    if (!s->reported_settings ||
+        s->reported_settings->session_role_oid != s->settings->session_role_oid)
+        report_role(s);
     session_settings_unref(s->reported_settings);
     s->reported_settings = session_settings_ref(s->settings);
     for (int i = 0; i < SETTING_COUNT; i++) {

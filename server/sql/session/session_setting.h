@@ -31,6 +31,7 @@ struct session_settings {
     struct type_env env;       /* zone and styles; names and now_us left empty */
     uint64_t plan_hash;        /* of what plans depend on */
     bool given[SETTING_COUNT]; /* by the client, not by the node's file */
+    uint32_t role_oid, session_role_oid; /* as SET (session_role.h); 0: they are not */
     uint32_t n_custom;
     struct session_custom *custom; /* sorted by name; also what has no effect */
 };
@@ -67,6 +68,10 @@ const struct tz *zone_cache_find(struct zone_cache *zones, const char *name, siz
 struct session;
 int session_setting_set(struct session *s, const char *name, const char *value, bool local,
                         struct err *err) MUST_CHECK;
+/* The same for the role, or the session's role, with which the other is given up. */
+void session_settings_set_role(struct session *s, uint32_t role, bool of_session, bool local);
+/* RESET ALL, which keeps the roles; DISCARD ALL does not. */
+void session_settings_reset(struct session *s, bool roles_too);
 /* Between transactions: takes over what the node has read anew. */
 void session_settings_follow(struct session *s);
 /* Tells the client what changed of the reported parameters; before every ReadyForQuery. */

@@ -6,6 +6,8 @@
 
 #include "planner/explain_model.h"
 #include "server/sql/run/cost_models.h"
+#include "server/sql/run/portal_access.h"
+#include "server/sql/session/session_role.h"
 #include "server/sql/statement/explain_advice.h"
 #include "server/sql/statement/statement.h"
 
@@ -130,8 +132,10 @@ static int run_for_actuals(struct task *task, struct session *s, struct portal *
             break;
         batch_destroy(batch);
     }
-    if (rc)
+    if (rc) {
+        portal_cut_detail(s, p->plan, err);
         return rc;
+    }
     summary->execution = x->summary;
     summary->execution_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6;
     summary->peak_kb = p->account.peak_bytes / 1024;
@@ -177,6 +181,10 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     int rc = session_plan(task, s, x->query, &options, &arena, &bytes, err);
     struct explain_summary summary = {
         .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
+    if (!rc && !o->analyze && bytes.refusal) {
+        *err = *bytes.refusal;
+        rc = session_refuse(s, err);
+    }
     if (!rc && !o->analyze) {
         plan_explain(&bytes, NULL, &o->show, &summary, out);
         put_model(o, &bytes, NULL, &judge.judge, out);

@@ -9,6 +9,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/session_role.h"
 #include "server/sql/statement/statement.h"
 
 static uint64_t memory_limit(const struct sql_node *node)
@@ -63,7 +64,12 @@ static int find_database(struct session *s, const char *name, struct err *err)
         return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", name);
     s->db_oid = db->oid;
     snprintf(s->database, sizeof s->database, "%s", db->name);
-    return 0;
+    s->view.db_oid = db->oid;
+    session_role_follow(s);
+    if (!session_need(s, ACL_OF_DATABASE, db->oid, ACL_CONNECT, err))
+        return 0;
+    err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied for database \"%s\"", db->name);
+    return err_detail(err, "User does not have CONNECT privilege.");
 }
 
 static int find_role(struct session *s, const char *name, struct err *err)
@@ -76,7 +82,7 @@ static int find_role(struct session *s, const char *name, struct err *err)
     if (!role->role || !role->role->login)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "role \"%s\" is not permitted to log in", name);
-    s->role_oid = s->session_role_oid = role->oid;
+    s->role_oid = s->session_role_oid = s->who.login_role_oid = role->oid;
     snprintf(s->role, sizeof s->role, "%s", role->name);
     snprintf(s->session_role, sizeof s->session_role, "%s", role->name);
     return 0;
@@ -100,9 +106,9 @@ static int set_options(struct session *s, const struct session_start *start, str
     set_stored(s, s->role_oid, 0);
     set_stored(s, s->role_oid, s->db_oid);
     for (uint32_t i = 0; i + 1 < start->n_options; i += 2) {
-        int rc = session_setting_set(s, start->options[i], start->options[i + 1], false, err);
-        if (rc)
-            return rc;
+        if (session_need_setting(s, start->options[i], err) ||
+            session_setting_set(s, start->options[i], start->options[i + 1], false, err))
+            return err->code;
     }
     session_settings_unref(s->settings_start);
     s->settings_start = session_settings_ref(s->settings);
@@ -116,8 +122,6 @@ static void report_start(struct session *s)
     ops->parameter(s->client, "server_encoding", s->settings->s.server_encoding);
     ops->parameter(s->client, "integer_datetimes", "on");
     ops->parameter(s->client, "in_hot_standby", "off");
-    ops->parameter(s->client, "is_superuser", "on");
-    ops->parameter(s->client, "session_authorization", s->session_role);
     session_setting_report(s);
 }
 

@@ -16,6 +16,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
+#include "server/sql/session/session_role.h"
 #include "server/sql/statement/statement.h"
 #include "types/type/datetime.h"
 #include "types/type/text.h"
@@ -91,6 +92,8 @@ const char *statement_tag(const struct ast_node *node)
         return ddl_function_tag(ast_to(create_function_stmt, node));
     if (ast_is(unsupported_stmt, node))
         return ast_to(unsupported_stmt, node)->name;
+    if (ast_is(policy_stmt, node))
+        return ast_to(policy_stmt, node)->is_alter ? "ALTER POLICY" : "CREATE POLICY";
     for (size_t i = 0; i < sizeof tag_names / sizeof *tag_names; i++)
         if (tag_names[i].tag == ast_tag_of(node))
             return tag_names[i].name;
@@ -300,16 +303,6 @@ static int set_value(struct session *s, const struct ast_variable_set_stmt *stmt
     return rc;
 }
 
-static void reset_all(struct session *s)
-{
-    session_settings_ref(s->settings_start);
-    session_settings_ref(s->settings_start);
-    session_settings_unref(s->settings);
-    session_settings_unref(s->settings_session);
-    s->settings = s->settings_session = s->settings_start;
-    s->type_env = s->settings->env;
-}
-
 int utility_set(struct task *task, struct session *s, const struct ast_variable_set_stmt *stmt,
                 const char **tag, struct err *err)
 {
@@ -327,7 +320,7 @@ int utility_set(struct task *task, struct session *s, const struct ast_variable_
     case AST_SET_CURRENT:
         break;
     case AST_SET_RESET_ALL:
-        reset_all(s);
+        session_settings_reset(s, false);
         break;
     case AST_SET_MULTI:
         if (strcasecmp(stmt->name, "TRANSACTION SNAPSHOT") == 0)
@@ -371,9 +364,7 @@ static int discard(struct task *task, struct utility_run *u, const struct ast_di
     advisory_release_all(task, s);
     notify_unlisten(s, NULL);
     deallocate_all(s);
-    reset_all(s);
-    s->role_oid = s->session_role_oid;
-    memcpy(s->role, s->session_role, sizeof s->role);
+    session_settings_reset(s, true);
     return 0;
 }
 
@@ -416,7 +407,9 @@ static int maintain(struct task *task, struct utility_run *u, struct err *err)
     switch (ast_tag_of(u->node)) {
     case AST_checkpoint_stmt:
         snprintf(u->tag, sizeof u->tag, "CHECKPOINT");
-        return 0;
+        return session_require(u->s, session_acts_as(u->s, ROLE_CHECKPOINT), err,
+                               "must be superuser or have privileges of pg_checkpoint to do "
+                               "CHECKPOINT");
     case AST_constraints_set_stmt:
         snprintf(u->tag, sizeof u->tag, "SET CONSTRAINTS");
         return foreign_set_modes(task, u->s, ast_to(constraints_set_stmt, u->node), err);

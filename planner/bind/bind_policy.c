@@ -1,0 +1,399 @@
+#include "planner/bind/bind_policy.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/bind_access.h"
+#include "planner/bind/leak.h"
+#include "planner/bind/write_view.h"
+#include "planner/catalog/policy.h"
+#include "planner/plan/plan_write.h"
+
+enum { FUNC_POLICY_CHECK = 12969 };
+
+/* The policies of one relation that are for its role. */
+struct guarding {
+    struct binder *b;
+    const struct rel_access *access;
+    struct rel *rel; /* whose columns the conditions read */
+    uint32_t n;
+    const struct cat_object **policies;
+    struct err *err;
+    int rc; /* the first failure; expressions are made up from then on */
+};
+
+static struct expr *both(struct binder *b, struct expr *first, struct expr *second)
+{
+    struct expr *terms[2] = {first, second};
+    return !first ? second : !second ? first : expr_and(b->arena, terms, 2);
+}
+
+static struct expr *only_if(struct binder *b, struct expr *condition, struct expr *value)
+{
+    struct expr *e = expr_new(b->arena, EXPR_CASE, value->type, value->typmod, 2);
+    e->args[0] = condition;
+    e->args[1] = value;
+    return e;
+}
+
+/* ---- one condition ---- */
+
+/* The relation under the names that its columns had when the text was stored (bound.c). */
+static struct rel *name_as_stored(struct binder *b, const struct rel *rel,
+                                  const struct ast_alias *alias)
+{
+    struct rel *named = arena_memdup(b->arena, rel, sizeof *rel);
+    named->alias = alias->name;
+    named->nullable = false;
+    named->n_visible = 0;
+    named->columns = arena_memdup(b->arena, rel->columns, rel->n_columns * sizeof *rel->columns);
+    for (uint32_t i = 0; i < rel->n_columns; i++) {
+        int32_t attnum = rel->columns[i].attnum;
+        named->columns[i].name = "";
+        named->n_visible = attnum > 0 && attnum != CATALOG_ROWID ? i + 1 : named->n_visible;
+        for (uint32_t k = 0; k < ast_count(alias->columns); k++) {
+            char *rest;
+            if (strtol(ast_string_at(alias->columns, k) + 1, &rest, 10) == attnum)
+                named->columns[i].name = rest + (*rest == ':');
+        }
+    }
+    return named;
+}
+
+static int bind_stored_condition(struct guarding *g, const char *bound, struct expr **out)
+{
+    struct binder *b = g->b;
+    struct parse_result parsed;
+    if (parse_sql(bound, strlen(bound), b->arena, NULL, &parsed, g->err))
+        return g->err->code;
+    const struct ast_select_stmt *select = ast_to(select_stmt, parsed.statements[0].node);
+    const struct ast_range_var *table = ast_to(range_var, select->from->items[0]);
+    struct scope s = {.query = arena_new(b->arena, struct query)};
+    uint32_t as_role = b->as_role, first = b->n_rels;
+    b->as_role = g->access->role;
+    b->view_depth++; /* it knows neither the statement's text nor its variables */
+    int rc = scope_add_rel(b, &s, name_as_stored(b, g->rel, table->alias), true, g->err);
+    if (!rc)
+        rc = bind_bool(b, &s, select->where, CLAUSE_WHERE, "POLICY", out, g->err);
+    b->view_depth--;
+    b->as_role = as_role;
+    for (uint32_t i = first; i < b->n_rels; i++)
+        if (b->rels[i]->access)
+            b->rels[i]->access->within = g->access;
+    return rc ? rc : expr_fold(b->arena, *out, b->opt->env, false, out, g->err);
+}
+
+/* NULL: the policy is not for the command, or has no such condition. */
+static struct expr *bind_condition(struct guarding *g, const struct cat_policy *policy,
+                                   char command, bool of_new_row)
+{
+    const char *bound =
+        of_new_row && policy->check_query ? policy->check_query : policy->using_query;
+    struct expr *e = NULL;
+    if (g->rc || !bound || (policy->command != '*' && policy->command != command))
+        return NULL;
+    g->rc = bind_stored_condition(g, bound, &e);
+    return g->rc ? NULL : e;
+}
+
+static struct expr *bind_permissive(struct guarding *g, char command, bool of_new_row)
+{
+    struct expr **any = arena_array(g->b->arena, struct expr *, g->n + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < g->n; i++) {
+        const struct cat_policy *policy = g->policies[i]->policy;
+        any[n] = policy->restrictive ? NULL : bind_condition(g, policy, command, of_new_row);
+        n += any[n] != NULL;
+    }
+    return expr_or(g->b->arena, any, n);
+}
+
+/* ---- guards ---- */
+
+static bool is_for(const struct catalog_view *v, const struct cat_policy *policy, uint32_t role)
+{
+    for (uint32_t i = 0; i < policy->n_roles; i++)
+        if (policy->roles[i] == ROLE_PUBLIC || role_acts_as(v, role, policy->roles[i]))
+            return true;
+    return false;
+}
+
+static bool has_subquery(const struct guarding *g)
+{
+    for (uint32_t i = 0; i < g->n; i++) {
+        const struct cat_policy *policy = g->policies[i]->policy;
+        if (strchr("*r", policy->command) && policy->using_query &&
+            strstr(policy->using_query + 1, "SELECT"))
+            return true;
+    }
+    return false;
+}
+
+static int begin_guarding(struct binder *b, struct rel *rel, struct guarding *g, struct err *err)
+{
+    const struct rel_access *access = rel->access;
+    const struct cat_object *table = access->object;
+    *g = (struct guarding){.b = b, .access = access, .rel = rel, .err = err};
+    uint32_t n = policies_of(b->view, table->oid, b->arena, &g->policies);
+    for (uint32_t i = 0; i < n; i++)
+        if (is_for(b->view, g->policies[i]->policy, access->role))
+            g->policies[g->n++] = g->policies[i];
+    if (b->view->refuses_policies) {
+        err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
+                "query would be affected by row-level security policy for table \"%s\"",
+                table->name);
+        if (role_acts_as(b->view, access->role, table->owner))
+            err_hint(err, "To disable the policy for the table's owner, use ALTER TABLE NO FORCE "
+                          "ROW LEVEL SECURITY.");
+        return err->code;
+    }
+    for (const struct rel_access *outer = access->within; outer; outer = outer->within)
+        if (outer->object->oid == table->oid && has_subquery(g))
+            return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                           "infinite recursion detected in policy for relation \"%s\"",
+                           table->name);
+    b->has_guards = true;
+    return bind_check_rels(b, err);
+}
+
+/* What the rows must be that these commands see, of "wdr". */
+static struct expr *bind_guard(struct guarding *g, const char *commands)
+{
+    struct expr *guard = expr_const_bool(g->b->arena, true);
+    for (const char *command = commands; *command; command++) {
+        for (uint32_t i = 0; i < g->n; i++)
+            if (g->policies[i]->policy->restrictive)
+                guard =
+                    both(g->b, guard, bind_condition(g, g->policies[i]->policy, *command, false));
+        guard = both(g->b, guard, bind_permissive(g, *command, false));
+    }
+    if (!g->rc)
+        g->rc = expr_fold(g->b->arena, guard, g->b->opt->env, false, &guard, g->err);
+    return guard;
+}
+
+static bool is_true(const struct expr *e)
+{
+    return e->op == EXPR_CONST && !e->value.null && e->value.u.b;
+}
+
+static bool find_joinable(const struct expr *e, void *found, bool *stop)
+{
+    const struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL;
+    *stop = *(bool *)found = link && (link->kind != PLAN_SUB_SCALAR || link->query->n_params);
+    return true;
+}
+
+/* Is each of its terms asked by the table's scan? One without a column is asked above all joins,
+ * and most subqueries may become joins themselves. */
+static bool suits_scan(const struct expr *guard)
+{
+    bool has_joinable = false;
+    expr_walk(guard, find_joinable, &has_joinable);
+    for (uint32_t i = 0; guard->op == EXPR_AND && i < guard->n_args; i++)
+        if (!(expr_traits(guard->args[i]) & EXPR_HAS_COLUMN))
+            return false;
+    return !has_joinable && (expr_traits(guard) & EXPR_HAS_COLUMN);
+}
+
+struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr *again,
+                               struct expr *where)
+{
+    uint32_t n = !where ? 0 : where->op == EXPR_AND ? where->n_args : 1;
+    struct expr *leaky = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        struct expr *term = where->op == EXPR_AND ? where->args[i] : where;
+        if (term_is_leakproof(term))
+            guard = both(b, guard, term);
+        else
+            leaky = both(b, leaky, term);
+    }
+    return leaky ? both(b, guard, only_if(b, again, leaky)) : guard;
+}
+
+/* ---- a table that is read ---- */
+
+/* A barrier is planned by itself, and is not to fetch what nobody reads. */
+static struct expr *show_column(struct binder *b, const struct rel_access *access,
+                                struct rel *inner, uint32_t at, bool is_barrier)
+{
+    const struct rel_column *c = &inner->columns[at];
+    if (!is_barrier || access->reads_whole || c->attnum == REL_TABLEOID ||
+        column_set_has(&access->read, c->attnum))
+        return rel_column_expr(b, inner, at);
+    return expr_const_null(b->arena, c->type, c->typmod);
+}
+
+int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
+{
+    const struct rel_access *access = rel->access;
+    struct guarding g;
+    if (!policies_bind(b->view, access->object, access->role))
+        return 0;
+    if (begin_guarding(b, rel, &g, err))
+        return err->code;
+    struct rel *inner = g.rel = bind_new_rel(b, REL_TABLE, rel->alias);
+    uint32_t number = inner->number;
+    *inner = *rel;
+    inner->number = number;
+    inner->access = NULL;
+    struct query *q = arena_new(b->arena, struct query);
+    q->where = bind_guard(&g, access->commands & ACL_UPDATE ? "wr" : "r");
+    if (g.rc || is_true(q->where))
+        return g.rc;
+    q->from = bind_leaf(b, inner);
+    q->is_barrier = !suits_scan(q->where);
+    q->may_lock = access->commands & ACL_UPDATE;
+    q->n_targets = rel->n_columns;
+    q->targets = arena_array(b->arena, struct target, rel->n_columns + 1);
+    for (uint32_t i = 0; i < rel->n_columns; i++)
+        q->targets[i] = (struct target){.expr = show_column(b, access, inner, i, q->is_barrier),
+                                        .name = rel->columns[i].name};
+    *rel = (struct rel){.number = rel->number,
+                        .kind = REL_SUBQUERY,
+                        .nullable = rel->nullable,
+                        .alias = rel->alias,
+                        .n_columns = rel->n_columns,
+                        .n_visible = rel->n_visible,
+                        .columns = rel->columns,
+                        .object = rel->object,
+                        .query = q};
+    return 0;
+}
+
+/* ---- a table that is written ---- */
+
+static struct expr *guard_rows(struct guarding *g, const char *commands, struct expr *where)
+{
+    struct expr *guard = bind_guard(g, commands);
+    if (is_true(guard))
+        return where;
+    if (suits_scan(guard) && !(expr_traits(guard) & EXPR_HAS_SUBQUERY))
+        return both(g->b, guard, where);
+    bool is_needed_again = where && !term_is_leakproof(where);
+    return bind_behind_guard(g->b, guard, is_needed_again ? bind_guard(g, commands) : NULL, where);
+}
+
+/* A row that changed while it was waited for is asked again, by expressions of its own. */
+static void guard_statement(struct guarding *g, const char *commands, struct expr **where,
+                            struct expr **recheck)
+{
+    struct expr *written = *where;
+    *where = guard_rows(g, commands, written);
+    if (*recheck || (*where && (expr_traits(*where) & EXPR_HAS_SUBQUERY)))
+        *recheck = guard_rows(g, commands, *recheck ? *recheck : written);
+}
+
+/* True, or 42501. */
+static struct expr *make_demand(struct guarding *g, struct expr *condition, const char *row,
+                                const char *policy, bool is_using)
+{
+    struct arena *arena = g->b->arena;
+    const char *text =
+        arena_printf(arena, "%s row violates row-level security policy%s%s%s%s for table \"%s\"",
+                     row, policy ? " \"" : "", policy ? policy : "", policy ? "\"" : "",
+                     is_using ? " (USING expression)" : "", g->access->object->name);
+    struct datum message = datum_bytes(text, (uint32_t)strlen(text));
+    struct expr *args[2] = {condition, expr_const(arena, TYPE_TEXT, -1, &message)};
+    return expr_call(arena, FUNC_POLICY_CHECK, TYPE_BOOL, args, 2);
+}
+
+/* The permissive policies together, then each restrictive one by its name. existing: what the
+ * message calls a row that is there already; NULL: this is about the new one. */
+static struct expr *bind_demands(struct guarding *g, const char *commands, const char *existing)
+{
+    const char *row = existing ? existing : "new";
+    struct expr *all = NULL;
+    for (const char *command = commands; *command; command++) {
+        bool of_new_row = !existing && *command != 'r';
+        struct expr *next =
+            make_demand(g, bind_permissive(g, *command, of_new_row), row, NULL, existing);
+        all = all ? only_if(g->b, all, next) : next;
+        for (uint32_t i = 0; i < g->n; i++) {
+            const struct cat_policy *policy = g->policies[i]->policy;
+            next = policy->restrictive ? bind_condition(g, policy, *command, of_new_row) : NULL;
+            if (next)
+                all = only_if(g->b, all, make_demand(g, next, row, g->policies[i]->name, existing));
+        }
+    }
+    return all;
+}
+
+/* They go the way of a view's CHECK OPTION. */
+static void add_check(struct guarding *g, const char *commands, enum plan_check_kind kind)
+{
+    struct rel *target = g->rel;
+    if (!target->through) {
+        target->through = arena_new(g->b->arena, struct write_view);
+        target->through->named = target;
+    }
+    struct view_check *check = arena_new(g->b->arena, struct view_check);
+    *check = (struct view_check){.next = target->through->checks,
+                                 .view = "",
+                                 .condition = bind_demands(g, commands, NULL),
+                                 .policy_kind = (uint8_t)kind};
+    target->through->checks = check;
+}
+
+static void guard_insert(struct guarding *g, struct query *q, bool reads)
+{
+    bool updates = q->conflict && q->conflict->action == PLAN_CONFLICT_UPDATE;
+    add_check(g, reads ? "ar" : "a", PLAN_CHECK_POLICY_INSERT);
+    if (!updates)
+        return;
+    add_check(g, reads ? "wr" : "w", PLAN_CHECK_POLICY_UPDATE);
+    /* Before WHERE, which could tell of a row that is hidden. */
+    struct expr *demands = bind_demands(g, reads ? "wr" : "w", "new");
+    q->conflict->where = q->conflict->where ? only_if(g->b, demands, q->conflict->where) : demands;
+}
+
+static void guard_merge(struct guarding *g, const struct ast_merge_stmt *stmt, struct query *q,
+                        bool reads)
+{
+    const struct merge *merge = q->merge;
+    if (reads)
+        guard_statement(g, "r", &q->from->on, &q->recheck);
+    for (uint32_t i = 0; i < ast_count(stmt->whens); i++) {
+        enum ast_merge_action action = ast_to(merge_when, stmt->whens->items[i])->action;
+        struct expr **number = &merge->choice->args[2 * i + 1];
+        if (action == AST_MERGE_UPDATE || action == AST_MERGE_DELETE)
+            *number = only_if(
+                g->b, bind_demands(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
+    }
+    /* A row that goes to another partition is inserted there. */
+    if (merge->updates)
+        add_check(g, reads ? "wr" : "w",
+                  g->rel->object->relation->partition_key.n ? PLAN_CHECK_POLICY
+                                                            : PLAN_CHECK_POLICY_UPDATE);
+    if (merge->inserts)
+        add_check(g, "a", PLAN_CHECK_POLICY_INSERT);
+}
+
+int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct query *q,
+                           struct err *err)
+{
+    struct rel *target = b->rels[q->target_rel];
+    const struct rel_access *access = target->access;
+    bool reads = access->commands & ACL_SELECT;
+    struct guarding g;
+    if (!policies_bind(b->view, access->object, access->role))
+        return 0;
+    if (begin_guarding(b, target, &g, err))
+        return err->code;
+    if (!stmt) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security");
+        return err_hint(err, "Use INSERT statements instead.");
+    }
+    if (q->merge) {
+        guard_merge(&g, ast_to(merge_stmt, stmt), q, reads);
+    } else if (q->command == PLAN_INSERT) {
+        guard_insert(&g, q, reads);
+    } else if (q->command == PLAN_DELETE) {
+        guard_statement(&g, reads ? "dr" : "d", &q->where, &q->recheck);
+    } else {
+        guard_statement(&g, reads ? "wr" : "w", &q->where, &q->recheck);
+        add_check(&g, reads ? "wr" : "w", PLAN_CHECK_POLICY);
+    }
+    return g.rc;
+}

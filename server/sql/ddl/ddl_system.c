@@ -1,0 +1,103 @@
+/* ddl_system.c: ALTER SYSTEM, for the settings that are the whole cluster's (cluster_setting.h). */
+#include <string.h>
+#include <strings.h>
+
+#include "planner/catalog/cluster_setting.h"
+#include "server/sql/ddl/ddl_access.h"
+#include "server/sql/login/login.h"
+#include "server/sql/session/audit.h"
+
+static int refuse_value(const char *name, const char *value, const char *hint, struct err *err)
+{
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid value for parameter \"%s\": \"%s\"", name,
+            value);
+    return err_hint(err, "Available values: %s.", hint);
+}
+
+static int check_privileges(struct ddl *d, const char *value, struct err *err)
+{
+    if (strcmp(value, "report") == 0 || strcmp(value, "enforce") == 0)
+        return 0;
+    return refuse_value("privileges", value, "report, enforce", err);
+}
+
+static int check_audit(struct ddl *d, const char *value, struct err *err)
+{
+    uint8_t classes;
+    if (audit_parse_classes(value, &classes))
+        return 0;
+    return refuse_value("audit", value,
+                        "all, none, or some of login, refusal, role, ddl, read, write", err);
+}
+
+static int check_login_rules(struct ddl *d, const char *value, struct err *err)
+{
+    return login_check_rules(d->s, value, err);
+}
+
+static const struct known_setting {
+    const char *name;
+    int (*check)(struct ddl *d, const char *value, struct err *err);
+} known_settings[] = {
+    {"audit", check_audit},
+    {"login_rules", check_login_rules},
+    {"privileges", check_privileges},
+};
+
+static const struct known_setting *find_setting(const char *name)
+{
+    for (size_t i = 0; i < sizeof known_settings / sizeof *known_settings; i++)
+        if (strcasecmp(known_settings[i].name, name) == 0)
+            return &known_settings[i];
+    return NULL;
+}
+
+/* value NULL: it is set no more. */
+static int store(struct ddl *d, const char *name, const char *value, struct err *err)
+{
+    const struct cat_object *old;
+    if (ddl_need_level(d, "alter the system", err) || ddl_take(d, OID_CLUSTER, &old, err))
+        return err->code;
+    struct cat_object *new =
+        old ? cat_object_copy(old) : cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
+    struct cat_setting *list = arena_array(new->arena, struct cat_setting, new->n_settings + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < new->n_settings; i++)
+        if (strcmp(new->settings[i].name, name) != 0)
+            list[n++] = new->settings[i];
+    if (value)
+        list[n++] = (struct cat_setting){0, name, arena_strdup(new->arena, value)};
+    new->settings = list;
+    new->n_settings = n;
+    return ddl_put(d, old, new, err);
+}
+
+int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, struct err *err)
+{
+    const struct ast_variable_set_stmt *set = stmt->set;
+    const struct known_setting *known = set->name ? find_setting(set->name) : NULL;
+    struct acl_subject subject;
+    ddl_tag(d, "ALTER SYSTEM");
+    if (session_forbid_block(d->s, "ALTER SYSTEM", err))
+        return err->code;
+    if (!known) {
+        session_unsupported(err, set->name ? "ALTER SYSTEM of this parameter"
+                                           : "ALTER SYSTEM RESET ALL");
+        return err_hint(err, "A node's settings are in its file.");
+    }
+    /* Also where refusals are only reported: this is what ends that. */
+    acl_subject_parameter(d->view, known->name, &subject);
+    if (!(acl_rights(d->view, d->s->role_oid, &subject) & ACL_ALTER_SYSTEM))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",
+                       known->name);
+    if (set->kind != AST_SET_VALUE)
+        return store(d, known->name, NULL, err);
+    struct buf text = {0};
+    int rc = d->s->above->setting_text(d->s, set, &text, err);
+    if (!rc)
+        rc = known->check(d, buf_text(&text), err);
+    if (!rc)
+        rc = store(d, known->name, buf_text(&text), err);
+    buf_done(&text);
+    return rc;
+}

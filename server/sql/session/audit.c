@@ -1,0 +1,201 @@
+#include "server/sql/session/audit.h"
+
+#include <string.h>
+
+#include "base/hash.h"
+#include "base/metric.h"
+#include "base/utf8.h"
+#include "parser/blank.h"
+#include "planner/catalog/acl.h"
+#include "planner/catalog/cluster_setting.h"
+
+enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32, LET_PASS_EVERY_US = 1000000 };
+
+/* ---- classes ---- */
+
+static const char *const class_names[] = {"login", "refusal", "role", "ddl", "read", "write"};
+enum { CLASS_COUNT = sizeof class_names / sizeof *class_names };
+
+struct class_list {
+    uint8_t classes;
+    bool has_unknown;
+};
+
+static void add_class(void *arg, const char *name)
+{
+    struct class_list *list = arg;
+    bool is_known = strcmp(name, "none") == 0;
+    for (uint32_t i = 0; i < CLASS_COUNT; i++) {
+        if (strcmp(name, class_names[i]) == 0 || strcmp(name, "all") == 0) {
+            list->classes |= 1U << i;
+            is_known = true;
+        }
+    }
+    list->has_unknown |= !is_known;
+}
+
+bool audit_parse_classes(const char *list, uint8_t *classes)
+{
+    struct class_list found = {0};
+    bool is_list = session_settings_list(list, add_class, &found);
+    *classes = found.classes;
+    return is_list && !found.has_unknown;
+}
+
+const char *audit_setting(const struct catalog *catalog)
+{
+    const char *list = cluster_setting(catalog, "audit");
+    if (list)
+        return list;
+    bool is_enforced =
+        acl_is_enforced(&(struct catalog_view){.catalog = (struct catalog *)catalog});
+    return is_enforced ? "login, refusal, role, ddl" : "refusal";
+}
+
+uint8_t audit_classes(const struct catalog *catalog)
+{
+    uint8_t classes;
+    (void)audit_parse_classes(audit_setting(catalog), &classes); /* ALTER SYSTEM has looked */
+    return classes;
+}
+
+/* ---- lines ---- */
+
+/* Whatever the bytes are, the line stays one line of JSON. */
+static void put_string(struct buf *line, const char *text)
+{
+    size_t len = utf8_cut(text, strlen(text), TEXT_BYTES_MAX);
+    bool is_text = utf8_valid_prefix(text, len) == len;
+    buf_put_text(line, "\"");
+    for (const unsigned char *c = (const unsigned char *)text; len--; c++) {
+        if (*c < ' ' || *c == '"' || *c == '\\' || (*c > '~' && !is_text))
+            buf_printf(line, *c == '"' || *c == '\\' ? "\\%c" : "\\u%04x", *c);
+        else
+            buf_put(line, c, 1);
+    }
+    buf_put_text(line, "\"");
+}
+
+static void put_field(struct buf *line, const char *key, const char *text)
+{
+    if (!text || !*text)
+        return;
+    buf_printf(line, ",\"%s\":", key);
+    put_string(line, text);
+}
+
+static void begin_line(struct buf *line, struct sql_node *node, enum audit_class class)
+{
+    uint64_t us = env_wall_us(node->env);
+    buf_printf(line, "{\"audit\":\"%s\",\"time\":%llu.%06llu,\"node\":%u",
+               class_names[__builtin_ctz(class)], (unsigned long long)(us / 1000000),
+               (unsigned long long)(us % 1000000), kv_self(node->kv));
+}
+
+static void put_session(struct buf *line, const struct session *s)
+{
+    buf_printf(line, ",\"pid\":%u", s->pid);
+    put_field(line, "login", role_name(&s->view, s->who.login_role_oid));
+    put_field(line, "role", s->role);
+    put_field(line, "database", s->database);
+    put_field(line, "address", s->client_address);
+}
+
+static void put_statement(struct buf *line, const char *text, size_t len)
+{
+    struct buf redacted = {0};
+    blank_constants(text, utf8_cut(text, len, TEXT_BYTES_MAX), &redacted);
+    put_field(line, "statement", buf_text(&redacted));
+    buf_done(&redacted);
+}
+
+static void end_line(struct buf *line, struct sql_node *node, const struct err *failure)
+{
+    put_field(line, "sqlstate", failure ? err_sqlstate(failure->code) : "00000");
+    buf_put_text(line, "}\n");
+    node->env->ops->log_write(node->env, (const char *)line->data, line->len);
+    buf_done(line);
+}
+
+/* ---- events ---- */
+
+void audit_login(struct sql_node *node, const struct catalog *catalog,
+                 const struct audit_login *login)
+{
+    struct buf line = {0};
+    if (!(audit_classes(catalog) & AUDIT_LOGIN))
+        return;
+    begin_line(&line, node, AUDIT_LOGIN);
+    put_field(&line, "login", login->role);
+    put_field(&line, "database", login->database);
+    put_field(&line, "address", login->address);
+    put_field(&line, "method", login->method);
+    end_line(&line, node, login->failure);
+}
+
+static void put_objects(struct buf *line, const struct session *s, const uint32_t *oids, uint32_t n)
+{
+    struct buf name = {0};
+    uint32_t n_put = 0;
+    for (uint32_t i = 0; i < n && n_put < OBJECTS_MAX; i++) {
+        const struct cat_object *obj = catalog_view_object(&s->view, oids[i]);
+        obj = obj ? obj : catalog_find(s->view.catalog, oids[i]); /* just dropped */
+        if (!obj || obj->class_oid == CLASS_ACL_HOLDER || obj->class_oid == CLASS_DEFAULT_ACL)
+            continue;
+        const char *schema = catalog_view_namespace_name(&s->view, obj->namespace_oid);
+        buf_reset(&name);
+        buf_printf(&name, "%s%s%s", schema ? schema : "", schema ? "." : "", obj->name);
+        buf_put_text(line, n_put++ ? "," : ",\"objects\":[");
+        put_string(line, buf_text(&name));
+    }
+    buf_put_text(line, n_put ? "]" : "");
+    buf_done(&name);
+}
+
+void audit_statement(struct session *s, const struct audit_statement *statement)
+{
+    struct buf line = {0};
+    if (!(s->who.audited & statement->class) || s->is_background)
+        return;
+    begin_line(&line, s->node, statement->class);
+    put_session(&line, s);
+    put_field(&line, "command", statement->command);
+    put_objects(&line, s, statement->objects, statement->n_objects);
+    put_statement(&line, statement->text, statement->len);
+    end_line(&line, s->node, statement->failure);
+}
+
+static void write_refusal(struct session *s, const struct err *refusal, bool is_enforced)
+{
+    struct buf line = {0};
+    bool is_raised =
+        refusal->where[0] && strstr(refusal->where, "at RAISE"); /* in a user's words */
+    begin_line(&line, s->node, AUDIT_REFUSAL);
+    put_session(&line, s);
+    put_field(&line, "reason", is_raised ? NULL : refusal->message);
+    put_field(&line, "grant", is_raised ? NULL : strstr(refusal->hint, "GRANT "));
+    buf_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
+    put_statement(&line, s->statement_text, strlen(s->statement_text));
+    end_line(&line, s->node, refusal);
+}
+
+void audit_refusal(struct session *s, const struct err *refusal)
+{
+    metric_add(s->core->metrics, METRIC_sql_refusals, 1);
+    if (s->who.audited & AUDIT_REFUSAL)
+        write_refusal(s, refusal, true);
+}
+
+/* A program without grants would write a line for each of its statements: a core tells the same
+ * thing once a second. */
+void audit_let_pass(struct session *s, const struct err *refusal)
+{
+    struct sql_core *core = s->sql_core;
+    uint64_t second = env_wall_us(s->node->env) / LET_PASS_EVERY_US;
+    uint64_t what = hash_bytes(refusal->message, strlen(refusal->message), s->role_oid);
+    uint64_t *told = &core->let_pass[what % (sizeof core->let_pass / sizeof *core->let_pass)];
+    metric_add(s->core->metrics, METRIC_sql_refusals_let_pass, 1);
+    if (*told != what + second && (s->who.audited & AUDIT_REFUSAL))
+        write_refusal(s, refusal, false);
+    *told = what + second;
+}

@@ -1,0 +1,51 @@
+/* audit.h: who did what, and who was refused: one line of JSON an event, among those of the log.
+ *
+ * The cluster's setting `audit` names the classes that are written. A line is written by the node
+ * that the client asked, before the client is answered. It holds names and SQLSTATEs, never a
+ * value: constants are taken out of a statement's text (parser/blank.h), and of errors only those
+ * of refusals are told in words.
+ */
+#ifndef CAIRN_SERVER_SQL_SESSION_AUDIT_H
+#define CAIRN_SERVER_SQL_SESSION_AUDIT_H
+
+#include "server/sql/session/session.h"
+
+enum audit_class {
+    AUDIT_LOGIN = 1,
+    AUDIT_REFUSAL = 2, /* 42501, whatever the statement's class */
+    AUDIT_ROLE = 4,    /* roles, grants, policies, ALTER SYSTEM */
+    AUDIT_DDL = 8,
+    AUDIT_READ = 16,
+    AUDIT_WRITE = 32,
+};
+
+/* "login, ddl", "all" or "none". False: a word is no class. */
+bool audit_parse_classes(const char *list, uint8_t *classes);
+/* Those in force. */
+const char *audit_setting(const struct catalog *catalog);
+uint8_t audit_classes(const struct catalog *catalog);
+
+struct audit_login {
+    const char *role, *database, *address; /* as the client gave them: any bytes */
+    const char *method;                    /* "scram-sha-256" */
+    const struct err *failure;             /* NULL: it got in */
+};
+void audit_login(struct sql_node *node, const struct catalog *catalog,
+                 const struct audit_login *login);
+
+struct audit_statement {
+    enum audit_class class;
+    const char *command; /* "DROP TABLE" */
+    const char *text;
+    size_t len;
+    const uint32_t *objects; /* OIDs */
+    uint32_t n_objects;
+    const struct err *failure; /* NULL: it has run */
+};
+/* Writes it if its class is asked for. */
+void audit_statement(struct session *s, const struct audit_statement *statement);
+/* A statement has ended with a 42501; or would have, but for `privileges = report`. */
+void audit_refusal(struct session *s, const struct err *refusal);
+void audit_let_pass(struct session *s, const struct err *refusal);
+
+#endif
