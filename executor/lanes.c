@@ -6,6 +6,7 @@
 #include "base/compute.h"
 #include "base/core.h"
 #include "base/mem.h"
+#include "types/type/type.h"
 
 enum {
     LANE_BYTES_MIN = 4 * 1024 * 1024,    /* the statement has free for each, or runs alone */
@@ -44,6 +45,8 @@ struct lanes {
     uint32_t n, n_parts;
     struct exec_lane **lanes;
     struct part *parts;
+    struct type_env types; /* the statement's, without what only its core may ask */
+    struct type_names names;
     uint32_t at_part;    /* those before it are through, and their rows taken */
     lanes_take_fn *take; /* NULL: rows are gathered */
     void *ctx;
@@ -369,7 +372,7 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
                            .read = &x->read,
                            .params = x->env.params,
                            .n_params = x->env.n_params,
-                           .types = x->expr_env.env,
+                           .types = &all->types,
                            .account = &lane->account,
                            .timing = x->env.timing,
                            .lane_of = all->top};
@@ -379,6 +382,17 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     for (struct op *op = lane->x->root; op; op = find_source(op))
         lane->scan = op;
     return bug_if(lane->scan->plan != all->scan->plan, err) ? err->code : 0;
+}
+
+/* As for fragments on other nodes: of names, those of time zones. */
+static void copy_types(struct lanes *all, const struct type_env *types)
+{
+    all->types = types ? *types : type_env_default;
+    all->types.read_now = NULL;
+    if (!all->types.names)
+        return;
+    all->names.zone_of = all->types.names->zone_of;
+    all->types.names = &all->names;
 }
 
 static int open_lanes(struct op *top, struct op *scan, struct err *err)
@@ -398,6 +412,7 @@ static int open_lanes(struct op *top, struct op *scan, struct err *err)
     all->n_parts = n_parts;
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
     all->lanes = mem_zalloc(n, sizeof(struct exec_lane *));
+    copy_types(all, top->x->expr_env.env);
     top->x->recorded = false; /* the cost model is of one core */
     for (uint32_t i = 0; !rc && i < n && i < n_parts; i++)
         rc = open_lane(all, i, err);

@@ -355,6 +355,8 @@ static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_sour
         }
     }
     uint32_t count = count_bits(live, n);
+    if (task->core)
+        task_tick(task, n * (1u + scan->spec.n_tests) / 256);
     bool few = n < SLICE_ROWS_MIN || (count < SLICE_LIVE_MIN && count < n);
     if (count && few && scan->n_pending + count > rows_max)
         return scan_emit_pending(task, scan, account, out, err); /* and once more */
@@ -603,7 +605,7 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
         int code = scan->points ? step_points(task, scan, &ended, err)
                                 : step_ranges(task, scan, rows_max, &ended, account, out, err);
         if (code == 0 && task->core) {
-            task_tick(task, 4);
+            task_tick(task, scan->points ? 12 : 4);
             code = task_check(task, err);
         }
         if (code) {
