@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
+#include "executor/row_store.h"
 #include "types/type/type.h"
 
 enum {
@@ -19,6 +20,7 @@ enum {
     ROWS_A_LOOKUP = 10, /* that a scan reads in its time */
     WHOLE_ROWS_MAX = 1 << 20,
     WHOLE_BYTES_MAX = 32 << 20,
+    JOINED_BYTES_MAX = 256 << 10,
 };
 
 /* All rows are in `found`, each with its key last. */
@@ -336,6 +338,30 @@ static int answer_wants(struct lookup_op *l, struct want *wants, uint32_t n, str
     return rc;
 }
 
+/* A request may wait for another core or node: where all rows are wanted anyway, short batches go
+ * together. An error among them is the child's again when their rows are through. */
+static void lengthen_left(struct lookup_op *l)
+{
+    struct op *child = l->op.child[0];
+    struct batch *b = l->left;
+    struct row_store rows;
+    struct err err;
+    if ((!l->op.drained && !l->op.x->env.lane_of) || l->op.in_turn ||
+        batch_count(b) >= BATCH_ROWS / 4)
+        return;
+    row_store_init(&rows, l->n_left, l->op.x->env.account);
+    while (b) {
+        row_store_add(&rows, b, NULL);
+        batch_destroy(b);
+        b = NULL;
+        if (rows.n < BATCH_ROWS / 2 && row_store_bytes(&rows) < JOINED_BYTES_MAX &&
+            op_next(child, BATCH_ROWS - rows.n, &b, &err))
+            op_fail_later(child, &err);
+    }
+    l->left = row_store_batch(&rows, 0, rows.n, true, l->op.x->env.account);
+    row_store_clear(&rows);
+}
+
 static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
 {
     if (!l->whole.slots)
@@ -348,6 +374,7 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
         l->left_done = true;
         return 0;
     }
+    lengthen_left(l);
     uint32_t live = batch_count(l->left), n_wants = 0;
     struct want *wants = arena_array(&l->arena, struct want, live + 1);
     l->ordinal = arena_array(&l->arena, int32_t, live + 1);
@@ -360,6 +387,28 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
     l->at = 0;
     l->row_started = false;
     return rc;
+}
+
+/* Storage gives a column in one form. */
+static void put_answers(const struct lookup_op *l, uint32_t c, const uint32_t *answers,
+                        struct vec *out, struct arena *arena)
+{
+    size_t width = phys_width[out->kind];
+    for (uint32_t i = 0; i < out->n; i++) {
+        uint32_t answer = answers[i], row = answer == UINT32_MAX ? 0 : l->row_of[answer];
+        const struct vec *from =
+            answer == UINT32_MAX ? NULL : &l->found.batches[l->batch_of[answer]]->cols[c];
+        if (!from || vec_is_null(from, row)) {
+            vec_set_null(out, i, arena);
+        } else if (width == 4) {
+            ((uint32_t *)out->data)[i] = ((const uint32_t *)from->data)[row];
+        } else if (width == 8) {
+            ((uint64_t *)out->data)[i] = ((const uint64_t *)from->data)[row];
+        } else {
+            struct datum d = vec_datum(from, row);
+            vec_put(out, i, &d, arena);
+        }
+    }
 }
 
 static struct batch *make_pairs(struct lookup_op *l, const uint32_t *left, const uint32_t *right,
@@ -382,15 +431,7 @@ static struct batch *make_pairs(struct lookup_op *l, const uint32_t *left, const
                 kind = (enum phys_kind)cols[k].kind;
         vec_alloc(out, kind, n, b->arena);
         out->dec_scale = model ? model->dec_scale : -1;
-        for (uint32_t i = 0; i < n; i++) {
-            if (right[i] == UINT32_MAX) {
-                vec_set_null(out, i, b->arena);
-                continue;
-            }
-            struct datum d =
-                vec_datum(&l->found.batches[l->batch_of[right[i]]]->cols[c], l->row_of[right[i]]);
-            vec_put(out, i, &d, b->arena);
-        }
+        put_answers(l, c, right, out, b->arena);
     }
     return b;
 }

@@ -54,6 +54,8 @@ static void note_ready(void *arg)
         set->rebalance_delay = m->w->evens_out ? 300 : -1;
         set->copy_rate_max = config->seed % 2 ? 1024 : 0;
     }
+    if (config->lanes)
+        set->parallel_setup_cost = 0;
     if (config->slow_disk)
         set->rebalance_delay = 300;
     if (config->changes & 1u << CHANGE_TABLETS) {
@@ -540,6 +542,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
     w->evens_out = config->members && config->seed % 4;
     w->sim = sim_create(&(struct sim_config){.seed = config->seed,
                                              .node_count = w->n + 1,
+                                             .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
     sim_node_start(w->sim, w->n, cluster_work_run, work);

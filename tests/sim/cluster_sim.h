@@ -37,6 +37,7 @@ struct cluster_config {
     uint32_t store_bugs; /* and those of storage/tablet/store.h */
     uint32_t changes; /* kinds of schema changes: cluster_change.h */
     bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
+    bool lanes;       /* two cores a node, and every scan that can be cut runs on both */
     bool slow_disk;   /* one node has, beside the rest */
     bool damage;      /* the disk of one machine flips bits */
     bool versions;    /* nodes are of the level before, or of this one, until it is finalised */

@@ -8,6 +8,7 @@
  *       --changes KIND,...         tables are changed beside the rest: all, none, or kinds of
  *                                  cluster_change.h
  *       --members                  nodes join, leave, stay dead and lose their disks
+ *       --lanes                    two cores a node; every scan that can be cut runs on both
  *       --slow-disk                one node has a disk 200 times as slow
  *       --damage                   one node's disk flips bits
  *       --versions                 nodes run the level before or this one, until it is finalised
@@ -79,6 +80,7 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
+                    "[--lanes] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--verbose]\n");
     return 2;
@@ -141,6 +143,7 @@ static bool take_flag(struct orders *o, const char *name)
         const char *name;
         bool *is_set;
     } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
+                 {"--lanes", &c->lanes},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose}};
