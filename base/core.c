@@ -517,8 +517,8 @@ int runtime_start(struct env *env, const struct runtime_config *config, task_fn 
     rt->env = env;
     rt->config = *config;
     if (!config->core_count)
-        rt->config.core_count = env_cpu_count(env) > 1 ? env_cpu_count(env) - 1 : 1;
-    rt->serving_count = rt->config.core_count;
+        rt->config.core_count = env_cpu_count(env);
+    rt->serving_count = rt->config.core_count - (!config->core_count && rt->config.core_count > 1);
     if (!rt->config.stack_depth_max_bytes)
         rt->config.stack_depth_max_bytes = STACK_DEPTH_DEFAULT_BYTES;
     rt->core_count = rt->config.core_count;

@@ -138,7 +138,7 @@ static void on_each_core(struct task *task, struct node *node, task_fn *fn, void
 static int listen_for_sql(struct task *task, struct node *node, struct err *err)
 {
     node->listeners = mem_zalloc(node->runtime->core_count, sizeof *node->listeners);
-    for (uint32_t i = 0; i < node->runtime->core_count; i++) {
+    for (uint32_t i = 0; i < node->runtime->serving_count; i++) {
         struct listen_call call = {.node = node, .index = i};
         core_call(task, node->runtime->cores[i], TASK_TXN, listen_core, &call);
         if (call.rc) {
@@ -295,8 +295,9 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
         return rc;
     struct type_env types;
     host_fragment_types(&node->sql, &types);
-    node->fragments = exec_remote_create(node->rpc, node->sql.kv, node->runtime->core_count, &types,
-                                         session_memory_limit(&node->sql) / 2);
+    uint32_t cores = node->runtime->core_count;
+    uint64_t each = session_memory_limit(&node->sql) / 2 / node->runtime->serving_count;
+    node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, each * cores);
     struct placement_config placement = {.rpc = node->rpc,
                                          .dir = node->dir,
                                          .log = node->sql.log,
