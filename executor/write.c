@@ -342,9 +342,7 @@ static void pick_vectors(struct vec *columns, uint32_t n_columns, const uint32_t
     }
 }
 
-/* Storage copies a long value several times on its way to disk, where nobody can refuse it any
- * more: what the system does not have is refused here. */
-static int ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
+int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
                           struct err *err)
 {
     enum { COPIES = 6, LONG_BYTES = 16 * 1024 * 1024 };
@@ -406,7 +404,7 @@ int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *row
                          .columns = columns,
                          .moved_to = moved};
     uint8_t *some = arena_array(arena, uint8_t, kept + 1);
-    if (columns && (rc = ask_for_copies(columns, ix->plan->values.n, kept, err)))
+    if (columns && (rc = target_ask_for_copies(columns, ix->plan->values.n, kept, err)))
         return rc;
     rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, some, err)
               : kv_write(x->env.task, x->env.txn, &w, some, err);

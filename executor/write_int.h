@@ -36,7 +36,7 @@ struct target {
     uint32_t n_indexes;
     struct target_index *indexes;
     struct program *checks, *generated;
-    uint32_t first_index; /* of target_replace and target_remove; 1: the table has been written */
+    uint32_t first_index; /* of target_replace; 1: the table has been written */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
@@ -54,6 +54,10 @@ int target_complete(struct target *t, struct batch *rows, struct err *err);
 /* Its two steps. A view's CHECK OPTION is not asked of a row that ON CONFLICT keeps out. */
 int target_propose(struct target *t, struct batch *rows, struct err *err);
 int target_check_views(struct target *t, struct batch *rows, struct err *err);
+/* Storage copies a long value several times on its way to disk, where nobody can refuse it any
+ * more: what the system does not have is refused here. */
+int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
+                          struct err *err);
 /* A dense copy; the hidden row id is made here if it is missing. */
 struct batch *target_full_rows(struct target *t, const struct batch *in);
 

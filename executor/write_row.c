@@ -245,6 +245,8 @@ int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint
     struct exec *x = t->x;
     struct vec *columns = NULL;
     int rc = new_rows ? target_values(t, 0, new_rows, &columns, new_rows->arena, err) : 0;
+    if (rc == 0 && columns)
+        rc = target_ask_for_copies(columns, t->indexes[0].plan->values.n, n, err);
     struct kv_write w = {.schema = t->indexes[0].schema,
                          .op = new_rows ? KV_PUT : KV_DELETE,
                          .wait = KV_WAIT,
@@ -281,7 +283,7 @@ int target_remove(struct target *t, struct batch *old, const struct bytes_view *
     arena_init(&arena, t->x->env.account);
     uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
     int rc = 0;
-    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
+    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
         bool *own;
         rc = target_own_entries(t, x, old, NULL, &own, &arena, err);
         if (rc == 0)

@@ -13,6 +13,7 @@
 #include "base/compute.h"
 #include "executor/exclusion.h"
 #include "executor/relock.h"
+#include "executor/removals.h"
 #include "executor/trigger.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
@@ -29,6 +30,7 @@ struct modify_op {
     struct program recheck;
     struct relock lock;
     struct batch_list in, old_rows, new_rows, out;
+    struct removals removals;
     struct row_table touched;
     struct arena arena;
     uint32_t at;
@@ -195,7 +197,8 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
     int rc = note_foreign(m, old, new_rows, err);
     t->first_index = 1;
     if (rc == 0)
-        rc = new_rows ? target_replace(t, old, new_rows, err) : target_remove(t, old, NULL, err);
+        rc = new_rows ? target_replace(t, old, new_rows, err)
+                      : removals_add(&m->removals, t, old, err);
     t->first_index = 0;
     if (m->plan->role.counts)
         m->op.x->affected += old->n_rows;
@@ -317,7 +320,9 @@ static int write_prepared(struct modify_op *m, struct err *err)
 static int finish_modify(struct modify_op *m, struct err *err)
 {
     batch_list_clear(&m->in);
-    int rc = write_prepared(m, err);
+    int rc = removals_write(&m->removals, &m->target, err);
+    if (rc == 0)
+        rc = write_prepared(m, err);
     return rc ? rc : writers_settle(&m->foreign, m->plan->role.shares, err);
 }
 
@@ -406,6 +411,7 @@ static void close_modify(struct op *op)
                            &m->out, &m->foreign.added, &m->foreign.removed};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++)
         batch_list_clear(all[i]);
+    removals_done(&m->removals);
     triggers_close(&m->target);
     row_table_done(&m->touched);
     arena_done(&m->arena);

@@ -23,6 +23,7 @@ check() { # WHAT WANTED GOT
     fi
 }
 fill() { dd if=/dev/zero of="$small/filler" bs=64k 2>/dev/null; }
+noise="SELECT string_agg(sha256(i::text::bytea), '') FROM generate_series(1, 100) AS i" # cannot be compressed
 # 12 MB a statement, through node N, until ROUNDS are done or one fails; prints what was said last.
 write() { # N ROUNDS
     i=0
@@ -30,7 +31,7 @@ write() { # N ROUNDS
     while [ "$i" -lt "$2" ] && [ -z "$said" ]; do
         i=$((i + 1))
         said=$(sql "$(node_url "$1")" -v VERBOSITY=verbose \
-            -c "INSERT INTO big SELECT repeat(md5(random()::text), 100) FROM generate_series(1, 4000)" 2>&1 |
+            -c "INSERT INTO big SELECT ($noise) FROM generate_series(1, 4000)" 2>&1 |
             sed -n 's/^ERROR:  \([0-9A-Z]*\):.*/\1/p')
         [ -n "$said" ] || written=$((written + 4000))
     done
@@ -41,7 +42,7 @@ written=0
 
 start_cluster "$1"
 sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)' \
-    -c 'CREATE TABLE big (t text)' || exit 1
+    -c 'CREATE TABLE big (t bytea)' || exit 1
 fill
 check 'the others go on' '' "$(write 2 12)"
 written=$(cat "$DIR/written")
@@ -57,7 +58,7 @@ rm -rf "${small:?}"/*
     --http "127.0.0.1:$((PORT + 200))" --insecure >"$DIR/alone.log" 2>&1 &
 STARTED=$!
 i=0
-until sql "$(node_url 1)" -c 'CREATE TABLE big (t text)' 2>/dev/null || [ "$i" -gt 100 ]; do
+until sql "$(node_url 1)" -c 'CREATE TABLE big (t bytea)' 2>/dev/null || [ "$i" -gt 100 ]; do
     i=$((i + 1))
     sleep 0.1
 done
