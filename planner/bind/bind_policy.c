@@ -178,23 +178,15 @@ static bool is_true(const struct expr *e)
     return e->op == EXPR_CONST && !e->value.null && e->value.u.b;
 }
 
-static bool find_joinable(const struct expr *e, void *found, bool *stop)
-{
-    const struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL;
-    *stop = *(bool *)found = link && (link->kind != PLAN_SUB_SCALAR || link->query->n_params);
-    return true;
-}
-
-/* Is each of its terms asked by the table's scan? One without a column is asked above all joins,
- * and most subqueries may become joins themselves. */
+/* Is each of its terms asked by the table's scan? One without a column is asked above all joins;
+ * subqueries become joins, or are put off like volatile calls. */
 static bool suits_scan(const struct expr *guard)
 {
-    bool has_joinable = false;
-    expr_walk(guard, find_joinable, &has_joinable);
     for (uint32_t i = 0; guard->op == EXPR_AND && i < guard->n_args; i++)
         if (!(expr_traits(guard->args[i]) & EXPR_HAS_COLUMN))
             return false;
-    return !has_joinable && (expr_traits(guard) & EXPR_HAS_COLUMN);
+    uint32_t traits = expr_traits(guard);
+    return (traits & EXPR_HAS_COLUMN) && !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE));
 }
 
 struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr *again,
@@ -269,7 +261,7 @@ static struct expr *guard_rows(struct guarding *g, const char *commands, struct 
     struct expr *guard = bind_guard(g, commands);
     if (is_true(guard))
         return where;
-    if (suits_scan(guard) && !(expr_traits(guard) & EXPR_HAS_SUBQUERY))
+    if (suits_scan(guard))
         return both(g->b, guard, where);
     bool is_needed_again = where && !term_is_leakproof(where);
     return bind_behind_guard(g->b, guard, is_needed_again ? bind_guard(g, commands) : NULL, where);

@@ -54,7 +54,7 @@ int policy_condition_sql(const struct catalog_view *v, const struct cat_object *
 {
     struct parse_result parsed;
     const char *query;
-    if (bound_to_sql(v, bound, policy->oid, true, arena, &query, err) ||
+    if (bound_to_sql(v, bound, 0, true, arena, &query, err) ||
         parse_sql(query, strlen(query), arena, NULL, &parsed, err))
         return err->code;
     struct ast_node *where = ast_to(select_stmt, parsed.statements[0].node)->where;

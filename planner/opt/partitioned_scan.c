@@ -1,4 +1,5 @@
 /* partitioned_scan.c: the partitions that are left, one after another. */
+#include "planner/bind/leak.h"
 #include "planner/opt/partitioned.h"
 
 struct scan {
@@ -36,7 +37,9 @@ static void sort_terms(struct scan *s, struct expr **terms, uint32_t n)
     for (uint32_t i = 0; i < n; i++) {
         const struct rel *without_oid = s->rel;
         expr_walk(terms[i], find_oid, &without_oid);
-        if (without_oid && !(expr_traits(terms[i]) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)))
+        bool may_overtake = !s->n_above || !s->p->b->has_guards || term_is_leakproof(terms[i]);
+        if (without_oid && may_overtake &&
+            !(expr_traits(terms[i]) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)))
             s->terms[s->n_terms++] = terms[i];
         else
             s->above[s->n_above++] = terms[i];

@@ -3,4 +3,5 @@
 . "$(dirname "$0")/common.sh"
 STALL_MS=${STALL_MS:-100}
 start_cluster "$1"
+"$1/cairnsql" -q -c "ALTER SYSTEM SET privileges = enforce" "$(node_url 1)" || exit 1
 slt_everywhere "$1" tests/sql/pg/*.slt

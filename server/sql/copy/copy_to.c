@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "planner/catalog/acl.h"
 #include "planner/catalog/partition.h"
 #include "server/sql/copy/copy_int.h"
+#include "server/sql/run/portal_access.h"
 #include "types/charset/charset.h"
 
 struct copy_out {
@@ -240,6 +242,8 @@ static int run_query(struct task *task, struct utility_run *u, const struct ast_
         rc = read_force_quote(c, table, &p->arena, err);
     if (!rc) /* no answer has begun yet */
         rc = portal_check_read_only(u->s, plan, err);
+    if (!rc && plan->refusal && acl_is_enforced(&u->s->view))
+        rc = portal_admit(u->s, p, err);
     if (!rc)
         rc = run_copy_out(task, u, p, c, err);
     portal_drop(task, u->s, p);
