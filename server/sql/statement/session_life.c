@@ -22,7 +22,9 @@ static uint64_t memory_limit(const struct sql_node *node)
 
 uint64_t session_cache_limit(const struct sql_node *node)
 {
-    return memory_limit(node) / 4;
+    uint64_t quarter = memory_limit(node) / 4;
+    uint64_t wanted = (uint64_t)node->defaults->s.block_cache_size * 1024;
+    return !wanted ? quarter : wanted < 3 * quarter ? wanted : 3 * quarter;
 }
 
 uint64_t session_memory_limit(const struct sql_node *node)
@@ -41,7 +43,7 @@ void sql_core_open(struct core *core, struct sql_node *node)
     sc->plans = plan_cache_create();
     sc->stats = stat_cache_create();
     sc->pipelines = cost_log_create();
-    sc->account.limit_bytes = session_memory_limit(node) / node->runtime->core_count;
+    sc->account.limit_bytes = session_memory_limit(node) / node->runtime->serving_count;
     core->local[CORE_LOCAL_SERVER] = sc;
 }
 
