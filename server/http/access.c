@@ -14,6 +14,7 @@
 #include "server/http/http_int.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
+#include "server/sql/session/audit.h"
 
 void http_refuse(struct http_answer *a, int status, const char *fmt, ...)
 {
@@ -103,6 +104,17 @@ static int log_in(struct task *task, const struct http_request *r, struct attemp
     }
     if (!rc)
         rc = check_right(r->node, t->login.role, right, err);
+    if (!rc && right == HTTP_MAY_WATCH)
+        return 0; /* a monitor comes every few seconds */
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(r->node->catalog, &number);
+    audit_login(r->node, catalog,
+                &(struct audit_login){.role = t->login.role,
+                                      .database = "",
+                                      .address = sock_peer(r->sock),
+                                      .method = t->login.facts->method,
+                                      .failure = rc ? err : NULL});
+    catalog_unref(catalog);
     return rc;
 }
 

@@ -6,8 +6,10 @@
 #include "base/metric.h"
 #include "planner/catalog/role.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/audit.h"
 
 enum { CODE_SSL = 80877103, CODE_GSS = 80877104, CODE_CANCEL = 80877102 };
 enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 12 };
@@ -221,6 +223,25 @@ static int check_reserve(const struct pg_conn *c, struct err *err)
                    "connections");
 }
 
+/* Of all nodes, this session included. Two that come at once may both be refused. */
+static int check_role_limit(struct task *task, const struct session *s, struct err *err)
+{
+    const struct cat_role *role = role_attributes(&s->view, s->session_role_oid);
+    if (!role->is_limited || role->superuser)
+        return 0;
+    struct arena arena;
+    struct session_info *infos;
+    uint32_t n, count = 0, limit = role->connection_limit;
+    arena_init(&arena, NULL);
+    int rc = activity_list(task, s->node, true, &arena, &infos, &n, err);
+    for (uint32_t i = 0; i < n; i++)
+        count += infos[i].role_oid == s->session_role_oid;
+    arena_done(&arena);
+    return rc || count <= limit ? rc
+                                : err_set(err, ERR_TOO_MANY_CONNECTIONS,
+                                          "too many connections for role \"%s\"", s->session_role);
+}
+
 static int create_session(struct task *task, struct pg_conn *c, const struct startup *st,
                           struct err *err)
 {
@@ -232,7 +253,8 @@ static int create_session(struct task *task, struct pg_conn *c, const struct sta
                                   .options = st->pairs};
     conn_leave_strangers(c);
     send_auth(c, AUTH_OK, NULL);
-    if (session_create(task, c->node, &start, &c->session, err) || check_reserve(c, err))
+    if (session_create(task, c->node, &start, &c->session, err) || check_reserve(c, err) ||
+        check_role_limit(task, c->session, err))
         return err->code;
     c->session->login = c->facts;
     size_t at = message_begin(c, 'K');
@@ -252,6 +274,17 @@ static int log_in(struct task *task, struct pg_conn *c, const struct startup *st
     int rc = c->node->login ? authenticate(task, c, st, over, err) : 0;
     if (!rc && !*over)
         rc = create_session(task, c, st, err);
+    if (!rc && *over)
+        return 0;
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(c->node->catalog, &number);
+    audit_login(c->node, catalog,
+                &(struct audit_login){.role = st->user,
+                                      .database = st->database,
+                                      .address = sock_peer(c->sock),
+                                      .method = c->facts ? c->facts->method : "trust",
+                                      .failure = rc ? err : NULL});
+    catalog_unref(catalog);
     return rc;
 }
 

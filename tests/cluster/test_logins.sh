@@ -1,0 +1,133 @@
+#!/bin/sh
+# One secure node: who gets in at the SQL and HTTP ports, and what the others hear.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/secure.sh"
+printf 'log_user_data = on\nlog_min_duration_statement = 0\nauthentication_timeout = 3\nmax_connections = 5\n' >"$DIR/settings"
+CORES=2 node_up 1 --settings "$DIR/settings" --names db.example
+said 1 '^ready'
+CA=$DIR/n1/certs/ca.crt
+# shellcheck disable=SC2016 # bash expands them
+raw() { bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0"; printf "$1" >&3; tr -c "[:print:]" " " <&3' "$PORT" "$1"; }
+raw '' >"$DIR/silent" &
+silent=$!
+
+# try CONNINFO: who he is then, or else the SQLSTATE he was refused with
+try() {
+    sql -w "host=localhost hostaddr=127.0.0.1 port=$PORT dbname=cairn sslmode=verify-full sslrootcert=$CA $1" \
+        -c 'SELECT current_user' 2>"$DIR/why" ||
+        sed -n 's/.*event=connection_failed sqlstate=\([^ ]*\).*/\1/p' "$DIR/n1.log" | tail -n 1
+}
+rules() { printf '%s\n' 'host all cairn samehost peer' "$@" | at 1 rules set - >/dev/null; }
+by_socket() { sql -w -h "$DIR" -p "$PORT" -U "$1" cairn -c "$2" 2>&1; }
+page() { # PATH CURL_OPTION...: the status
+    path=$1
+    shift
+    curl -s --noproxy '*' -o /dev/null -w '%{http_code}' --cacert "$CA" "$@" "https://$(http_of 1)$path"
+}
+
+check 'the own user, without a password' 'on|t|TLSv1.3' \
+    "$(ask 1 "SELECT current_setting('ssl'), ssl, version FROM pg_stat_ssl WHERE pid = pg_backend_pid()")"
+check 'and without TLS' cairn "$(try 'user=cairn sslmode=disable')"
+check 'a name of --names' cairn "$(try 'user=cairn host=db.example')"
+try 'user=cairn host=other.example' >/dev/null
+has 'another name' 'does not match host name' "$(cat "$DIR/why")"
+ask 1 'ALTER SYSTEM SET privileges = enforce' # TEMP
+check 'a new cluster enforces privileges' enforce "$(ask 1 'SHOW privileges')"
+
+url=$(at 1 user add app --out "$DIR" | tail -n 1)
+check 'user add' 'app|app 600' \
+    "$(sql -w "$url&channel_binding=require" -c 'SELECT user, current_database()') $(stat -c %a "$DIR/app.url")"
+has 'twice' 'already exists' "$(at 1 user add app --out "$DIR")"
+
+# The verifier of "pencil", as PostgreSQL 15 has made it.
+ask 1 "CREATE ROLE dumped LOGIN PASSWORD 'SCRAM-SHA-256\$4096:ixETP66qIkrULjadeMrgCg==\$d0Spf8iKkvC3/qvC1jjKwgoNL1gkw/TrvXPPXmD1bDg=:oiryA4vRgazyb2VT42BB51fxtyPCPxDKigDekVmlmLE='"
+ask 1 "CREATE ROLE ann LOGIN PASSWORD 'opensesame'; CREATE ROLE staff ROLE ann; GRANT pg_monitor TO ann;
+       CREATE ROLE nine LOGIN PASSWORD U&'\\2168'; CREATE ROLE late LOGIN PASSWORD 'x' VALID UNTIL '2020-01-01'"
+check 'SCRAM-SHA-256-PLUS' ann "$(try 'user=ann password=opensesame channel_binding=require')"
+check 'SCRAM-SHA-256' ann "$(try 'user=ann password=opensesame channel_binding=disable')"
+check "a dump's verifier" dumped "$(try 'user=dumped password=pencil')"
+check 'SASLprep' nine "$(try 'user=nine password=IX')"
+check 'a wrong password' 28P01 "$(try 'user=ann password=wrong')"
+check 'in the audit log' 1 "$(grep -ac '"login":"ann".*"method":"scram-sha-256".*28P01' "$DIR/n1.log")"
+check 'one past its date' 28P01 "$(try 'user=late password=x')"
+check 'only the verifier is kept' t "$(ask 1 "SELECT rolpassword LIKE 'SCRAM-SHA-256\$4096:%' FROM pg_authid WHERE rolname = 'ann'")"
+has 'no password in pg_stat_activity' f \
+    "$(ask 1 "SELECT query LIKE '%' || 'open' || 'sesame%' FROM pg_stat_activity WHERE pid = pg_backend_pid(); ALTER ROLE ann PASSWORD 'opensesame'")"
+ask 1 "ALTER ROLE ann PASSWORD 'opensesame' nonsense" >/dev/null
+check 'nor in the log' 0 "$(grep -ac opensesame "$DIR/n1.log")"
+
+check 'HTTP: a monitor looks, but gives no orders' '200 200 403' \
+    "$(page /metrics -u ann:opensesame) $(page /status -u ann:opensesame) $(page /token -u ann:opensesame -X POST)"
+check 'HTTP: a wrong password; a role that is no monitor' '401 403' \
+    "$(page /status -u ann:wrong) $(page /status -u dumped:pencil)"
+check "HTTP: the own user, but not a foreign page in his browser" '200 401 403 403 200' \
+    "$(page /status) $(page /status -H 'Host: evil.example') $(page /status -H 'Origin: https://evil.example') $(
+        page /token -X POST) $(page /health -H 'Host: evil.example')"
+
+if [ "$(id -u)" = 0 ] && chmod 755 "$DIR"; then
+    other() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@" 2>&1; }
+    has 'another user of the machine' 'no password supplied' "$(other psql -Xw -h 127.0.0.1 -p "$PORT" -U cairn -c '')"
+    has 'at the Unix socket' 'no password supplied' "$(other psql -Xw -h "$DIR" -p "$PORT" -U cairn -c '')"
+    ask 1 "CREATE ROLE $(id -un 65534) LOGIN"
+    check 'as the role of his name' "$(id -un 65534)" "$(other psql -XwAt -h "$DIR" -p "$PORT" cairn -c 'SELECT user')"
+    check 'at the HTTP port' '401 200' "$(for p in status ready; do
+        other curl -s --noproxy '*' -o /dev/null -w '%{http_code}\n' "http://$(http_of 1)/$p"
+    done | xargs)"
+    check 'cairnctl with a password' 0 "$(cp "$CA" "$BUILD/cairnctl" "$DIR" && chmod a+r "$DIR/ca.crt" &&
+        PGSSLROOTCERT=$DIR/ca.crt PGUSER=ann PGPASSWORD=opensesame other "$DIR/cairnctl" status --url "$(http_of 1)" >/dev/null
+        echo $?)"
+fi
+
+rules 'hostssl all +staff 10.0.0.0/8 scram-sha-256' 'hostssl all ghost,dumped 127.0.0.0/8 scram-sha-256'
+check 'a right password from a forbidden address' 28000 "$(try 'user=ann password=opensesame')"
+check 'without TLS' 28000 "$(try 'user=dumped password=pencil sslmode=disable')"
+check 'an unknown role hears what a known one does' 28P01 "$(try 'user=ghost password=x')"
+check 'pg_hba_file_rules' '2|hostssl|{+staff}|10.0.0.0|255.0.0.0' \
+    "$(ask 1 'SELECT line_number, type, user_name, address, netmask FROM pg_hba_file_rules WHERE line_number = 2')"
+has 'a faulty rule' 'line 1: unsupported authentication method "ldap"' "$(echo 'host all all all ldap' | at 1 rules set -)"
+has 'rules that lock their maker out' 'would keep this session out' "$(echo 'host all all all reject' | at 1 rules set -)"
+by_socket cairn "ALTER SYSTEM SET login_rules = 'local all all reject'"
+check 'locked out' 28000 "$(try user=cairn)"
+by_socket cairn 'ALTER SYSTEM RESET login_rules'
+check 'but for the Unix socket' cairn "$(try user=cairn)"
+
+rules 'hostssl all +staff all cert' 'hostssl all dumped all scram-sha-256 clientcert=verify-full'
+at 1 cert create-client ann --out "$DIR" >/dev/null
+"$BUILD/cairnctl" cert create-ca --certs "$DIR/foreign" >/dev/null
+"$BUILD/cairnctl" cert create-client ann --certs "$DIR/foreign" --out "$DIR/foreign" >/dev/null
+check "a client's certificate" ann "$(try "user=ann sslcert=$DIR/ann.crt sslkey=$DIR/ann.key")"
+check 'at the HTTP port too' 200 "$(page /status --cert "$DIR/ann.crt" --key "$DIR/ann.key")"
+check 'none' 28000 "$(try 'user=ann password=opensesame')"
+check "another role's" 28000 "$(try "user=dumped password=pencil sslcert=$DIR/ann.crt sslkey=$DIR/ann.key")"
+try "user=ann sslcert=$DIR/foreign/ann.crt sslkey=$DIR/foreign/ann.key" >/dev/null
+said 1 'event=handshake_failed .*unable to get local issuer'
+at 1 rules reset >/dev/null
+
+has 'bytes before TLS' 'C08P01 Mreceived unencrypted data after SSL request' "$(raw '\0\0\0\10\4\322\26\57Q')"
+has 'a long startup packet' 'C08P01 Minvalid length' "$(raw '\0\0\47\21')"
+direct() {
+    printf '\0\0\0\24\0\3\0\0user\0cairn\0\0X\0\0\0\4' |
+        openssl s_client -quiet -CAfile "$CA" -connect "127.0.0.1:$PORT" "$@" 2>&1 | tr -c '[:print:]' ' '
+}
+has 'direct TLS' server_version "$(direct -alpn postgresql)"
+has 'without the name of the protocol' C08P01 "$(direct)"
+has "with another port's" 'alert number 120' "$(direct -alpn http/1.1)"
+
+# Two of five places are for everybody. The sessions end when their input does.
+mkfifo "$DIR/typed"
+for n in 1 2; do sql -w "$url" <"$DIR/typed" >"$DIR/session$n" 2>&1 & done
+exec 9>"$DIR/typed"
+two_are_in() { [ "$(ask 1 "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'")" = 2 ]; }
+eventually two_are_in
+check 'the last places are for superusers' '53300 cairn' "$(try 'user=ann password=opensesame') $(try user=cairn)"
+exec 9>&-
+ask 1 'ALTER ROLE dumped CONNECTION LIMIT 0'
+is_limited() { try 'user=dumped password=pencil' && grep 'too many connections for role' "$DIR/why"; }
+eventually is_limited
+
+wait $silent
+check 'who says nothing is dropped' 'cairn_strangers_dropped_total 1' \
+    "$(curl -s --noproxy '*' "http://$(http_of 1)/metrics" | grep '^cairn_strangers_dropped')"
+node_down 1
+has '--insecure on its store' '1 cairnd: store' "$(node_ends 1 --insecure)"
+end_rounds
