@@ -419,7 +419,7 @@ static int load_catalog(struct task *task, struct node *node, struct err *err)
     for (;;) {
         int rc = wait_to_serve(task, node, err);
         if (!rc)
-            rc = catalog_store_bootstrap(task, node->sql.kv, err);
+            rc = catalog_store_bootstrap(task, node->sql.kv, node->config.is_secure, err);
         if (!rc)
             rc = node_catalog_load(task, &node->sql, err);
         if (rc != ERR_SYSTEM_ERROR)
@@ -477,6 +477,7 @@ static int read_settings(struct task *task, struct node *node, struct session_se
                          struct err *err)
 {
     struct buf text = {0};
+    (*defaults)->s.ssl = node->config.is_secure;
     if (!node->config.settings)
         return 0;
     enum fs_result result;

@@ -3,10 +3,10 @@
 # them in turns: the start, TPC-B, point SELECT, connections a second, and point SELECT beside 5,000 connections that
 # never log in. Clients of the secure one verify its certificate and log in by SCRAM with channel binding. Under three minutes.
 #
-#   PORT (7700; also + 10, + 100 and + 200)   TIME (seconds a run: 5)   ROUNDS (3)   CLIENTS (8)   STRANGERS (5000)
+#   PORT (7700; also + 10, + 100, + 200)   SCALE (4)   TIME (seconds a run: 5)   ROUNDS (3)   CLIENTS (8)   STRANGERS (5000)
 set -eu
 BUILD=${1:-build}
-: "${PORT:=7700}" "${TIME:=5}" "${ROUNDS:=3}" "${CLIENTS:=8}" "${STRANGERS:=5000}"
+: "${PORT:=7700}" "${TIME:=5}" "${ROUNDS:=3}" "${CLIENTS:=8}" "${STRANGERS:=5000}" "${SCALE:=4}"
 DIR=$(mktemp -d)
 declare -A url
 demos=()
@@ -42,7 +42,7 @@ start insecure $((PORT + 10)) --insecure
 start secure "$PORT"
 url[insecure]="postgresql://cairn@127.0.0.1:$((PORT + 10))/cairn?sslmode=disable"
 url[secure]="$("$BUILD/cairnctl" user add bench --url "127.0.0.1:$((PORT + 200))" --out "$DIR" 2>/dev/null)&channel_binding=require&hostaddr=127.0.0.1"
-for target in insecure secure; do pgbench -i -q -I dtGp -s 4 "${url[$target]}" 2>/dev/null; done
+for target in insecure secure; do pgbench -i -q -I dtGp -s "$SCALE" "${url[$target]}" 2>/dev/null; done
 
 for ((round = 1; round <= ROUNDS; round++)); do
     for target in insecure secure; do run tpcb $target "${url[$target]}"; done

@@ -31,7 +31,6 @@ check 'and without TLS' cairn "$(try 'user=cairn sslmode=disable')"
 check 'a name of --names' cairn "$(try 'user=cairn host=db.example')"
 try 'user=cairn host=other.example' >/dev/null
 has 'another name' 'does not match host name' "$(cat "$DIR/why")"
-ask 1 'ALTER SYSTEM SET privileges = enforce' # TEMP
 check 'a new cluster enforces privileges' enforce "$(ask 1 'SHOW privileges')"
 
 url=$(at 1 user add app --out "$DIR" | tail -n 1)

@@ -7,6 +7,7 @@
 #include "base/key.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "planner/catalog/cluster_setting.h"
 
 /* ---- one row --------------------------------------------------------------------------------- */
 
@@ -395,7 +396,17 @@ static int create_first_objects(struct task *task, struct kv_txn *txn, struct er
     return 0;
 }
 
-static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
+static int create_cluster_settings(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    struct cat_object *obj = cat_object_create(CLASS_CLUSTER, OID_CLUSTER, 0, "cluster");
+    obj->settings = arena_new(obj->arena, struct cat_setting);
+    obj->settings[obj->n_settings++] = (struct cat_setting){0, "privileges", "enforce"};
+    int rc = catalog_store_write(task, txn, NULL, obj, err);
+    cat_object_unref(obj);
+    return rc;
+}
+
+static int create_all(struct task *task, struct kv_txn *txn, bool is_secure, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -413,6 +424,8 @@ static int create_all(struct task *task, struct kv_txn *txn, struct err *err)
     }
     if (!rc)
         rc = create_first_objects(task, txn, err);
+    if (!rc && is_secure)
+        rc = create_cluster_settings(task, txn, err);
     struct datum counter = datum_i64(CATALOG_COUNTER_OID), next = datum_i64(CATALOG_OID_FIRST_FREE);
     uint8_t result;
     if (!rc)
@@ -447,7 +460,7 @@ static int look_whether_present(struct task *task, struct kv *kv, bool *present,
     return again || *absent ? 0 : rc;
 }
 
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err)
+int catalog_store_bootstrap(struct task *task, struct kv *kv, bool is_secure, struct err *err)
 {
     struct kv_txn_options options = {.isolation = KV_READ_COMMITTED, .class_ = TASK_TXN};
     for (;;) {
@@ -457,7 +470,7 @@ int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err)
             return rc;
         if (absent) {
             struct kv_txn *txn = kv_txn_begin(kv, &options);
-            rc = create_all(task, txn, err);
+            rc = create_all(task, txn, is_secure, err);
             if (!rc)
                 rc = kv_commit(task, txn, NULL, err);
             else

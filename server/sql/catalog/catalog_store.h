@@ -45,7 +45,8 @@ struct catalog *catalog_news_apply(struct task *task, const struct catalog *know
                                    const struct catalog_news *news);
 void catalog_news_done(struct catalog_news *news);
 /* Creates the fixed storages and the first objects where they are missing. Any number of nodes may
- * try at once. */
-int catalog_store_bootstrap(struct task *task, struct kv *kv, struct err *err) MUST_CHECK;
+ * try at once. A cluster that is born secure enforces privileges from its first statement on. */
+int catalog_store_bootstrap(struct task *task, struct kv *kv, bool is_secure,
+                            struct err *err) MUST_CHECK;
 
 #endif
