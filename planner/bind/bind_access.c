@@ -148,6 +148,16 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
     b->refusal = refusal;
 }
 
+void bind_access_schema(struct binder *b, uint32_t oid)
+{
+    struct acl_subject schema;
+    uint32_t role = b->view->role_oid;
+    if (!b->view_depth && !b->view->is_trusted &&
+        acl_subject_find(b->view, ACL_OF_SCHEMA, oid, &schema) &&
+        !(acl_rights(b->view, role, &schema) & ACL_USAGE))
+        bind_access_refuse(b, role, &schema, ACL_USAGE);
+}
+
 void bind_access_call(struct binder *b, uint32_t function)
 {
     struct acl_subject subject;

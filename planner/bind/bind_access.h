@@ -68,6 +68,9 @@ void bind_access_write(struct binder *b, const struct rel *target, uint32_t priv
                        int32_t attnum);
 /* EXECUTE, which the current user needs even within a view. */
 void bind_access_call(struct binder *b, uint32_t function);
+/* USAGE of the schema that a call names: CALL and the formulas of routines have no plan whose names
+ * the session would look through. */
+void bind_access_schema(struct binder *b, uint32_t oid);
 
 /* The one relation that a view's writes go on to; NULL: `rel` is no such view. */
 struct rel *bind_access_below(const struct binder *b, const struct rel *rel);

@@ -99,6 +99,8 @@ int bind_routine_call(struct binder *b, const struct stored_func *func,
     enum { FUNC_UNNEST = 2331 };
     struct routine_call call = resolve_types(b, func, args);
     bind_access_call(b, func->info.oid);
+    if (ast_count(written->name) > 1)
+        bind_access_schema(b, func->object->namespace_oid);
     if (call.result == TYPE_TRIGGER) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "trigger functions can only be called as triggers");
         return bind_error(b, &written->node, err);

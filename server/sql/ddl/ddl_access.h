@@ -54,6 +54,9 @@ int ddl_need_level(struct ddl *d, const char *what, struct err *err) MUST_CHECK;
 /* OWNER TO of an object that is locked; a table's sequences go with it. */
 int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner,
              struct err *err) MUST_CHECK;
+/* The same without asking whether the new owner could have made it there. */
+int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner,
+                  struct err *err) MUST_CHECK;
 /* The object as it is now, to be changed without keeping its users out; NULL: it is gone. */
 int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out,
              struct err *err) MUST_CHECK;
@@ -63,7 +66,7 @@ int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out,
 int ddl_alter_default_privileges(struct ddl *d,
                                  const struct ast_alter_default_privileges_stmt *stmt,
                                  struct err *err) MUST_CHECK;
-/* REVOKE ALL ... CASCADE, as its owner, of an object's or a holder's lists. */
+/* REVOKE ALL ... CASCADE, of an object or a holder; by a superuser, whoever has granted. */
 int ddl_revoke_all(struct ddl *d, const struct cat_object *obj, uint32_t role,
                    struct err *err) MUST_CHECK;
 int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt,

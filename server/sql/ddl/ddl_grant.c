@@ -226,6 +226,7 @@ static int change_columns(const struct grant *g, const struct acl_subject *table
                           struct cat_object *copy, struct err *err)
 {
     const struct cat_relation *r = table->relation;
+    bool is_owner = role_acts_as(g->d->view, g->d->s->role_oid, table->owner);
     uint32_t *asked = arena_array(g->d->arena, uint32_t, r->n_columns + 1), privilege;
     for (uint32_t i = 0; i < ast_count(g->stmt->privileges); i++) {
         const struct ast_access_priv *named = ast_to(access_priv, g->stmt->privileges->items[i]);
@@ -244,7 +245,8 @@ static int change_columns(const struct grant *g, const struct acl_subject *table
     for (uint32_t i = 0; i < r->n_columns; i++) {
         int32_t attnum = r->columns[i].attnum;
         /* What is revoked from a table is revoked from its columns. */
-        if (!g->stmt->is_grant && !r->columns[i].dropped && acl_stored(table->lists, attnum))
+        if (!g->stmt->is_grant && !r->columns[i].dropped &&
+            (!is_owner || acl_stored(table->lists, attnum)))
             asked[i] |= g->privileges & acl_all(ACL_OF_COLUMN);
         if (asked[i] && change_part(g, table, attnum, asked[i], copy, err))
             return err->code;
@@ -342,7 +344,9 @@ static int find_type(const struct grant *g, const struct ast_node *name, uint32_
     struct ddl *d = g->d;
     struct ast_type_name type = {.node = *name, .names = ast_to(node_list, name)->items};
     int32_t typmod;
-    if (bind_declared_type(&d->po, &type, d->arena, oid, &typmod, err))
+    type.node.tag = AST_type_name;
+    if (session_need_schemas(d->s, &type.node, NULL, err) ||
+        bind_declared_type(&d->po, &type, d->arena, oid, &typmod, err))
         return err->code;
     const struct cat_object *obj = catalog_type_object(d->view, *oid);
     if (obj ? cat_object_type(obj) != *oid : type_info(*oid)->name[0] == '_') {
@@ -571,6 +575,12 @@ int ddl_alter_default_privileges(struct ddl *d,
 
 int ddl_revoke_all(struct ddl *d, const struct cat_object *obj, uint32_t role, struct err *err)
 {
+    struct acl_subject subject;
+    if (!d->s->who.is_superuser && acl_subject_of(d->view, obj, &subject)) {
+        struct ast_grant_stmt all = {.behavior = AST_DROP_CASCADE};
+        return change_subject(
+            &(struct grant){d, &all, subject.kind, acl_all(subject.kind), 1, &role}, &subject, err);
+    }
     struct cat_object *copy = cat_object_copy(obj);
     uint32_t owner = obj->owner ? obj->owner : OID_ROLE_CAIRN;
     for (const struct acl *old = obj->acls; old < obj->acls + obj->n_acls; old++) {

@@ -4,8 +4,8 @@
 
 #include "parser/parser.h"
 #include "planner/catalog/catalog_temp.h"
-#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_type.h"
+#include "server/sql/session/session_loan.h"
 
 /* It is empty. */
 static int fill(struct ddl *d, uint32_t oid, uint64_t *n_rows, struct err *err)
@@ -153,10 +153,18 @@ static int change_rows(struct ddl *d, const struct cat_object *obj, struct err *
     return rc;
 }
 
+static int compute(struct ddl *d, const struct cat_object *obj, bool concurrently, struct err *err)
+{
+    struct session_loan loan;
+    uint64_t n_rows;
+    session_lend(d->s, obj->owner, &loan);
+    int rc = concurrently ? change_rows(d, obj, err) : fill(d, obj->oid, &n_rows, err);
+    return session_reclaim(d->s, &loan, rc, err);
+}
+
 int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, struct err *err)
 {
     const struct cat_object *obj;
-    uint64_t n_rows;
     ddl_tag(d, "REFRESH MATERIALIZED VIEW");
     int rc = ddl_find(d, stmt->relation, "m", stmt->concurrent ? KV_EXCLUSIVE : KV_ACCESS_EXCLUSIVE,
                       false, &obj, err);
@@ -164,17 +172,15 @@ int ddl_refresh_matview(struct ddl *d, const struct ast_refresh_stmt *stmt, stru
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "\"%s\" is not a materialized view",
                        stmt->relation->name);
     d->reads_as_user = true;
-    if (!rc)
-        rc = ddl_act_as_owner(d, obj, err);
     if (!rc && stmt->concurrent)
         rc = check_concurrent(d, obj, stmt->no_data, err);
     if (rc || stmt->concurrent)
-        return rc ? rc : change_rows(d, obj, err);
+        return rc ? rc : compute(d, obj, true, err);
     struct cat_object *empty = cat_object_copy(obj);
     empty->relation->unpopulated = stmt->no_data;
     rc = ddl_create_storages(d, empty, false, err);
     if (!rc)
         rc = ddl_drop_storages(d, obj, err);
     rc = ddl_put_unless(rc, d, obj, empty, err);
-    return rc || stmt->no_data ? rc : fill(d, obj->oid, &n_rows, err);
+    return rc || stmt->no_data ? rc : compute(d, obj, false, err);
 }

@@ -167,7 +167,8 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                                 err))
                 return err->code;
             obj = catalog_view_object(d->view, obj->oid);
-            if (obj && is_owned_by(obj, roles[i]) && ddl_give(d, obj, heir, err))
+            if (obj && is_owned_by(obj, roles[i]) &&
+                (obj->relation || obj->type ? ddl_hand_over : ddl_give)(d, obj, heir, err))
                 return err->code;
         }
     }

@@ -30,7 +30,7 @@ static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner
     return ddl_put(d, obj, copy, err);
 }
 
-int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
 {
     const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
     const struct cat_object *part =
@@ -43,8 +43,8 @@ int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct
         return err_detail(err, "Sequence \"%s\" is linked to table \"%s\".", obj->name, part->name);
     }
     uint32_t oid = obj->oid;
-    int rc = check_gift(d, obj, owner, err);
-    if (!rc && owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)
+    int rc = 0;
+    if (owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)
         rc = ddl_need_level(d, "give an object to a predefined role", err);
     if (!rc)
         rc = put_owner(d, obj, owner, err);
@@ -57,6 +57,12 @@ int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct
             rc = put_owner(d, part, owner, err);
     }
     return rc;
+}
+
+int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    int rc = owner == obj->owner ? 0 : check_gift(d, obj, owner, err);
+    return rc ? rc : ddl_hand_over(d, obj, owner, err);
 }
 
 int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out, struct err *err)

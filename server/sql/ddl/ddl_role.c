@@ -116,7 +116,7 @@ int ddl_grant_role(struct ddl *d, const struct ast_grant_role_stmt *stmt, struct
 {
     struct membership_change c = {0, d->s->role_oid, stmt->is_grant, stmt->admin_option};
     ddl_tag(d, stmt->is_grant ? "GRANT ROLE" : "REVOKE ROLE");
-    if (stmt->grantor && ddl_role(d, stmt->grantor, &c.grantor, err))
+    if (stmt->is_grant && stmt->grantor && ddl_role(d, stmt->grantor, &c.grantor, err))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->granted); i++) {
         const struct ast_access_priv *named = ast_to(access_priv, stmt->granted->items[i]);

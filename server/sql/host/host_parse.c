@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/catalog/acl.h"
 #include "server/sql/host/host_int.h"
 
 static bool is_space(char c)
@@ -64,6 +65,17 @@ const char *host_name_text(const struct host_name *name, struct arena *arena)
     return text;
 }
 
+/* Constants are also read while a worker plans: this asks the catalog alone. */
+static int check_usage(const struct session_host *h, uint32_t schema, struct err *err)
+{
+    struct acl_subject subject;
+    uint32_t role = h->session->role_oid;
+    if (!acl_is_enforced(h->view) || !acl_subject_find(h->view, ACL_OF_SCHEMA, schema, &subject) ||
+        (acl_rights(h->view, role, &subject) & ACL_USAGE))
+        return 0;
+    return acl_refuse(h->view, role, &subject, ACL_USAGE, err);
+}
+
 int host_name_schema(struct session_host *h, const struct host_name *name, uint32_t *schema,
                      struct err *err)
 {
@@ -82,7 +94,7 @@ int host_name_schema(struct session_host *h, const struct host_name *name, uint3
                        "cross-database references are not implemented: %s", text);
     const char *given = name->parts[name->n - 2];
     *schema = catalog_view_namespace(h->view, given);
-    return *schema ? 0
+    return *schema ? check_usage(h, *schema, err)
                    : err_set(err, ERR_INVALID_SCHEMA_NAME, "schema \"%s\" does not exist", given);
 }
 
@@ -95,6 +107,10 @@ int host_type_of(struct session_host *h, const char *text, struct arena *arena, 
     int rc = parse_type_name(text, strlen(text), arena, &type, err);
     if (rc)
         return rc;
+    uint32_t n = ast_count(type->names);
+    const char *schema = n > 1 ? ast_string_at(type->names, n - 2) : NULL;
+    if (schema && check_usage(h, catalog_view_namespace(h->view, schema), err))
+        return err->code;
     session_planner_options(h->session, &h->host.env, NULL, 0, &po);
     return bind_declared_type(&po, type, arena, oid, &typmod, err);
 }

@@ -1,0 +1,32 @@
+#include "server/sql/session/session_loan.h"
+
+#include "server/sql/session/session_role.h"
+
+void session_lend(struct session *s, uint32_t owner, struct session_loan *loan)
+{
+    *loan = (struct session_loan){.is_lent = owner != s->role_oid};
+    if (!loan->is_lent)
+        return;
+    loan->acting = session_act_as(s, owner);
+    loan->n_portals = s->portals.count;
+    loan->deferred = s->txn.deferred_last;
+    loan->settings = session_settings_ref(s->settings);
+    loan->settings_session = session_settings_ref(s->settings_session);
+}
+
+int session_reclaim(struct session *s, struct session_loan *loan, int rc, struct err *err)
+{
+    if (!loan->is_lent)
+        return rc;
+    session_settings_unref(s->settings);
+    session_settings_unref(s->settings_session);
+    s->settings = loan->settings;
+    s->settings_session = loan->settings_session;
+    s->type_env = s->settings->env;
+    session_act_as(s, loan->acting);
+    if (rc || (s->txn.deferred_last == loan->deferred && s->portals.count == loan->n_portals))
+        return rc;
+    return err_set(
+        err, ERR_INSUFFICIENT_PRIVILEGE, "cannot %s within security-restricted operation",
+        s->portals.count == loan->n_portals ? "fire deferred trigger" : "open or close a cursor");
+}
