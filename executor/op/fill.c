@@ -272,6 +272,17 @@ static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
     return write_run(f, bytes < f->run_bytes_max, err);
 }
 
+static int take_batch(struct fill_op *f, const struct batch *in, struct err *err)
+{
+    bool is_shared = f->plan->mode == PLAN_FILL_SHARED;
+    if (!is_shared && in->n_cols >= f->target.n_row)
+        return take_rows(f, in, err);
+    struct batch *rows = target_full_rows(&f->target, in);
+    int rc = is_shared ? add_entries(&f->target, 1, rows, err) : take_rows(f, rows, err);
+    batch_destroy(rows);
+    return rc;
+}
+
 static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct fill_op *f = (struct fill_op *)op;
@@ -279,18 +290,11 @@ static int next_fill(struct op *op, uint32_t rows_max, struct batch **out, struc
     bool only_checks = f->plan->mode == PLAN_FILL_NOTHING;
     int rc = 0;
     while (!rc && !(rc = op_next(op->child[0], BATCH_ROWS, &in, err)) && in) {
-        bool is_shared = f->plan->mode == PLAN_FILL_SHARED;
-        struct batch *rows = !only_checks && (is_shared || in->n_cols < f->target.n_row)
-                                 ? target_full_rows(&f->target, in)
-                                 : NULL;
         if (only_checks)
             target_note_keys(&f->target, 1, in->cols[0].data, in->n_rows);
-        else if (is_shared)
-            rc = add_entries(&f->target, 1, rows, err);
         else
-            rc = take_rows(f, rows ? rows : in, err);
+            rc = take_batch(f, in, err);
         batch_destroy(in);
-        batch_destroy(rows);
     }
     if (!rc)
         rc = write_run(f, false, err);
