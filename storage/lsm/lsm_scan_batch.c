@@ -348,11 +348,10 @@ static uint32_t stretch_from(const struct scan_row *rows, uint32_t at, uint32_t 
     return k - at;
 }
 
-static bool gather_stretch(const struct sst_block *block, const uint32_t *rows, uint32_t n,
+static bool gather_stretch(const struct enc_chunk *c, const uint32_t *rows, uint32_t n,
                            const struct scan_column *col, struct vec *v, uint32_t at,
                            struct arena *arena)
 {
-    const struct enc_chunk *c = sst_block_column(block, col->id);
     if (!c || c->blobs || c->kind != col->kind)
         return false;
     enc_gather(c, rows, n, (char *)v->data + (size_t)at * phys_width[v->kind]);
@@ -360,6 +359,33 @@ static bool gather_stretch(const struct sst_block *block, const uint32_t *rows, 
         if (enc_is_null(c, rows[k]))
             vec_set_null(v, at + k, arena);
     return true;
+}
+
+/* Rows that were looked up lie in as many blocks, and each value is two misses of the CPU's cache
+ * away: first its chunk is asked for, and some rows later its bits. Blocks mostly have a column in
+ * the same place. */
+static void prefetch_rows(const struct lsm_scan *scan, uint32_t at, uint32_t place)
+{
+    enum { AHEAD = 8 };
+    const struct scan_row *rows = scan->pending + at;
+    uint32_t left = scan->n_pending - at;
+    if (left > 2 * AHEAD && rows[2 * AHEAD].block && place < rows[2 * AHEAD].block->n_cols) {
+        __builtin_prefetch(&rows[2 * AHEAD].block->cols[place]);
+        __builtin_prefetch(&rows[2 * AHEAD].block->cols[place].packed);
+    }
+    if (left > AHEAD && rows[AHEAD].block && place < rows[AHEAD].block->n_cols)
+        enc_prefetch(&rows[AHEAD].block->cols[place], rows[AHEAD].row);
+}
+
+/* *place: where the last block had it. */
+static const struct enc_chunk *find_chunk(const struct sst_block *block, uint32_t id,
+                                          uint32_t *place)
+{
+    if (*place < block->n_cols && block->cols[*place].column_id == id)
+        return &block->cols[*place];
+    const struct enc_chunk *c = sst_block_column(block, id);
+    *place = c ? (uint32_t)(c - block->cols) : *place;
+    return c;
 }
 
 static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
@@ -370,11 +396,13 @@ static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t colu
     struct vec *v = &b->cols[column];
     vec_alloc(v, (enum phys_kind)col->kind, b->n_rows, b->arena);
     v->dec_scale = col->dec_scale;
-    for (uint32_t k = 0, end = 0; k < b->n_rows;) {
+    for (uint32_t k = 0, end = 0, place = 0; k < b->n_rows;) {
         const struct scan_row *row = &scan->pending[k];
         if (k == end) {
             end += stretch_from(scan->pending, k, b->n_rows);
-            if (row->block && gather_stretch(row->block, rows + k, end - k, col, v, k, b->arena)) {
+            const struct enc_chunk *c = row->block ? find_chunk(row->block, col->id, &place) : NULL;
+            prefetch_rows(scan, k, place);
+            if (gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
                 k = end;
                 continue;
             }

@@ -586,33 +586,63 @@ void enc_gather(const struct enc_chunk *c, const uint32_t *rows, uint32_t n, voi
     }
 }
 
-/* Over the runs, not the rows. */
-static uint32_t seek_run(const struct enc_chunk *c, uint32_t from, uint32_t to, int64_t least)
+void enc_prefetch(const struct enc_chunk *c, uint32_t row)
 {
-    uint32_t lo = from ? find_run(c, from) : 0, hi = to < c->n ? find_run(c, to - 1) + 1 : c->count;
-    while (lo < hi) {
+    if (c->enc == ENC_RLE)
+        __builtin_prefetch(c->ends + (uint64_t)row * c->count / c->n);
+    else if (c->packed) /* a group of them is a few lines: this one, or the one beside it */
+        __builtin_prefetch(c->packed + (size_t)row * c->width / 8);
+}
+
+/* Over the runs, not the rows. A block that was looked up lies in no cache of the CPU: the lines
+ * that the next steps may need are asked for together. */
+static void narrow_runs(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to)
+{
+    uint32_t lo = *from ? find_run(c, *from) : 0;
+    uint32_t end = *to < c->n ? find_run(c, *to - 1) + 1 : c->count;
+    for (uint32_t hi = end, step = 0; lo < hi; step++) {
+        for (size_t k = 1; step % 3 == 0 && hi - lo > 16 && k < 8; k++)
+            __builtin_prefetch(c->values + (lo + (hi - lo) * k / 8) * 8);
         uint32_t mid = lo + (hi - lo) / 2;
-        bool less = (int64_t)load_le64(c->values + (size_t)mid * 8) < least;
+        if (step == 5)
+            __builtin_prefetch(c->ends + mid);
+        bool less = (int64_t)load_le64(c->values + (size_t)mid * 8) < value;
         lo = less ? mid + 1 : lo;
         hi = less ? hi : mid;
     }
-    uint32_t row = lo ? c->ends[lo - 1] : 0;
-    return row < from ? from : row > to ? to : row;
+    uint32_t first = lo ? c->ends[lo - 1] : 0, last = first;
+    for (; lo < end && (int64_t)load_le64(c->values + (size_t)lo * 8) == value; lo++)
+        last = c->ends[lo];
+    *from = first < *from ? *from : first > *to ? *to : first;
+    *to = last < *from ? *from : last > *to ? *to : last;
 }
 
-uint32_t enc_seek(const struct enc_chunk *c, uint32_t from, uint32_t to, int64_t least)
+/* The first row whose value is greater, or with `or_equal` not less. */
+static uint32_t seek_row(const struct enc_chunk *c, int64_t value, bool or_equal, uint32_t from,
+                         uint32_t to)
 {
-    if (c->enc == ENC_RLE && from < to)
-        return seek_run(c, from, to, least);
     bool packed = c->enc == ENC_FOR || c->enc == ENC_DICT;
     while (from < to) {
         uint32_t mid = from + (to - from) / 2;
         struct datum d = packed ? datum_i64((int64_t)packed_word(c, mid)) : enc_get(c, mid);
-        bool less = datum_integer(&d) < least;
-        from = less ? mid + 1 : from;
-        to = less ? to : mid;
+        bool before = or_equal ? datum_integer(&d) < value : datum_integer(&d) <= value;
+        from = before ? mid + 1 : from;
+        to = before ? to : mid;
     }
     return from;
+}
+
+void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to)
+{
+    enum { NEAR_ROWS = 4 }; /* where the value mostly ends */
+    if (c->enc == ENC_RLE && *from < *to) {
+        narrow_runs(c, value, from, to);
+        return;
+    }
+    *from = seek_row(c, value, true, *from, *to);
+    uint32_t near = *to - *from < NEAR_ROWS ? *to : *from + NEAR_ROWS;
+    uint32_t end = seek_row(c, value, false, *from, near);
+    *to = end < near ? end : seek_row(c, value, false, near, *to);
 }
 
 void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, uint32_t n,

@@ -100,9 +100,11 @@ void enc_decode(const struct enc_chunk *c, uint32_t first, const uint16_t *sel, 
                 void *data);
 /* data[i] = row rows[i], in any order. Not for chunks with blobs. */
 void enc_gather(const struct enc_chunk *c, const uint32_t *rows, uint32_t n, void *data);
-/* The first of rows [from, to) whose value is `least` or more; `to` when there is none. The chunk
- * is of integers of 64 bits at most, without nulls, and these rows ascend. */
-uint32_t enc_seek(const struct enc_chunk *c, uint32_t from, uint32_t to, int64_t least);
+/* Asks the memory for what reading the row will need first. */
+void enc_prefetch(const struct enc_chunk *c, uint32_t row);
+/* Narrows rows [*from, *to) to those of this value; to none, where it would be. The chunk is of
+ * integers of 64 bits at most, without nulls, and these rows ascend. */
+void enc_narrow(const struct enc_chunk *c, int64_t value, uint32_t *from, uint32_t *to);
 /* Codes of a DICT chunk, dense, from `first`. */
 void enc_decode_codes(const struct enc_chunk *c, uint32_t first, uint32_t n, uint16_t *codes);
 /* Bits first.. of `bits` (`have` words) moved down to bit 0 of `out`, for n bits. */

@@ -186,12 +186,9 @@ uint32_t sst_block_seek(const struct sst_block *b, uint32_t from, const struct s
         if (c->kind > PHYS_INT64 || c->null_count || p->parts[i].null ||
             b->keys->parts[i].part.desc)
             break;
-        int64_t value = (int64_t)datum_integer(&p->parts[i]);
-        lo = enc_seek(c, lo, hi, value);
+        enc_narrow(c, (int64_t)datum_integer(&p->parts[i]), &lo, &hi);
         if (i + 1 == p->n_parts)
             return lo;
-        if (value < INT64_MAX)
-            hi = enc_seek(c, lo, hi, value + 1);
     }
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;

@@ -41,6 +41,9 @@ alike "own rows" "begin; delete from t where k = 5; $sums; rollback"
 alike "spilling" "set statement_mem_limit = '16MB';
                   select sum(c), max(m) from (select count(*) c, max(s) m from t group by repeat(s, 9) || id) g"
 
+check "a filter that takes a batch piece by piece" "$(ask "select sum(id) from (select id from t where k + 0 > 900 order by id limit 300) x")" \
+    "$(ask "select sum(id) from (select id from t where k + 0 > (select 900) order by id limit 300) x")"
+
 # The row of 1000 comes first, whichever lane is quicker.
 failing="1 / (id - 1000) + case when id > 20000 then id * 2147483647 else 0 end"
 check "the first error, fed" "ERROR:  22012" "$(ask "select sum($failing) from t")"

@@ -898,6 +898,15 @@ static int filter_all(struct task *task, struct expr_exec *x, struct batch *in, 
     return rc;
 }
 
+/* For all live rows: a column decoded in place for some of them would have lost the others. */
+static void decode_columns(const struct expr_exec *x, struct batch *in)
+{
+    const uint32_t *slots = (const void *)((const char *)x->program + x->program->at_columns);
+    for (uint32_t i = 0; i < x->program->n_columns; i++)
+        if (slots[i] < in->n_cols && in->cols[slots[i]].form == VEC_ENCODED)
+            vec_flatten(&in->cols[slots[i]], in->sel, in->n_sel, in->arena);
+}
+
 int expr_filter(struct task *task, struct expr_exec *x, struct batch *in, uint32_t rows_max,
                 uint16_t *sel, uint32_t *n_sel, uint32_t *n_seen, struct err *err)
 {
@@ -912,6 +921,7 @@ int expr_filter(struct task *task, struct expr_exec *x, struct batch *in, uint32
     /* Never look at a row that is not needed: as many at a time as are still wanted. */
     uint16_t *rows = arena_alloc(in->arena, live * sizeof *rows);
     struct batch part = *in;
+    decode_columns(x, in);
     while (*n_seen < live && *n_sel < rows_max) {
         uint32_t want = in_turn ? 1 : rows_max - *n_sel;
         part.n_sel = live - *n_seen < want ? live - *n_seen : want;

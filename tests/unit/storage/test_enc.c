@@ -191,7 +191,12 @@ static void check_gather(struct prng *p, const struct enc_chunk *c, const struct
         least += least < INT64_MAX && i % 2;
         while (first < to && datum_integer(&rows[first]) < least)
             first++;
-        assert_int_equal(enc_seek(c, from, to, least), first);
+        uint32_t last = first;
+        while (last < to && datum_integer(&rows[last]) == least)
+            last++;
+        enc_narrow(c, least, &from, &to);
+        assert_int_equal(from, first);
+        assert_int_equal(to, last);
     }
 }
 
