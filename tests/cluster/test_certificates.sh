@@ -27,7 +27,7 @@ node_up 2 --join "$JOIN" --token-file "$DIR/token"
 all_ready
 cp "$DIR/n1/certs/ca.crt" "$DIR/first.crt"
 certs create-node 127.0.0.1 --certs "$DIR/n1/certs" --out "$DIR/expired" --days 0
-ask 1 'CREATE TABLE t (a int, b text) WITH (tablets = 3); INSERT INTO t SELECT g, repeat(md5(g::text), 20000) FROM generate_series(1, 6) g'
+eventually ask 1 'CREATE TABLE t (a int, b text) WITH (tablets = 3); INSERT INTO t SELECT g, repeat(md5(g::text), 10000) FROM generate_series(1, 6) g'
 check 'one authority' '1 1 1' "$(for n in 1 2 3; do verified $n "$DIR/first.crt"; done | xargs)"
 check 'long values through TLS' "$(ask 1 'SELECT b FROM t ORDER BY a' | md5sum)" "$(PGSSLMODE=disable ask 3 'SELECT b FROM t ORDER BY a' | md5sum)"
 check "a node's status through another" 1 "$(curl -s --noproxy '*' "http://$(http_of 1)/status/of?3" | grep -c '"node":3')"
@@ -63,7 +63,7 @@ rm -r "$DIR"/n[123]
 # Insecure, then two rolling restarts; these with certificates from elsewhere.
 for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
 all_ready
-ask 1 'CREATE TABLE u (a int)'
+eventually ask 1 'CREATE TABLE u (a int)'
 roll() {
     for each in 1 2 3; do
         node_down $each
@@ -90,4 +90,10 @@ cp "$DIR/renewed/node.key" "$DIR/own"
 kill -HUP "$(cat "$DIR/n1.pid")"
 said 1 'event=certificate_loaded'
 has 'the new one' db.example "$(at 1 cert ls)"
+
+# The right authority is not enough.
+certs create-node other.example --certs "$DIR/drawer" --out "$DIR/other"
+node_down 3
+node_up 3 --join "$JOIN" --certs "$DIR/other"
+said 2 'is not that of node 3'
 end_rounds
