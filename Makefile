@@ -110,9 +110,13 @@ unit-%: ; @$(MAKE) --no-print-directory $(filter $(B)/tests/unit/$*/%,$(UNIT_BIN
 # Programs that tests run beside the unit tests.
 SIMULATORS := $(addprefix $(B)/tests/sim/,raft_sim engine_sim store_sim kv_sim kv_stack_sim cluster_sim)
 TEST_PROGRAMS := $(EXPLORERS) $(SIMULATORS) \
-                 $(B)/tests/bench/tpch_gen $(B)/tests/tidy/tidy $(B)/tests/sql/slt $(B)/tests/sql/iso $(B)/tests/sql/spec $(B)/tests/sql/wire $(B)/tests/sql/rand $(B)/tests/cluster/load \
+                 $(B)/tests/bench/tpch_gen $(B)/tests/tidy/tidy $(B)/tests/sql/slt $(B)/tests/sql/iso $(B)/tests/sql/spec $(B)/tests/sql/wire $(B)/tests/sql/rand $(B)/tests/sql/access $(B)/tests/cluster/load \
                  $(B)/tests/cluster/hostile $(B)/tests/cluster/crowd $(B)/tests/cluster/greedy \
                  $(B)/tests/cluster/clock.so $(FUZZERS)
+$(B)/tests/sql/access: $(B)/obj/tests/sql/access.o # random statements about privileges: tests/sql/access.sh
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
 test: # two steps: the rules below find only what is installed when make reads them
 	@deploy/deps.sh build test
 	@$(MAKE) --no-print-directory -j"$$(nproc)" test-programs

@@ -265,6 +265,15 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
                        "sequence \"%s\" only supports USAGE, SELECT, and UPDATE privileges",
                        subject->name);
     }
+    /* PostgreSQL revokes from a sequence's columns too, and USAGE is no privilege on those. */
+    uint32_t of_columns = acl_all(ACL_OF_COLUMN);
+    if (subject->kind == ACL_OF_SEQUENCE && !g->stmt->is_grant && (privileges & of_columns) &&
+        !role_acts_as(g->d->view, g->d->s->role_oid, subject->owner) &&
+        !(acl_rights(g->d->view, g->d->s->role_oid, subject) & of_columns)) {
+        acl_refuse(g->d->view, g->d->s->role_oid, subject, 0, err);
+        if (session_refuse(g->d->s, err))
+            return err->code;
+    }
     int rc = privileges ? change_part(g, subject, 0, privileges, copy, err) : 0;
     return rc || subject->kind != ACL_OF_TABLE ? rc : change_columns(g, subject, copy, err);
 }

@@ -141,6 +141,8 @@ static int check_name(struct ast_node *node, void *arg)
         name = ast_to(range_var, node)->name;
     } else if (ast_is(func_call, node)) {
         schema = qualifier_of(ast_to(func_call, node)->name, 1);
+    } else if (ast_is(create_trigger_stmt, node)) {
+        schema = qualifier_of(ast_to(create_trigger_stmt, node)->function, 1);
     } else if (ast_is(type_name, node)) {
         schema = qualifier_of(ast_to(type_name, node)->names, 1);
     } else if (ast_is(a_expr, node)) {
