@@ -366,3 +366,12 @@ int lsm_history_read(struct task *task, struct lsm_snapshot *snapshot,
 {
     return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "modelled tablets are not backed up");
 }
+
+/* Modelled tablets are too small to be cut. */
+int lsm_snapshot_split(struct task *task, struct lsm_snapshot *snapshot, const struct kv_span *span,
+                       uint32_t n, struct buf *keys, uint32_t *ends, uint32_t *n_keys,
+                       struct err *err)
+{
+    *n_keys = 0;
+    return 0;
+}

@@ -33,6 +33,7 @@ static const struct {
     {"writers-passed", TXN_FAULT_WRITERS_PASSED},
     {"marks-forgiven", TXN_FAULT_MARKS_FORGIVEN},
     {"stamps-unawaited", TXN_FAULT_STAMPS_UNAWAITED},
+    {"heir-releases", TXN_FAULT_HEIR_RELEASES},
 };
 enum { BUGS = sizeof bugs / sizeof *bugs };
 

@@ -7,6 +7,7 @@
 #include "base/core.h"
 #include "base/env.h"
 #include "tests/sim/kv_skew.h"
+#include "tests/sim/kv_two_phase.h"
 
 #define WORK_MS UINT64_C(1000000)
 
@@ -150,7 +151,9 @@ static uint8_t finish(struct client *c, struct kv_txn *txn, int code, const char
         c->result->aborted++;
         return OP_ABORTED;
     }
-    code = kv_commit(c->task, txn, &c->commit_ts, &c->err);
+    bool parks = c->w->world.seed % 7 == 3 && strcmp(where, "transfer") == 0 && chance(c, 0.6);
+    code = parks ? kv_two_phase(c->task, c->kv, txn, &c->w->locks.schema, c->prng, &c->err)
+                 : kv_commit(c->task, txn, &c->commit_ts, &c->err);
     if (!code) {
         c->result->committed++;
         return OP_COMMITTED;
@@ -754,7 +757,9 @@ static void do_one(struct client *c)
 {
     uint32_t mix = c->w->world.seed % (sizeof mixes / sizeof *mixes);
     uint32_t dice = (uint32_t)draw(c, 100), sum = 0;
-    if (c->w->world.seed % 7 == 0 && chance(c, 0.9))
+    if (c->w->world.seed % 7 == 3 && chance(c, 0.1))
+        (void)kv_two_phase(c->task, c->kv, NULL, &c->w->locks.schema, c->prng, &c->err);
+    else if (c->w->world.seed % 7 == 0 && chance(c, 0.9))
         do_skew(c);
     else if (dice < (sum += mixes[mix].transfer))
         do_transfer(c);

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "storage/kv_export.h"
 #include "storage/kv_level.h"
+#include "storage/kv_park.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"
@@ -317,6 +318,27 @@ int kv_import(struct task *task, struct kv_txn *txn, const struct kv_export *exp
               uint32_t realm, enum kv_import *result, struct err *err)
 {
     *result = KV_IMPORT_UNKNOWN;
+    return 0;
+}
+
+int kv_park(struct task *task, struct kv_txn *txn, const struct kv_schema *names,
+            struct bytes_view name, struct bytes_view note, struct err *err)
+{
+    kv_abort(task, txn);
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "nothing is parked here");
+}
+
+int kv_parked_list(struct task *task, struct kv *kv, const struct kv_schema *names,
+                   struct arena *arena, struct kv_parked **out, uint32_t *n, struct err *err)
+{
+    *n = 0;
+    return 0;
+}
+
+int kv_unpark(struct task *task, struct kv *kv, const struct kv_txn_options *options,
+              const struct kv_parked *parked, bool commits, bool *found, struct err *err)
+{
+    *found = false;
     return 0;
 }
 

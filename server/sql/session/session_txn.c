@@ -170,7 +170,8 @@ int txn_check_allowed(const struct session *s, const struct ast_node *node, stru
         return 0;
     if (ast_is(transaction_stmt, node)) {
         enum ast_transaction_kind kind = ast_to(transaction_stmt, node)->kind;
-        if (kind == AST_TRANS_COMMIT || kind == AST_TRANS_ROLLBACK || kind == AST_TRANS_ROLLBACK_TO)
+        if (kind == AST_TRANS_COMMIT || kind == AST_TRANS_ROLLBACK ||
+            kind == AST_TRANS_ROLLBACK_TO || kind == AST_TRANS_PREPARE)
             return 0;
     }
     return err_set(

@@ -6,11 +6,13 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/session/session_park.h"
 #include "server/sql/statement/statement.h"
 
 /* ---- ends ---- */
@@ -229,6 +231,62 @@ static int end_block(struct task *task, struct session *s, const struct ast_tran
     return rc;
 }
 
+/* What belongs to the session could not go along. */
+static int check_detachable(const struct session *s, struct err *err)
+{
+    const struct object_locks *locks = s->txn.locks;
+    for (uint32_t i = 0; locks && i < locks->n; i++) {
+        if (temp_is_own(&s->view, locks->held[i].oid))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "cannot PREPARE a transaction that has operated on temporary objects");
+        if (locks->held[i].mode > KV_ROW_EXCLUSIVE)
+            return session_unsupported(err, "PREPARE of a transaction that has locked a table");
+    }
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (p && p->hold && p->state == PORTAL_OPEN)
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "cannot PREPARE a transaction that has created a cursor WITH HOLD");
+    }
+    return 0;
+}
+
+/* The block ends, however that goes. */
+static int prepare_block(struct task *task, struct session *s,
+                         const struct ast_transaction_stmt *stmt, const char **tag, struct err *err)
+{
+    if (s->txn.block != TXN_BLOCK)
+        return end_block(task, s, stmt, false, tag, err);
+    *tag = "PREPARE TRANSACTION";
+    int rc = triggers_settle(task, s, true, err);
+    if (!rc)
+        rc = foreign_settle(task, s, err);
+    if (!rc)
+        rc = session_park_check(task, s, stmt->name, err);
+    if (!rc)
+        rc = check_detachable(s, err);
+    if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
+        rc = ddl_before_commit(s, err);
+    if (!rc) {
+        portal_drop_since(task, s, 0, true);
+        rc = session_park(task, s, stmt->name, err);
+    }
+    if (rc)
+        txn_abort(task, s);
+    else
+        end_transaction(task, s, true);
+    return rc;
+}
+
+static int finish_prepared(struct task *task, struct session *s, const char *name, bool commits,
+                           const char **tag, struct err *err)
+{
+    *tag = commits ? "COMMIT PREPARED" : "ROLLBACK PREPARED";
+    if (session_forbid_block(s, *tag, err) || session_view_refresh(task, s, err))
+        return err->code;
+    return session_unpark(task, s, name, commits, err);
+}
+
 static struct session_savepoint *find_savepoint(struct session *s, const char *name)
 {
     struct session_savepoint *sp = s->txn.savepoints;
@@ -316,11 +374,11 @@ int txn_statement(struct task *task, struct session *s, const struct ast_transac
         *tag = "ROLLBACK";
         return savepoint_statement(task, s, stmt, err);
     case AST_TRANS_PREPARE:
-        return session_unsupported(err, "PREPARE TRANSACTION");
+        return prepare_block(task, s, stmt, tag, err);
     case AST_TRANS_COMMIT_PREPARED:
-        return session_unsupported(err, "COMMIT PREPARED");
+        return finish_prepared(task, s, stmt->name, true, tag, err);
     case AST_TRANS_ROLLBACK_PREPARED:
-        return session_unsupported(err, "ROLLBACK PREPARED");
+        return finish_prepared(task, s, stmt->name, false, tag, err);
     }
     return bug_if(true, err) ? err->code : 0;
 }

@@ -334,6 +334,7 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
 {
     struct buf_reader in = command->items;
     struct txn_item item;
+    struct kv_txn_id parked;
     for (uint32_t i = 0; i < command->n_items && txn_item_take(&in, &item); i++) {
         bool there = true;
         switch ((enum lock_op)item.op) {
@@ -358,6 +359,10 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
             break;
         case LOCK_OP_GATES:
             assert((!i && command->flags & TXN_GATES) || !is_judged(a)); /* see lacks_gates */
+            break;
+        case LOCK_OP_PARKED:
+            if (txn_key_read(item.data, item.data_len, &parked))
+                drop_state(a, 'K', &parked);
             break;
         }
         /* Table locks see to it; but rows that come home late may find their table dropped, and a

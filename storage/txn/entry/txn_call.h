@@ -43,6 +43,7 @@
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
  *     SCAN     txn_scan.h
  *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
+ *     PARK, ADOPT, PARKED           txn_park.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.
@@ -84,6 +85,9 @@ enum txn_op {
     TXN_OP_CERTIFY,
     TXN_OP_DEFER,
     TXN_OP_END,
+    TXN_OP_PARK,
+    TXN_OP_ADOPT,
+    TXN_OP_PARKED,
 };
 /* deadlock_detected as the first version counts errors: the only reason it was ever sent with. */
 enum { TXN_CANCEL_DEADLOCK = 63 };

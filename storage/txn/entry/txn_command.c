@@ -103,7 +103,7 @@ static bool is_change(uint8_t op)
 
 static void put_place(struct buf *out, const struct txn_item *item)
 {
-    assert(item->op <= LOCK_OP_GATES);
+    assert(item->op <= LOCK_OP_PARKED);
     assert(!is_change(item->op) || (!item->key_len && item->data_len)); /* a schema, no row */
     buf_put_varint(out, item->storage);
     buf_put_varint(out, item->shard);

@@ -13,7 +13,7 @@
  *
  *     item   := storage, shard (varints) mode op (u8) key, data (varint length and bytes)
  *               COMMIT, PREPARE, BULK, SPILL (rows of the side tablet, txn_spill.h), SETTLE,
- *               KEEP (locks alone)
+ *               KEEP (locks alone, but for a parked transaction)
  *     finish := u8 what, u8 outcome, u8 at_anchor, txn id, session, epoch, anchor, ts
  *               FINISH: instead of items
  *
@@ -74,7 +74,8 @@ enum lock_op {
     LOCK_OP_ALTER,
     LOCK_OP_DROP,
     LOCK_OP_SPILL, /* in entries only: the rest of the transaction's rows is in its side tablet */
-    LOCK_OP_GATES  /* in entries only: the number of its table locks */
+    LOCK_OP_GATES, /* in entries only: the number of its table locks */
+    LOCK_OP_PARKED /* in entries only, as their first item: txn_parked.h */
 };
 
 enum txn_flag {

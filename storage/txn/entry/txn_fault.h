@@ -30,6 +30,7 @@ enum txn_fault {
     TXN_FAULT_MARKS_FORGIVEN = 1 << 20,     /* who has lost his marks with a leader goes on */
     TXN_FAULT_STAMPS_UNAWAITED = 1 << 21,   /* a larger stamp is judged beside a smaller one */
     TXN_FAULT_CLAIM_UNSEEN = 1 << 22, /* nobody meets the rows on their way to a side tablet */
+    TXN_FAULT_HEIR_RELEASES = 1 << 23, /* an heir that fails lets the parked locks go */
 };
 
 #endif

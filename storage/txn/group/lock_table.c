@@ -819,6 +819,21 @@ void lock_txn_settle(struct lock_table *table, struct lock_txn *txn, hlc_time ts
     wake_watchers(table, txn);
 }
 
+void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struct kv_txn_id *id)
+{
+    assert(!txn->spill && list_is_empty(&txn->waits) && !lock_table_txn(table, id));
+    hashmap_remove(&table->txns, &txn->id, sizeof txn->id);
+    txn->id = *id;
+    hashmap_put(&table->txns, &txn->id, sizeof txn->id, txn);
+    txn->incarnation = table->incarnation_next++;
+    table->prepared_count -= txn->phase != LOCK_ACTIVE;
+    txn->phase = LOCK_ACTIVE;
+    txn->prep_ts = txn->outcome_ts = 0;
+    txn->request = txn->running = txn->published_ns = txn->heard_ns = 0;
+    txn->recovering = false;
+    wake_watchers(table, txn);
+}
+
 void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
 {
     lock_waits_fail(table, txn, code);

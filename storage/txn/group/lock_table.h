@@ -153,6 +153,10 @@ struct lock_txn {
     bool dropping;       /* the entry that ends them was asked for */
     bool in_the_way;     /* the driver's: somebody has waited for it for long */
     uint64_t heard_ns;   /* the driver's: when its gateway was last known to live */
+    bool parked;          /* kept with its values, and no gateway knows it: txn_parked.h */
+    bool discards;        /* an heir that rolls back */
+    uint32_t parked_anchor;
+    struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */
     struct list_node spill_link; /* of table->spilled, when it has one */
 };
 
@@ -283,6 +287,8 @@ const struct lock_value *lock_value_seen(const struct lock_row *row, uint32_t re
 void lock_txn_publish(struct lock_table *table, struct lock_txn *txn, hlc_time ts, uint32_t epoch);
 void lock_txn_unpublish(struct lock_table *table, struct lock_txn *txn);
 void lock_txn_prepared(struct lock_table *table, struct lock_txn *txn);
+/* Locks and values go on as those of another transaction, ACTIVE and of a new incarnation. */
+void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struct kv_txn_id *id);
 /* The transaction has a side tablet from now on. */
 void lock_txn_spill(struct lock_table *table, struct lock_txn *txn, uint64_t storage);
 /* The row is in the side tablet now: it goes from here; one that others wait for keeps its lock,

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/group/txn_group.h"
+#include "storage/txn/group/txn_parked.h"
 
 static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time outcome_ts,
                     bool unprepared_only)
@@ -20,7 +20,7 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
         return;
     }
     txn->outcome_ts = outcome_ts;
-    lock_txn_end(&g->locks, txn, ERR_SERIALIZATION_FAILURE);
+    txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
 }
 
 static void follow_finish(void *arg, const struct txn_finish *finish, bool taken)
@@ -178,13 +178,20 @@ static void load_prepared(struct txn_group *g, const struct txn_command *c, hlc_
     struct lock_txn *txn = lock_table_txn(&g->locks, &c->txn); /* it may have kept locks */
     struct buf_reader in = c->items;
     struct txn_item item;
+    struct kv_txn_id parked;
+    bool is_heir = txn_parked_item(c, &item) && txn_key_read(item.data, item.data_len, &parked) &&
+                   (txn = lock_table_txn(&g->locks, &parked));
+    if (is_heir) {
+        txn_parked_adopt(g, txn, &c->txn);
+        txn->discards = c->n_items == 1;
+    }
     if (!txn)
         txn = lock_table_txn_add(&g->locks, &c->txn);
     txn->session = c->session;
     txn->anchor_group = c->anchor_group;
-    for (uint32_t i = 0; i < c->n_items && txn_item_take(&in, &item); i++) {
+    for (uint32_t i = 0; !is_heir && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct txn_held held;
-        if (item.op == LOCK_OP_GATES)
+        if (item.op == LOCK_OP_GATES || item.op == LOCK_OP_PARKED)
             continue;
         if (item.op == LOCK_OP_SPILL) {
             txn->uses_unknown = true;
@@ -213,7 +220,14 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     txn->gated = c->flags & TXN_GATES;
     assert(c->n_items && (!txn->gated || c->ts)); /* a record without locks is none */
     txn->started = c->session;
-    for (uint32_t i = 0; i < c->n_items && txn_item_take(&in, &item); i++) {
+    txn->parked = txn_parked_item(c, &item);
+    txn->parked_anchor = c->anchor_group;
+    for (uint32_t i = 0; txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
+        struct lock_row *row = i ? load_row(g, txn, &item) : NULL;
+        if (row && item.op != LOCK_OP_NONE)
+            lock_value_put(&g->locks, txn, row, 0, item.op, item.data, item.data_len);
+    }
+    for (uint32_t i = 0; !txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         txn->seq = item.data_len == 4 ? load_le32(item.data) : 0;
         load_lock(g, txn, item.storage, &item, item.mode);
     }

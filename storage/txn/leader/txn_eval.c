@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_park.h"
 #include "storage/txn/leader/txn_serial.h"
 
 static int eval_propose(struct task *task, struct txn_group *g, const struct txn_call *call,
@@ -114,7 +115,7 @@ static int eval_abort(struct task *task, struct txn_group *g, const struct txn_c
     if (txn && txn->kept)
         txn->dropping = true; /* the entry that ends it is on its way */
     else if (txn && txn->phase == LOCK_ACTIVE)
-        lock_txn_end(&g->locks, txn, ERR_QUERY_CANCELED);
+        txn_group_end(g, txn, ERR_QUERY_CANCELED);
     return 0;
 }
 
@@ -131,7 +132,8 @@ static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
 {
     static const uint32_t ops = 1u << TXN_OP_WRITE | 1u << TXN_OP_LOCK | 1u << TXN_OP_CHANGE |
                                 1u << TXN_OP_COMMIT | 1u << TXN_OP_PREPARE | 1u << TXN_OP_UNLOCK |
-                                1u << TXN_OP_GATE | 1u << TXN_OP_GATE_WAIT | 1u << TXN_OP_DRAIN;
+                                1u << TXN_OP_GATE | 1u << TXN_OP_GATE_WAIT | 1u << TXN_OP_DRAIN |
+                                1u << TXN_OP_PARK;
     struct lock_txn *txn =
         call->op < 32 && ops >> call->op & 1 ? lock_table_txn(&g->locks, &call->txn) : NULL;
     if (!txn || !txn->running || txn->running == call->request)
@@ -143,7 +145,7 @@ static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
 static bool is_kept_out(struct txn_group *g, const struct txn_call *call)
 {
     bool locks = call->op == TXN_OP_WRITE || call->op == TXN_OP_LOCK || call->op == TXN_OP_CHANGE ||
-                 call->op == TXN_OP_GATE;
+                 call->op == TXN_OP_GATE || call->op == TXN_OP_ADOPT;
     if (g->lull && call->op == TXN_OP_ENROLL)
         return !serial_find(&g->serial, &call->txn);
     return g->lull && locks && !lock_table_txn(&g->locks, &call->txn);
@@ -202,6 +204,12 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_defer(task, g, call, result, err);
     case TXN_OP_END:
         return txn_eval_end(g, call, err);
+    case TXN_OP_PARK:
+        return txn_eval_park(task, g, call, result, err);
+    case TXN_OP_ADOPT:
+        return txn_eval_adopt(g, call, result, err);
+    case TXN_OP_PARKED:
+        return txn_eval_parked(task, g, call, result, err);
     case TXN_OP_SCAN:
         break;
     }

@@ -145,12 +145,18 @@ static void build_entry(struct committing *c, const struct lock_txn *txn, struct
                               .op = LOCK_OP_GATES, .data = number, .data_len = sizeof number});
         n++;
     }
+    if (txn->adopted.gateway) {
+        uint8_t key[TXN_KEY_MAX];
+        uint32_t len = (uint32_t)txn_key_make(key, 'K', &txn->adopted);
+        txn_item_put(out, &(struct txn_item){.op = LOCK_OP_PARKED, .data = key, .data_len = len});
+        n++;
+    }
     if (txn->spill_batches) {
         txn_spill_item_put(out, txn->spill, txn->spill_batches, c->call->voided,
                            c->g->kv->faults & TXN_FAULT_VOID_KEPT ? 0 : c->call->n_void);
         n++;
     }
-    for (int changes = 1; changes >= 0; changes--)
+    for (int changes = 1; changes >= 0 && !txn->discards; changes--)
         list_each(struct lock_holder, h, &txn->holders, txn_link) n +=
             put_holder(c, h, changes, out);
     txn_command_set_items(out, n);

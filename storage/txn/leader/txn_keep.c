@@ -9,15 +9,8 @@
  */
 #include <assert.h>
 
+#include "storage/txn/group/txn_parked.h"
 #include "storage/txn/leader/txn_leader.h"
-
-static bool is_in_log(const struct txn_group *g, const struct kv_txn_id *id)
-{
-    uint8_t key[TXN_KEY_MAX];
-    const uint8_t *value;
-    size_t len;
-    return group_state_get(g->group, key, txn_key_make(key, 'K', id), &value, &len);
-}
 
 static void build_entry(const struct lock_txn *txn, struct buf *out)
 {
@@ -40,7 +33,7 @@ int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call 
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     struct buf entry = {0};
     struct txn_answer answer;
-    if (txn && is_in_log(g, &call->txn))
+    if (txn && txn_is_kept(g, &call->txn))
         return 0; /* an earlier try, perhaps under another leader */
     if (!txn || call->lock_epoch != g->term || txn->incarnation != call->incarnation)
         return txn_fail_locks_lost(result, err);

@@ -2,6 +2,7 @@
  *
  *   - unprepared locks of gateways that died, or that do not know the transaction any more
  *   - prepared transactions left open: recovery
+ *   - parked rows whose anchor has not parked, and never will
  *   - SERIALIZABLE transactions whose end was not told
  *   - records decided long ago whose groups were perhaps not all told: told again, then dropped
  *   - markers whose record is gone
@@ -15,6 +16,7 @@
 #include <assert.h>
 
 #include "storage/txn/group/kv_size.h"
+#include "storage/txn/group/txn_parked.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -60,7 +62,7 @@ static uint32_t list_txns(struct txn_group *g, bool active, struct kv_txn_id *id
     uint32_t n = 0;
     for (size_t i = 0; i < g->locks.txns.entry_count && n < UPKEEP_BATCH; i++) {
         struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (!txn || (txn->phase == LOCK_ACTIVE) != active)
+        if (!txn || txn->parked || (txn->phase == LOCK_ACTIVE) != active)
             continue;
         if (active && is_gateway_gone(g->kv, &txn->id)) {
             if (!is_silent_long(g->kv, txn, now))
@@ -88,11 +90,11 @@ static uint32_t tend_some_locks(struct task *task, struct txn_group *g, raft_ter
     for (uint32_t i = 0; i < n && txn_group_is_leading(g, term); i++) {
         bool keep = !is_gateway_gone(g->kv, &ids[i]) && txn_gateway_knows(task, g->kv, &ids[i]);
         struct lock_txn *txn = keep ? NULL : lock_table_txn(&g->locks, &ids[i]);
-        if (!txn || txn->phase != LOCK_ACTIVE || !txn_group_is_leading(g, term))
+        if (!txn || txn->parked || txn->phase != LOCK_ACTIVE || !txn_group_is_leading(g, term))
             continue;
         assert(txn->kept || !txn->gated); /* what is in the log goes by an entry (S20) */
         if (!txn->kept) {
-            lock_txn_end(&g->locks, txn, ERR_SERIALIZATION_FAILURE); /* and frees it */
+            txn_group_end(g, txn, ERR_SERIALIZATION_FAILURE);
             ended++;
             continue;
         }
@@ -125,6 +127,51 @@ static void tend_prepared(struct txn_group *g)
         if (is_gateway_gone(g->kv, &ids[i]) || now - txn->published_ns > 2 * UPKEEP_NS)
             txn_recover_start(g, txn);
     }
+}
+
+/* The first that was not asked about for long. */
+static struct lock_txn *find_parked(struct txn_group *g)
+{
+    uint64_t now = env_mono_ns(g->kv->env);
+    for (size_t i = 0; i < g->locks.txns.entry_count; i++) {
+        struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (!txn || !txn->parked || (txn->parked_anchor == group_id(g->group) && !txn->dropping))
+            continue;
+        bool is_due = txn->heard_ns && now - txn->heard_ns >= (txn->in_the_way ? 1 : 10) * UPKEEP_NS;
+        if (is_due || !txn->heard_ns)
+            txn->heard_ns = now;
+        txn->in_the_way &= !is_due;
+        if (is_due)
+            return txn;
+    }
+    return NULL;
+}
+
+/* K3 */
+static void tend_parked(struct task *task, struct txn_group *g, raft_term term)
+{
+    struct txn_result result = {0};
+    struct lock_txn *txn;
+    struct err err;
+    for (int n = 0; n < UPKEEP_BATCH && txn_group_is_leading(g, term) && (txn = find_parked(g));
+         n++) {
+        struct txn_call call = {.op = TXN_OP_PARKED,
+                                .group = txn->parked_anchor,
+                                .txn = txn->id,
+                                .deadline_ns = env_mono_ns(g->kv->env) + 1000 * TXN_MS,
+                                .body = (const uint8_t *)"?",
+                                .body_len = 1};
+        bool goes = txn->dropping;
+        if (!goes && (txn_send(task, g->kv, &call, true, &result, &err) || !result.body.len))
+            break; /* all the others wait for this fiber */
+        goes = goes || !result.body.data[0];
+        txn = goes ? lock_table_txn(&g->locks, &call.txn) : NULL;
+        if (!txn || !txn_group_is_leading(g, term))
+            continue;
+        txn->dropping = true;
+        txn_drop_kept(kv_core_of(g->kv, task), &call.txn, group_id(g->group));
+    }
+    buf_done(&result.body);
 }
 
 static uint32_t list_enrolled(struct txn_group *g, struct kv_txn_id *ids)
@@ -458,6 +505,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
         kv_sizes_tell(g, task_core(task));
     tend_prepared(g);
     tend_locks(task, g, term);
+    tend_parked(task, g, term);
     tend_enrolled(task, g, term);
     tend_spilled(task, g, term);
     if (turn % 8 || !txn_group_is_leading(g, term))

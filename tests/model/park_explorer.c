@@ -1,0 +1,199 @@
+/* park_explorer: PREPARE TRANSACTION and its end (docs/transactions.md, K1 to K5).
+ *
+ * One transaction with its name in the anchor and rows in another group, a session that commits it
+ * and one that rolls it back. Gateways die, sessions give up, upkeep asks, and each group's leader
+ * changes once. The finishers' own commit is prepare, decide, resolve: txn_explorer searches it.
+ */
+#include <string.h>
+
+#include "tests/model/explorer.h"
+
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
+enum { ANCHOR, ROWS, GROUPS };
+enum { FINISHERS = 2 };
+
+enum rule { ANCHOR_LAST, NAME_COUNTS, RELOADED, GIVEN_BACK, ONE_HEIR, HEIR_RELOADED, RULES };
+static const struct rule_words rules[RULES] = {
+    {"anchor-last", "K2", "the anchor parks when all others have"},
+    {"name-counts", "K3", "parked rows stay while the anchor has the name's lock, parked or not"},
+    {"reloaded", "K2", "a new leader begins with the parked locks"},
+    {"given-back", "K5", "an heir that ends without a commit leaves the locks parked"},
+    {"one-heir", "K4", "what one has adopted nobody else does"},
+    {"heir-reloaded", "K5", "a new leader gives the locks to the heir that it finds prepared"},
+};
+
+enum violation { NONE, LOST, UNLOCKED, TWICE, STUCK };
+static const char *const violations[] = {"none", "a prepared transaction has lost its rows",
+                                         "its rows are not locked", "it ended twice", "stuck"};
+
+static const struct world world = {"park", "one is prepared, two end it", true, true, 2654};
+
+enum held { FREE, LOCKED, PARKED, ADOPTED /* + the finisher */ };
+enum phase { RUNS, COMMITTED, ABORTED };
+
+struct state {
+    uint8_t violation;
+    bool gateway_gone, is_disowned; /* the anchor has said that it knows nothing of it */
+    struct {
+        uint8_t held; /* the leader's memory */
+        bool logged, has_failed;
+        uint8_t prepared; /* finishers, as bits */
+    } groups[GROUPS];
+    struct {
+        uint8_t phase, adopted, prepared; /* groups, as bits */
+    } finishers[FINISHERS];
+};
+
+static bool has_ended(const struct state *s)
+{
+    return s->finishers[0].phase == COMMITTED || s->finishers[1].phase == COMMITTED;
+}
+
+static void take(struct taker *taker, struct state next, const char *what)
+{
+    bool stands = next.groups[ANCHOR].logged && !has_ended(&next);
+    if (stands && !next.groups[ROWS].logged)
+        next.violation = LOST;
+    else if (stands && next.groups[ROWS].held == FREE)
+        next.violation = UNLOCKED;
+    else if (next.finishers[0].phase == COMMITTED && next.finishers[1].phase == COMMITTED)
+        next.violation = TWICE;
+    taker->take(taker, &next, what);
+}
+
+static void move_gateway(const bool *on, const struct state *s, struct taker *taker)
+{
+    struct state next = *s;
+    next.gateway_gone = true;
+    if (!s->gateway_gone)
+        take(taker, next, "the gateway dies, or gives up");
+    /* Its request may come after that. */
+    for (int g = 0; g < GROUPS; g++) {
+        next = *s;
+        next.groups[g].held = PARKED;
+        next.groups[g].logged = true;
+        if (s->groups[g].held == LOCKED &&
+            (g == ROWS || s->groups[ROWS].logged || !on[ANCHOR_LAST]))
+            take(taker, next, "a group parks");
+    }
+}
+
+static void move_group(const bool *on, const struct state *s, int g, struct taker *taker)
+{
+    struct state next = *s;
+    next.groups[g].held = FREE;
+    if (s->groups[g].held == LOCKED && s->gateway_gone)
+        take(taker, next, "upkeep drops the locks of a gateway that is gone");
+    next.groups[g].logged = false;
+    if (g == ROWS && s->groups[g].held == PARKED && s->is_disowned)
+        take(taker, next, "upkeep drops parked rows");
+    next = *s;
+    next.is_disowned = true;
+    if (g == ANCHOR && !s->is_disowned && !s->groups[g].logged &&
+        (s->groups[g].held == FREE || !on[NAME_COUNTS]))
+        take(taker, next, "the anchor is asked, and knows nothing");
+    if (s->groups[g].has_failed)
+        return;
+    next = *s;
+    next.groups[g].has_failed = true;
+    next.groups[g].held = s->groups[g].logged && on[RELOADED] ? PARKED : FREE;
+    for (int f = 0; f < FINISHERS; f++)
+        if (s->groups[g].prepared >> f & 1 && on[HEIR_RELOADED])
+            next.groups[g].held = (uint8_t)(ADOPTED + f);
+    take(taker, next, "a leader changes");
+}
+
+static void finish_in(const bool *on, const struct state *s, int f, int g, struct taker *taker)
+{
+    struct state next = *s;
+    uint8_t held = s->groups[g].held, bit = (uint8_t)(1 << g), mine = (uint8_t)(ADOPTED + f);
+    if (s->finishers[f].phase != RUNS) {
+        bool commits = s->finishers[f].phase == COMMITTED;
+        next.groups[g].prepared &= (uint8_t) ~(1 << f);
+        next.groups[g].logged &= !commits;
+        if (held == mine)
+            next.groups[g].held = next.groups[g].logged && on[GIVEN_BACK] ? PARKED : FREE;
+        if (held == mine || s->groups[g].prepared >> f & 1)
+            take(taker, next, "a finisher's end reaches a group");
+    } else if (!(s->finishers[f].adopted & bit)) {
+        next.finishers[f].adopted |= bit;
+        next.groups[g].held = mine;
+        if ((g == ANCHOR || s->finishers[f].adopted) &&
+            (held == PARKED || (held >= ADOPTED && !on[ONE_HEIR])))
+            take(taker, next, "a finisher adopts");
+    } else if (s->finishers[f].adopted == 3 && !(s->finishers[f].prepared & bit) && held == mine) {
+        next.finishers[f].prepared |= bit;
+        next.groups[g].prepared |= (uint8_t)(1 << f);
+        take(taker, next, "a finisher prepares");
+    }
+}
+
+static void make_moves(const void *model, const void *from, struct taker *taker)
+{
+    const struct state *s = from;
+    move_gateway(model, s, taker);
+    for (int g = 0; g < GROUPS; g++)
+        move_group(model, s, g, taker);
+    for (int f = 0; f < FINISHERS; f++) {
+        struct state next = *s;
+        next.finishers[f].phase = s->finishers[f].prepared == 3 ? COMMITTED : ABORTED;
+        if (s->finishers[f].phase == RUNS && s->finishers[f].adopted)
+            take(taker, next, "a finisher is decided");
+        for (int g = 0; g < GROUPS; g++)
+            finish_in(model, s, f, g, taker);
+    }
+}
+
+static void start(const void *model, void *state)
+{
+    struct state *s = memset(state, 0, sizeof *s);
+    s->groups[ANCHOR].held = s->groups[ROWS].held = LOCKED;
+}
+
+/* Parked everywhere, or nowhere. */
+static bool is_at_rest(const void *model, const void *state)
+{
+    const struct state *s = state;
+    uint8_t held = s->groups[ANCHOR].held;
+    return held == s->groups[ROWS].held && (held == FREE || held == PARKED);
+}
+
+static int violation_of(const void *state)
+{
+    return ((const struct state *)state)->violation;
+}
+
+static struct world world_at(int i)
+{
+    return world;
+}
+
+static void search(int i, const bool *on, uint64_t states_max, bool live,
+                   struct search_result *result)
+{
+    struct machine machine = {on,         sizeof(struct state), start,
+                              make_moves, is_at_rest,           violation_of};
+    search_run(&machine, states_max, live, result);
+}
+
+static const struct planted planted[] = {
+    {"park", {"anchor-last"}, LOST},  {"park", {"name-counts"}, LOST},
+    {"park", {"reloaded"}, UNLOCKED}, {"park", {"given-back"}, UNLOCKED},
+    {"park", {"one-heir"}, TWICE},    {"park", {"heir-reloaded"}, TWICE},
+};
+
+int main(int argc, char **argv)
+{
+    const struct protocol protocol = {.program = "park_explorer",
+                                      .rules = rules,
+                                      .n_rules = RULES,
+                                      .n_worlds = 1,
+                                      .n_planted = COUNT(planted),
+                                      .violations = violations,
+                                      .stuck = STUCK,
+                                      .planted = planted,
+                                      .world = world_at,
+                                      .search = search};
+    return explorer_main(&protocol, argc, argv);
+}
