@@ -132,6 +132,23 @@ static void print_levels(const char *answer)
     printf("\n");
 }
 
+static void print_keys(const char *nodes)
+{
+    printf("node  key   files   plain   older  log\n");
+    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n)) {
+        printf("%4u  ", (unsigned)json_number(n, "id"));
+        if (!json_true(n, "on")) {
+            puts(json_true(n, "answered") ? "off" : "did not answer");
+            continue;
+        }
+        printf("%3u  %6u  %6u  %6u  %s%s%s\n", (unsigned)json_number(n, "key"),
+               (unsigned)json_number(n, "files"), (unsigned)json_number(n, "plain"),
+               (unsigned)json_number(n, "older"), json_true(n, "log_renewed") ? "renewed" : "older",
+               json_true(n, "rewriting") ? "  rewriting" : "",
+               json_number(n, "unread") ? "  has files that cannot be read" : "");
+    }
+}
+
 /* Each state once. */
 static void print_text(const struct ctl_order *order, const char *answer, char last[ANSWER_MAX])
 {
@@ -140,6 +157,8 @@ static void print_text(const struct ctl_order *order, const char *answer, char l
         return;
     if (order->only_looks && json_member(answer, "level"))
         print_levels(answer);
+    if (order->only_looks && json_member(answer, "encryption"))
+        print_keys(json_member(answer, "encryption"));
     if (json_member(answer, "data_groups"))
         ctl_rebalance_print(answer);
     printf("%s%s\n", order->dry_run && json_true(answer, "changed") ? "dry run: " : "", text);

@@ -40,6 +40,7 @@ txn stale-lease-read 1500
 txn claim-unseen 200
 txn stamps-unawaited 100
 txn marks-forgiven 200
+txn heir-releases 400
 cluster newer-unchecked 512 2
 if [ "${2:-all}" = all ]; then
     for bug in lease_from_receipt ignore_support snapshot_regresses append_aba grant_after_boot lease_after_transfer \

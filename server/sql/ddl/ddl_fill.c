@@ -4,7 +4,10 @@
  * for an INSERT. A storage that is this transaction's alone is written in bulk, and no row is
  * locked.
  */
+#include "server/sql/ddl/ddl_fill.h"
+
 #include "executor/exec_run.h"
+#include "planner/catalog/catalog_renumber.h"
 #include "planner/catalog/physical.h"
 #include "planner/fill.h"
 #include "server/sql/ddl/ddl_index.h"
@@ -17,8 +20,24 @@ struct row_source {
     struct kv_scan *scan;
     const struct batch *rows;
     uint32_t n_columns;
-    int32_t *places; /* of each column in what the scan gives; -1: nobody needs it */
+    int32_t *places;              /* of each column in what the scan gives; -1: nobody needs it */
+    const struct intmap *numbers; /* of a copy under other OIDs, with its columns' types: */
+    uint32_t *types;              /* 0: the values stay as they are */
 };
+
+static void renumber_column(const struct row_source *source, uint32_t type, struct batch *b,
+                            struct vec *column)
+{
+    struct vec was = *column;
+    vec_flatten(&was, b->sel, b->n_sel, b->arena);
+    vec_alloc(column, was.kind, b->n_rows, b->arena);
+    for (uint32_t i = 0; i < batch_count(b); i++) {
+        struct datum value = vec_datum(&was, batch_row(b, i));
+        if (!value.null)
+            cat_renumber_value(source->numbers, type, &value, b->arena);
+        vec_put_slowly(source->d->task, column, batch_row(b, i), &value, b->arena);
+    }
+}
 
 static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
                      struct err *err)
@@ -35,6 +54,8 @@ static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
             columns[c] = b->cols[source->places[c]];
         else
             vec_const(&columns[c], &null, b->n_rows, b->arena);
+        if (source->numbers && source->types[c])
+            renumber_column(source, source->types[c], b, &columns[c]);
     }
     b->cols = columns;
     b->n_cols = source->n_columns;
@@ -86,31 +107,55 @@ static bool is_needed(const struct fill_wish *wish, uint32_t id)
            (primary && index_uses(primary, (int32_t)id));
 }
 
-static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
-                     struct err *err)
+static int fill_at(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
+                   const struct kv_read *read, const struct intmap *numbers, struct err *err)
 {
     const uint32_t *all;
-    struct kv_read read;
-    struct row_source source = {.d = d,
-                                .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
+    struct row_source source = {
+        .d = d, .numbers = numbers, .n_columns = ddl_column_ids(d, wish->table->relation, &all)};
     wish->has_row_ids = wish->table->relation->hidden_rowid && from->hidden_rowid;
     source.n_columns -= wish->table->relation->hidden_rowid && !wish->has_row_ids;
     source.places = arena_array(d->arena, int32_t, source.n_columns + 1);
+    source.types = arena_array(d->arena, uint32_t, source.n_columns + 1);
     uint32_t *ids = arena_array(d->arena, uint32_t, source.n_columns + 1);
     struct kv_scan_spec spec = {.schema = from->schema, .column_ids = ids};
     for (uint32_t c = 0; c < source.n_columns; c++) {
         source.places[c] = is_needed(wish, all[c]) ? spec.n_columns : -1;
         if (source.places[c] >= 0)
             ids[spec.n_columns++] = all[c];
+        const struct cat_column *column = numbers ? cat_column_at(from, (int32_t)all[c]) : NULL;
+        if (column && cat_type_has_oids(column->type_oid))
+            source.types[c] = column->type_oid;
     }
-    int rc = ddl_read_latest(d, from->schema, &read, err);
-    if (!rc)
-        rc = kv_scan_open(d->task, d->s->node->kv, d->txn, &read, &spec, &source.scan, err);
+    int rc = kv_scan_open(d->task, d->s->node->kv, d->txn, read, &spec, &source.scan, err);
     if (rc)
         return rc;
-    rc = run_fill(d, wish, &read, &source, err);
+    rc = run_fill(d, wish, read, &source, err);
     kv_scan_close(d->task, source.scan);
     return rc;
+}
+
+static int fill_from(struct ddl *d, const struct cat_relation *from, struct fill_wish *wish,
+                     struct err *err)
+{
+    struct kv_read read;
+    int rc = ddl_read_latest(d, from->schema, &read, err);
+    return rc ? rc : fill_at(d, from, wish, &read, NULL, err);
+}
+
+int ddl_look_from(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    if (d->s->db_oid == db_oid)
+        return 0;
+    d->s->db_oid = db_oid;
+    d->s->view_number = UINT64_MAX; /* of no catalog: the view is made anew */
+    return session_view_refresh(d->task, d->s, err);
+}
+
+int ddl_copy_rows(struct ddl *d, const struct cat_relation *from, const struct cat_object *to,
+                  const struct kv_read *read, const struct intmap *numbers, struct err *err)
+{
+    return fill_at(d, from, &(struct fill_wish){.table = to}, read, numbers, err);
 }
 
 int ddl_fill_index(struct ddl *d, const struct cat_object *table, const struct cat_index *index,

@@ -7,6 +7,7 @@
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/ddl_template.h"
 #include "server/sql/ddl/ddl_view_option.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
@@ -264,8 +265,13 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
         if (role)
             obj->owner = role->oid;
     }
+    const struct cat_object *template = NULL;
     rc = ddl_put(d, NULL, obj, err);
-    return rc ? rc : create_public(d, oid, err);
+    if (!rc)
+        rc = ddl_find_template(d, stmt->options, &template, err);
+    if (rc)
+        return rc;
+    return template ? ddl_copy_database(d, template->oid, oid, err) : create_public(d, oid, err);
 }
 
 /* Everything of a database, seen as from inside it. */

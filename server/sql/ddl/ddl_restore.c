@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/partition.h"
+#include "server/sql/ddl/ddl_fill.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
 #include "server/sql/host/sequence.h"
@@ -334,28 +335,19 @@ int ddl_restore_rows(struct ddl_restore *r, storage_id id, struct buf_reader *ve
     return rc;
 }
 
-static int look_from(struct ddl *d, uint32_t db_oid, struct err *err)
-{
-    if (d->s->db_oid == db_oid)
-        return 0;
-    d->s->db_oid = db_oid;
-    d->s->view_number = UINT64_MAX; /* of no catalog: the view is made anew */
-    return session_view_refresh(d->task, d->s, err);
-}
-
 /* Within the table's database: an index's expressions find operators of extensions there, and the
  * functions they call whatever those name. */
 static int fill_indexes(struct ddl *d, const struct cat_object *table, struct err *err)
 {
     uint32_t own = d->s->db_oid;
-    int rc = look_from(d, table->db_oid, err);
+    int rc = ddl_look_from(d, table->db_oid, err);
     for (uint32_t i = 0; !rc && i < table->relation->n_indexes; i++) {
         const struct cat_index *x = &table->relation->indexes[i];
         if (!x->primary && x->valid)
             rc = ddl_fill_index(d, table, x, err);
     }
     struct err later;
-    int back = look_from(d, own, rc ? &later : err);
+    int back = ddl_look_from(d, own, rc ? &later : err);
     return rc ? rc : back;
 }
 

@@ -10,6 +10,7 @@
 #include "server/sql/host/sequence.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/session_snapshot.h"
 #include "types/type/array.h"
 
 /* ---- session ---- */
@@ -386,6 +387,15 @@ static int answer_last_value(struct task *task, struct host_answer *a, struct er
     return rc;
 }
 
+static int export_snapshot(struct task *task, struct host_answer *a, struct err *err)
+{
+    char name[SNAPSHOT_NAME_BYTES];
+    if (session_export_snapshot(task, a->host->session, name, err))
+        return err->code;
+    answer_text(a, name);
+    return 0;
+}
+
 static int wait_call(struct task *task, struct expr_host *host, enum host_func func,
                      const struct datum *args, uint32_t n_args, struct arena *arena,
                      struct datum *out, struct err *err)
@@ -444,6 +454,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_PG_TABLESPACE_SIZE_NAME: /* storage knows databases, no places */
         answer_null(&a);
         return 0;
+    case HOST_PG_EXPORT_SNAPSHOT:
+        return export_snapshot(task, &a, err);
     case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:

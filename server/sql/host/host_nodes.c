@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "server/sql/host/host_int.h"
+#include "server/sql/status/encryption.h"
 #include "server/sql/status/status.h"
 #include "storage/placement/steward.h"
 #include "storage/tablet/store.h"
@@ -125,6 +126,28 @@ static int check_upgrade(struct task *task, struct host_answer *a, struct err *e
     return 0;
 }
 
+/* ---- keys ---- */
+
+static int order_keys(struct task *task, struct host_answer *a, enum encryption_verb verb,
+                      struct err *err)
+{
+    struct session *s = a->host->session;
+    const struct cat_object *role = catalog_view_object(a->view, s->role_oid);
+    struct encryption_outcome done;
+    struct buf json = {0};
+    if (!role || !role->role || !role->role->superuser)
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to manage encryption");
+    buf_put_text(&json, "{");
+    if (encryption_order(task, s->node, verb, a->n_args && a->args[0].u.b, &done, &json, err)) {
+        buf_done(&json);
+        return err->code;
+    }
+    struct roster_outcome outcome = {.changed = done.changed, .done = done.done};
+    snprintf(outcome.text, sizeof outcome.text, "%s", done.text);
+    answer_outcome(a, &outcome, &json);
+    return 0;
+}
+
 /* ---- status ---- */
 
 struct status_call {
@@ -152,6 +175,12 @@ int host_nodes_call(struct task *task, struct host_answer *a, enum host_func fun
     case HOST_REBALANCE_STATUS:
     case HOST_REBALANCE_PLAN:
         return explain_balance(task, a, func == HOST_REBALANCE_PLAN, err);
+    case HOST_ENCRYPTION_STATUS:
+        return order_keys(task, a, ENCRYPTION_STATUS, err);
+    case HOST_ENCRYPTION_ROTATE:
+        return order_keys(task, a, ENCRYPTION_ROTATE, err);
+    case HOST_ENCRYPTION_REWRITE:
+        return order_keys(task, a, ENCRYPTION_REWRITE, err);
     case HOST_STATUS:
         core_call(task, status.node->runtime->cores[0], TASK_BACKGROUND, ask_status, &status);
         answer_buf(a, &status.json);

@@ -11,6 +11,7 @@
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/pg_setting.h"
+#include "server/sql/session/session_park.h"
 #include "types/type/array.h"
 
 enum {
@@ -19,6 +20,7 @@ enum {
     PG_LOCKS = 12073,
     PG_STATS = 12053,
     PG_CURSORS = 12077,
+    PG_PREPARED_XACTS = 12090,
     PG_PREPARED_STATEMENTS = 12095,
     PIPELINES = 12900,
     PG_TIMEZONE_ABBREVS = 12122,
@@ -265,12 +267,35 @@ static int add_activity(struct system_rows *rows, const struct session *s, bool 
     return rc;
 }
 
+static int add_parked(struct system_rows *rows, const struct session *s, struct err *err)
+{
+    struct arena arena;
+    struct session_parked *all = NULL;
+    uint32_t n = 0;
+    arena_init(&arena, NULL);
+    int rc = session_list_parked(task_running(), s, &arena, &all, &n, err);
+    for (uint32_t i = 0; i < n && !rc; i++) {
+        const struct cat_object *owner = catalog_view_object(&s->view, all[i].owner);
+        const struct cat_object *database = catalog_view_object(&s->view, all[i].db_oid);
+        system_row_begin(rows);
+        system_row_int(rows, "transaction", all[i].number);
+        system_row_text(rows, "gid", all[i].name);
+        system_row_int(rows, "prepared", all[i].prepared_us);
+        system_row_text(rows, "owner", owner ? owner->name : NULL);
+        system_row_text(rows, "database", database ? database->name : NULL);
+    }
+    arena_done(&arena);
+    return rc;
+}
+
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
     if (table_oid == PG_SETTINGS)
         add_settings(rows, ctx);
     else if (table_oid == PG_STAT_ACTIVITY || table_oid == PG_LOCKS)
         return add_activity(rows, ctx, table_oid == PG_LOCKS, err);
+    else if (table_oid == PG_PREPARED_XACTS)
+        return add_parked(rows, ctx, err);
     else if (table_oid == PG_PREPARED_STATEMENTS || table_oid == PG_CURSORS)
         ((struct session *)ctx)->above->add_portals(ctx, table_oid == PG_CURSORS, rows);
     else if (table_oid == PG_STAT_SSL)

@@ -17,6 +17,7 @@
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/session_snapshot.h"
 #include "server/sql/statement/statement.h"
 #include "types/type/datetime.h"
 #include "types/type/text.h"
@@ -324,7 +325,8 @@ int utility_set(struct task *task, struct session *s, const struct ast_variable_
         break;
     case AST_SET_MULTI:
         if (strcasecmp(stmt->name, "TRANSACTION SNAPSHOT") == 0)
-            return session_unsupported(err, "SET TRANSACTION SNAPSHOT");
+            return session_import_snapshot(s->task, s,
+                                           ast_to(a_const, stmt->args->items[0])->text, err);
         if (strcasecmp(stmt->name, "TRANSACTION") == 0 && s->txn.block != TXN_BLOCK)
             session_notice(s, "WARNING", ERR_NO_ACTIVE_SQL_TRANSACTION,
                            "SET TRANSACTION can only be used in transaction blocks");

@@ -1,0 +1,30 @@
+/* catalog_renumber.h: objects, and values, under other OIDs: for a copy of a database.
+ *
+ * OIDs are unique over the cluster, so a copy needs its own. They are replaced in the stored form
+ * (descriptor.proto), field by field whatever the class, so that a new kind of object needs nothing
+ * here as long as it keeps to this:
+ *
+ *     a field named "oid" defines one; any other uint32 field that holds one refers to it
+ *     texts name them as bound text does (catalog.h); a signature and a part's comment by number
+ *
+ * `numbers` maps old to new, both without USER_TYPE_BITS. What it lacks stays.
+ */
+#ifndef CAIRN_PLANNER_CATALOG_CATALOG_RENUMBER_H
+#define CAIRN_PLANNER_CATALOG_CATALOG_RENUMBER_H
+
+#include "base/hashmap.h"
+#include "planner/catalog/catalog.h"
+
+/* Appends, u32 each: the object's own, and those of its indexes, constraints and labels. */
+void cat_list_oids(const struct cat_object *obj, struct buf *out);
+void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid);
+int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
+                 struct cat_object **out, struct err *err) MUST_CHECK;
+
+/* Do values of the type name objects? Arrays and rows name their types; a regclass is a name. */
+bool cat_type_has_oids(uint32_t type);
+/* Of such a type, not null. What changes is copied to the arena. */
+void cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
+                        struct arena *arena);
+
+#endif

@@ -1,0 +1,200 @@
+#include "server/sql/ddl/ddl_template.h"
+
+#include "planner/catalog/acl.h"
+#include "planner/catalog/catalog_renumber.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/role.h"
+#include "server/sql/ddl/ddl_fill.h"
+#include "server/sql/host/sequence.h"
+#include "storage/kv_whole.h"
+
+enum { OID_TEMPLATE1 = 1, TICK_OBJECT = 400 };
+
+static const struct cat_object *next_of(const struct ddl *d, uint32_t db_oid, uint64_t *at)
+{
+    const struct cat_object *obj;
+    while ((obj = catalog_next(d->view->catalog, at)) && obj->db_oid != db_oid)
+        ;
+    return obj;
+}
+
+static bool is_untouched(const struct ddl *d, const struct cat_object *database)
+{
+    uint64_t at = 0;
+    if (database->oid != OID_TEMPLATE1)
+        return false;
+    const struct cat_object *only = next_of(d, database->oid, &at);
+    return only && strcmp(only->name, "public") == 0 && !next_of(d, database->oid, &at);
+}
+
+int ddl_find_template(struct ddl *d, const struct ast_list *options, const struct cat_object **out,
+                      struct err *err)
+{
+    const char *name = NULL;
+    *out = NULL;
+    for (uint32_t i = 0; i < ast_count(options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
+        if (strcmp(e->name, "template") == 0 && e->arg)
+            name = ddl_text_of(e->arg);
+    }
+    const struct cat_object *database = name ? catalog_view_named(d->view, CLASS_DATABASE, 0, name)
+                                             : catalog_view_object(d->view, OID_TEMPLATE1);
+    if (!database && name && strcmp(name, "template0") != 0)
+        return err_set(err, ERR_INVALID_CATALOG_NAME, "template database \"%s\" does not exist",
+                       name);
+    if (!database || is_untouched(d, database))
+        return 0;
+    uint32_t oid = database->oid;
+    if (oid != OID_TEMPLATE1 && acl_is_enforced(d->view) &&
+        !role_acts_as(d->view, d->s->role_oid, database->owner))
+        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to copy database \"%s\"",
+                       database->name);
+    if (ddl_use_read(d, &oid, 1, err))
+        return err->code;
+    *out = catalog_view_object(d->view, oid);
+    return 0;
+}
+
+/* ---- copying ---- */
+
+struct copying {
+    struct ddl *d;
+    struct intmap numbers;
+    uint32_t to_oid;
+    uint32_t n;
+    struct pair {
+        const struct cat_object *from, *to; /* referenced */
+    } * pairs;
+    struct kv_read read;
+};
+
+static bool is_temporary(const struct ddl *d, const struct cat_object *obj)
+{
+    const struct catalog *catalog = d->view->catalog;
+    for (; obj; obj = catalog_find(catalog, obj->parent_oid)) {
+        const struct cat_object *schema =
+            obj->class_oid == CLASS_NAMESPACE ? obj : catalog_find(catalog, obj->namespace_oid);
+        if (schema && temp_is_schema_name(schema->name))
+            return true;
+    }
+    return false;
+}
+
+/* Afterwards nothing that was found changes, and the reading is younger than all of it. */
+static int gather(struct copying *c, uint32_t db_oid, struct err *err)
+{
+    struct ddl *d = c->d;
+    const struct cat_object *obj;
+    uint32_t n = 0;
+    for (uint64_t at = 0; next_of(d, db_oid, &at);)
+        n++;
+    uint32_t *oids = arena_array(d->arena, uint32_t, n + 1);
+    c->pairs = arena_array(d->arena, struct pair, n + 1);
+    for (uint64_t at = 0; (obj = next_of(d, db_oid, &at));) {
+        if (is_temporary(d, obj))
+            continue;
+        oids[c->n] = obj->oid;
+        c->pairs[c->n++].from = cat_object_ref(obj);
+    }
+    int rc = ddl_use_read(d, oids, c->n, err);
+    if (!rc)
+        rc = kv_stmt_begin_whole(d->task, d->txn, NULL, 0, NULL, &c->read, err);
+    return rc || d->s->txn.isolation == KV_READ_COMMITTED
+               ? rc
+               : kv_read_latest(d->task, d->txn, NULL, 0, &c->read, err);
+}
+
+static int draw_oids(struct copying *c, struct err *err)
+{
+    struct buf oids = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < c->n; i++) {
+        task_tick(c->d->task, TICK_OBJECT);
+        cat_list_oids(c->pairs[i].from, &oids);
+    }
+    for (size_t at = 0; at < oids.len && !rc; at += 4) {
+        uint32_t oid = 0;
+        rc = ddl_oid(c->d, &oid, err);
+        if (!rc && load_le32(oids.data + at))
+            cat_numbers_put(&c->numbers, load_le32(oids.data + at), oid);
+    }
+    buf_done(&oids);
+    return rc;
+}
+
+static int put_copy(struct copying *c, struct pair *pair, struct err *err)
+{
+    struct cat_object *copy;
+    task_tick(c->d->task, TICK_OBJECT);
+    if (task_check(c->d->task, err) || cat_renumber(&c->numbers, pair->from, &copy, err))
+        return err->code;
+    copy->db_oid = c->to_oid;
+    pair->to = copy;
+    if (copy->relation && copy->relation->schema && ddl_create_storages(c->d, copy, false, err))
+        return err->code;
+    return ddl_put(c->d, NULL, cat_object_ref(copy), err);
+}
+
+static int copy_sequence(struct ddl *d, const struct pair *pair, struct err *err)
+{
+    struct datum key[] = {datum_i64(pair->from->db_oid), datum_i64(pair->from->oid)};
+    struct datum values[2], none[2];
+    struct row_update u = {.node = d->s->node,
+                           .storage = CATALOG_SEQUENCE,
+                           .key = key,
+                           .n_key = 2,
+                           .column_ids = {3, 4},
+                           .n_columns = 2,
+                           .options = session_kv_options(d->s),
+                           .looks = true};
+    bool found, again;
+    if (row_update_begin(d->task, &u, values, &found, err))
+        return err->code;
+    row_update_cancel(d->task, &u);
+    if (!found)
+        return 0;
+    key[0] = datum_i64(pair->to->db_oid);
+    key[1] = datum_i64(pair->to->oid);
+    u.looks = false;
+    u.within = d->txn;
+    int rc = row_update_begin(d->task, &u, none, &found, err);
+    return rc ? rc : row_update_end(d->task, &u, values, &again, err);
+}
+
+static int copy_contents(struct copying *c, const struct pair *pair, struct err *err)
+{
+    const struct cat_relation *from = pair->from->relation;
+    if (from && from->sequence)
+        return copy_sequence(c->d, pair, err);
+    if (!from || !from->schema)
+        return 0;
+    struct kv_read read = kv_read_now(c->d->txn, &c->read);
+    return ddl_copy_rows(c->d, from, pair->to, &read, &c->numbers, err);
+}
+
+int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct err *err)
+{
+    struct copying c = {.d = d, .to_oid = to_oid};
+    struct err later;
+    uint32_t own = d->s->db_oid;
+    intmap_init(&c.numbers);
+    d->restores_all = true;
+    int rc = ddl_look_from(d, from_oid, err);
+    if (!rc)
+        rc = gather(&c, from_oid, err);
+    if (!rc)
+        rc = draw_oids(&c, err);
+    if (!rc)
+        rc = ddl_look_from(d, to_oid, err); /* where indexes find their functions */
+    for (uint32_t i = 0; i < c.n && !rc; i++)
+        rc = put_copy(&c, &c.pairs[i], err);
+    for (uint32_t i = 0; i < c.n && !rc; i++)
+        rc = copy_contents(&c, &c.pairs[i], err);
+    int back = ddl_look_from(d, own, rc ? &later : err);
+    for (uint32_t i = 0; i < c.n; i++) {
+        cat_object_unref(c.pairs[i].from);
+        cat_object_unref(c.pairs[i].to);
+    }
+    intmap_done(&c.numbers);
+    return rc ? rc : back;
+}
