@@ -21,6 +21,9 @@ int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapsho
         char path[PATH_BYTES];
         manifest_file_path(lsm_node_manifest(node), files[i].number, path, sizeof path);
         int failed = sealed_file_renew(task, path, key_number, err);
+        struct err again;
+        if (lsm_is_unreadable(failed)) /* the file's own reader notes damage, and has it mended */
+            (void)!lsm_file_verify(task, snapshot, files[i].number, &again);
         code = failed ? failed : code;
     }
     return code ? code : task_check(task, err);

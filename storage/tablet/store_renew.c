@@ -8,7 +8,7 @@
 #include "storage/lsm/lsm_renew.h"
 #include "storage/tablet/group_int.h"
 
-enum { PATH_BYTES = 600, LOOK_AGAIN_NS = 500000000 };
+enum { PATH_BYTES = 600, LOOK_AGAIN_NS = 500000000, MEND_LOOKS = 60 };
 
 static int count_folder(struct task *task, struct store *store, const char *name, uint32_t current,
                         struct store_file_keys *out, struct err *err)
@@ -84,16 +84,16 @@ int store_renew(struct task *task, struct store *store, uint32_t key_number, str
     struct renewal r = {.store = store, .key_number = key_number};
     if (wal_renew(task, store->wal, err) || lsm_renew_manifest(task, store->lsm, key_number, err))
         return err->code;
-    for (;;) {
+    for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
         store_visit_tablets(task, store, renew_tablet, &r);
-        if (r.failure.code) {
+        if (r.failure.code && (!lsm_is_unreadable(r.failure.code) || ++failures > MEND_LOOKS)) {
             *err = r.failure;
             return err->code;
         }
         if (count_below(task, store, key_number, &keys, err))
             return err->code;
-        if (!keys.plain && !keys.older && wal_is_renewed(store->wal))
+        if (!r.failure.code && !keys.plain && !keys.older && wal_is_renewed(store->wal))
             return sync_names(task, store, err);
         if (task_sleep(task, LOOK_AGAIN_NS, err))
             return err->code;

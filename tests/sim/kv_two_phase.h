@@ -9,7 +9,7 @@
 #include "base/prng.h"
 #include "storage/kv.h"
 
-/* In place of kv_commit. 40001 also for one that was rolled back. txn NULL: ends those of others. */
+/* In place of kv_commit. 40001 also for one that was rolled back. txn NULL: ends the others. */
 int kv_two_phase(struct task *task, struct kv *kv, struct kv_txn *txn,
                  const struct kv_schema *names, struct prng *prng, struct err *err);
 

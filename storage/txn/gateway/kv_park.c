@@ -1,6 +1,6 @@
 /* The gateway's side of parking; leader/txn_park.h has the requests. What the anchor keeps:
  *
- *     note := name (sized), number of groups (varint), group (varint) x n, the caller's note (sized)
+ *     note := name (sized), n (varint), group (varint) x n, the caller's note (sized)
  */
 #include "storage/kv_park.h"
 #include "storage/txn/gateway/kv_txn.h"

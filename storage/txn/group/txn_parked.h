@@ -2,8 +2,8 @@
  *
  * One is a KEEP entry whose first item is LOCK_OP_PARKED, with the note; the others are its locks
  * and values. Its *heir* is an ordinary transaction under whose name its lock_txn goes on, and
- * whose COMMIT or PREPARE begins with LOCK_OP_PARKED too: there the parked one's id, as txn_key_make
- * writes it. Applying that takes the 'K' away.
+ * whose COMMIT or PREPARE begins with LOCK_OP_PARKED too: there with the key of the parked
+ * one's 'K'. Applying that takes the 'K' away.
  *
  *     ACTIVE ── KEEP ──> parked ── adopt ──> the heir's ── its commit ──> gone
  *                          ^──── any other end ────┘

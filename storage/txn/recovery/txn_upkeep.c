@@ -137,7 +137,8 @@ static struct lock_txn *find_parked(struct txn_group *g)
         struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (!txn || !txn->parked || (txn->parked_anchor == group_id(g->group) && !txn->dropping))
             continue;
-        bool is_due = txn->heard_ns && now - txn->heard_ns >= (txn->in_the_way ? 1 : 10) * UPKEEP_NS;
+        uint64_t patience_ns = txn->in_the_way ? UPKEEP_NS : LOCK_ASK_NS;
+        bool is_due = txn->heard_ns && now - txn->heard_ns >= patience_ns;
         if (is_due || !txn->heard_ns)
             txn->heard_ns = now;
         txn->in_the_way &= !is_due;
