@@ -6,7 +6,7 @@
 #include "base/task.h"
 
 const uint8_t phys_width[PHYS_KIND_COUNT] = {
-    [PHYS_BOOL] = 1,   [PHYS_INT16] = 2,   [PHYS_INT32] = 4,   [PHYS_INT64] = 8,
+    [PHYS_BOOL] = 1,    [PHYS_INT16] = 2,   [PHYS_INT32] = 4,   [PHYS_INT64] = 8,
     [PHYS_INT128] = 16, [PHYS_FLOAT32] = 4, [PHYS_FLOAT64] = 8, [PHYS_BYTES] = 16,
 };
 
@@ -37,10 +37,18 @@ bool view_equal(const struct bytes_view *a, const struct bytes_view *b)
     return memcmp(a->ptr, b->ptr, a->len) == 0;
 }
 
+static inline uint32_t view_head(const struct bytes_view *v)
+{
+    return (uint32_t)v->inl[0] << 24 | (uint32_t)v->inl[1] << 16 | (uint32_t)v->inl[2] << 8 |
+           v->inl[3];
+}
+
 int view_compare(const struct bytes_view *a, const struct bytes_view *b)
 {
+    if (view_head(a) != view_head(b)) /* unused bytes are zero, so the shorter comes first */
+        return view_head(a) < view_head(b) ? -1 : 1;
     uint32_t len = a->len < b->len ? a->len : b->len;
-    int cmp = len ? memcmp(view_data(a), view_data(b), len) : 0;
+    int cmp = len > sizeof a->prefix ? memcmp(view_data(a), view_data(b), len) : 0;
     if (cmp != 0)
         return cmp;
     return (a->len > b->len) - (a->len < b->len);
@@ -70,30 +78,64 @@ void vec_set_null(struct vec *v, uint32_t row, struct arena *arena)
 static void store_datum(void *data, uint32_t row, const struct datum *d)
 {
     switch ((enum phys_kind)d->kind) {
-    case PHYS_BOOL: ((uint8_t *)data)[row] = d->u.b; break;
-    case PHYS_INT16: ((int16_t *)data)[row] = d->u.i16; break;
-    case PHYS_INT32: ((int32_t *)data)[row] = d->u.i32; break;
-    case PHYS_INT64: ((int64_t *)data)[row] = d->u.i64; break;
-    case PHYS_INT128: ((int128 *)data)[row] = d->u.i128; break;
-    case PHYS_FLOAT32: ((float *)data)[row] = d->u.f32; break;
-    case PHYS_FLOAT64: ((double *)data)[row] = d->u.f64; break;
-    case PHYS_BYTES: ((struct bytes_view *)data)[row] = d->u.bytes; break;
-    case PHYS_KIND_COUNT: break;
+    case PHYS_BOOL:
+        ((uint8_t *)data)[row] = d->u.b;
+        break;
+    case PHYS_INT16:
+        ((int16_t *)data)[row] = d->u.i16;
+        break;
+    case PHYS_INT32:
+        ((int32_t *)data)[row] = d->u.i32;
+        break;
+    case PHYS_INT64:
+        ((int64_t *)data)[row] = d->u.i64;
+        break;
+    case PHYS_INT128:
+        ((int128 *)data)[row] = d->u.i128;
+        break;
+    case PHYS_FLOAT32:
+        ((float *)data)[row] = d->u.f32;
+        break;
+    case PHYS_FLOAT64:
+        ((double *)data)[row] = d->u.f64;
+        break;
+    case PHYS_BYTES:
+        ((struct bytes_view *)data)[row] = d->u.bytes;
+        break;
+    case PHYS_KIND_COUNT:
+        break;
     }
 }
 
 static void load_datum(const void *data, uint32_t row, struct datum *d)
 {
     switch ((enum phys_kind)d->kind) {
-    case PHYS_BOOL: d->u.b = ((const uint8_t *)data)[row]; break;
-    case PHYS_INT16: d->u.i16 = ((const int16_t *)data)[row]; break;
-    case PHYS_INT32: d->u.i32 = ((const int32_t *)data)[row]; break;
-    case PHYS_INT64: d->u.i64 = ((const int64_t *)data)[row]; break;
-    case PHYS_INT128: d->u.i128 = ((const int128 *)data)[row]; break;
-    case PHYS_FLOAT32: d->u.f32 = ((const float *)data)[row]; break;
-    case PHYS_FLOAT64: d->u.f64 = ((const double *)data)[row]; break;
-    case PHYS_BYTES: d->u.bytes = ((const struct bytes_view *)data)[row]; break;
-    case PHYS_KIND_COUNT: break;
+    case PHYS_BOOL:
+        d->u.b = ((const uint8_t *)data)[row];
+        break;
+    case PHYS_INT16:
+        d->u.i16 = ((const int16_t *)data)[row];
+        break;
+    case PHYS_INT32:
+        d->u.i32 = ((const int32_t *)data)[row];
+        break;
+    case PHYS_INT64:
+        d->u.i64 = ((const int64_t *)data)[row];
+        break;
+    case PHYS_INT128:
+        d->u.i128 = ((const int128 *)data)[row];
+        break;
+    case PHYS_FLOAT32:
+        d->u.f32 = ((const float *)data)[row];
+        break;
+    case PHYS_FLOAT64:
+        d->u.f64 = ((const double *)data)[row];
+        break;
+    case PHYS_BYTES:
+        d->u.bytes = ((const struct bytes_view *)data)[row];
+        break;
+    case PHYS_KIND_COUNT:
+        break;
     }
 }
 
@@ -127,11 +169,21 @@ static void expand_rows(const struct vec *v, void *out, const uint16_t *sel, uin
 {
     uint32_t count = sel ? n_sel : v->n;
     switch (phys_width[v->kind]) {
-    case 1: expand_width(v, out, sel, count, 1); break;
-    case 2: expand_width(v, out, sel, count, 2); break;
-    case 4: expand_width(v, out, sel, count, 4); break;
-    case 8: expand_width(v, out, sel, count, 8); break;
-    default: expand_width(v, out, sel, count, 16); break;
+    case 1:
+        expand_width(v, out, sel, count, 1);
+        break;
+    case 2:
+        expand_width(v, out, sel, count, 2);
+        break;
+    case 4:
+        expand_width(v, out, sel, count, 4);
+        break;
+    case 8:
+        expand_width(v, out, sel, count, 8);
+        break;
+    default:
+        expand_width(v, out, sel, count, 16);
+        break;
     }
 }
 
@@ -223,15 +275,24 @@ static int compare_double(double a, double b)
 int datum_compare(const struct datum *a, const struct datum *b)
 {
     switch ((enum phys_kind)a->kind) {
-    case PHYS_BOOL: return (a->u.b > b->u.b) - (a->u.b < b->u.b);
-    case PHYS_INT16: return (a->u.i16 > b->u.i16) - (a->u.i16 < b->u.i16);
-    case PHYS_INT32: return (a->u.i32 > b->u.i32) - (a->u.i32 < b->u.i32);
-    case PHYS_INT64: return (a->u.i64 > b->u.i64) - (a->u.i64 < b->u.i64);
-    case PHYS_INT128: return (a->u.i128 > b->u.i128) - (a->u.i128 < b->u.i128);
-    case PHYS_FLOAT32: return compare_double((double)a->u.f32, (double)b->u.f32);
-    case PHYS_FLOAT64: return compare_double(a->u.f64, b->u.f64);
-    case PHYS_BYTES: return view_compare(&a->u.bytes, &b->u.bytes);
-    case PHYS_KIND_COUNT: break;
+    case PHYS_BOOL:
+        return (a->u.b > b->u.b) - (a->u.b < b->u.b);
+    case PHYS_INT16:
+        return (a->u.i16 > b->u.i16) - (a->u.i16 < b->u.i16);
+    case PHYS_INT32:
+        return (a->u.i32 > b->u.i32) - (a->u.i32 < b->u.i32);
+    case PHYS_INT64:
+        return (a->u.i64 > b->u.i64) - (a->u.i64 < b->u.i64);
+    case PHYS_INT128:
+        return (a->u.i128 > b->u.i128) - (a->u.i128 < b->u.i128);
+    case PHYS_FLOAT32:
+        return compare_double((double)a->u.f32, (double)b->u.f32);
+    case PHYS_FLOAT64:
+        return compare_double(a->u.f64, b->u.f64);
+    case PHYS_BYTES:
+        return view_compare(&a->u.bytes, &b->u.bytes);
+    case PHYS_KIND_COUNT:
+        break;
     }
     return 0;
 }

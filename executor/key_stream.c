@@ -7,24 +7,25 @@
 #include "executor/item_key.h"
 
 enum {
-    PAGE_FIRST = 128,
+    PAGE_FIRST = 256,
     PAGE_LEAST = 16,
     /* Of an intersection so many parts are looked at, and the sparsest of them are read: asking a
      * further one for a key costs as much as looking at the row. */
     PARTS_SEEN_MAX = 64,
     PARTS_READ_MAX = 6,
+    PARTS_MERGED_MAX = 4, /* of a union; more are collected and sorted */
     KEYS_FEW = 4,
     COLLECTED_BYTES_MAX = 256 << 20,
 };
 
-enum stream_kind { STREAM_ITEM, STREAM_SET, STREAM_INTERSECTION };
+enum stream_kind { STREAM_ITEM, STREAM_SET, STREAM_INTERSECTION, STREAM_UNION };
 
 struct key_stream {
     enum stream_kind kind;
     struct key_streams *all;
     struct key_stream *made_before;
     bool begun;
-    struct bytes_view *keys; /* a page, the whole set, or an intersection's one key */
+    struct bytes_view *keys; /* a page, the whole set, or the one key at which parts stand */
     uint32_t n, at;          /* at == n: at the end */
     bool is_last;            /* no keys follow these */
 
@@ -33,7 +34,7 @@ struct key_stream {
     struct batch *page;
     uint32_t page_rows, n_seeks;
 
-    struct key_stream **parts; /* INTERSECTION: the sparsest first */
+    struct key_stream **parts; /* UNION; INTERSECTION: the sparsest first */
     uint32_t n_parts;
 };
 
@@ -97,8 +98,11 @@ static void take_page(struct key_stream *s, struct batch *page)
         return;
     vec_flatten(&page->cols[0], page->sel, page->n_sel, page->arena);
     s->keys = arena_alloc(page->arena, (s->n + 1) * sizeof *s->keys);
-    for (uint32_t i = 0; i < s->n; i++)
-        s->keys[i] = row_key_at(page, i);
+    const struct bytes_view *entries = page->cols[0].data;
+    for (uint32_t i = 0; i < s->n; i++) {
+        const struct bytes_view *entry = &entries[batch_row(page, i)];
+        s->keys[i] = view_of(view_data(entry) + s->item.len, entry->len - (uint32_t)s->item.len);
+    }
 }
 
 /* Pages grow while several keys of each are wanted, and shrink while they are skipped. */
@@ -156,6 +160,19 @@ static int compare_keys(const void *a, const void *b, void *ctx)
 
 static int settle(struct key_stream *s, struct err *err);
 
+/* A union stands at the least key of its parts. */
+static void take_least(struct key_stream *s)
+{
+    s->n = s->at = 0;
+    for (uint32_t i = 0; i < s->n_parts; i++) {
+        struct key_stream *part = s->parts[i];
+        if (part->at < part->n && (!s->n || view_compare(&part->keys[part->at], s->keys) < 0)) {
+            s->keys = &part->keys[part->at];
+            s->n = 1;
+        }
+    }
+}
+
 /* To the first key that is not below `least`. */
 static int seek(struct key_stream *s, const struct bytes_view *least, struct err *err)
 {
@@ -165,14 +182,43 @@ static int seek(struct key_stream *s, const struct bytes_view *least, struct err
         int rc = seek(s->parts[0], least, err);
         return rc ? rc : settle(s, err);
     }
+    if (s->kind == STREAM_UNION) {
+        int rc = 0;
+        for (uint32_t i = 0; !rc && i < s->n_parts; i++)
+            rc = seek(s->parts[i], least, err);
+        take_least(s);
+        return rc;
+    }
     s->n_seeks++;
     s->at += (uint32_t)sort_lower_bound(s->keys + s->at, s->n - s->at, sizeof *s->keys, least,
                                         compare_keys, NULL);
     return s->at < s->n || s->is_last ? 0 : read_page(s, least, false, err);
 }
 
+static int step(struct key_stream *s, struct err *err);
+
+/* The part that has the union's key moves last: its page may go. */
+static int step_union(struct key_stream *s, struct err *err)
+{
+    struct key_stream *owner = NULL;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < s->n_parts; i++) {
+        struct key_stream *part = s->parts[i];
+        if (part->at < part->n && &part->keys[part->at] == s->keys)
+            owner = part;
+        else if (part->at < part->n && view_equal(&part->keys[part->at], s->keys))
+            rc = step(part, err);
+    }
+    if (!rc && owner)
+        rc = step(owner, err);
+    take_least(s);
+    return rc;
+}
+
 static int step(struct key_stream *s, struct err *err)
 {
+    if (s->kind == STREAM_UNION)
+        return step_union(s, err);
     if (s->kind == STREAM_INTERSECTION) {
         int rc = step(s->parts[0], err);
         return rc ? rc : settle(s, err);
@@ -457,6 +503,27 @@ static int search_any(const struct item_source *from, const struct item_search *
     return rc;
 }
 
+/* A few single items are merged while they are read, so that an intersection may skip in them. */
+static bool is_merged(const struct item_search *search)
+{
+    bool merged = search->least == 1 && search->n_parts && search->n_parts <= PARTS_MERGED_MAX;
+    for (uint32_t i = 0; merged && i < search->n_parts; i++)
+        merged = search->parts[i]->kind == ITEM_ONE;
+    return merged;
+}
+
+static int search_merged(const struct item_source *from, const struct item_search *search,
+                         struct key_stream **out, struct err *err)
+{
+    struct key_stream *s = *out = make_stream(from->all, STREAM_UNION);
+    s->parts = arena_array(&from->all->arena, struct key_stream *, search->n_parts);
+    for (; s->n_parts < search->n_parts; s->n_parts++)
+        if (search_items(from, search->parts[s->n_parts], &s->parts[s->n_parts], err))
+            return err->code;
+    take_least(s);
+    return 0;
+}
+
 static int search_all(const struct item_source *from, const struct item_search *search,
                       struct key_stream **out, struct err *err)
 {
@@ -484,6 +551,8 @@ static int search_items(const struct item_source *from, const struct item_search
     case ITEM_SPAN:
         return search_any(from, &search, 1, 1, out, err);
     case ITEM_OR:
+        if (is_merged(search))
+            return search_merged(from, search, out, err);
         return search_any(from, (const struct item_search *const *)search->parts, search->n_parts,
                           search->least, out, err);
     case ITEM_AND:

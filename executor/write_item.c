@@ -98,15 +98,21 @@ static bool pick_some(const struct batch *rows, const bool *pick, uint32_t from,
 int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
                        const bool *pick, bool bulk, struct err *err)
 {
+    enum { SORTED_BYTES = 2 << 20 }; /* the more are sorted, the longer their runs of one item */
     struct arena arena;
     bool some[BATCH_ROWS];
     int rc = 0;
     arena_init(&arena, t->x->env.account);
-    for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
+    for (uint32_t from = 0; !rc && from < rows->n_rows;) {
         struct item_list entries = {.arena = &arena};
-        if (!pick_some(rows, pick, from, some))
-            continue;
-        rc = target_entries(t, index, rows, some, &entries, err);
+        const struct mem_account *account = t->x->env.account;
+        uint64_t room = account && account->limit_bytes ? account->limit_bytes / 16 : UINT64_MAX;
+        do {
+            if (pick_some(rows, pick, from, some))
+                rc = target_entries(t, index, rows, some, &entries, err);
+            from += ROWS_AT_ONCE;
+        } while (!rc && from < rows->n_rows && arena.total_bytes < SORTED_BYTES &&
+                 arena.total_bytes < room);
         item_list_sort(&entries);
         if (!rc)
             rc = target_write_entries(t, index, op, bulk, &entries, err);
