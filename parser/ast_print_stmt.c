@@ -476,6 +476,26 @@ void print_object(struct printer *p, enum ast_object_kind kind, const struct ast
     }
 }
 
+static void print_cast_types(struct printer *p, const struct ast_type_cast *types)
+{
+    print_text(p, "(");
+    print_child(p, types->arg);
+    print_text(p, " AS ");
+    print_child(p, &types->type->node);
+    print_text(p, ")");
+}
+
+static void print_create_cast_stmt(struct printer *p, const void *node)
+{
+    const struct ast_create_cast_stmt *s = node;
+    print_text(p, "CREATE CAST ");
+    print_cast_types(p, s->types);
+    print_text(p, s->function ? " WITH FUNCTION " : s->inout ? " WITH INOUT" : " WITHOUT FUNCTION");
+    if (s->function)
+        print_child(p, &s->function->node);
+    print_text(p, s->is_implicit ? " AS IMPLICIT" : s->is_assignment ? " AS ASSIGNMENT" : "");
+}
+
 static void print_drop_stmt(struct printer *p, const void *node)
 {
     const struct ast_drop_stmt *s = node;
@@ -485,7 +505,10 @@ static void print_drop_stmt(struct printer *p, const void *node)
     print_text(p, s->missing_ok ? " IF EXISTS " : " ");
     for (uint32_t i = 0; i < s->objects->count; i++) {
         print_text(p, i ? ", " : "");
-        print_object(p, s->kind, s->objects->items[i]);
+        if (s->kind == AST_OBJ_CAST)
+            print_cast_types(p, ast_to(type_cast, s->objects->items[i]));
+        else
+            print_object(p, s->kind, s->objects->items[i]);
     }
     print_behavior(p, s->behavior);
 }
@@ -900,6 +923,7 @@ print_fn *print_stmt_fn(enum ast_tag tag)
         [AST_alter_enum_stmt] = print_alter_enum_stmt,
         [AST_composite_type_stmt] = print_composite_type_stmt,
         [AST_create_range_stmt] = print_create_range_stmt,
+        [AST_create_cast_stmt] = print_create_cast_stmt,
         [AST_define_stmt] = print_define_stmt,
         [AST_create_function_stmt] = print_create_function_stmt,
         [AST_return_stmt] = print_return_stmt,

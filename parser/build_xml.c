@@ -14,7 +14,7 @@ struct ast_list *build_xml_pair(struct parse_state *ps, struct ast_list *pairs, 
                                 struct ast_node *value)
 {
     const struct ast_list *fields =
-        ast_is(column_ref, value) ? ast_to(column_ref, value)->fields : NULL;
+        value->tag == AST_column_ref ? ast_to(column_ref, value)->fields : NULL;
     if (!name && fields && ast_is(string, fields->items[fields->count - 1]))
         name = ast_string_at(fields, fields->count - 1);
     if (!name)

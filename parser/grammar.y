@@ -2302,6 +2302,17 @@ define_type_stmt(A) ::= CREATE(S) TYPE any_name(N) AS RANGE definition(D). {
 stmt(A) ::= CREATE(S) COLLATION opt_if_not_exists(X) any_name(N) collation_definition(D). {
     struct ast_define_stmt *n = NEW(define_stmt, S);
     n->kind = AST_OBJ_COLLATION; n->if_not_exists = X.value; n->name = N; n->options = D; A = &n->node; }
+%type cast_types {struct ast_type_cast *}
+cast_types(A) ::= LPAREN(L) type_name(F) AS type_name(T) RPAREN. { A = NEW(type_cast, L); A->arg = &F->node; A->type = T; }
+%type cast_method {struct ast_create_cast_stmt *}
+cast_method(A) ::= WITH(W) FUNCTION function_with_argtypes(F). { A = NEW(create_cast_stmt, W); A->function = F; }
+cast_method(A) ::= WITH(W) INOUT. { A = NEW(create_cast_stmt, W); A->inout = true; }
+cast_method(A) ::= WITHOUT(W) FUNCTION. { A = NEW(create_cast_stmt, W); }
+stmt(A) ::= CREATE CAST cast_types(T) cast_method(M). { M->types = T; A = &M->node; }
+stmt(A) ::= CREATE CAST cast_types(T) cast_method(M) AS IMPLICIT. { M->types = T; M->is_implicit = true; A = &M->node; }
+stmt(A) ::= CREATE CAST cast_types(T) cast_method(M) AS ASSIGNMENT. { M->types = T; M->is_assignment = true; A = &M->node; }
+drop_stmt(A) ::= DROP(S) CAST opt_if_exists(X) cast_types(T) opt_drop_behavior(B). {
+    A = build_drop(ps, S.start, AST_OBJ_CAST, LIST1(&T->node), B.value, X.value, 0); }
 %type collation_definition {struct ast_list *}
 collation_definition(A) ::= definition(D). { A = D; }
 collation_definition(A) ::= FROM(F) any_name(N). {

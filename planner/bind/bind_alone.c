@@ -121,10 +121,19 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
 /* The types of the anycompatible family are coerced to a common one, which must be a real type. */
 static uint32_t example_of(const struct catalog_view *view, uint32_t type)
 {
-    enum { ANYCOMPATIBLE = 5077, ANYCOMPATIBLE_ARRAY = 5078, ANYCOMPATIBLE_NONARRAY = 5079 };
-    if (type == ANYCOMPATIBLE || type == ANYCOMPATIBLE_NONARRAY)
-        return TYPE_TEXT;
-    return type == ANYCOMPATIBLE_ARRAY ? TYPE_TEXT_ARRAY : catalog_type_base(view, type, NULL);
+    switch (type) {
+    case TYPE_ANY:
+    case TYPE_ANYELEMENT:
+    case TYPE_ANYNONARRAY:
+    case TYPE_ANYCOMPATIBLE:
+    case TYPE_ANYCOMPATIBLENONARRAY:
+        return TYPE_COLLATED; /* which no function takes for its own sake */
+    case TYPE_ANYARRAY:
+    case TYPE_ANYCOMPATIBLEARRAY:
+        return TYPE_COLLATED_ARRAY;
+    default:
+        return catalog_type_base(view, type, NULL);
+    }
 }
 
 int bind_function_of_types(const struct planner_options *options, const struct ast_list *name,

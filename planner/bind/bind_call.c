@@ -255,6 +255,15 @@ static void find_arguments(const struct expr *e)
                 e->agg->order[i].expr = e->args[k];
 }
 
+/* The arguments of a user's aggregate are gathered as one row. */
+static bool is_gathered(const struct expr *key, const struct expr *arg)
+{
+    bool found = expr_equal(key, arg);
+    for (uint32_t i = 0; arg->op == EXPR_ROW && !arg->position && i < arg->n_args; i++)
+        found |= expr_equal(key, arg->args[i]);
+    return found;
+}
+
 static int check_distinct_agg(struct binder *b, const struct ast_func_call *call,
                               const struct expr *e, struct err *err)
 {
@@ -264,7 +273,7 @@ static int check_distinct_agg(struct binder *b, const struct ast_func_call *call
     for (uint32_t i = 0; rc == 0 && i < e->agg->n_order; i++) {
         bool found = false;
         for (uint32_t k = 0; k < e->n_args; k++)
-            found |= expr_equal(e->agg->order[i].expr, e->args[k]);
+            found |= is_gathered(e->agg->order[i].expr, e->args[k]);
         if (!found)
             return refuse_call(b, call, ERR_INVALID_COLUMN_REFERENCE,
                                "in an aggregate with DISTINCT, ORDER BY expressions must appear in "
@@ -714,8 +723,11 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
             unnest_populated(b, *out);
         return 0;
     }
-    if (stored)
-        return bind_routine_call(b, stored, call, r->args, out, err);
+    if (stored) {
+        rc = bind_routine_call(b, stored, call, r->args, out, err);
+        bool may = !rc && b->inline_call && s->clause != CLAUSE_FROM_FUNCTION;
+        return may ? b->inline_call(b, stored->object, out, err) : rc;
+    }
     if (!func->kernel)
         return refuse_call(b, call, ERR_FEATURE_NOT_SUPPORTED, "function %s is not supported",
                            call_name(call), err);
@@ -776,10 +788,6 @@ static int bind_stored_aggregate(struct binder *b, struct scope *s, const struct
 {
     struct resolved rows = {r->call, NULL, array_type_of(TYPE_RECORD), 1,
                             arena_array(b->arena, struct expr *, 1)};
-    if (r->call->distinct && r->call->order_by)
-        return refuse_call(b, r->call, ERR_FEATURE_NOT_SUPPORTED,
-                           "DISTINCT with ORDER BY is not supported for aggregate %s",
-                           call_name(r->call), err);
     rows.func = bind_gathering(b, r->args, r->n, rows.args);
     int rc = r->call->over ? bind_window_call(b, s, &rows, out, err)
                            : bind_aggregate(b, s, &rows, params, out, err);

@@ -7,6 +7,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_sample.h"
+#include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/catalog_temp.h"
@@ -860,6 +861,12 @@ int bind_from_item(struct binder *b, struct scope *s, const struct ast_node *ite
         if (rows && !find_cte(s, ast_to(range_var, item)->name))
             return bind_function(b, s, rows, out, err);
         return bind_range_var(b, s, ast_to(range_var, item), out, err);
+    case AST_xml_table: {
+        struct ast_node *query;
+        return xml_table_query(b, ast_to(xml_table, item), &query, err)
+                   ? bind_error(b, item, err)
+                   : bind_subselect(b, s, ast_to(range_subselect, query), out, err);
+    }
     case AST_range_subselect:
         return bind_subselect(b, s, ast_to(range_subselect, item), out, err);
     case AST_join_expr: {

@@ -1,5 +1,12 @@
 /* bind_init.c: a binder, with the way back up that its conversions need. */
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
+
+static int call_cast(struct binder *b, uint32_t func, struct expr **e, struct err *err)
+{
+    struct call_args args = {.items = arena_memdup(b->arena, e, sizeof(struct expr *)), .n = 1};
+    return bind_function_by_oid(b, func, &args, NULL, e, err);
+}
 
 void bind_init(struct binder *b, const struct planner_options *options, struct arena *arena)
 {
@@ -7,6 +14,8 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
                          .view = options->view,
                          .arena = arena,
                          .bound_rel = UINT32_MAX,
+                         .inline_call = bind_inline_call,
+                         .call_cast = call_cast,
                          .check_domain = bind_domain_constraints};
     b->n_params = b->cap_params = options->n_param_types;
     if (b->n_params)

@@ -38,6 +38,9 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
 int bind_routine_call(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written, struct expr *const *args,
                       struct expr **out, struct err *err) MUST_CHECK;
+/* Puts the body in place of the call, if that changes nothing but the speed (bind_inline.c). */
+int bind_inline_call(struct binder *b, const struct cat_object *function, struct expr **call,
+                     struct err *err) MUST_CHECK;
 /* The column of a function in FROM that gives one value: a routine's is called as its output. */
 const char *bind_value_name(struct binder *b, const struct expr *e, const char *otherwise);
 /* f() AS t(a int, ...): the record that a routine returns gets these columns. Without a list it

@@ -22,6 +22,9 @@ struct binder {
     struct arena *arena;
     /* Conversions lie below the binding of SQL, but the checks of a domain are SQL. */
     int (*check_domain)(struct binder *b, struct expr **e, uint32_t declared, struct err *err);
+    int (*inline_call)(struct binder *b, const struct cat_object *function, struct expr **call,
+                       struct err *err);
+    int (*call_cast)(struct binder *b, uint32_t func, struct expr **e, struct err *err);
     struct rel **rels;
     uint32_t n_rels, cap_rels;
     uint32_t n_outer; /* $outer slots handed out */

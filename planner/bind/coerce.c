@@ -4,7 +4,9 @@
 
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/catalog/catalog_cast.h"
 #include "types/type/array.h"
+#include "types/type/range.h"
 
 static bool is_array_like(uint32_t type)
 {
@@ -66,7 +68,9 @@ static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_
         return 'r';
     if (type_is_record(from) && type_is_record(to)) /* coerce_row knows better than text */
         return to == TYPE_RECORD ? 'r' : from == TYPE_RECORD ? 'i' : 0;
-    const struct cast_info *cast = cast_find(from, to);
+    bool widens = type_is_user_range(from) && to == range_type_of(from).multirange;
+    const struct cast_info *cast =
+        widens ? cast_find(TYPE_INT4RANGE, TYPE_INT4MULTIRANGE) : cast_find(from, to);
     if (cast) {
         bool allowed = context == COERCE_EXPLICIT || cast->context == 'i' ||
                        (context == COERCE_ASSIGNMENT && cast->context == 'a');
@@ -108,6 +112,17 @@ bool coerce_possible(uint32_t from, uint32_t to, enum coercion context)
         return type_is_record(from);
     uint32_t func;
     return find_path(from, to, context, &func) != 0;
+}
+
+/* What a table keeps computes the same for ever, whatever casts come and go. */
+const struct cat_object *coerce_users_cast(const struct binder *b, uint32_t from, uint32_t to,
+                                           enum coercion context)
+{
+    const struct cat_object *cast = b->bound_table || from == to || cast_find(from, to)
+                                        ? NULL
+                                        : catalog_cast(b->view, from, to);
+    char allows = cast ? cat_cast_info(cast).context : 0;
+    return allows == 'i' || context == COERCE_EXPLICIT || allows == (char)context ? cast : NULL;
 }
 
 static bool has_length(uint32_t type)
@@ -242,8 +257,19 @@ static int convert(struct binder *b, struct expr *e, uint32_t type, int32_t typm
     bool is_explicit = context == COERCE_EXPLICIT;
     uint32_t func;
     char path = find_path(e->type == TYPE_UNKNOWN ? TYPE_TEXT : e->type, type, context, &func);
+    const struct cat_object *users = coerce_users_cast(b, e->type, type, context);
     int rc = 0;
+    if (users) {
+        bind_use(b, users->oid, 0);
+        func = cat_cast_info(users).func;
+        path = func ? 'u' : 'i';
+    }
     switch (path) {
+    case 'u':
+        rc = b->call_cast(b, func, &e, err);
+        if (!rc && e->type != type)
+            e = make_cast(b, e, EXPR_RELABEL, type);
+        break;
     case 0:
         return report_cannot_cast(b, e, type, err);
     case 'r':
@@ -307,8 +333,9 @@ int coerce_to(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
 int coerce_assign(struct binder *b, struct expr *e, uint32_t type, int32_t typmod,
                   const char *column, struct expr **out, struct err *err)
 {
-    if (e->type != TYPE_UNKNOWN &&
-        !coerce_possible(e->type, catalog_type_base(b->view, type, NULL), COERCE_ASSIGNMENT)) {
+    uint32_t base = catalog_type_base(b->view, type, NULL);
+    if (!coerce_possible(e->type, base, COERCE_ASSIGNMENT) &&
+        !coerce_users_cast(b, e->type, base, COERCE_ASSIGNMENT)) {
         err_set(err, ERR_DATATYPE_MISMATCH,
                 "column \"%s\" is of type %s but expression is of type %s", column,
                 type_name(type, b->arena), type_name(e->type, b->arena));

@@ -32,6 +32,10 @@ int coerce_column(struct binder *b, struct expr *e, const struct cat_column *col
 int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
                       struct err *err) MUST_CHECK;
 
+/* The CREATE CAST that applies; NULL = none. */
+const struct cat_object *coerce_users_cast(const struct binder *b, uint32_t from, uint32_t to,
+                                           enum coercion context);
+
 /* ROW(...) as a row of a named type, field by field. */
 int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coercion context,
                struct expr **out, struct err *err) MUST_CHECK;

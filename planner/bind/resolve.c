@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/bind/coerce_user.h"
+#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/range.h"
@@ -44,12 +46,16 @@ static bool is_any_range(uint32_t declared)
            declared == TYPE_ANYMULTIRANGE || declared == TYPE_ANYCOMPATIBLEMULTIRANGE;
 }
 
-/* What the family's element type is, given the actual types. False: they do not go together.
- * 0: only literals. */
-static bool family_element(bool compatible, const uint32_t *declared, const uint32_t *actual,
-                           uint32_t n, uint32_t *elem)
+/* What a family of polymorphic types stands for; 0: only literals are given. */
+struct family {
+    uint32_t elem, range;
+};
+
+/* False: the actual types do not go together. */
+static bool read_family(bool compatible, const uint32_t *declared, const uint32_t *actual,
+                        uint32_t n, struct family *f)
 {
-    *elem = 0;
+    *f = (struct family){0};
     for (uint32_t i = 0; i < n; i++) {
         if (actual[i] == TYPE_UNKNOWN || !(compatible ? is_compatible_family(declared[i])
                                                       : resolve_is_exact_family(declared[i])))
@@ -57,27 +63,33 @@ static bool family_element(bool compatible, const uint32_t *declared, const uint
         uint32_t t = actual[i];
         if (declared[i] == TYPE_ANYARRAY || declared[i] == TYPE_ANYCOMPATIBLEARRAY)
             t = array_element_type(t);
-        if (is_any_range(declared[i]))
-            t = range_type_of(t) ? range_type_of(t)->subtype : 0;
+        if (is_any_range(declared[i])) {
+            if (f->range && f->range != range_type_of(t).range)
+                return false;
+            f->range = range_type_of(t).range;
+            t = range_type_of(t).subtype;
+        }
         if (!t)
             return false;
-        if (!*elem || (compatible && *elem != t && !coerce_possible(t, *elem, COERCE_IMPLICIT) &&
-                       coerce_possible(*elem, t, COERCE_IMPLICIT)))
-            *elem = t;
-        else if (*elem != t && !(compatible && coerce_possible(t, *elem, COERCE_IMPLICIT)))
+        if (!f->elem ||
+            (compatible && f->elem != t && !coerce_possible(t, f->elem, COERCE_IMPLICIT) &&
+             coerce_possible(f->elem, t, COERCE_IMPLICIT)))
+            f->elem = t;
+        else if (f->elem != t && !(compatible && coerce_possible(t, f->elem, COERCE_IMPLICIT)))
             return false;
     }
-    return true;
+    return !f->range || f->elem == range_type_of(f->range).subtype;
 }
 
-static bool fits(const struct candidate *c, const uint32_t *types, uint32_t n)
+static bool fits(const struct binder *casts, const struct candidate *c, const uint32_t *types,
+                 uint32_t n)
 {
-    uint32_t elem;
+    struct family f;
     for (uint32_t i = 0; i < n; i++)
-        if (!coerce_possible(types[i], c->types[i], COERCE_IMPLICIT))
+        if (!coerce_possible(types[i], c->types[i], COERCE_IMPLICIT) &&
+            !(casts && coerce_users_cast(casts, types[i], c->types[i], COERCE_IMPLICIT)))
             return false;
-    return family_element(true, c->types, types, n, &elem) &&
-           family_element(false, c->types, types, n, &elem);
+    return read_family(true, c->types, types, n, &f) && read_family(false, c->types, types, n, &f);
 }
 
 /* Keeps the candidates with the highest score (if any scores). */
@@ -175,7 +187,7 @@ static void choose_as_known(struct choice *choice, const uint32_t *types, uint32
     for (uint32_t i = 0; i < n; i++)
         as_known[i] = known;
     for (uint32_t c = 0; c < choice->n; c++) {
-        if (fits(&choice->items[c], as_known, n)) {
+        if (fits(NULL, &choice->items[c], as_known, n)) {
             found++;
             at = c;
         }
@@ -187,12 +199,13 @@ static void choose_as_known(struct choice *choice, const uint32_t *types, uint32
 }
 
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
-void resolve_select(struct choice *choice, const uint32_t *types, uint32_t n)
+void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
+                    uint32_t n)
 {
     uint32_t kept = 0;
-    bool unknowns = false;
+    bool unknowns = false, has_casts = catalog_view_next(b->view, CLASS_CAST, &(uint64_t){0});
     for (uint32_t c = 0; c < choice->n; c++)
-        if (fits(&choice->items[c], types, n))
+        if (fits(has_casts ? b : NULL, &choice->items[c], types, n))
             choice->items[kept++] = choice->items[c];
     choice->n = kept;
     for (uint32_t i = 0; i < n; i++)
@@ -243,7 +256,7 @@ static const struct oper_info *choose_oper(struct binder *b, const char *name, u
         choice->items[choice->n++] = (struct candidate){.oper = o, .types = types};
     }
     const uint32_t given[2] = {left ? left : right, right};
-    resolve_select(choice, given, left ? 2 : 1);
+    resolve_select(b, choice, given, left ? 2 : 1);
     *ambiguous = choice->n > 1;
     return choice->n == 1 ? choice->items[0].oper : NULL;
 }
@@ -277,10 +290,13 @@ static int report_no_oper(struct binder *b, const char *name, struct expr *left,
 uint32_t resolve_polymorphic(const uint32_t *declared, struct expr *const *args, uint32_t n,
                              uint32_t result)
 {
-    uint32_t elem = 0, actual[ARGS_MAX];
+    uint32_t actual[ARGS_MAX];
+    struct family f;
     for (uint32_t i = 0; i < n; i++)
         actual[i] = args[i]->type;
-    (void)family_element(is_compatible_family(result), declared, actual, n, &elem);
+    (void)read_family(is_compatible_family(result), declared, actual, n, &f);
+    uint32_t elem = f.elem;
+    struct range_type range = range_type_of(f.range ? f.range : elem);
     if (!elem)
         return result == TYPE_ANYARRAY || result == TYPE_ANYCOMPATIBLEARRAY ? TYPE_TEXT_ARRAY
                : result == TYPE_ANYELEMENT || result == TYPE_ANYCOMPATIBLE  ? TYPE_TEXT
@@ -297,10 +313,10 @@ uint32_t resolve_polymorphic(const uint32_t *declared, struct expr *const *args,
         return type_info(elem) ? array_type_of(elem) : result;
     case TYPE_ANYRANGE:
     case TYPE_ANYCOMPATIBLERANGE:
-        return range_type_of(elem) ? range_type_of(elem)->range : result;
+        return range.range ? range.range : result;
     case TYPE_ANYMULTIRANGE:
     case TYPE_ANYCOMPATIBLEMULTIRANGE:
-        return range_type_of(elem) ? range_type_of(elem)->multirange : result;
+        return range.range ? range.multirange : result;
     default:
         return result;
     }

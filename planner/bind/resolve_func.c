@@ -11,6 +11,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
 #include "types/type/array.h"
+#include "types/type/range.h"
 #include "types/type/user_type.h"
 
 static uint32_t inputs_of(const struct func_info *f, const struct func_in **in)
@@ -138,13 +139,17 @@ static bool is_absent(const char *name)
 static int check_element_known(const struct candidate *c, const struct call_args *call,
                                struct err *err)
 {
-    bool asked = false;
+    bool asked = false, known = false, range_asked = false, range_known = false;
     for (uint32_t i = 0; i < call->n; i++) {
-        bool exact = resolve_is_exact_family(c->types[i]);
-        if (exact && call->items[i]->type != TYPE_UNKNOWN)
-            return 0;
+        uint32_t type = c->types[i];
+        bool exact = resolve_is_exact_family(type), typed = call->items[i]->type != TYPE_UNKNOWN;
+        bool range = type == TYPE_ANYCOMPATIBLERANGE || type == TYPE_ANYCOMPATIBLEMULTIRANGE;
         asked |= exact;
+        known |= exact && typed;
+        range_asked |= range;
+        range_known |= range && typed;
     }
+    asked = (asked && !known) || (range_asked && !range_known);
     return asked ? err_set(err, ERR_DATATYPE_MISMATCH,
                            "could not determine polymorphic type because input has type unknown")
                  : 0;
@@ -287,6 +292,36 @@ static uint32_t add_built_in(struct binder *b, struct choice *choice, const char
     return found;
 }
 
+/* Those of a user's range type are int4range's and int4multirange's, with other types. Returns how
+ * many there are. */
+static uint32_t add_constructors(struct binder *b, struct choice *choice, const char *name,
+                                 const char *schema, const struct call_args *call)
+{
+    bool marked = schema && schema[0] == 1;
+    uint32_t first;
+    uint32_t type = catalog_type_named(b->view, marked ? NULL : schema, marked ? schema : name);
+    if (!type_is_user_range(type))
+        return 0;
+    struct range_type t = range_type_of(type);
+    const char *model = type == t.range ? "int4range" : "int4multirange";
+    uint32_t n = func_find(model, strlen(model), &first);
+    for (uint32_t i = 0; i < n; i++) {
+        struct func_info *f = arena_memdup(b->arena, func_by_name(first + i), sizeof *f);
+        uint32_t *args = arena_array(b->arena, uint32_t, f->n_args + 1);
+        for (uint32_t k = 0; k < f->n_args; k++)
+            args[k] = f->args[k] == TYPE_INT4        ? t.subtype
+                      : f->args[k] == TYPE_INT4RANGE ? t.range
+                      : f->variadic                  ? array_type_of(t.range)
+                                                     : f->args[k];
+        f->args = args;
+        f->variadic = f->variadic ? t.range : 0;
+        f->result = type;
+        add_func(b, choice, f, call);
+    }
+    bind_use(b, type, 0);
+    return n;
+}
+
 /* What is stored names it by its OID, and so finds it whatever the search path is. */
 static void use_extension(struct binder *b, const struct func_info *f, const struct ast_node *at)
 {
@@ -310,6 +345,8 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
     uint32_t count = add_built_in(b, choice, text, schema, call);
     for (const struct stored_func *f = bind_find_routines(b, schema, text); f; f = f->next, count++)
         add_func(b, choice, &f->info, call);
+    if (count == 0)
+        count = add_constructors(b, choice, text, schema, call);
     *chosen = (struct candidate){0};
     for (uint32_t i = 0; i < choice->n; i++) {
         const struct candidate *c = &choice->items[i];
@@ -322,7 +359,7 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
     }
     if (chosen->func || (!foreign && is_cast_call(b, text, call, result)))
         return 0;
-    resolve_select(choice, types, call->n);
+    resolve_select(b, choice, types, call->n);
     if (choice->n > 1) { /* one without variadic expansion or defaults wins over one with */
         uint32_t kept = 0;
         for (uint32_t c = 0; c < choice->n; c++)
@@ -365,6 +402,10 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     bind_access_call(b, (*func)->oid);
     if (!bind_stored_func(*func) && extension_has((*func)->oid))
         use_extension(b, *func, at);
+    if (!bind_stored_func(*func) && type_is_user_range((*func)->result) && bind_stores(b) && at &&
+        ast_is(func_call, at))
+        ast_to(func_call, (struct ast_node *)at)->name =
+            ast_name_list(b->arena, arena_printf(b->arena, "\x01%u", (*func)->result), text);
     rc = check_element_known(&chosen, call, err);
     if (rc == 0)
         rc = coerce_args(b, &chosen, call, err);

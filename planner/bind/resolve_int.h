@@ -24,7 +24,8 @@ struct choice {
 };
 
 /* Narrows `choice` to one, or leaves 0 (none fits) or several (ambiguous). */
-void resolve_select(struct choice *choice, const uint32_t *types, uint32_t n);
+void resolve_select(const struct binder *b, struct choice *choice, const uint32_t *types,
+                    uint32_t n);
 /* The plan is void when the extension goes that this OID is of, if it is of one. */
 static inline void bind_use_extension(struct binder *b, uint32_t oid)
 {

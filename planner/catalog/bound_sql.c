@@ -294,6 +294,12 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
     if (extension_has(oid))
         call->name = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, oid),
                                    ast_string_at(call->name, ast_count(call->name) - 1));
+    if (obj && obj->type) /* a range's constructor */
+        call->name = ast_name_list(a->arena,
+                                   catalog_type_is_visible(a->view, oid)
+                                       ? NULL
+                                       : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                   arena_strdup(a->arena, obj->name));
     if (obj && obj->function)
         call->name = ast_name_list(a->arena,
                                    routine_is_visible(a->view, obj)

@@ -422,7 +422,7 @@ static Cairn__CatType *type_out_of(struct arena *arena, const struct cat_type *t
         label->name = text_out(t->labels.items[i].name);
         label->place = t->labels.items[i].place;
     }
-    if (t->kind == 'd')
+    if (t->kind == 'd' || t->kind == 'r')
         column_out(arena, &t->base, out->column = arena_new(arena, pb_column));
     out->n_constraints = t->n_constraints;
     out->constraints = arena_array(arena, pb_constraint *, t->n_constraints);
@@ -437,7 +437,7 @@ static int type_in_of(const Cairn__CatType *t, struct cat_object *obj, struct er
     struct arena *arena = obj->arena;
     struct cat_type *out = obj->type = arena_new(arena, struct cat_type);
     out->kind = t ? t->kind[0] : 0;
-    if (!t || out->kind != (type_is_enum(obj->oid) ? 'e' : 'd') ||
+    if (!t || out->kind != (type_info(obj->oid) ? type_info(obj->oid)->kind : 'd') ||
         (out->kind == 'd' && (!t->column || !type_info(t->column->type_oid))))
         return err_set(err, ERR_DATA_CORRUPTED, "the stored type \"%s\" cannot be read", obj->name);
     out->labels.n = (uint32_t)t->n_labels;

@@ -145,7 +145,7 @@ void catalog_type_name_error(const struct catalog_view *v, struct err *err)
 
 const struct cat_object *catalog_domain(const struct catalog_view *v, uint32_t declared)
 {
-    if (declared < CATALOG_OID_FIRST || (declared & (USER_TYPE_ENUM | USER_TYPE_ROW)))
+    if (declared < CATALOG_OID_FIRST || (declared & (USER_TYPE_BITS & ~USER_TYPE_ARRAY)))
         return NULL;
     return catalog_type_object(v, declared);
 }

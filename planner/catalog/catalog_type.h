@@ -16,9 +16,10 @@
 #define CAT_DOMAIN_VALUE "\x01v"
 
 struct cat_type {
-    char kind;                 /* pg_type.typtype: 'e' enum, 'd' domain */
+    char kind;                 /* typtype: 'e' enum, 'd' domain, 'r' range, 'm' multirange */
     struct user_labels labels; /* of an enum */
-    /* Of a domain: its type, collation, NOT NULL and default, as a column would have them. */
+    /* Of a domain: its type, collation, NOT NULL and default, as a column would have them.
+     * Of a range: its subtype and collation. */
     struct cat_column base;
     uint32_t n_constraints;
     struct cat_constraint *constraints; /* checks, by name: the order they are tested in */

@@ -1,9 +1,12 @@
 /* system_rows_builtin.c: rows of what is compiled in: functions, operators, casts, operator
  * classes. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_rows_access.h"
@@ -84,20 +87,28 @@ void make_pg_operator(struct system_rows *rows)
     }
 }
 
+static void add_cast(struct system_rows *rows, const struct cast_info *c)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", c->oid);
+    system_row_int(rows, "castsource", c->from);
+    system_row_int(rows, "casttarget", c->to);
+    system_row_int(rows, "castfunc", c->func);
+    system_row_char(rows, "castcontext", c->context);
+    system_row_char(rows, "castmethod", c->method);
+}
+
 void make_pg_cast(struct system_rows *rows)
 {
     uint32_t n;
     const struct cast_info *c = cast_table(&n);
-    for (uint32_t i = 0; i < n; i++, c++) {
-        if (!catalog_builtin_schema(rows->view, c->oid))
-            continue;
-        system_row_begin(rows);
-        system_row_int(rows, "oid", c->oid);
-        system_row_int(rows, "castsource", c->from);
-        system_row_int(rows, "casttarget", c->to);
-        system_row_int(rows, "castfunc", c->func);
-        system_row_char(rows, "castcontext", c->context);
-        system_row_char(rows, "castmethod", c->method);
+    const struct cat_object *obj;
+    for (uint32_t i = 0; i < n; i++)
+        if (catalog_builtin_schema(rows->view, c[i].oid))
+            add_cast(rows, &c[i]);
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_CAST, &at));) {
+        struct cast_info stored = cat_cast_info(obj);
+        add_cast(rows, &stored);
     }
 }
 
@@ -111,6 +122,21 @@ void make_pg_range(struct system_rows *rows)
         system_row_int(rows, "rngsubtype", t->subtype);
         system_row_int(rows, "rngmultitypid", t->multirange);
         system_row_int(rows, "rngsubopc", opclass_default(INDEX_BTREE, t->subtype)->oid);
+    }
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_TYPE, &at));) {
+        const struct cat_column *base = &obj->type->base;
+        const char *difference = cat_attribute(obj, "subtype_diff");
+        if (obj->type->kind != 'r')
+            continue;
+        const struct opclass_info *class = opclass_default(INDEX_BTREE, base->type_oid);
+        system_row_begin(rows);
+        system_row_int(rows, "rngtypid", obj->oid);
+        system_row_int(rows, "rngsubtype", cat_column_declared(base));
+        system_row_int(rows, "rngmultitypid", obj->oid | USER_TYPE_MULTIRANGE);
+        system_row_int(rows, "rngcollation", base->collation);
+        system_row_int(rows, "rngsubopc", class ? class->oid : 0);
+        system_row_int(rows, "rngsubdiff", difference ? strtoll(difference, NULL, 10) : 0);
     }
 }
 

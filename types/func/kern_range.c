@@ -33,8 +33,8 @@ ROW_KERNEL(range_constructor)
     }
     struct range range = {.lower = {.value = r->arg[0], .inclusive = flags[0] == '['},
                           .upper = {.value = r->arg[1], .inclusive = flags[1] == ']'}};
-    range_begin(r->text, range_type_of(r->call->result_type)->subtype);
-    int rc = range_add_checked(r->text, range, err);
+    range_begin(r->text, range_type_of(r->call->result_type).subtype);
+    int rc = range_add_checked(r->text, r->call->result_type, range, err);
     return rc ? rc : give_text(r);
 }
 
@@ -47,7 +47,7 @@ ROW_KERNEL(multirange_constructor1)
 ROW_KERNEL(multirange_constructor2)
 {
     struct array ranges = {0};
-    range_begin(r->text, range_type_of(r->call->result_type)->subtype);
+    range_begin(r->text, range_type_of(r->call->result_type).subtype);
     if (r->n_args && array_open(view_at(r, 0), &ranges) && ranges.n_dims > 1)
         return err_set(err, ERR_CARDINALITY_VIOLATION,
                        "multiranges cannot be constructed from multidimensional arrays");
@@ -65,7 +65,7 @@ ROW_KERNEL(multirange_unnest)
 {
     struct range_reader reader = range_open(view_at(r, 0));
     struct array_builder rows;
-    array_begin(&rows, range_type_of(reader.subtype)->range);
+    array_begin(&rows, range_type_of(r->call->arg_types[0]).range);
     for (struct range range; range_next(&reader, &range); buf_reset(r->text)) {
         range_begin(r->text, reader.subtype);
         range_add(r->text, &range);
@@ -210,7 +210,7 @@ static int give_result(struct kern_row *r, const char *operation, struct err *er
     struct bytes_view v = view_of(r->text->data, (uint32_t)r->text->len);
     struct range_reader reader = range_open(&v);
     struct range first, second;
-    if (r->call->result_type == range_type_of(reader.subtype)->range &&
+    if (r->call->result_type == range_type_of(r->call->result_type).range &&
         range_next(&reader, &first) && range_next(&reader, &second))
         return err_set(err, ERR_DATA_EXCEPTION, "result of range %s would not be contiguous",
                        operation);

@@ -89,9 +89,9 @@ bool item_class_accepts(const struct item_class *class, uint32_t type)
         const struct type_info *elem = type_info(array_element_type(type));
         return elem && (elem->flags & TYPE_ORDERED);
     }
-    const struct range_type *range = range_type_of(type);
+    struct range_type range = range_type_of(type);
     if (class->type == TYPE_ANYRANGE || class->type == TYPE_ANYMULTIRANGE)
-        return range && type == (class->type == TYPE_ANYRANGE ? range->range : range->multirange);
+        return type == (class->type == TYPE_ANYRANGE ? range.range : range.multirange);
     return class->type == type ||
            (class->type == TYPE_TEXT && (type == TYPE_VARCHAR || type == TYPE_CITEXT)) ||
            (class->type == TYPE_INET && type == TYPE_CIDR);

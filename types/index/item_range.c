@@ -31,7 +31,7 @@ static void put_place(uint32_t type, const struct datum *value, uint8_t unbounde
 static bool read_extent(uint32_t type, const struct datum *value, struct extent *out,
                         struct arena *arena)
 {
-    uint32_t subtype = range_type_of(type)->subtype;
+    uint32_t subtype = range_type_of(type).subtype ? range_type_of(type).subtype : type;
     struct range range = {.lower.value = *value, .upper.value = *value};
     if (type != subtype && !range_extent(&value->u.bytes, &range))
         return false;
@@ -73,8 +73,6 @@ static struct item_search *search_meeting(const struct item_condition *c)
 static int search_range(const struct item_condition *c, struct item_search **out, struct err *err)
 {
     struct item_list own = {.arena = c->arena};
-    if (bug_if(!range_type_of(c->type), err))
-        return err->code;
     bool equal = strcmp(c->oper, "=") == 0;
     int rc = equal ? add_cell(c->type, &c->operand, &own, err) : 0;
     *out = equal ? item_search_list(ITEM_AND, &own) : search_meeting(c);
@@ -90,7 +88,7 @@ static uint64_t number_bound(uint32_t type, const struct range_bound *b, struct 
     enum { SECOND_US = 1000000 };
     uint8_t digits[DIGITS];
     uint64_t place = 0;
-    if (b->value.null || type == TYPE_NUMERIC) {
+    if (b->value.null || (b->value.kind != PHYS_INT32 && b->value.kind != PHYS_INT64)) {
         put_place(type, &b->value, b->is_lower ? 0 : 0xf, digits, arena);
         for (uint32_t i = 0; i < DIGITS; i++)
             place = place << 4 | digits[i];
@@ -110,7 +108,7 @@ bool item_range_places(uint32_t type, const struct datum *value, struct arena *a
     struct range range;
     if (!range_extent(&value->u.bytes, &range))
         return false;
-    *low = number_bound(range_type_of(type)->subtype, &range.lower, arena);
-    *high = number_bound(range_type_of(type)->subtype, &range.upper, arena);
+    *low = number_bound(range_type_of(type).subtype, &range.lower, arena);
+    *high = number_bound(range_type_of(type).subtype, &range.upper, arena);
     return true;
 }

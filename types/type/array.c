@@ -88,7 +88,7 @@ uint32_t array_element_type(uint32_t array_type)
 
 uint32_t array_type_of(uint32_t elem_type)
 {
-    if (type_is_enum(elem_type) || type_is_named_row(elem_type))
+    if (type_is_enum(elem_type) || type_is_named_row(elem_type) || type_is_user_range(elem_type))
         return elem_type | USER_TYPE_ARRAY;
     const struct type_info *t = type_info(elem_type);
     return t ? t->array : 0;

@@ -14,6 +14,7 @@
 #include "types/type/range.h"
 #include "types/type/shape.h"
 #include "types/type/tsquery.h"
+#include "types/type/user_type.h"
 #include "types/type/xml.h"
 
 const struct type_form *type_form(uint32_t type)
@@ -67,7 +68,9 @@ const struct type_form *type_form(uint32_t type)
 #include "types/type/range.def"
 #undef RANGE
     default:
-        return NULL;
+        return !type_is_user_range(type) ? NULL
+               : type & USER_TYPE_ENUM   ? &multirange_form
+                                         : &range_form;
     }
 }
 

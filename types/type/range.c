@@ -4,6 +4,7 @@
 #include "types/type/datetime.h"
 #include "types/type/numeric.h"
 #include "types/type/sort.h"
+#include "types/type/user_type.h"
 
 static const struct range_type range_types[] = {
 #define RANGE(range, multirange, subtype) {range, multirange, subtype},
@@ -18,12 +19,15 @@ const struct range_type *range_type_table(uint32_t *count)
     return range_types;
 }
 
-const struct range_type *range_type_of(uint32_t type)
+struct range_type range_type_of(uint32_t type)
 {
+    if (type_is_user_range(type))
+        return (struct range_type){type & ~(uint32_t)USER_TYPE_ENUM, type | USER_TYPE_ENUM,
+                                   type % USER_TYPE_FIRST};
     for (const struct range_type *t = range_types; t < range_types + N_RANGE_TYPES; t++)
         if (t->range == type || t->multirange == type || t->subtype == type)
-            return t;
-    return NULL;
+            return *t;
+    return (struct range_type){0};
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -32,24 +36,30 @@ struct range_reader range_open(const struct bytes_view *v)
 {
     struct range_reader reader = {.r = buf_reader_of(view_data(v), v->len)};
     reader.subtype = buf_take_le16(&reader.r);
+    const struct type_info *t = type_info(reader.subtype);
+    reader.kind = t ? t->phys : PHYS_INT64;
     return reader;
+}
+
+static size_t width_of(uint8_t kind)
+{
+    return kind == PHYS_BOOL                            ? 1
+           : kind == PHYS_INT16                         ? 2
+           : kind == PHYS_INT32 || kind == PHYS_FLOAT32 ? 4
+                                                        : 8;
 }
 
 static struct datum take_value(struct range_reader *reader)
 {
-    size_t len;
-    switch (reader->subtype) {
-    case TYPE_INT4:
-    case TYPE_DATE:
-        return (struct datum){
-            .kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)buf_take_le32(&reader->r)};
-    case TYPE_NUMERIC: {
-        const uint8_t *p = buf_take_sized(&reader->r, &len);
+    struct datum d = {.kind = reader->kind, .dec_scale = -1};
+    size_t len = width_of(d.kind);
+    const uint8_t *p =
+        d.kind == PHYS_BYTES ? buf_take_sized(&reader->r, &len) : buf_take(&reader->r, len);
+    if (d.kind == PHYS_BYTES)
         return datum_bytes(p, (uint32_t)len);
-    }
-    default:
-        return datum_i64((int64_t)buf_take_le64(&reader->r));
-    }
+    if (!reader->r.bad)
+        memcpy(&d.u, p, len);
+    return d;
 }
 
 bool range_next(struct range_reader *reader, struct range *out)
@@ -183,10 +193,10 @@ static void put_value(struct buf *out, uint32_t subtype, const struct datum *val
         struct datum num = numeric_close_num(&n, &scratch);
         buf_put_sized(out, view_data(&num.u.bytes), num.u.bytes.len);
         arena_done(&scratch);
-    } else if (value->kind == PHYS_INT32) {
-        buf_put_le32(out, (uint32_t)value->u.i32);
+    } else if (value->kind == PHYS_BYTES) {
+        buf_put_sized(out, view_data(&value->u.bytes), value->u.bytes.len);
     } else {
-        buf_put_le64(out, (uint64_t)value->u.i64);
+        buf_put(out, &value->u, width_of(value->kind));
     }
 }
 
@@ -216,7 +226,7 @@ static int make_canonical(uint32_t subtype, struct range_bound *b, struct err *e
     return 0;
 }
 
-int range_add_checked(struct buf *out, struct range range, struct err *err)
+int range_add_checked(struct buf *out, uint32_t type, struct range range, struct err *err)
 {
     uint32_t subtype = load_le16(out->data);
     range.lower.is_lower = true;
@@ -226,8 +236,8 @@ int range_add_checked(struct buf *out, struct range range, struct err *err)
                        "range lower bound must be less than or equal to range upper bound");
     if (range_bound_compare(subtype, &range.lower, &range.upper) > 0)
         return 0;
-    int rc = make_canonical(subtype, &range.lower, err);
-    if (!rc)
+    int rc = type_is_user(type) ? 0 : make_canonical(subtype, &range.lower, err);
+    if (!rc && !type_is_user(type))
         rc = make_canonical(subtype, &range.upper, err);
     if (!rc)
         range_add(out, &range);

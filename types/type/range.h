@@ -6,12 +6,12 @@
  *     +---------+-------+-------------+-------------+-------+-- - -
  *
  * subtype: the OID of the bounds' type, little endian. flags: 2 lower and 4 upper inclusive, 8 no
- * lower and 16 no upper bound. A bound is an integer's bytes, or a varint length and num bytes.
+ * lower and 16 no upper bound. A bound is a number's bytes, or a varint length and bytes.
  * A range has at most one entry and the empty one none, so one function serves both kinds.
  *
  * Invariants
  * 1. Entries ascend, and neither overlap nor touch.
- * 2. Ranges of integers and dates include their lower bound and not their upper one.
+ * 2. Built-in ranges of integers and dates include their lower bound and not their upper one.
  *
  * Key bytes order as PostgreSQL does: empty first, then by lower bound, then by upper.
  */
@@ -24,8 +24,9 @@ struct range_type {
     uint32_t range, multirange, subtype;
 };
 const struct range_type *range_type_table(uint32_t *count);
-/* The line that has `type` as its range, multirange or subtype; NULL = none. */
-const struct range_type *range_type_of(uint32_t type);
+/* The line that has `type` as its range or multirange, a user's too; else the built-in one that has
+ * it as its subtype; else zeros. */
+struct range_type range_type_of(uint32_t type);
 
 struct range_bound {
     struct datum value; /* null: no bound */
@@ -38,6 +39,7 @@ struct range {
 /* Goes through the entries of a value, which must stay where it is. */
 struct range_reader {
     uint32_t subtype;
+    uint8_t kind; /* enum phys_kind of a bound */
     struct buf_reader r;
 };
 struct range_reader range_open(const struct bytes_view *v);
@@ -57,7 +59,8 @@ void range_begin(struct buf *out, uint32_t subtype);
 /* An entry whose bounds come from other ranges; nothing if no value lies between them. */
 void range_add(struct buf *out, const struct range *range);
 /* The same for a user's bounds, which it makes canonical. 22000 for lower > upper. */
-int range_add_checked(struct buf *out, struct range range, struct err *err) MUST_CHECK;
+int range_add_checked(struct buf *out, uint32_t type, struct range range,
+                      struct err *err) MUST_CHECK;
 /* Restores invariant 1 after entries were added in any order. */
 int range_normalize(struct buf *value, struct arena *arena, struct err *err) MUST_CHECK;
 /* What both hold, into an empty buffer. */

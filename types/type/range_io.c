@@ -16,7 +16,7 @@ static struct reading begin_reading(const struct form_input *in)
     struct reading r = {.in = in,
                         .p = in->text,
                         .end = in->text + in->len,
-                        .subtype = range_type_of(in->type)->subtype,
+                        .subtype = range_type_of(in->type).subtype,
                         .value = compute_buf(),
                         .bound = compute_buf()};
     range_begin(&r.value, r.subtype);
@@ -25,7 +25,7 @@ static struct reading begin_reading(const struct form_input *in)
 
 static int end_reading(int rc, struct reading *r, struct datum *out, struct err *err)
 {
-    if (!rc && r->in->type != range_type_of(r->subtype)->range)
+    if (!rc && r->in->type != range_type_of(r->in->type).range)
         rc = range_normalize(&r->value, r->in->arena, err);
     buf_done(&r->bound);
     return form_finish(rc, &r->value, r->in->arena, out, err);
@@ -35,7 +35,7 @@ static int end_reading(int rc, struct reading *r, struct datum *out, struct err 
 
 static int malformed(const struct reading *r, const char *detail, struct err *err)
 {
-    bool multi = r->in->type != range_type_of(r->subtype)->range;
+    bool multi = r->in->type != range_type_of(r->in->type).range;
     err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "malformed %s literal: \"%.*s\"",
             multi ? "multirange" : "range", err_shown(r->in->len), r->in->text);
     return err_detail(err, "%s", detail);
@@ -117,7 +117,7 @@ static int read_range(struct reading *r, bool is_last, struct err *err)
     text += lower_len > 0 ? lower_len : 0;
     if (!rc)
         rc = convert_bound(r, text, upper_len, &range.upper.value, err);
-    return rc ? rc : range_add_checked(&r->value, range, err);
+    return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
 }
 
 static int range_in(const struct form_input *in, struct datum *out, struct err *err)
@@ -161,18 +161,21 @@ static int multirange_in(const struct form_input *in, struct datum *out, struct 
     return end_reading(rc, &r, out, err);
 }
 
-/* Numbers and times have no quote, comma or bracket in them: only blanks ask for quotes. */
 static int put_bound(const struct type_env *env, uint32_t subtype, const struct datum *value,
                      struct buf *out, struct err *err)
 {
-    size_t start = out->len;
-    int rc = value->null ? 0 : type_out(env, subtype, value, out, err);
-    size_t len = out->len - start;
-    if (!rc && memchr(out->data + start, ' ', len)) {
-        buf_put_text(out, "\"\"");
-        memmove(out->data + start + 1, out->data + start, len);
-        out->data[start] = '"';
+    if (value->null)
+        return 0;
+    struct buf text = compute_buf();
+    int rc = type_out(env, subtype, value, &text, err);
+    bool quoted = !text.len || strpbrk(buf_text(&text), "\"\\()[], \t\n\v\f\r");
+    buf_put(out, "\"", quoted);
+    for (size_t i = 0; !rc && i < text.len && !compute_byte(i); i++) {
+        buf_put(out, &text.data[i], text.data[i] == '"' || text.data[i] == '\\');
+        buf_put_u8(out, text.data[i]);
     }
+    buf_put(out, "\"", quoted);
+    buf_done(&text);
     return rc;
 }
 
@@ -180,7 +183,7 @@ static int range_out(const struct type_env *env, uint32_t type, const struct dat
                      struct buf *out, struct err *err)
 {
     struct range_reader reader = range_open(&value->u.bytes);
-    bool multi = type != range_type_of(type)->range;
+    bool multi = type != range_type_of(type).range;
     uint32_t n = 0;
     int rc = 0;
     buf_put(out, "{", multi);
@@ -222,7 +225,7 @@ static int recv_entry(struct reading *r, struct buf_reader *wire, struct err *er
     int rc = recv_bound(r, wire, flags & RANGE_NO_LOWER, &range.lower.value, err);
     if (!rc)
         rc = recv_bound(r, wire, flags & RANGE_NO_UPPER, &range.upper.value, err);
-    return rc ? rc : range_add_checked(&r->value, range, err);
+    return rc ? rc : range_add_checked(&r->value, r->in->type, range, err);
 }
 
 static int range_recv(const struct form_input *in, struct buf_reader *wire, struct datum *out,

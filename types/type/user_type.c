@@ -57,9 +57,22 @@ static const struct type_info array_info = {.oid = TYPE_ANYARRAY,
                                             .phys = PHYS_BYTES,
                                             .flags = TYPE_ORDERED};
 
+#define RANGE_INFO(oid_, name_, kind_, in_)                                                        \
+    {                                                                                              \
+        .oid = oid_, .name = name_, .len = -1, .kind = kind_, .category = 'R', .delim = ',',       \
+        .array = TYPE_ANYARRAY, .in = in_, .out = (in_) + 1, .recv = (in_) + 2, .send = (in_) + 3, \
+        .align = 'd', .storage = 'x', .phys = PHYS_BYTES, .flags = TYPE_ORDERED                    \
+    }
+static const struct type_info range_infos[] = {
+    RANGE_INFO(TYPE_ANYRANGE, "anyrange", 'r', 3834),
+    RANGE_INFO(TYPE_ANYMULTIRANGE, "anymultirange", 'm', 4231)};
+#undef RANGE_INFO
+
 const struct type_info *user_type_info(uint32_t type)
 {
     uint32_t item = type & ~(uint32_t)USER_TYPE_ARRAY;
+    if (type_is_user_range(item) && type_info(item % USER_TYPE_FIRST))
+        return item != type ? &array_info : &range_infos[(type & USER_TYPE_ENUM) != 0];
     if (!type_is_enum(item) && !type_is_named_row(item))
         return NULL;
     return item != type ? &array_info : type_is_enum(type) ? &enum_info : &row_info;

@@ -5,7 +5,9 @@
  *
  *     n | USER_TYPE_ENUM     an enum; the object of the catalog has this very OID
  *     n | USER_TYPE_ROW      a row of the relation n: a table, a view, a composite type
- *     t | USER_TYPE_ARRAY    the array of the enum, row type or domain t
+ *     s, n | USER_TYPE_RANGE a range of the built-in type s, which is the lowest 14 bits; with
+ *                            USER_TYPE_MULTIRANGE its multirange. Each is an object
+ *     t | USER_TYPE_ARRAY    the array of any of these, or of the domain t
  *
  * A domain has a plain OID, which the binder alone sees: its values are of its base type.
  *
@@ -26,7 +28,10 @@ enum {
     USER_TYPE_ENUM = 1 << 27,
     USER_TYPE_ARRAY = 1 << 28,
     USER_TYPE_ROW = 1 << 29,
-    USER_TYPE_BITS = USER_TYPE_ENUM | USER_TYPE_ARRAY | USER_TYPE_ROW,
+    USER_TYPE_RANGE = 1 << 30,
+    USER_TYPE_MULTIRANGE = USER_TYPE_RANGE | USER_TYPE_ENUM,
+    USER_TYPE_BITS = USER_TYPE_ENUM | USER_TYPE_ARRAY | USER_TYPE_ROW | USER_TYPE_RANGE,
+    USER_RANGE_NUMBERS = USER_TYPE_ENUM / USER_TYPE_FIRST,
 };
 
 static inline bool type_is_user(uint32_t type)
@@ -42,6 +47,17 @@ static inline bool type_is_enum(uint32_t type)
 static inline bool type_is_named_row(uint32_t type)
 {
     return (type & USER_TYPE_BITS) == USER_TYPE_ROW;
+}
+
+/* Or a multirange. */
+static inline bool type_is_user_range(uint32_t type)
+{
+    return (type & USER_TYPE_BITS & ~(uint32_t)USER_TYPE_ENUM) == USER_TYPE_RANGE;
+}
+
+static inline uint32_t user_range_oid(uint32_t subtype, uint32_t number)
+{
+    return USER_TYPE_RANGE | number % USER_RANGE_NUMBERS * USER_TYPE_FIRST | subtype;
 }
 
 /* Named or not. */

@@ -9,6 +9,7 @@
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/ddl_type.h"
 
 static const struct {
     enum ast_object_kind kind;
@@ -19,7 +20,7 @@ static const struct {
     {AST_OBJ_FUNCTION, &ddl_class_function},   {AST_OBJ_PROCEDURE, &ddl_class_function},
     {AST_OBJ_ROUTINE, &ddl_class_function},    {AST_OBJ_TRIGGER, &ddl_class_trigger},
     {AST_OBJ_AGGREGATE, &ddl_class_function},  {AST_OBJ_OPERATOR, &ddl_class_function},
-    {AST_OBJ_COLLATION, &ddl_class_collation},
+    {AST_OBJ_COLLATION, &ddl_class_collation}, {AST_OBJ_CAST, &ddl_class_cast},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

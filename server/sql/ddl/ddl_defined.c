@@ -7,11 +7,15 @@
 #include "planner/variable.h"
 #include "server/sql/ddl/ddl_routine.h"
 
+/* Old texts say sfunc1, stype1 and initcond1. */
 static struct ast_node *attribute(const struct ast_create_function_stmt *stmt, const char *name)
 {
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++)
-        if (strcmp(ast_to(def_elem, stmt->options->items[i])->name, name) == 0)
-            return ast_to(def_elem, stmt->options->items[i])->arg;
+    size_t len = strlen(name);
+    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
+        if (strncmp(e->name, name, len) == 0 && (!e->name[len] || strcmp(e->name + len, "1") == 0))
+            return e->arg;
+    }
     return NULL;
 }
 
@@ -81,6 +85,16 @@ static int define_operator(struct ddl *d, const struct ast_create_function_stmt 
     return 0;
 }
 
+static int check_state(const struct cat_function *f, uint32_t state, struct err *err)
+{
+    bool follows = !routine_type_is_polymorphic(state);
+    for (uint32_t i = 0; i < f->n_params; i++)
+        follows |= routine_type_is_polymorphic(f->params[i].type);
+    if (state == TYPE_INTERNAL)
+        return session_unsupported(err, "an aggregate whose state is of type internal");
+    return follows ? 0 : refuse(err, "cannot determine transition data type");
+}
+
 /* types: room for that of the state, then those of the arguments. */
 static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt *stmt,
                             uint32_t *types, struct cat_object *obj, struct err *err)
@@ -100,12 +114,12 @@ static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt
     if (name_in(d, state, &name, err) ||
         bind_declared_type(&d->po, name, d->arena, &types[0], &typmod, err))
         return err->code;
-    if (types[0] == TYPE_INTERNAL)
-        return session_unsupported(err, "an aggregate whose state is of type internal");
-    if (find_function(d, step, types, f->n_params + 1, obj, &found, err))
+    if (check_state(f, types[0], err) ||
+        find_function(d, step, types, f->n_params + 1, obj, &found, err))
         return err->code;
     if (catalog_type_base(d->view, found.result, NULL) !=
-        catalog_type_base(d->view, types[0], NULL))
+            catalog_type_base(d->view, types[0], NULL) &&
+        !(routine_type_is_polymorphic(found.result) && routine_type_is_polymorphic(types[0])))
         return err_set(err, ERR_DATATYPE_MISMATCH,
                        "return type of transition function is not that of the state");
     if (found.strict && !initial && (!f->n_params || types[0] != types[1]))
@@ -131,8 +145,8 @@ int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
     struct cat_function *f = obj->function;
     uint32_t *types = arena_array(d->arena, uint32_t, f->n_params + 2);
     for (uint32_t i = 0; i < f->n_params; i++) {
-        if (f->params[i].mode != 'i')
-            return session_unsupported(err, "an aggregate with OUT or VARIADIC parameters");
+        if (f->params[i].mode != 'i' && f->params[i].mode != 'v')
+            return session_unsupported(err, "an aggregate with OUT parameters");
         types[i + 1] = f->params[i].type;
     }
     f->volatility = 'i';

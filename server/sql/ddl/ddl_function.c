@@ -72,7 +72,13 @@ static bool is_compatible_kind(uint32_t type)
     return strncmp(type_info(type)->name, "anycompatible", strlen("anycompatible")) == 0;
 }
 
-/* A result that is polymorphic follows from an input of its family. */
+static bool is_range_kind(uint32_t type)
+{
+    return type == TYPE_ANYRANGE || type == TYPE_ANYMULTIRANGE || type == TYPE_ANYCOMPATIBLERANGE ||
+           type == TYPE_ANYCOMPATIBLEMULTIRANGE;
+}
+
+/* A result that is polymorphic follows from an input of its family; a range only from a range. */
 static int check_deducible(struct ddl *d, const struct cat_function *f, uint32_t type,
                            struct err *err)
 {
@@ -80,7 +86,8 @@ static int check_deducible(struct ddl *d, const struct cat_function *f, uint32_t
         return 0;
     for (const struct cat_param *p = f->params; p < f->params + f->n_params; p++)
         if (cat_param_is_input(p) && routine_type_is_polymorphic(p->type) &&
-            is_compatible_kind(p->type) == is_compatible_kind(type))
+            is_compatible_kind(p->type) == is_compatible_kind(type) &&
+            (is_range_kind(p->type) || !is_range_kind(type)))
             return 0;
     err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "cannot determine result data type");
     return err_detail(err,

@@ -54,6 +54,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_alter_enum_stmt:
     case AST_composite_type_stmt:
     case AST_create_range_stmt:
+    case AST_create_cast_stmt:
     case AST_define_stmt:
     case AST_create_function_stmt:
     case AST_create_trigger_stmt:
@@ -75,7 +76,6 @@ static int refuse(const struct ast_node *stmt, struct err *err)
     } names[] = {
         {AST_alter_database_stmt, "ALTER DATABASE"},
         {AST_cluster_stmt, "CLUSTER"},
-        {AST_create_range_stmt, "CREATE TYPE ... AS RANGE"},
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (names[i].tag == ast_tag_of(stmt))
@@ -114,6 +114,10 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
         return ddl_set_for_role(d, ast_to(alter_role_set_stmt, stmt), err);
     case AST_define_stmt:
         return ddl_define_collation(d, ast_to(define_stmt, stmt), err);
+    case AST_create_range_stmt:
+        return ddl_create_range(d, ast_to(create_range_stmt, stmt), err);
+    case AST_create_cast_stmt:
+        return ddl_create_cast(d, ast_to(create_cast_stmt, stmt), err);
     case AST_create_enum_stmt:
         return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
     case AST_alter_enum_stmt:

@@ -88,6 +88,10 @@ static int check_own(struct ddl *d, enum ast_object_kind kind, uint32_t type,
                                name)
                      : err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "type %s is built in", name);
     bool array = type & USER_TYPE_ARRAY;
+    if (drops && !array && obj->type && obj->type->kind == 'm')
+        return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                       "cannot drop type %s because type %s requires it", name,
+                       ddl_type_name(d, obj->parent_oid));
     if (!array && (obj->type || obj->relation->kind == 'c'))
         return 0;
     if (!drops)

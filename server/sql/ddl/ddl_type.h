@@ -1,7 +1,7 @@
 /* ddl_type.h: CREATE and ALTER of enums, domains and composite types.
  *
  *     ddl_type.c       their names
- *     ddl_enum.c, ddl_domain.c, ddl_composite.c
+ *     ddl_enum.c, ddl_domain.c, ddl_composite.c, ddl_range.c, ddl_cast.c
  *     ddl_reshape.c    stored rows follow their type
  *
  * How they are kept: planner/catalog/catalog_type.h. The rest of their statements: ddl_class.h.
@@ -11,6 +11,8 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_class.h"
+
+extern const struct ddl_class ddl_class_cast;
 
 /* The schema and a new OID for a type of this name, which is not taken. */
 int ddl_place_type(struct ddl *d, const struct ast_list *name, uint32_t *namespace_oid,
@@ -41,6 +43,10 @@ int ddl_comment_domain_constraint(struct ddl *d, const struct ast_comment_stmt *
 /* Of a domain that is locked. */
 int ddl_drop_domain_constraint(struct ddl *d, const struct cat_object *domain, uint32_t oid,
                                struct err *err) MUST_CHECK;
+int ddl_create_range(struct ddl *d, const struct ast_create_range_stmt *stmt,
+                     struct err *err) MUST_CHECK;
+int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt,
+                    struct err *err) MUST_CHECK;
 int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *stmt,
                          struct err *err) MUST_CHECK;
 int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt,

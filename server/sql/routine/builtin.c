@@ -86,7 +86,9 @@ struct cat_object *builtin_aggregate_step(const struct catalog_view *view,
     f->params = arena_array(obj->arena, struct cat_param, ++f->n_params);
     for (uint32_t i = 0; i < f->n_params; i++) {
         f->params[i] = (struct cat_param){NULL, 'i', i ? a->params[i - 1].type : a->state_type};
-        buf_printf(&body, "%s$%u", i ? ", " : "(", i + 1);
+        bool spread = i && a->params[i - 1].mode == 'v' && stored &&
+                      stored->function->params[stored->function->n_params - 1].mode == 'v';
+        buf_printf(&body, "%s%s$%u", i ? ", " : "(", spread ? "VARIADIC " : "", i + 1);
     }
     f->result = a->state_type;
     f->strict = compiled ? compiled->flags & FUNC_STRICT : stored->function->strict;

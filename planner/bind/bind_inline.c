@@ -1,0 +1,163 @@
+/* bind_inline.c: a function in SQL that is one expression takes the place of its call, as in
+ * PostgreSQL: it runs on whole batches and on any node, and indexes serve what it compares. */
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/variable.h"
+
+enum { SOURCE_BYTES_MAX = 4000 };
+
+static bool is_plain(const struct cat_function *f)
+{
+    bool plain = f->kind == 'f' && f->language == LANGUAGE_SQL && !f->returns_set &&
+                 !f->security_definer && !f->n_settings && strlen(f->source) <= SOURCE_BYTES_MAX;
+    for (const struct cat_param *p = f->params; p < f->params + f->n_params; p++)
+        plain &= p->mode == 'i' || p->mode == 'v';
+    return plain;
+}
+
+struct naming {
+    const struct cat_object *function;
+    bool is_simple;
+};
+
+/* The parameter that a name means, with or without the function's before it; -1: none. */
+static int32_t find_param(const struct cat_object *function, const struct ast_list *names)
+{
+    const struct cat_function *f = function->function;
+    uint32_t n = ast_count(names);
+    if (n > 2 || !ast_is(string, names->items[n - 1]) ||
+        (n == 2 && strcmp(ast_string_at(names, 0), function->name) != 0))
+        return -1;
+    for (uint32_t i = 0; i < f->n_params; i++)
+        if (f->params[i].name && strcmp(f->params[i].name, ast_string_at(names, n - 1)) == 0)
+            return (int32_t)i;
+    return -1;
+}
+
+static int number_params(struct ast_node *node, void *arg)
+{
+    _Static_assert(sizeof(struct ast_param_ref) <= sizeof(struct ast_column_ref), "it fits");
+    struct naming *w = arg;
+    int32_t at =
+        ast_is(column_ref, node) ? find_param(w->function, ast_to(column_ref, node)->fields) : -1;
+    if (at >= 0) {
+        node->tag = AST_param_ref;
+        ast_to(param_ref, node)->number = at + 1;
+    }
+    w->is_simple &= !ast_is(column_ref, node) && !ast_is(sub_link, node) &&
+                    !(ast_is(param_ref, node) &&
+                      ast_to(param_ref, node)->number > w->function->function->n_params);
+    return 0;
+}
+
+/* SELECT of one value and nothing else, over $1, $2, ...; NULL: it is something else. */
+static const struct ast_node *read_body(struct binder *b, const struct cat_object *function)
+{
+    const char *source = function->function->source;
+    struct parse_result parsed;
+    struct err ignored;
+    if (parse_sql(source, strlen(source), b->arena, NULL, &parsed, &ignored) || parsed.count != 1 ||
+        !ast_is(select_stmt, parsed.statements[0].node))
+        return NULL;
+    const struct ast_select_stmt *select = ast_to(select_stmt, parsed.statements[0].node);
+    struct ast_select_stmt bare = {.node = select->node, .targets = select->targets};
+    if (ast_count(select->targets) != 1 || !ast_equal(&bare.node, &select->node, b->arena))
+        return NULL;
+    struct ast_node *value = ast_to(res_target, select->targets->items[0])->val;
+    struct naming w = {function, true};
+    ast_walk(value, b->arena, number_params, &w);
+    return w.is_simple ? value : NULL;
+}
+
+/* In a binder of its own, whose parameters are the arguments. An error is left to the run. */
+static struct expr *bind_body(struct binder *b, const struct ast_node *value,
+                              const struct expr *call, struct binder *inner)
+{
+    struct planner_options *options = arena_memdup(b->arena, b->opt, sizeof *options);
+    struct scope s = {.query = arena_new(b->arena, struct query), .clause = CLAUSE_DEFAULT};
+    struct expr *body;
+    struct err ignored;
+    options->variables = NULL;
+    options->text = NULL;
+    *inner = (struct binder){.opt = options,
+                             .view = b->view,
+                             .arena = b->arena,
+                             .check_domain = b->check_domain,
+                             .call_cast = b->call_cast,
+                             .bound_rel = UINT32_MAX,
+                             .n_params = call->n_args - 1,
+                             .cap_params = call->n_args - 1,
+                             .param_types = arena_array(b->arena, uint32_t, call->n_args)};
+    for (uint32_t i = 1; i < call->n_args; i++)
+        inner->param_types[i - 1] = call->args[i]->type;
+    int rc = bind_expr(inner, &s, value, &body, &ignored);
+    if (rc || inner->collates || inner->refusal ||
+        !coerce_possible(body->type, call->type, COERCE_ASSIGNMENT) ||
+        coerce_to(inner, body, call->type, -1, COERCE_ASSIGNMENT, &body, &ignored))
+        return NULL;
+    return body;
+}
+
+struct survey {
+    uint32_t *uses; /* of each parameter */
+    bool is_strict; /* a null anywhere makes the whole null */
+};
+
+static bool survey_node(const struct expr *e, void *ctx, bool *stop)
+{
+    struct survey *s = ctx;
+    const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
+    if (e->op == EXPR_PARAM)
+        s->uses[e->index]++;
+    s->is_strict &= (f && (f->flags & FUNC_STRICT)) || e->op == EXPR_PARAM || e->op == EXPR_CONST ||
+                    e->op == EXPR_RELABEL || e->op == EXPR_CAST_IO || e->op == EXPR_NOT;
+    return true;
+}
+
+/* Would the body do just what the call does? An argument is computed once, and before the body. */
+static bool is_same(struct binder *b, const struct cat_function *f, const struct expr *call,
+                    const struct expr *body)
+{
+    struct survey s = {arena_array(b->arena, uint32_t, call->n_args), true};
+    uint32_t traits = expr_traits(body);
+    expr_walk(body, survey_node, &s);
+    /* What needs the session, other routines too, may ask for privileges at each call. */
+    if ((traits & (EXPR_HAS_VOLATILE | EXPR_HAS_HOST)) || (f->strict && !s.is_strict) ||
+        (f->volatility == 'i' && (traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING))))
+        return false;
+    for (uint32_t i = 1; i < call->n_args; i++) {
+        const struct expr *arg = call->args[i];
+        uint32_t uses = s.uses[i - 1], its = expr_traits(arg);
+        if ((its & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY | EXPR_HAS_AGG |
+                    EXPR_HAS_WINDOW)) ||
+            (uses == 0 && (f->strict || arg->n_args)) || (uses > 1 && arg->n_args > 2))
+            return false;
+    }
+    return true;
+}
+
+static struct expr *put_argument(struct expr *e, void *call, struct err *err)
+{
+    e->position = 0; /* in a text that the client has not sent */
+    return e->op == EXPR_PARAM ? ((struct expr *)call)->args[e->index + 1] : e;
+}
+
+int bind_inline_call(struct binder *b, const struct cat_object *function, struct expr **call,
+                     struct err *err)
+{
+    const struct cat_function *f = function->function;
+    struct binder inner;
+    if (!is_plain(f) || b->records_refs || catalog_domain(b->view, f->result) ||
+        type_is_record((*call)->type) || (*call)->type == TYPE_VOID)
+        return 0;
+    const struct ast_node *value = read_body(b, function);
+    struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;
+    if (!body || !is_same(b, f, *call, body))
+        return 0;
+    for (uint32_t i = 0; i < inner.n_depends; i++)
+        bind_use(b, inner.depends[i], inner.locks[i]);
+    return expr_rewrite(b->arena, body, put_argument, *call, call, err);
+}
