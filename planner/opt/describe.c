@@ -365,7 +365,8 @@ static void describe_scan(struct planner *p, const struct pnode *n, struct buf *
 
 static const char *join_name(uint8_t type)
 {
-    static const char *const names[] = {"", " Left", " Full", " Semi", " Anti", " Single"};
+    static const char *const names[] = {"",      " Left",   " Full",       " Semi",
+                                        " Anti", " Single", " Right Semi", " Right Anti"};
     return names[type];
 }
 

@@ -441,6 +441,19 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
         *c->best = u;
 }
 
+/* The rows that are tested are built and marked. All pairs are looked at then, so none may fail. */
+static bool may_build_left(const struct join_ask *ask, const struct unit *r,
+                           const struct join_terms *t)
+{
+    enum { SPARED_LEAST = 1000 }; /* rows that need not be built */
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < t->n_rest; i++)
+        traits |= expr_traits(t->rest[i]);
+    return (ask->type == PLAN_JOIN_SEMI || ask->type == PLAN_JOIN_ANTI) && !ask->null_aware &&
+           r->node->rows >= SPARED_LEAST &&
+           !(traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+}
+
 static void offer_hash_joins(struct choice *c, const struct unit *l, const struct unit *r,
                              const struct join_terms *t)
 {
@@ -450,6 +463,12 @@ static void offer_hash_joins(struct choice *c, const struct unit *l, const struc
     offer(c, hash_join(c->p, l, r, t, c->ask->type), l, r);
     if (c->ask->type == PLAN_JOIN_INNER)
         offer(c, hash_join(c->p, r, l, &swapped, PLAN_JOIN_INNER), r, l);
+    else if (may_build_left(c->ask, r, t))
+        offer(
+            c,
+            hash_join(c->p, r, l, &swapped,
+                      c->ask->type == PLAN_JOIN_SEMI ? PLAN_JOIN_RIGHT_SEMI : PLAN_JOIN_RIGHT_ANTI),
+            r, l);
 }
 
 static void offer_lookups(struct choice *c, const struct unit *l, const struct unit *r,

@@ -18,7 +18,7 @@ import report
 from server import Node, Session
 from statements import random_statements
 
-ESTIMATE_MAX_US = 150_000  # a random statement that should take longer is left out
+ESTIMATE_MAX_US = 80_000  # a random statement that should take longer is left out
 ANALYTIC = "SET plan_seed = 0; SET cost_model = analytic"
 
 
@@ -70,7 +70,7 @@ def try_plan(s: Session, q: Statement, settings: str) -> str | None:
     if not planned:
         return None
     plan = str(planned[1])
-    for _ in range(0 if plan in q.times else 3):
+    for _ in range(0 if plan in q.times else 2):
         started = time.time()
         ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
         if not ran:
@@ -181,8 +181,9 @@ def run(node: Node, a: argparse.Namespace) -> None:
     for name, s in sessions.items():
         statements += explore(s, name, a, recorder)
         print(f"{name}: {len(statements)} statements, {len(recorder.pipelines)} pipelines so far", file=sys.stderr)
+        if a.record:
+            a.record.write_bytes(gzip.compress(recorder.text().encode(), mtime=0))
     if a.record:
-        a.record.write_bytes(gzip.compress(recorder.text().encode(), mtime=0))
         return
     statements = [q for q in statements if len(q.times) > 1 and q.times[q.chosen["analytic"]] >= 1000]
     choose(sessions, statements, "default")

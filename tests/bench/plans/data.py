@@ -4,21 +4,16 @@ import io
 import random
 import re
 import subprocess
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from pathlib import Path
 
 from server import Session
 
 HERE = Path(__file__).parent
+ARCHIVE = HERE.parent / "archive"
 TPCH = HERE.parent / "tpch"
 TPCH_TABLES = ("region", "nation", "supplier", "customer", "part", "partsupp", "orders", "lineitem")
 SETS = ("archive", "shop", "tpch", "skew")
-RELATIONS = ("Depends", "Pre-Depends", "Recommends", "Suggests", "Conflicts", "Breaks", "Replaces",
-             "Enhances", "Provides")
-TARGET = re.compile(r"^([a-z0-9][a-z0-9+.-]*)(?::\w+)?\s*(?:\((<<|<=|=|>=|>>)\s*([^)]+)\))?")
-WORD = re.compile(r"[a-z][a-z0-9]{2,}")
-
-Row = list[object]
 
 
 def copy(s: Session, table: str, rows: Iterable[Iterable[object]]) -> None:
@@ -34,52 +29,15 @@ def run_file(s: Session, path: Path) -> None:
             s.ask(statement)
 
 
-def read_packages() -> Iterator[dict[str, str]]:
-    """What apt knows of each package, as {field: value}."""
-    text = subprocess.run(["apt-cache", "dumpavail"], check=True, capture_output=True, text=True).stdout
-    if not text.strip():
-        raise SystemExit("apt knows no packages: run apt-get update")
-    for block in text.replace("\n ", " ").split("\n\n"):
-        fields = {k: v.strip() for k, _, v in (line.partition(":") for line in block.split("\n"))}
-        if "Package" in fields:
-            yield fields
-
-
-def number(ids: dict[str, int], name: str) -> int:
-    return ids.setdefault(name, len(ids) + 1)
-
-
-def load_archive(s: Session) -> None:
+def load_archive(s: Session, folder: Path) -> None:
     """The Debian package index: real, skewed and correlated."""
-    names: dict[str, int] = {}
-    sources: dict[str, int] = {}
-    domains: dict[str, int] = {}
-    domain_of: dict[int, int] = {}
-    rows: dict[str, list[Row]] = {"package": [], "relation": [], "tag": [], "word": []}
-    for name, p in {p["Package"]: p for p in read_packages()}.items():
-        package, source = number(names, name), number(sources, p.get("Source", name).split(" ")[0])
-        host = re.search(r"@([\w.-]+)", p.get("Maintainer", ""))
-        domain_of.setdefault(source, number(domains, host[1].lower() if host else "unknown"))
-        home = re.match(r"https?://(?:www\.)?([^/:]+)", p.get("Homepage", ""))
-        rows["package"].append([
-            package, source, p.get("Section", "unknown"), p.get("Priority", "optional"), p["Architecture"],
-            p.get("Multi-Arch"), p["Version"], p.get("Installed-Size"), p.get("Size"),
-            home[1].lower() if home else None, p.get("Description", "")[:200]])
-        for kind in RELATIONS:
-            for position, group in enumerate(p.get(kind, "").split(",")):
-                for choice, target in enumerate(group.split("|")):
-                    if m := TARGET.match(target.strip()):
-                        rows["relation"].append(
-                            [package, kind.lower(), position, choice, number(names, m[1]), m[2], m[3]])
-        rows["tag"] += [[package, *t.split("::", 1)] for t in p.get("Tag", "").replace(" ", "").split(",") if "::" in t]
-        rows["word"] += [[package, w] for w in sorted(set(WORD.findall(p.get("Description", "").lower())))]
-    rows["name"] = [[i, name] for name, i in names.items()]
-    rows["domain"] = [[i, name] for name, i in domains.items()]
-    rows["source"] = [[i, name, domain_of[i]] for name, i in sources.items()]
-    run_file(s, HERE / "archive.sql")
-    for table, of_table in rows.items():
-        copy(s, table, of_table)
-    run_file(s, HERE / "archive_keys.sql")
+    subprocess.run([ARCHIVE / "make_data.py", folder, "1000000"], check=True)
+    run_file(s, ARCHIVE / "schema.sql")
+    for path in sorted(folder.glob("*.csv")):
+        with path.open(encoding="utf-8") as file:
+            s.cursor.copy_expert(f"COPY {path.stem} FROM STDIN (FORMAT csv)", file)
+    run_file(s, ARCHIVE / "index.sql")
+    s.ask("ANALYZE")
 
 
 def skew_tpch(rows: dict[str, list[list[str]]]) -> None:
@@ -102,7 +60,6 @@ def skew_tpch(rows: dict[str, list[list[str]]]) -> None:
 
 
 def load_tpch(s: Session, generator: Path, scale: float, folder: Path, skewed: bool) -> None:
-    folder.mkdir(parents=True, exist_ok=True)
     subprocess.run([generator, "-s", str(scale), "-o", folder], check=True, capture_output=True)
     rows = {t: [line.split("|") for line in (folder / f"{t}.tbl").read_text().splitlines()] for t in TPCH_TABLES}
     if skewed:
@@ -115,8 +72,9 @@ def load_tpch(s: Session, generator: Path, scale: float, folder: Path, skewed: b
 
 
 def load(s: Session, name: str, generator: Path, scale: float, folder: Path) -> None:
+    folder.mkdir(parents=True, exist_ok=True)
     if name == "archive":
-        load_archive(s)
+        load_archive(s, folder)
     elif name == "shop":
         run_file(s, HERE / "shop.sql")
     else:
@@ -126,8 +84,8 @@ def load(s: Session, name: str, generator: Path, scale: float, folder: Path) -> 
 def written_statements(name: str) -> list[tuple[str, str]]:
     """(template, statement) of those that people wrote for the data set."""
     if name == "archive":
-        lines = (HERE / "archive_queries.sql").read_text().splitlines()
-        return [(f"archive-{lines[i][3:5]}", lines[i + 1]) for i in range(0, len(lines), 2)]
+        lines = (ARCHIVE / "queries.sql").read_text().splitlines()
+        return [(f"archive-{lines[i][4:7]}", lines[i + 1]) for i in range(0, len(lines), 2)]
     files = sorted(TPCH.glob("q*.sql")) if name in ("tpch", "skew") else []
     texts = [(f"{name}-{f.stem}", f.read_text().replace(":fraction", "0.001")) for f in files]
-    return [(template, re.sub(r"--.*", "", text).strip()) for template, text in texts if "create view" not in text]
+    return [(template, re.sub(r"--.*", "", text).strip()) for template, text in texts]

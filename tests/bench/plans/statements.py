@@ -146,7 +146,7 @@ class Maker:
 
     def distinct(self) -> str:
         source, terms = self.source(4)
-        shown = self.some(self.columns("ref", "kind", "number", "date"), self.shape.randint(1, 3))
+        shown = self.some(self.columns("ref", "kind", "number", "date") or self.columns("text"), self.shape.randint(1, 3))
         return f"SELECT count(*) FROM (SELECT DISTINCT {', '.join(shown)} FROM {source}{self.where(terms)}) q"
 
     def window(self) -> str:
