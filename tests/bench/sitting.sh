@@ -115,7 +115,7 @@ part_tpch() {
     done
     check_answers tpch
     has "$PARTS" beside || return
-    for t in $(among cairn pg); do on "$t" tpch.sh beside -s "$SCALE" -T $((2 * SECS)); done
+    for t in $(among cairn pg); do on "$t" beside.sh -s "$SCALE" -T $((2 * SECS)); done
 }
 
 # In turn within each repetition, so that what the machine does meanwhile hits all alike.

@@ -5,20 +5,19 @@
 #   tpch.sh run [options]       runs the queries REPS times after one unmeasured; answers go to -a DIRECTORY
 #   tpch.sh answers [options]   each query once, for its answer
 #   tpch.sh compare -a DIR -b DIR   compares two directories of answers; exit status 1 when they differ
-#   tpch.sh beside [options]    a point SELECT a hundred times a second, for -T seconds, beside the queries
 #   tpch.sh verify [options]    the specification's demands on the loaded data (consistency.sql)
-#   options: [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-q "01 03 ..."] [-r REPS] [-a DIR] [-T SECONDS]
+#   options: [-h HOST] [-p PORT] [-U USER] [-d DB] [-s SCALE] [-q "01 03 ..."] [-r REPS] [-a DIR]
 #   -K  no keys and indexes after the load          ENGINE=duckdb DB_FILE=FILE: load and run in DuckDB
 set -u
 . "$(dirname "$0")/lib.sh"
 . "$HERE/engine.sh"
 COMMAND=${1:-}
 [ $# -gt 0 ] && shift
-SCALE=1 REPS=3 A=$BENCH_DIR/answers/tpch-$TARGET B= KEYS=1 SECS=15
+SCALE=1 REPS=3 A=$BENCH_DIR/answers/tpch-$TARGET B= KEYS=1
 QUERIES="01 02 03 04 05 06 07 08 09 10 11 12 13 14 15 16 17 18 19 20 21 22"
-while getopts h:p:U:d:s:q:r:a:b:T:K o; do case $o in
+while getopts h:p:U:d:s:q:r:a:b:K o; do case $o in
     h) HOST=$OPTARG ;; p) PORT=$OPTARG ;; U) DBUSER=$OPTARG ;; d) DB=$OPTARG ;; s) SCALE=$OPTARG ;;
-    q) QUERIES=$OPTARG ;; r) REPS=$OPTARG ;; a) A=$OPTARG ;; b) B=$OPTARG ;; T) SECS=$OPTARG ;; K) KEYS=0 ;;
+    q) QUERIES=$OPTARG ;; r) REPS=$OPTARG ;; a) A=$OPTARG ;; b) B=$OPTARG ;; K) KEYS=0 ;;
     *) exit 2 ;;
 esac; done
 DATA=$BENCH_DIR/tpch-$SCALE
@@ -69,27 +68,6 @@ compare() {
     compare_answers "$A" "$B" cmp
 }
 
-# A point's time is from its sending to its answer, without pgbench's own lag behind its schedule.
-beside() {
-    customers=$(run_psql -c "select max(c_custkey) from customer") || exit 1
-    printf '%s\n' "\\set k random(1, $customers)" "select c_name from customer where c_custkey = :k" >"$W/point.sql"
-    queries | grep -v '^--' >"$W/queries.sql"
-    wait_quiet
-    cpu_begin
-    psql -X -q -o /dev/null -h "$HOST" -p "$PORT" -U "$DBUSER" -d "$DB" -v ON_ERROR_STOP=1 2>"$W/err" <<SQL &
-$(seq 2000 | sed "s|.*|\\\\i $W/queries.sql|")
-SQL
-    long=$!
-    pgbench -h "$HOST" -p "$PORT" -U "$DBUSER" -n -M prepared -f "$W/point.sql" -R 100 -T "$SECS" -l \
-        --log-prefix="$W/log" "$DB" >"$W/out" 2>&1
-    status=$?
-    cpu_end
-    kill -INT "$long" 2>/dev/null || { note "the queries ended early: $(head -1 "$W/err")"; status=1; }
-    wait "$long"
-    [ $status = 0 ] || fail "$(tail -1 "$W/out")"
-    cat "$W"/log* | awk '{ print $3 - $7 }' | percentiles "bench=beside target=$TARGET scale=$SCALE" "rep=1 foreign=$FOREIGN"
-}
-
 verify() {
     found=$(run_psql -F ': ' -f "$HERE/tpch/consistency.sql") || exit 1
     printf '%s\n' "$found"
@@ -97,6 +75,6 @@ verify() {
 }
 
 case $COMMAND in
-load | run | answers | compare | beside | verify) $COMMAND ;;
-*) sed -n '2,11p' "$0"; exit 2 ;;
+load | run | answers | compare | verify) $COMMAND ;;
+*) sed -n '2,10p' "$0"; exit 2 ;;
 esac
