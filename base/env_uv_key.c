@@ -59,7 +59,7 @@ static int read_file(const char *path, struct text *text, struct err *err)
 static int spawn_shell(const char *line, int out_fd, pid_t *pid)
 {
     char shell[] = "sh", option[] = "-c";
-    char *argv[] = {shell, option, (char *)(uintptr_t)line, NULL};
+    char *argv[] = {shell, option, (char *)line, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
     sigset_t signals;

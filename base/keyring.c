@@ -36,6 +36,7 @@ static int open_file(struct task *task, struct env *env, const char *path, unsig
                      enum fs_result *result, struct file **out, struct err *err)
 {
     const struct keyring *ring = keyring_of(env);
+    assert(ring);
     uint32_t current = atomic_load(&ring->current);
     bool is_temp = current && lies_in(ring, path, "/temp/");
     bool is_kept = current && (lies_in(ring, path, "/sst/") || lies_in(ring, path, "/state/"));
@@ -77,7 +78,7 @@ void keyring_remove(struct env *env)
 
 struct keyring *keyring_of(const struct env *env)
 {
-    return env->ops->file_open == open_file ? (struct keyring *)(uintptr_t)env->ops : NULL;
+    return env->ops->file_open == open_file ? (struct keyring *)env->ops : NULL;
 }
 
 /* ---- KEYS ---- */

@@ -70,4 +70,4 @@ check 'and locked' 'ERROR:  could not obtain lock' "$(q twin 'SELECT FROM ONLY s
 check 'only from its database' 'ERROR:  prepared transaction belongs to another database' "$(q cairn "COMMIT PREPARED 'kept'" | head -n 1)"
 AT=3 q twin "COMMIT PREPARED 'kept'"
 check 'committed' '50|0' "$(q twin 'SELECT count(*), (SELECT count(*) FROM pg_prepared_xacts) FROM shop.item WHERE n = 1')"
-finish
+end_rounds

@@ -285,7 +285,8 @@ static void move_txn(const struct model *m, const struct state *s, int t, struct
         x->end = writes(m, t) ? ++next.clock : x->stamp;
         take(m, taker, next, "one commits");
     }
-    for (uint8_t group = X; group <= Z; group *= 2) {
+    for (int number = 0; number < GROUPS; number++) {
+        uint8_t group = (uint8_t)(1 << number);
         next = *s;
         if (x->phase == STAMPED && used & ~x->judged & group)
             judge(m, s, t, group, taker);

@@ -286,6 +286,7 @@ static void drop_ended(struct serial_table *table, struct serial_txn *txn)
 static void absorb_next(struct serial_table *table, struct serial_txn *txn)
 {
     struct serial_txn *next = txn_at(&table->ended, txn->link.next);
+    assert(next);
     table->ended_bytes -= weigh(txn);
     span_set_add_all(&txn->reads, &next->reads);
     span_set_add_all(&txn->writes, &next->writes);
@@ -305,6 +306,7 @@ static void forget_some(struct serial_table *table)
     hlc_time seen = oldest ? oldest->ticket : SERIAL_NEVER;
     while (table->n_ended > 1) {
         struct serial_txn *first = txn_at(&table->ended, table->ended.head.next);
+        assert(first);
         bool full = table->ended_bytes > SERIAL_ENDED_BYTES;
         if (first->end <= seen && (full || table->n_ended > SEEN_KEPT)) {
             serial_table_raise(table, first->stamp);

@@ -1,0 +1,81 @@
+#!/bin/sh
+# Data at rest (docs/encryption.md): a store is switched on and rewritten, keys are rotated, wrong
+# ones refused, damage is mended, backups are encrypted; a marker value is in no file meanwhile.
+. "$(dirname "$0")/common.sh"
+start_cluster "$1"
+KEY=$DIR/key
+new_key() { od -An -tx1 -N32 /dev/urandom | tr -d ' \n' && echo; }
+q() { sql "$(node_url "${AT:-1}")" -c "$1" 2>&1; }
+marked() { grep -r -a -l -F MARKER "$@" | wc -l; }
+# Keys are in the manifest too; values that do not repeat are not compressed away.
+fill() { q "INSERT INTO t SELECT 'MARKER' || i, md5(i::text) || 'MARKER' FROM generate_series($1, $2) i"; }
+count() { q "SELECT count(*) FROM t WHERE v LIKE '%MARKER'"; }
+restart() {
+    stop_node "$1"
+    start_node "$@"
+    wait_healthy || exit 1
+}
+refused() { # what node 3 says when it does not start
+    "$BUILD/cairnd" start --store "$(node_store 3)" --sql "127.0.0.1:$((PORT + 2))" \
+        --rpc "$(of_node 3 rpc)" --http "$(node_http 3)" --insecure "$@" 2>&1 |
+        grep -o -m 1 '" is encrypted\|key is not that of\|KEYS lacks\|ended with status 3\|64 hex digits'
+}
+
+new_key >"$KEY"
+q 'CREATE TABLE t (k text PRIMARY KEY, v text) WITH (tablets = 3)'
+fill 1 300
+ends 6 '3 of 3 nodes do not encrypt' encryption status
+ends 5 'no node encrypts' encryption rotate
+check 'plain' true "$([ "$(marked "$(node_store 1)")" -gt 0 ] && echo true)"
+
+restart 1 --store-key "file:$KEY"
+restart 2 --store-key "command:cat '$KEY'"
+restart 3 --store-key "file:$KEY"
+fill 301 600
+ends 6 'plain or under an older key' encryption status
+ends 0 'have all under their newest key' encryption rewrite --wait
+check 'rewritten' '600 0' "$(count) $(marked "$(node_store 1)" "$(node_store 2)" "$(node_store 3)")"
+
+cp "$KEY" "$DIR/old"
+new_key >"$KEY"
+ends 0 '3 of 3 nodes write under a new key' encryption rotate
+fill 601 900
+check 'a sort that spills' 30000 "$(q "SET work_mem = '64kB'; SELECT count(*) FROM
+    (SELECT 'MARKER' || md5(i::text) FROM generate_series(1, 30000) i ORDER BY 1 OFFSET 0) s")"
+kill_node 3
+eventually sh -c "! kill -0 $(node_pid 3) || grep -q zombie /proc/$(node_pid 3)/status"
+ends 5 'did not answer' encryption rotate
+before=$(cat "$(node_store 3)"/manifest/0* "$(node_store 3)"/KEYS | cksum)
+check 'no key' '" is encrypted' "$(refused)"
+check 'the old key' 'key is not that of' "$(refused --store-key "file:$DIR/old")"
+check 'a command that fails' 'ended with status 3' "$(refused --store-key 'command:exit 3')"
+check 'no key in the text' '64 hex digits' "$(refused --store-key 'command:echo secret')"
+mkdir "$DIR/aside"
+mv "$(node_store 3)"/KEYS* "$DIR/aside"
+check 'KEYS lost' 'KEYS lacks' "$(refused --store-key "file:$KEY")"
+mv "$DIR"/aside/KEYS* "$(node_store 3)"
+check 'and nothing was changed' "$before" "$(cat "$(node_store 3)"/manifest/0* "$(node_store 3)"/KEYS | cksum)"
+
+# Its log is read back, one KEYS is damaged, and so is every table file: they come from the others.
+for file in "$(node_store 3)"/KEYS "$(node_store 3)"/sst/*.sst; do
+    printf 'damage' | dd of="$file" bs=1 seek=70 conv=notrunc 2>/dev/null
+done
+start_node 3 --store-key "file:$KEY"
+eventually sql "$(node_url 3)" -c 'ANALYZE t'
+check 'through the damaged node' 900 "$(AT=3 count)"
+eventually status encryption rewrite --wait
+ends 0 'have all under their newest key' encryption status
+check 'mended' true "$(grep -q 'mended' "$(node_store 3).log" && echo true)"
+
+ends 0 '' backup create "$DIR/backup" --key "file:$DIR/old" --pace 100
+fill 901 910
+cat "$KEY" "$DIR/old" >"$DIR/both"
+ends 0 '' backup create "$DIR/backup" --key "file:$DIR/both" --pace 100
+ends 5 'give its key with --key' backup verify "$DIR/backup"
+ends 5 'with another key' backup create "$DIR/backup" --key "file:$KEY"
+ends 0 '' restore "$DIR/backup" --key "file:$DIR/both" --table t --as again
+check 'restored' 910 "$(q 'SELECT count(*) FROM again JOIN t USING (k, v)')"
+check 'no file holds the marker' 0 "$(marked "$DIR/backup" "$(node_store 1)" "$(node_store 2)" "$(node_store 3)")"
+printf 'damage' | dd of="$DIR/backup/0000000001.backup" bs=1 seek=100 conv=notrunc 2>/dev/null
+ends 5 'is damaged' backup verify "$DIR/backup" --key "file:$DIR/both"
+end_rounds
