@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/relkind.h"
 
 void column_set_add(struct binder *b, struct column_set *set, int32_t attnum)
 {
@@ -36,6 +37,11 @@ void bind_access_target(struct rel *rel, const char *verb)
 {
     if (!rel->access)
         return;
+    const struct cat_object *table = rel->access->object;
+    if (cat_relkind(table->relation) == 'm' && rel->access->role == table->owner) {
+        rel->access = NULL; /* REFRESH, whatever the owner has revoked from himself */
+        return;
+    }
     rel->access->is_scanned = false;
     rel->access->commands = verb[0] == 'i'   ? ACL_INSERT
                             : verb[0] == 'u' ? ACL_UPDATE
