@@ -164,6 +164,9 @@ void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uin
                 struct arena *arena);
 /* to[i] = from[sel[i]] (sel NULL: from[i]) for n values of `width` bytes. */
 void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
+/* The same rows, for programs that may make long values in the batch's arena: that of storage's
+ * batches is charged to nobody. */
+struct batch *batch_charged(struct exec *x, struct batch *take_batch);
 /* Some rows of b, in its memory, with vectors of their own: flattening them for these rows leaves
  * b's as they are. */
 struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel);

@@ -140,6 +140,24 @@ struct batch *batch_slice(struct exec *x, const struct batch *b, uint32_t from, 
     return out;
 }
 
+static void destroy_inner(void *batch)
+{
+    batch_destroy(batch);
+}
+
+struct batch *batch_charged(struct exec *x, struct batch *take_batch)
+{
+    if (take_batch->arena->account)
+        return take_batch;
+    struct batch *b = batch_for(x, 0);
+    struct arena *arena = b->arena;
+    *b = *take_batch;
+    b->arena = arena;
+    b->unpin = destroy_inner;
+    b->pins = take_batch;
+    return b;
+}
+
 struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel)
 {
     struct batch view = *b;

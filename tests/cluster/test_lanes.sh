@@ -1,7 +1,7 @@
 #!/bin/sh
 # Statements on three cores of one node: the answers are PostgreSQL's, and order, errors, cancellation and memory are
 # those of one core. Every scan that can be cut is, however short.
-NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
+export NODES=1 CORES=3 SETTINGS='parallel_setup_cost = 0'
 # shellcheck source=tests/cluster/common.sh
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"
@@ -51,6 +51,11 @@ check "the first error, gathered" "ERROR:  22012" "$(ask "select $failing from t
 check "no error behind a limit" 999 "$(ask "select $failing from t order by id limit 999" | grep -c .)"
 check "a timeout" "ERROR:  57014" \
     "$(ask "set statement_timeout = 50; select count(*) from t a, t b where a.n + b.n < a.k - 2000")"
-check "memory" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB'; select max(repeat(s, 100000)) from t")"
+for others in 0 2; do # a batch of these is 40 MB
+    check "memory, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
+        set max_parallel_workers_per_gather = $others; select count(repeat(s, 1000)) from t")"
+    check "memory of a filter, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
+        set max_parallel_workers_per_gather = $others; select count(*) from t where repeat(s, 1000) > 'a'")"
+done
 check "a cursor left open" 3000 "$(ask "begin; declare c cursor for select repeat(s, 30) || id from t; fetch 3000 c; commit" | grep -c .)"
 end_rounds
