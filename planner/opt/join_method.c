@@ -111,9 +111,9 @@ static void set_join_outs(struct planner *p, struct pnode *n, struct pnode *l, s
     l = built ? r : l;
     uint32_t count = l->n_outs + (semi ? 0 : r->n_outs);
     n->outs = arena_array(p->arena, struct expr *, count + 1);
-    memcpy(n->outs, l->outs, l->n_outs * sizeof *n->outs);
+    memcpy(n->outs, l->outs, l->n_outs * sizeof(struct expr *));
     if (!semi)
-        memcpy(n->outs + l->n_outs, r->outs, r->n_outs * sizeof *n->outs);
+        memcpy(n->outs + l->n_outs, r->outs, r->n_outs * sizeof(struct expr *));
     n->n_outs = count;
 }
 
@@ -185,8 +185,8 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
     struct expr **all = arena_array(p->arena, struct expr *, n + 1);
     struct lookup_way ways[LOOKUP_WAYS];
     struct pnode *best = NULL;
-    memcpy(all, r->terms, r->n_terms * sizeof *all);
-    memcpy(all + r->n_terms, terms, n_terms * sizeof *all);
+    memcpy(all, r->terms, r->n_terms * sizeof(struct expr *));
+    memcpy(all + r->n_terms, terms, n_terms * sizeof(struct expr *));
     find_lookups(p, r->rel, all, n, &l->rels, ways);
     for (const struct lookup_way *w = ways; w < ways + LOOKUP_WAYS; w++) {
         if (!w->index)

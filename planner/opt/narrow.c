@@ -75,9 +75,10 @@ static bool passes_columns(const struct pnode *n)
     case PLAN_OP_LOOKUP_JOIN:
     case PLAN_OP_HASH_JOIN:
     case PLAN_OP_NESTED_JOIN:
-        return n->n_outs >= l->n_outs && !memcmp(n->outs, l->outs, l->n_outs * sizeof *n->outs) &&
+        return n->n_outs >= l->n_outs &&
+               !memcmp(n->outs, l->outs, l->n_outs * sizeof(struct expr *)) &&
                (!has_right_columns(n) ||
-                !memcmp(n->outs + l->n_outs, r->outs, r->n_outs * sizeof *n->outs));
+                !memcmp(n->outs + l->n_outs, r->outs, r->n_outs * sizeof(struct expr *)));
     default:
         return false;
     }
@@ -121,9 +122,9 @@ static void follow_children(struct planner *p, struct pnode *n, const struct pno
     uint32_t n_left = first_child(before)->n_outs;
     uint32_t n_rest = has_right ? n->child[1]->n_outs : before->n_outs - n_left;
     n->outs = arena_array(p->arena, struct expr *, l->n_outs + n_rest + 1);
-    memcpy(n->outs, l->outs, l->n_outs * sizeof *n->outs);
+    memcpy(n->outs, l->outs, l->n_outs * sizeof(struct expr *));
     memcpy(n->outs + l->n_outs, has_right ? n->child[1]->outs : before->outs + n_left,
-           n_rest * sizeof *n->outs);
+           n_rest * sizeof(struct expr *));
     n->n_outs = l->n_outs + n_rest;
 }
 
