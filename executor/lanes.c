@@ -341,8 +341,7 @@ static int build_joins(struct op *top, bool *shared, struct err *err)
 {
     int rc = 0;
     *shared = true;
-    for (struct op *op = top; !rc && *shared && op->plan->kind != PLAN_OP_SCAN;
-         op = find_source(op))
+    for (struct op *op = top; op && !rc && *shared; op = find_source(op))
         if (is_join(op))
             rc = op->vt->build(op, shared, err);
     return rc;
@@ -458,9 +457,9 @@ static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
             continue;
         const struct plan_actual *from = &lane->x->ops[id]->actual;
         struct plan_actual *to = &x->ops[id]->actual;
-        if (x->ops[id] != all->top)
+        if (x->ops[id] != all->top || !lane->kept_rows)
             to->time_ns += from->time_ns / all->n;
-        /* The top counts gathered rows itself. */
+        /* The top counts gathered rows itself, and the time it waits for them. */
         to->rows += x->ops[id] == all->top ? from->rows - lane->kept_rows : from->rows;
         to->scanned += from->scanned;
         to->key_filtered += from->key_filtered;

@@ -15,6 +15,7 @@ done
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster "$sim_bin/cluster_sim" --seeds 1..20
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_everything "$sim_bin/cluster_sim" --seeds 1..10 --everything
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_slow_disk "$sim_bin/cluster_sim" --seeds 1..2 --slow-disk --calm --ms 200
+[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_lanes "$sim_bin/cluster_sim" --seeds 1..2 --lanes --twice --ms 500
 [ -x "$sim_bin/cluster_sim" ] && run sim/bugs tests/sim/bugs.sh "$B" named
 [ -x "$B/tests/fuzz/fuzz_sql" ] && run fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
 [ -x "$B/tests/bench/tpch_gen" ] && run bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"
