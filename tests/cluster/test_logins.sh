@@ -114,10 +114,12 @@ has "with another port's" 'alert number 120' "$(direct -alpn http/1.1)"
 
 # Two of five places are for everybody. The sessions end when their input does.
 mkfifo "$DIR/typed"
-for n in 1 2; do sql -w "$url" <"$DIR/typed" >"$DIR/session$n" 2>&1 & done
+stay() { # again, where a session that is just ending has the place
+    for _ in $(seq 50); do sql -w "$url" -c "SELECT 'is in'" -f - && return; sleep 0.1; done
+}
+for n in 1 2; do stay <"$DIR/typed" >"$DIR/session$n" 2>&1 & done
 exec 9>"$DIR/typed"
-two_are_in() { [ "$(ask 1 "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'")" = 2 ]; }
-eventually two_are_in
+for n in 1 2; do eventually grep -q 'is in' "$DIR/session$n"; done
 check 'the last places are for superusers' '53300 cairn' "$(try 'user=ann password=opensesame') $(try user=cairn)"
 exec 9>&-
 ask 1 'ALTER ROLE dumped CONNECTION LIMIT 0'
