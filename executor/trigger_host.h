@@ -19,6 +19,18 @@ struct trigger_call {
     struct datum old_table, new_table;
 };
 
+struct batch;
+
+/* One of the statements that rules have made of the one that runs. */
+struct step_call {
+    const uint8_t *plan;
+    uint32_t plan_len, n_params;
+    const struct datum *params;
+    int (*each)(void *ctx, struct batch *batch, struct err *err); /* NULL: nobody wants its rows */
+    void *ctx;
+    uint64_t affected; /* set by the run */
+};
+
 enum { TRIGGER_WRITE_COUNTS = 32 };
 
 /* One a session. */
@@ -29,6 +41,7 @@ struct trigger_host {
      * rows before its own are stored yet. */
     int (*is_quiet)(void *ctx, struct task *task, uint32_t trigger_oid, bool *quiet,
                     struct err *err);
+    int (*run_step)(void *ctx, struct task *task, struct step_call *call, struct err *err);
     /* session_replication_role = replica: only triggers enabled for that fire, and foreign keys
      * neither check nor act. */
     bool is_replica;

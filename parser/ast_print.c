@@ -8,6 +8,8 @@
 struct part {
     const char *text;
     const struct ast_node *node;
+    int shift, plus; /* with neither: print_shift, print_line */
+    bool is_line;
 };
 
 struct printer {
@@ -18,6 +20,8 @@ struct printer {
     char *out;
     size_t len;
     size_t bytes;
+    enum print_style style;
+    int level;
 };
 
 /* ---- parts ---- */
@@ -38,6 +42,23 @@ static void push_part(struct printer *p, struct part part)
 void print_text(struct printer *p, const char *text)
 {
     push_part(p, (struct part){.text = text});
+}
+
+enum print_style print_style_of(const struct printer *p)
+{
+    return p->style;
+}
+
+void print_line(struct printer *p, int plus, const char *flat)
+{
+    push_part(p, p->style ? (struct part){.is_line = true, .plus = plus}
+                          : (struct part){.text = flat});
+}
+
+void print_shift(struct printer *p, int by)
+{
+    if (p->style)
+        push_part(p, (struct part){.shift = by});
 }
 
 void print_format(struct printer *p, const char *fmt, ...)
@@ -518,7 +539,13 @@ static void print_bool_expr(struct printer *p, const void *node)
     for (uint32_t i = 0; i < e->args->count; i++) {
         if (i)
             print_text(p, e->kind == AST_BOOL_AND ? " AND " : " OR ");
-        print_operand(p, e->args->items[i]);
+        const struct ast_node *term = e->args->items[i];
+        if (p->style == PRINT_PRETTY &&
+            (!ast_is(bool_expr, term) || ast_to(bool_expr, term)->kind != AST_BOOL_OR) &&
+            (e->kind != AST_BOOL_NOT || !ast_is(bool_expr, term)))
+            print_child(p, term);
+        else
+            print_operand(p, term);
     }
 }
 
@@ -732,15 +759,22 @@ static void print_row_expr(struct printer *p, const void *node)
 static void print_case_expr(struct printer *p, const void *node)
 {
     const struct ast_case_expr *c = node;
+    print_line(p, 0, "");
     print_text(p, "CASE");
+    print_shift(p, 4);
     print_clause(p, " ", c->arg);
     for (uint32_t i = 0; i < c->whens->count; i++) {
         const struct ast_case_when *when = ast_to(case_when, c->whens->items[i]);
-        print_clause(p, " WHEN ", when->expr);
+        print_line(p, 0, " ");
+        print_clause(p, "WHEN ", when->expr);
         print_clause(p, " THEN ", when->result);
     }
-    print_clause(p, " ELSE ", c->otherwise);
-    print_text(p, " END");
+    if (c->otherwise)
+        print_line(p, 0, " ");
+    print_clause(p, "ELSE ", c->otherwise);
+    print_shift(p, -4);
+    print_line(p, 0, " ");
+    print_text(p, "END");
 }
 
 static void print_coalesce_expr(struct printer *p, const void *node)
@@ -880,6 +914,18 @@ static void put_text(struct printer *p, const char *text)
     p->len += len;
 }
 
+/* Two lines begun one after the other are one. */
+static void put_line(struct printer *p, int plus)
+{
+    enum { INDENT_MAX = 80 };
+    while (p->len && p->out[p->len - 1] == ' ')
+        p->len--;
+    if (!p->len || p->out[p->len - 1] != '\n')
+        put_text(p, "\n");
+    for (int i = 0; i < p->level + plus && i < INDENT_MAX; i++)
+        put_text(p, " ");
+}
+
 static print_fn *find_printer(enum ast_tag tag)
 {
     print_fn *fn = expr_printers[tag];
@@ -894,15 +940,23 @@ static print_fn *find_printer(enum ast_tag tag)
 
 char *ast_print(struct arena *arena, const struct ast_node *node)
 {
-    struct printer p = {.arena = arena};
+    return ast_print_styled(arena, node, PRINT_ONE_LINE);
+}
+
+char *ast_print_styled(struct arena *arena, const struct ast_node *node, enum print_style style)
+{
+    struct printer p = {.arena = arena, .style = style};
     put_text(&p, "");
     print_child(&p, node);
     while (p.count) {
         struct part part = p.parts[--p.count];
-        if (part.text) {
+        p.level += part.shift;
+        if (part.text)
             put_text(&p, part.text);
+        if (part.is_line)
+            put_line(&p, part.plus);
+        if (!part.node)
             continue;
-        }
         size_t from = p.count;
         print_fn *fn = find_printer((enum ast_tag)part.node->tag);
         if (fn)

@@ -19,6 +19,10 @@
 
 /* The result lives in the arena. */
 char *ast_print(struct arena *arena, const struct ast_node *node);
+/* A query on several lines, as PostgreSQL shows a view's. BRACKETED: conditions and joins stand in
+ * brackets. PRETTY: the terms of AND and OR do not. */
+enum print_style { PRINT_ONE_LINE, PRINT_BRACKETED, PRINT_PRETTY };
+char *ast_print_styled(struct arena *arena, const struct ast_node *node, enum print_style style);
 /* A name as SQL must write it: bare or in double quotes. */
 const char *ast_print_name(struct arena *arena, const char *name);
 /* A string literal: '...' or E'...'. */

@@ -10,6 +10,10 @@ struct printer;
 typedef void print_fn(struct printer *p, const void *node);
 
 void print_text(struct printer *p, const char *text);
+enum print_style print_style_of(const struct printer *p);
+/* A new line, indented by `plus` more than the level; on one line: `flat`. */
+void print_line(struct printer *p, int plus, const char *flat);
+void print_shift(struct printer *p, int by); /* of the level */
 void print_format(struct printer *p, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void print_name(struct printer *p, const char *name);
 void print_name_copy(struct printer *p, const char *name); /* of a name that will not stay */

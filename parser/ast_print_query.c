@@ -2,14 +2,50 @@
 
 #include "parser/ast_print_int.h"
 
+/* ---- layout ---- */
+
+enum { INDENT = 8 }; /* of a query within another */
+
+/* On a line of its own; the blanks make the first words of all clauses end alike. */
+static void print_keyword(struct printer *p, int blanks, const char *words)
+{
+    print_line(p, blanks - INDENT, " ");
+    print_text(p, words);
+}
+
+static void print_expression(struct printer *p, const struct ast_node *e)
+{
+    if (print_style_of(p) == PRINT_BRACKETED)
+        print_operand(p, e);
+    else
+        print_child(p, e);
+}
+
+static void print_condition(struct printer *p, int blanks, const char *words,
+                            const struct ast_node *condition)
+{
+    if (!condition)
+        return;
+    print_keyword(p, blanks, words);
+    print_expression(p, condition);
+}
+
+static const char *before_alias(const struct printer *p)
+{
+    return print_style_of(p) ? " " : " AS ";
+}
+
 /* ---- target lists ---- */
 
 void print_targets(struct printer *p, const struct ast_list *targets)
 {
     for (uint32_t i = 0; i < ast_count(targets); i++) {
         const struct ast_res_target *t = ast_to(res_target, targets->items[i]);
-        print_text(p, i ? ", " : "");
-        print_child(p, t->val);
+        if (i) {
+            print_text(p, ",");
+            print_line(p, 4 - INDENT, " ");
+        }
+        print_expression(p, t->val);
         if (t->name) {
             print_text(p, " AS ");
             print_name(p, t->name);
@@ -80,7 +116,7 @@ static void print_range_var(struct printer *p, const void *node)
         print_text(p, ".");
     }
     print_name(p, r->name);
-    print_clause(p, " AS ", r->alias);
+    print_clause(p, before_alias(p), r->alias);
 }
 
 static void print_range_subselect(struct printer *p, const void *node)
@@ -89,7 +125,7 @@ static void print_range_subselect(struct printer *p, const void *node)
     print_text(p, r->lateral ? "LATERAL (" : "(");
     print_child(p, r->query);
     print_text(p, ")");
-    print_clause(p, " AS ", r->alias);
+    print_clause(p, before_alias(p), r->alias);
 }
 
 static void print_function_columns(struct printer *p, const struct ast_list *columns)
@@ -114,7 +150,7 @@ static void print_range_function(struct printer *p, const void *node)
     if (r->ordinality)
         print_text(p, " WITH ORDINALITY");
     if (r->alias || r->column_defs)
-        print_text(p, " AS ");
+        print_text(p, r->alias ? before_alias(p) : " AS ");
     print_child(p, r->alias);
     print_function_columns(p, r->column_defs);
 }
@@ -154,23 +190,28 @@ static void print_join_expr(struct printer *p, const void *node)
     static const char *const words[] = {"JOIN ", "LEFT JOIN ", "RIGHT JOIN ", "FULL JOIN "};
     const struct ast_join_expr *j = node;
     bool cross = j->kind == AST_JOIN_INNER && !j->natural && !j->on && !j->using_columns;
-    bool bracket = ast_is(join_expr, j->right) && !ast_to(join_expr, j->right)->alias;
-    print_text(p, j->alias ? "(" : "");
+    bool always = print_style_of(p) == PRINT_BRACKETED;
+    bool bracket = !always && ast_is(join_expr, j->right) && !ast_to(join_expr, j->right)->alias;
+    print_text(p, j->alias || always ? "(" : "");
     print_child(p, j->left);
-    print_text(p, j->natural ? " NATURAL " : cross ? " CROSS " : " ");
+    print_keyword(p, 5, j->natural ? "NATURAL " : cross ? "CROSS " : "");
     print_text(p, words[j->kind]);
     print_text(p, bracket ? "(" : "");
     print_child(p, j->right);
     print_text(p, bracket ? ")" : "");
-    print_clause(p, " ON ", j->on);
+    if (j->on) {
+        print_text(p, always ? " ON (" : " ON ");
+        print_expression(p, j->on);
+        print_text(p, always ? ")" : "");
+    }
     if (j->using_columns) {
         print_text(p, " USING (");
         print_strings(p, j->using_columns);
         print_text(p, ")");
         print_clause(p, " AS ", j->using_alias);
     }
-    if (j->alias)
-        print_clause(p, ") AS ", j->alias);
+    print_text(p, j->alias || always ? ")" : "");
+    print_clause(p, before_alias(p), j->alias);
 }
 
 /* ---- clauses ---- */
@@ -265,8 +306,11 @@ static void print_locking_clause(struct printer *p, const void *node)
 static void print_with_clause(struct printer *p, const void *node)
 {
     const struct ast_with_clause *w = node;
+    print_shift(p, INDENT);
+    print_text(p, print_style_of(p) ? " " : "");
     print_text(p, w->recursive ? "WITH RECURSIVE " : "WITH ");
     print_list(p, w->ctes, ", ");
+    print_shift(p, -INDENT);
 }
 
 static void print_cte_search(struct printer *p, const void *node)
@@ -306,7 +350,9 @@ static void print_common_table_expr(struct printer *p, const void *node)
     print_name(p, c->name);
     print_columns(p, c->columns);
     print_text(p, words[c->materialize]);
+    print_line(p, 0, "");
     print_child(p, c->query);
+    print_line(p, 0, "");
     print_text(p, ")");
     print_clause(p, " ", c->search);
     print_clause(p, " ", c->cycle);
@@ -321,12 +367,14 @@ static bool is_simple_arm(const struct ast_select_stmt *s)
 
 static void print_arms(struct printer *p, const struct ast_select_stmt *s)
 {
-    static const char *const words[] = {"", " UNION ", " INTERSECT ", " EXCEPT "};
+    static const char *const words[] = {"", "UNION", "INTERSECT", "EXCEPT"};
     for (uint32_t i = 0; i < s->arms->count; i++) {
         bool simple = is_simple_arm(ast_to(select_stmt, s->arms->items[i]));
         if (i) {
+            print_line(p, 0, " ");
             print_text(p, words[s->setop]);
-            print_text(p, s->all ? "ALL " : "");
+            print_text(p, s->all ? " ALL" : "");
+            print_line(p, 0, " ");
         }
         print_text(p, simple ? "" : "(");
         print_child(p, s->arms->items[i]);
@@ -337,7 +385,10 @@ static void print_arms(struct printer *p, const struct ast_select_stmt *s)
 static void print_windows(struct printer *p, const struct ast_list *windows)
 {
     for (uint32_t i = 0; i < ast_count(windows); i++) {
-        print_text(p, i ? ", " : " WINDOW ");
+        if (i)
+            print_text(p, ", ");
+        else
+            print_keyword(p, 2, "WINDOW ");
         print_name(p, ast_to(window_def, windows->items[i])->name);
         print_clause(p, " AS ", windows->items[i]);
     }
@@ -355,7 +406,7 @@ static void print_into(struct printer *p, const struct ast_into_clause *into)
 
 static void print_select_core(struct printer *p, const struct ast_select_stmt *s)
 {
-    print_text(p, "SELECT");
+    print_text(p, print_style_of(p) ? " SELECT" : "SELECT");
     if (s->distinct)
         print_text(p, " DISTINCT");
     if (s->distinct_on) {
@@ -367,31 +418,32 @@ static void print_select_core(struct printer *p, const struct ast_select_stmt *s
         print_text(p, " ");
     print_targets(p, s->targets);
     print_into(p, s->into);
-    if (s->from) {
-        print_text(p, " FROM ");
-        print_list(p, s->from, ", ");
+    for (uint32_t i = 0; i < ast_count(s->from); i++) {
+        print_text(p, i ? "," : "");
+        print_keyword(p, i ? 4 : 3, i ? "" : "FROM ");
+        print_child(p, s->from->items[i]);
     }
-    print_clause(p, " WHERE ", s->where);
+    print_condition(p, 2, "WHERE ", s->where);
     if (s->group_by) {
-        print_text(p, s->group_distinct ? " GROUP BY DISTINCT " : " GROUP BY ");
+        print_keyword(p, 2, s->group_distinct ? "GROUP BY DISTINCT " : "GROUP BY ");
         print_list(p, s->group_by, ", ");
     }
-    print_clause(p, " HAVING ", s->having);
+    print_condition(p, 1, "HAVING ", s->having);
     print_windows(p, s->windows);
 }
 
 static void print_limits(struct printer *p, const struct ast_select_stmt *s)
 {
-    print_clause(p, " OFFSET ", s->offset);
+    print_condition(p, 1, "OFFSET ", s->offset);
     if (!s->limit)
         return;
     if (s->with_ties) {
-        print_text(p, " FETCH FIRST ");
+        print_keyword(p, 1, "FETCH FIRST ");
         print_primary(p, s->limit);
         print_text(p, " ROWS WITH TIES");
         return;
     }
-    print_clause(p, " LIMIT ", s->limit);
+    print_condition(p, 1, "LIMIT ", s->limit);
 }
 
 static void print_select_stmt(struct printer *p, const void *node)
@@ -399,23 +451,25 @@ static void print_select_stmt(struct printer *p, const void *node)
     const struct ast_select_stmt *s = node;
     if (s->with) {
         print_child(p, s->with);
-        print_text(p, " ");
+        print_line(p, 0, " ");
     }
-    if (s->setop) {
+    if (s->setop)
         print_arms(p, s);
-    } else if (s->values) {
-        print_text(p, "VALUES ");
+    print_shift(p, INDENT);
+    if (s->values) {
+        print_text(p, print_style_of(p) ? " VALUES " : "VALUES ");
         print_list(p, s->values, ", ");
-    } else {
+    } else if (!s->setop) {
         print_select_core(p, s);
     }
     if (s->order_by) {
-        print_text(p, " ORDER BY ");
+        print_keyword(p, 2, "ORDER BY ");
         print_list(p, s->order_by, ", ");
     }
     print_limits(p, s);
     for (uint32_t i = 0; i < ast_count(s->locking); i++)
         print_clause(p, " ", s->locking->items[i]);
+    print_shift(p, -INDENT);
 }
 
 /* ---- INSERT, UPDATE, DELETE, MERGE ---- */

@@ -244,11 +244,25 @@ static void print_create_trigger_stmt(struct printer *p, const void *node)
     print_text(p, ")");
 }
 
+static void print_rule_stmt(struct printer *p, const void *node)
+{
+    const struct ast_rule_stmt *s = node;
+    print_text(p, s->replace ? "CREATE OR REPLACE RULE " : "CREATE RULE ");
+    print_name(p, s->name);
+    print_format(p, " AS ON %s", s->event);
+    print_clause(p, " TO ", s->relation);
+    print_clause(p, " WHERE ", s->where);
+    print_text(p, s->instead ? " DO INSTEAD (" : " DO (");
+    print_list(p, s->actions, "; ");
+    print_text(p, ")");
+}
+
 print_fn *print_role_fn(enum ast_tag tag)
 {
     static print_fn *const printers[AST_TAG_COUNT] = {
         [AST_create_trigger_stmt] = print_create_trigger_stmt,
         [AST_policy_stmt] = print_policy_stmt,
+        [AST_rule_stmt] = print_rule_stmt,
         [AST_role_spec] = print_role_spec,
         [AST_create_role_stmt] = print_create_role_stmt,
         [AST_alter_role_stmt] = print_alter_role_stmt,

@@ -73,6 +73,7 @@ int parse_run(struct parse_state *ps, struct filter *filter, int mode)
 {
     yyParser parser;
     struct parse_token token = {0};
+    int64_t depth = 0;
     bool at_start = true;
     int count = 0;
     parse_grammarInit(&parser, ps);
@@ -87,7 +88,8 @@ int parse_run(struct parse_state *ps, struct filter *filter, int mode)
         }
         if (at_start)
             ps->statement_start = token.start;
-        at_start = code == TK_SEMI;
+        depth += (code == TK_LPAREN) - (code == TK_RPAREN);
+        at_start = code == TK_SEMI && depth <= 0; /* not among a rule's actions */
         ps->look = token;
         parse_grammar(&parser, code, token);
         if (code == 0)
@@ -138,6 +140,7 @@ stmt(A) ::= create_as_stmt(B). { A = B; }
 stmt(A) ::= create_domain_stmt(B). { A = B; }
 stmt(A) ::= create_function_stmt(B). { A = B; }
 stmt(A) ::= create_trigger_stmt(B). { A = &B->node; }
+stmt(A) ::= rule_stmt(B). { A = &B->node; }
 stmt(A) ::= create_mat_view_stmt(B). { A = B; }
 stmt(A) ::= create_role_stmt(B). { A = B; }
 stmt(A) ::= policy_stmt(B). { A = B; }
@@ -2361,6 +2364,35 @@ alter_type_cmd(A) ::= ALTER(S) ATTRIBUTE col_id(N) opt_set_data TYPE type_name(T
                       opt_drop_behavior(D). {
     A = build_at_type(ps, S.start, N, T, C, NULL); A->behavior = (enum ast_drop_behavior)D.value; }
 
+%type rule_stmt {struct ast_rule_stmt *}
+rule_stmt(A) ::= CREATE(S) opt_or_replace(X) RULE name(N) AS ON rule_event(E) TO qualified_name(R) where_clause(W)
+               DO opt_instead(I) rule_actions(L). {
+    A = NEW(rule_stmt, S); A->replace = X.value; A->name = N.text; A->event = E.text; A->relation = R; A->where = W;
+    A->instead = I.value; A->actions = L; }
+rule_event(A) ::= SELECT(B). { A = B; A.text = "SELECT"; }
+rule_event(A) ::= INSERT(B). { A = B; A.text = "INSERT"; }
+rule_event(A) ::= UPDATE(B). { A = B; A.text = "UPDATE"; }
+rule_event(A) ::= DELETE(B). { A = B; A.text = "DELETE"; }
+opt_instead(A) ::= INSTEAD(B). { A = B; A.value = 1; }
+opt_instead(A) ::= ALSO(B). { A = B; A.value = 0; }
+opt_instead(A) ::= . { A = (struct parse_token){0}; }
+%type rule_actions {struct ast_list *}
+rule_actions(A) ::= NOTHING. { A = NULL; }
+rule_actions(A) ::= rule_action(B). { A = LIST1(B); }
+rule_actions(A) ::= LPAREN rule_action_list(B) RPAREN. { A = B; }
+%type rule_action_list {struct ast_list *}
+rule_action_list(A) ::= opt_rule_action(B). { A = B ? LIST1(B) : NULL; }
+rule_action_list(A) ::= rule_action_list(B) SEMI opt_rule_action(C). { A = C ? ADD(B, C) : B; }
+%type opt_rule_action {struct ast_node *}
+opt_rule_action(A) ::= rule_action(B). { A = B; }
+opt_rule_action(A) ::= . { A = NULL; }
+%type rule_action {struct ast_node *}
+rule_action(A) ::= select_stmt(B). { A = B; }
+rule_action(A) ::= insert_stmt(B). { A = B; }
+rule_action(A) ::= update_stmt(B). { A = B; }
+rule_action(A) ::= delete_stmt(B). { A = B; }
+rule_action(A) ::= notify_stmt(B). { A = B; }
+
 %type create_trigger_stmt {struct ast_create_trigger_stmt *}
 create_trigger_stmt(A) ::= CREATE(S) opt_or_replace(X) TRIGGER name(N) trigger_action_time(T) trigger_events(E) ON qualified_name(R)
                          trigger_referencing(F) trigger_for_spec(O) trigger_action(B). {
@@ -2811,6 +2843,8 @@ rename_stmt(A) ::= ALTER(S) TABLE opt_if_exists(X) relation_expr(R) RENAME CONST
     A = build_rename(ps, S.start, AST_OBJ_TABCONSTRAINT, AST_OBJ_TABLE, R, NULL, C.text, N.text, X.value); }
 rename_stmt(A) ::= ALTER(S) TRIGGER name(C) ON any_name(T) RENAME TO name(N). {
     A = build_rename(ps, S.start, AST_OBJ_TRIGGER, AST_OBJ_TRIGGER, NULL, build_name_node(ps, ADD(T, STRING(C))), NULL, N.text, 0); }
+rename_stmt(A) ::= ALTER(S) RULE name(C) ON any_name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_RULE, AST_OBJ_RULE, NULL, build_name_node(ps, ADD(T, STRING(C))), NULL, N.text, 0); }
 rename_stmt(A) ::= ALTER(S) SCHEMA name(C) RENAME TO name(N). {
     A = build_rename(ps, S.start, AST_OBJ_SCHEMA, 0, NULL, NULL, C.text, N.text, 0); }
 rename_stmt(A) ::= ALTER(S) DATABASE name(C) RENAME TO name(N). {

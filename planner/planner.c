@@ -6,10 +6,12 @@
 #include "base/stack.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/bind/bind_rule.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/cost/choice.h"
 #include "planner/opt/advice.h"
 #include "planner/opt/opt.h"
+#include "planner/rule_plan.h"
 
 static int check_params(struct binder *b, struct err *err)
 {
@@ -100,9 +102,15 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     struct binder b;
     struct query *q;
     bind_init(&b, options, arena);
-    b.bind_writer = bind_statement;
+    b.bind_writer = bind_rule_writer;
     int rc = bind_statement(&b, NULL, stmt, &q, err);
-    rc = rc ? unless_over(rc, err) : plan_bound(&b, q, arena, out, err);
+    const struct cat_object **rules;
+    if (rc)
+        rc = unless_over(rc, err);
+    else if (rules_of_statement(&b, q, &rules))
+        rc = check_params(&b, err) ? err->code : plan_with_rules(&b, q, stmt, plan_bound, out, err);
+    else
+        rc = plan_bound(&b, q, arena, out, err);
     if (rc)
         catalog_type_name_error(options->view, err);
     return rc;

@@ -37,6 +37,7 @@ struct planner_options {
     bool explain;       /* fill titles and details */
     bool unnest;        /* setting */
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */
+    bool is_replica;    /* session_replication_role, for rules */
     bool tables_only;   /* secondary indexes may be younger than the snapshot */
     uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
     struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */

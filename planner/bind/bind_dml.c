@@ -10,6 +10,7 @@
 #include "planner/bind/bind_partition.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/bind/rule_context.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/relkind.h"
 
@@ -129,6 +130,14 @@ static int bind_returning(struct binder *b, struct scope *s, struct query *q,
         return 0;
     s->clause = CLAUSE_RETURNING;
     return bind_targets(b, s, list, &q->returning, &q->n_returning, err);
+}
+
+static int open_scope(struct binder *b, struct scope *s, const struct ast_with_clause *with,
+                      struct err *err)
+{
+    if (rule_offer_names(b, s, err))
+        return err->code;
+    return with ? bind_with(b, s, with, err) : 0;
 }
 
 /* ---- INSERT ---- */
@@ -424,8 +433,9 @@ int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_
         return rc;
     const struct ast_select_stmt *sel =
         ast_is(select_stmt, stmt->query) ? ast_to(select_stmt, stmt->query) : NULL;
+    /* Several rows that may read a rule's NEW need a subquery of their own. */
     if (sel && ast_count(sel->values) && !sel->order_by && !sel->limit && !sel->offset &&
-        !sel->with && !sel->locking)
+        !sel->with && !sel->locking && (!s->n_rels || ast_count(sel->values) == 1))
         rc = bind_insert_values(b, s, stmt, sel, target, columns, n_columns, &source, err);
     else if (stmt->query)
         rc = bind_insert_query(b, s, stmt, n_columns, &source, err);
@@ -434,6 +444,7 @@ int bind_insert_rows(struct binder *b, struct scope *s, const struct ast_insert_
     if (rc == 0 && source && target->through && !stmt->columns)
         rc = write_view_check_row(target->through, source->n_columns, err);
     q->has_srf = s->has_srf;
+    q->n_given = source ? source->n_columns : 0;
     for (uint32_t i = 0; rc == 0 && source && i < source->n_columns; i++)
         bind_access_write(b, target, ACL_INSERT, columns[i]->attnum);
     return rc ? rc : make_insert_row(b, q, target, source, columns, stmt, err);
@@ -445,7 +456,7 @@ static int bind_insert(struct binder *b, struct scope *parent, const struct ast_
     struct query *q = arena_new(b->arena, struct query);
     struct scope s = {.parent = parent, .query = q};
     q->command = PLAN_INSERT;
-    int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
+    int rc = open_scope(b, &s, stmt->with, err);
     struct rel *target = NULL;
     if (rc == 0)
         rc = bind_dml_target(b, stmt->relation, "insert into", &target, err);
@@ -624,7 +635,7 @@ static int bind_update(struct binder *b, struct scope *parent, const struct ast_
     struct scope s = {.parent = parent, .query = q};
     struct rel *target = NULL;
     q->command = PLAN_UPDATE;
-    int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
+    int rc = open_scope(b, &s, stmt->with, err);
     if (rc == 0)
         rc = bind_dml_target(b, stmt->relation, "update", &target, err);
     if (rc == 0) {
@@ -649,7 +660,7 @@ static int bind_delete(struct binder *b, struct scope *parent, const struct ast_
     struct scope s = {.parent = parent, .query = q};
     struct rel *target = NULL;
     q->command = PLAN_DELETE;
-    int rc = stmt->with ? bind_with(b, &s, stmt->with, err) : 0;
+    int rc = open_scope(b, &s, stmt->with, err);
     if (rc == 0)
         rc = bind_dml_target(b, stmt->relation, "delete from", &target, err);
     if (rc == 0) {

@@ -10,6 +10,7 @@
 #include "planner/bind/bind_xml.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/inherit.h"
 #include "planner/catalog/system_table.h"
@@ -682,6 +683,7 @@ static int merge_column(struct binder *b, struct scope *s, uint32_t at, uint32_t
     bind_access_read(b, r->expr);
     l->hidden = r->hidden = true;
     *merged = (struct scope_column){.name = name, .expr = e};
+    merged->rel = e == l->expr ? l->rel : e == r->expr ? r->rel : NULL;
     return rc;
 }
 
@@ -697,6 +699,24 @@ static void write_using(struct arena *arena, struct ast_join_expr *j, const char
         j->using_columns = ast_list_add(arena, j->using_columns, ast_new_string(arena, names[i]));
     if (!n)
         j->on = &always->node;
+}
+
+/* USING (...) AS name: a relation in no FROM, whose columns rewriting replaces. */
+static int name_merged(struct binder *b, struct scope *s, const char *name,
+                       const struct scope_column *merged, uint32_t n, struct err *err)
+{
+    struct rel *rel = bind_new_rel(b, REL_VALUES, name);
+    struct view_level *level = arena_new(b->arena, struct view_level);
+    *level = (struct view_level){s->query->levels, rel->number, arena_new(b->arena, struct query)};
+    s->query->levels = level;
+    level->query->targets = arena_array(b->arena, struct target, n);
+    rel->columns = arena_array(b->arena, struct rel_column, n);
+    rel->n_columns = rel->n_visible = n;
+    for (uint32_t i = 0; i < n; i++) {
+        struct expr *e = level->query->targets[i].expr = merged[i].expr;
+        rel->columns[i] = (struct rel_column){merged[i].name, e->type, e->typmod, e->collation};
+    }
+    return scope_add_rel(b, s, rel, false, err);
 }
 
 /* USING / NATURAL: merged columns come first in *. */
@@ -729,7 +749,7 @@ static int merge_columns(struct binder *b, struct scope *s, uint32_t at, uint32_
     *on = n ? expr_and(b->arena, terms, n) : NULL;
     if (j->natural && bind_stores(b))
         write_using(b->arena, (struct ast_join_expr *)j, names, n);
-    return 0;
+    return j->using_alias ? name_merged(b, s, j->using_alias->name, merged, n, err) : 0;
 }
 
 /* (a JOIN b ...) AS j is (SELECT * FROM a JOIN b ...) AS j: what is inside has no other name. */
@@ -769,11 +789,6 @@ static int bind_join(struct binder *b, struct scope *s, const struct ast_join_ex
 {
     if (j->alias)
         return bind_named_join(b, s, j, out, err);
-    if (j->using_alias) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "an alias of JOIN USING's columns is not supported");
-        return bind_error(b, &j->using_alias->node, err);
-    }
     struct join_node *node = arena_new(b->arena, struct join_node);
     uint32_t column_at = s->n_columns, rel_at = s->n_rels;
     int rc = bind_from_item(b, s, j->left, &node->left, err);

@@ -43,6 +43,7 @@ struct binder {
     /* Binds what writes within the statement's WITH (bind_statement); NULL: nothing may. */
     int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,
                        struct query **out, struct err *err);
+    struct rule_context *rules;           /* rule_context.h; NULL: no rule is being applied */
     uint8_t first_lock;                   /* 1 + ast_lock_strength of FOR UPDATE's first kin */
     bool collates;                        /* it has met a collation (collate.h) */
     bool calls_stable;                    /* PLAN_CALLS_STABLE */
@@ -214,6 +215,10 @@ struct expr *scope_outer(struct binder *b, struct scope *from, struct scope *own
  * names, or NULL. */
 int bind_make_bound(const struct binder *b, const struct ast_node *tree,
                     const struct cat_object *table, const char **bound, struct err *err);
+
+/* The same for a statement: the tables that it reads are kept with their columns. */
+int bind_make_bound_query(const struct binder *b, const struct ast_node *query, const char **bound,
+                          struct err *err);
 
 /* bind_type.c: see planner.h */
 

@@ -297,6 +297,16 @@ static void pin_table(struct arena *arena, struct ast_range_var *var, const stru
     var->name = arena_printf(arena, "\x01%u", obj->oid);
 }
 
+int bind_make_bound_query(const struct binder *b, const struct ast_node *query, const char **bound,
+                          struct err *err)
+{
+    for (uint32_t i = 0; i < b->n_refs; i++)
+        if (!b->refs[i].object->relation->system)
+            pin_table(b->arena, b->refs[i].var, b->refs[i].object);
+    write_names(b, (struct ast_node *)query);
+    return bind_make_bound(b, query, NULL, bound, err);
+}
+
 int bind_view_query(const struct planner_options *options, const struct ast_node *query,
                     struct arena *arena, const char **bound, struct cat_column **columns,
                     uint32_t *n_columns, uint32_t **depends, uint32_t *n_depends, struct err *err)
@@ -323,11 +333,7 @@ int bind_view_query(const struct planner_options *options, const struct ast_node
                                  .domain_oid = bind_domain_of(&b, q->targets[i].expr),
                                  .collation = q->targets[i].expr->collation};
     }
-    for (uint32_t i = 0; i < b.n_refs; i++)
-        if (!b.refs[i].object->relation->system)
-            pin_table(arena, b.refs[i].var, b.refs[i].object);
     *depends = b.depends;
     *n_depends = b.n_depends;
-    write_names(&b, (struct ast_node *)query);
-    return bind_make_bound(&b, query, NULL, bound, err);
+    return bind_make_bound_query(&b, query, bound, err);
 }

@@ -165,6 +165,12 @@ struct merge {
     uint32_t slot;                            /* the first */
 };
 
+/* One of the statements that rules have made of one (planner/rule_plan.h). */
+struct query_step {
+    struct plan plan;
+    bool returns, counts; /* its rows, their number: those of the whole */
+};
+
 struct query {
     uint8_t command;        /* enum plan_command */
     struct join_node *from; /* NULL = one empty row */
@@ -214,6 +220,10 @@ struct query {
     uint32_t n_returning;
     struct target *returning;
     struct merge *merge;
+    uint32_t n_given;          /* INSERT: values of a row, as it is written */
+    struct view_level *levels; /* what OLD and NEW stand for (bind_rule.h) */
+    uint32_t n_steps;
+    struct query_step *steps;
     bool in_with; /* its rows do not count for the command tag */
     bool shares;  /* the statement writes in more places than this one */
     bool leaves;  /* a DELETE of rows that go to another partition */

@@ -6,9 +6,11 @@
 #include "planner/bind/bind_partition.h"
 #include "planner/bind/bind_policy.h"
 #include "planner/bind/binder.h"
+#include "planner/bind/rule_context.h"
 #include "planner/catalog/routine.h"
 
 enum { FUNC_BOOLEQ = 60 };
+enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
 
 /* ---- which views can be written ---- */
 
@@ -101,9 +103,20 @@ bool write_view_has_trigger(const struct catalog_view *v, const struct cat_objec
     return false;
 }
 
-/* command: what it is written by; PLAN_SELECT: its triggers do not matter. */
+/* For who only asks (`how`), a rule counts if it leaves nothing to be done. */
+static bool takes_writes(struct binder *b, const struct cat_object *view, uint8_t command,
+                         enum taker how)
+{
+    const struct cat_object **rules;
+    for (uint32_t n = rules_in_force(b, view, command, &rules); n-- > 0;)
+        if (how == TAKER_ANY || (rules[n]->rule->instead && !rules[n]->rule->condition))
+            return true;
+    return how != TAKER_RULE && write_view_has_trigger(b->view, view, command, b->arena);
+}
+
+/* command: what it is written by; PLAN_SELECT: its triggers and rules do not matter. */
 static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t command,
-                     struct rel **out, struct err *err)
+                     enum taker how, struct rel **out, struct err *err)
 {
     struct scope alone = {.query = arena_new(b->arena, struct query)};
     struct join_node *leaf;
@@ -112,7 +125,7 @@ static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t
         return rc;
     *out = b->rels[leaf->rel];
     for (struct rel *v = *out; command != PLAN_SELECT && is_view(v); v = rel_below(b, v)) {
-        v->takes_writes = write_view_has_trigger(b->view, v->object, command, b->arena);
+        v->takes_writes = takes_writes(b, v->object, command, how);
         if (v->takes_writes || !v->query->from || !v->query->from->is_leaf)
             break;
     }
@@ -129,7 +142,8 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
     struct ast_range_var *name = ast_new(arena, range_var);
     name->name = arena_printf(arena, "\x01%u", view->oid);
     bind_init(&b, options, arena);
-    int rc = bind_view(&b, name, with_triggers ? command : PLAN_SELECT, &top, err);
+    int rc =
+        bind_view(&b, name, command, with_triggers ? TAKER_RULE_OR_TRIGGER : TAKER_RULE, &top, err);
     if (rc)
         return rc;
     *out = (struct view_updatable){.columns = arena_array(arena, bool, top->n_visible + 1)};
@@ -222,7 +236,7 @@ static void lead_to_row(struct binder *b, struct write_view *v, struct rel *rel,
 static int bind_again(struct binder *b, struct write_view *v, struct rel *row, struct rel **out,
                       struct err *err)
 {
-    int rc = bind_view(b, v->name, command_of(v->verb), out, err);
+    int rc = bind_view(b, v->name, command_of(v->verb), TAKER_ANY, out, err);
     if (rc == 0)
         lead_to_row(b, v, *out, row);
     return rc;
@@ -265,7 +279,7 @@ static int make_target(struct binder *b, const struct rel *below, const struct c
         *target = bind_object_rel(b, table);
         bind_table_columns(b, *target, table, !below->partitioned);
         bind_partition_target(b, *target, command == PLAN_INSERT);
-    } else if (bind_view(b, name, command, target, err)) {
+    } else if (bind_view(b, name, command, TAKER_ANY, target, err)) {
         return err->code;
     }
     (*target)->object = table;
@@ -280,7 +294,7 @@ int write_view_open(struct binder *b, const struct ast_range_var *name, const ch
 {
     struct write_view *v = arena_new(b->arena, struct write_view);
     *v = (struct write_view){.name = name, .verb = verb, .last = &v->levels};
-    int rc = bind_view(b, name, command_of(verb), &v->named, err);
+    int rc = bind_view(b, name, command_of(verb), TAKER_ANY, &v->named, err);
     if (rc == 0)
         rc = check_updatable(b, v->named, verb, err);
     if (rc)

@@ -6,8 +6,8 @@
  *
  *     view's columns -> columns of the view it reads -> ... -> of its table -> the target's
  *
- * The way ends early at a view with an INSTEAD OF trigger for the command, which is the target then
- * (rel->takes_writes).
+ * The way ends early at a view with an INSTEAD OF trigger or a rule for the command, which is the
+ * target then (rel->takes_writes).
  *
  * Rewriting changes subqueries in place, so each use of the view's conditions binds the view anew.
  */

@@ -134,7 +134,9 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
         catalog_view_relation(a->view, NULL, obj->name) == obj && !has_name(a->withs, obj->name);
     var->name = obj->name;
     var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
-    if (!var->alias)
+    if (var->alias && !var->alias->columns && strcmp(var->alias->name, obj->name) == 0)
+        var->alias = NULL;
+    if (!var->alias || !var->alias->columns) /* what a rule writes has none */
         return;
     /* The column list stays only where a column has another name today, or a new one a name that
      * is used. */
@@ -398,8 +400,9 @@ static const char *name_value(struct arena *arena, const char *sql)
     return sql;
 }
 
-int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
-                 bool is_query, struct arena *arena, const char **sql, struct err *err)
+static int unmark(const struct catalog_view *view, const char *bound, uint32_t table_oid,
+                  bool is_query, enum print_style style, struct arena *arena, const char **sql,
+                  struct err *err)
 {
     struct unmark_args args = {.view = view,
                                .arena = arena,
@@ -423,6 +426,19 @@ int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t ta
     ast_walk(tree, arena, unmark_node, &args);
     if (is_query && args.table)
         tree = view_name_columns(arena, tree, args.table);
-    *sql = name_value(arena, ast_print(arena, tree));
+    *sql = name_value(arena, ast_print_styled(arena, tree, style));
     return 0;
+}
+
+int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
+                 bool is_query, struct arena *arena, const char **sql, struct err *err)
+{
+    return unmark(view, bound, table_oid, is_query, PRINT_ONE_LINE, arena, sql, err);
+}
+
+int bound_view_to_sql(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
+                      struct arena *arena, const char **sql, struct err *err)
+{
+    return unmark(view, obj->relation->view_query, obj->oid, true,
+                  pretty ? PRINT_PRETTY : PRINT_BRACKETED, arena, sql, err);
 }

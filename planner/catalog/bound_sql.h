@@ -14,6 +14,9 @@ bool bound_is_sequence_call(const struct ast_list *name);
 bool bound_is_setting_type(uint32_t type);
 struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type);
 /* table: whose columns, or the view whose query it is; 0 = none. */
+int bound_view_to_sql(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
+                      struct arena *arena, const char **sql,
+                      struct err *err) MUST_CHECK; /* on several lines */
 int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
                  bool is_query, struct arena *arena, const char **sql, struct err *err) MUST_CHECK;
 

@@ -1,6 +1,7 @@
 #include "planner/catalog/routine_codec.h"
 
 #include "planner/catalog/routine.h"
+#include "planner/catalog/rule.h"
 
 /* protobuf's absent string is "", ours is NULL. */
 static char *text_out(const char *text)
@@ -131,6 +132,31 @@ static struct cat_trigger *trigger_in(const Cairn__CatTrigger *t, struct arena *
     return out;
 }
 
+static Cairn__CatRule *rule_out(const struct cat_rule *r, struct arena *arena)
+{
+    Cairn__CatRule *out = arena_new(arena, Cairn__CatRule);
+    cairn__cat_rule__init(out);
+    out->command = r->command;
+    out->instead = r->instead;
+    out->enabled = (uint8_t)r->enabled;
+    out->condition = text_out(r->condition);
+    out->n_actions = r->actions.n;
+    out->actions = (char **)r->actions.items;
+    return out;
+}
+
+static struct cat_rule *rule_in(const Cairn__CatRule *r, struct arena *arena)
+{
+    struct cat_rule *out = arena_new(arena, struct cat_rule);
+    *out = (struct cat_rule){
+        .command = (uint8_t)r->command,
+        .instead = r->instead,
+        .enabled = (char)r->enabled,
+        .condition = text_in(arena, r->condition),
+        .actions = {(uint32_t)r->n_actions, texts_in(arena, r->actions, r->n_actions)}};
+    return out;
+}
+
 void routine_body_out(const struct cat_object *obj, struct arena *arena, Cairn__CatObject *out)
 {
     if (obj->function) {
@@ -139,6 +165,9 @@ void routine_body_out(const struct cat_object *obj, struct arena *arena, Cairn__
     } else if (obj->trigger) {
         out->body_case = CAIRN__CAT_OBJECT__BODY_TRIGGER;
         out->trigger = trigger_out(obj->trigger, arena);
+    } else if (obj->rule) {
+        out->body_case = CAIRN__CAT_OBJECT__BODY_RULE;
+        out->rule = rule_out(obj->rule, arena);
     }
 }
 
@@ -149,7 +178,10 @@ int routine_body_in(const Cairn__CatObject *stored, struct cat_object *obj, stru
         obj->function = function_in(stored->function, obj->arena);
     if (stored->body_case == CAIRN__CAT_OBJECT__BODY_TRIGGER)
         obj->trigger = trigger_in(stored->trigger, obj->arena);
-    if ((obj->class_oid == CLASS_PROC) != (obj->function != NULL) ||
+    if (stored->body_case == CAIRN__CAT_OBJECT__BODY_RULE)
+        obj->rule = rule_in(stored->rule, obj->arena);
+    if ((obj->class_oid == CLASS_RULE) != (obj->rule != NULL) ||
+        (obj->class_oid == CLASS_PROC) != (obj->function != NULL) ||
         (obj->class_oid == CLASS_TRIGGER) != (obj->trigger != NULL) ||
         (obj->function && obj->function->n_params > PARAMS_MAX))
         return err_set(err, ERR_DATA_CORRUPTED, "a stored routine or trigger cannot be read");

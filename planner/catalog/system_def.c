@@ -298,15 +298,15 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
     return 0;
 }
 
-int system_def_view(const struct catalog_view *view, const struct cat_object *obj, struct buf *out,
-                    struct err *err)
+int system_def_view(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
+                    struct buf *out, struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
     const char *sql;
-    int rc = bound_to_sql(view, obj->relation->view_query, obj->oid, true, &arena, &sql, err);
+    int rc = bound_view_to_sql(view, obj, pretty, &arena, &sql, err);
     if (!rc)
-        buf_printf(out, " %s;", sql);
+        buf_printf(out, "%s;", sql);
     arena_done(&arena);
     return rc;
 }

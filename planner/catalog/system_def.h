@@ -26,8 +26,8 @@ int system_def_constraint(const struct catalog_view *view, const struct cat_obje
                           const struct cat_constraint *c, struct buf *out,
                           struct err *err) MUST_CHECK;
 /* " SELECT ...;" */
-int system_def_view(const struct catalog_view *view, const struct cat_object *obj, struct buf *out,
-                    struct err *err) MUST_CHECK;
+int system_def_view(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
+                    struct buf *out, struct err *err) MUST_CHECK;
 /* A key of an index as errors name it: the column, or the expression. */
 int system_def_key(const struct catalog_view *view, const struct cat_object *table,
                    const struct cat_key_part *key, struct buf *out, struct err *err) MUST_CHECK;

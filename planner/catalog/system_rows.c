@@ -241,6 +241,7 @@ static const struct {
     {12010, make_pg_group},
     {12014, make_pg_user},
     {12018, make_pg_policies},
+    {12023, make_pg_rules},
     {12028, make_pg_views},
     {12033, make_pg_tables},
     {12038, make_pg_matviews},

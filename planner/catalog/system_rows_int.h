@@ -33,8 +33,10 @@ void make_pg_partitioned_table(struct system_rows *rows);
 
 /* system_rows_relation.c */
 system_rows_maker make_pg_class, make_pg_attribute, make_pg_index, make_pg_constraint,
-    make_pg_attrdef, make_pg_sequence, make_pg_depend, make_pg_description, make_pg_shdescription,
-    make_pg_rewrite;
+    make_pg_attrdef, make_pg_sequence, make_pg_depend, make_pg_description, make_pg_shdescription;
+/* system_rows_rule.c */
+void make_pg_rewrite(struct system_rows *rows);
+void make_pg_rules(struct system_rows *rows);
 /* system_rows_routine.c */
 void add_stored_procs(struct system_rows *rows);
 void make_pg_trigger(struct system_rows *rows);

@@ -11,6 +11,7 @@
 #include "planner/catalog/inherit.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
@@ -153,7 +154,9 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     system_row_char(rows, "relkind", kind);
     system_row_int(rows, "relnatts", r->n_columns ? r->columns[r->n_columns - 1].attnum : 0);
     system_row_int(rows, "relchecks", count_checks(r));
-    system_row_bool(rows, "relhasrules", kind == 'v' || kind == 'm');
+    const struct cat_object **rules;
+    system_row_bool(rows, "relhasrules",
+                    r->view_query || cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
     const struct cat_object **triggers;
     system_row_bool(rows, "relhastriggers",
                     has_foreign_keys(r) ||
@@ -683,7 +686,7 @@ void make_pg_depend(struct system_rows *rows)
     add_extension_members(rows);
 }
 
-/* ---- pg_description, pg_rewrite ---- */
+/* ---- pg_description ---- */
 
 static void add_description(struct system_rows *rows, uint32_t oid, uint32_t class_oid,
                             int32_t column, const char *text)
@@ -739,22 +742,4 @@ void make_pg_shdescription(struct system_rows *rows)
     while ((obj = catalog_view_next(rows->view, 0, &at)))
         if (obj->db_oid == 0 && obj->comment)
             add_description(rows, obj->oid, obj->class_oid, -1, obj->comment);
-}
-
-static void add_rewrite(struct system_rows *rows, const struct cat_object *obj)
-{
-    if (!obj->relation->view_query)
-        return;
-    system_row_begin(rows);
-    system_row_int(rows, "oid", obj->oid);
-    system_row_text(rows, "rulename", "_RETURN");
-    system_row_int(rows, "ev_class", obj->oid);
-    system_row_char(rows, "ev_type", '1');
-    system_row_char(rows, "ev_enabled", 'O');
-    system_row_bool(rows, "is_instead", true);
-}
-
-void make_pg_rewrite(struct system_rows *rows)
-{
-    visit_relations(rows, false, add_rewrite);
 }

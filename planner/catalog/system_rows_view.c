@@ -4,6 +4,7 @@
 
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
@@ -47,7 +48,8 @@ void make_pg_tables(struct system_rows *rows)
         system_row_text(rows, "tablename", obj->name);
         system_row_text(rows, "tableowner", name_of(rows, obj->owner));
         system_row_bool(rows, "hasindexes", obj->relation->n_indexes > 0);
-        system_row_bool(rows, "hasrules", false);
+        const struct cat_object **rules;
+        system_row_bool(rows, "hasrules", cat_rules_of(rows->view, obj->oid, rows->arena, &rules));
         const struct cat_object **triggers;
         system_row_bool(rows, "hastriggers",
                         obj->relation->n_referenced_by > 0 ||
@@ -64,7 +66,7 @@ void make_pg_matviews(struct system_rows *rows)
         if (cat_relkind(obj->relation) != 'm')
             continue;
         struct buf text = {0};
-        rows->rc = system_def_view(rows->view, obj, &text, rows->err);
+        rows->rc = system_def_view(rows->view, obj, false, &text, rows->err);
         system_row_begin(rows);
         system_row_text(rows, "schemaname", schema_of(rows, obj));
         system_row_text(rows, "matviewname", obj->name);
@@ -84,7 +86,7 @@ void make_pg_views(struct system_rows *rows)
         if (obj->relation->kind != 'v')
             continue;
         struct buf text = {0};
-        int rc = system_def_view(rows->view, obj, &text, rows->err);
+        int rc = system_def_view(rows->view, obj, false, &text, rows->err);
         if (rc && !rows->rc)
             rows->rc = rc;
         system_row_begin(rows);

@@ -465,6 +465,9 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
     case PLAN_OP_FUNCTION_SCAN:
         buf_printf(title, "Function Scan on %s", function_name(p, n->rel));
         break;
+    case PLAN_OP_STEPS:
+        buf_printf(title, "Statements by Rules: %u", n->query->n_steps);
+        return;
     case PLAN_OP_FIRE:
     case PLAN_OP_ROUTE:
         buf_printf(title, "%s on %s",

@@ -548,6 +548,23 @@ static int emit_fire(struct planner *p, struct pnode *n, const plan_off *kids, p
     return 0;
 }
 
+static void emit_steps(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out)
+{
+    const struct query *q = n->query;
+    uint32_t *items = arena_array(p->arena, uint32_t, q->n_steps + 1);
+    struct plan_steps all;
+    emit_base(p, n, kids, &all.op);
+    for (uint32_t i = 0; i < q->n_steps; i++) {
+        const struct plan *plan = &q->steps[i].plan;
+        struct plan_step step = {.returns = q->steps[i].returns, .counts = q->steps[i].counts};
+        step.plan.len = plan->size;
+        step.plan.at = plan_put(&p->pb, plan->data, plan->size);
+        items[i] = plan_put(&p->pb, &step, sizeof step);
+    }
+    all.steps = plan_put_list(&p->pb, items, q->n_steps);
+    *out = plan_put(&p->pb, &all, sizeof all);
+}
+
 struct lock_rels {
     struct planner *p;
     const struct pnode *child;
@@ -670,6 +687,9 @@ int emit_dml(struct planner *p, struct pnode *n, plan_off child, plan_off *out, 
         return emit_fill(p, n, kids, out, err);
     case PLAN_OP_FIRE:
         return emit_fire(p, n, kids, out, err);
+    case PLAN_OP_STEPS:
+        emit_steps(p, n, kids, out);
+        return 0;
     case PLAN_OP_ROUTE:
         return emit_route(p, n, child, out, err);
     case PLAN_OP_LOCK_ROWS:

@@ -170,6 +170,18 @@ struct plan_fire {
     struct plan_list set; /* as plan_modify's */
 };
 
+/* Whole plans that run one after the other with this one's parameters (planner/rule_plan.h). No
+ * child; the output is the rows of the step that returns. */
+struct plan_step {
+    struct plan_bytes plan;
+    bool returns, counts;
+};
+
+struct plan_steps {
+    struct plan_op op;
+    struct plan_list steps; /* offsets of struct plan_step */
+};
+
 /* SELECT ... FOR UPDATE / SHARE. Child columns: the query's, of which for each locked relation a
  * run [first, first + n_row) is the relation's full row and `key` its key bytes. Re-check as for
  * UPDATE. Output: the child's columns (new versions). */

@@ -297,13 +297,14 @@ static int pull_up(struct planner *p, struct query *q, struct join_node *leaf, s
     return 0;
 }
 
-/* A statement that writes through a view: what its columns stand for takes their place. */
-static int see_through(struct planner *p, struct query *q, struct err *err)
+/* The columns of a view that is written through, of OLD and NEW: what they stand for takes their
+ * place. */
+static int see_through(struct planner *p, struct query *q, const struct view_level *level,
+                       struct err *err)
 {
-    const struct write_view *view = p->b->rels[q->target_rel]->through;
     struct pull_args args;
     struct change_all c = {p, change_pulled, &args, err, 0, false};
-    for (const struct view_level *level = view ? view->levels : NULL; level; level = level->next) {
+    for (; level; level = level->next) {
         args = (struct pull_args){level->rel, level->query};
         change_query(&c, q);
     }
@@ -727,7 +728,9 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
         return 0;
     q->rewritten = true;
     choose_ctes(p, q);
-    int rc = q->command == PLAN_SELECT ? 0 : see_through(p, q, err);
+    int rc = see_through(p, q, q->levels, err);
+    if (rc == 0 && q->command != PLAN_SELECT && p->b->rels[q->target_rel]->through)
+        rc = see_through(p, q, p->b->rels[q->target_rel]->through->levels, err);
     for (uint32_t i = 0; rc == 0 && i < q->n_ctes; i++)
         if (q->ctes[i]->materialize)
             rc = rewrite_query(p, q->ctes[i]->query, err);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/copy/copy_int.h"
@@ -430,7 +431,8 @@ static int go_to_batch(struct copy_in *c, struct err *err)
     copy_reader_forget(&c->reader);
     c->failures = 0;
     /* Rows of a table that nobody else sees go there in bulk, which savepoints would end. */
-    bool own = kv_storage_is_private(c->s->txn.kv, c->table->relation->schema);
+    bool own = c->table->relation->schema &&
+               kv_storage_is_private(c->s->txn.kv, c->table->relation->schema);
     c->savepoint = own ? 0 : kv_savepoint(c->s->txn.kv);
     int rc = start_data(c, err);
     copy_reader_forget(&c->reader); /* the place of a batch is where its rows begin */
@@ -490,7 +492,9 @@ static int find_table(struct session *s, const struct ast_range_var *rv,
         return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s%s%s\" does not exist",
                        rv->schema ? rv->schema : "", rv->schema ? "." : "", rv->name);
     char kind = cat_relkind(table->relation);
-    if (kind != 'r' || table->relation->system)
+    bool takes_rows =
+        kind == 'v' && write_view_has_trigger(&s->view, table, PLAN_INSERT, &s->txn.arena);
+    if ((kind != 'r' && !takes_rows) || table->relation->system)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot copy to %s \"%s\"",
                        kind == 'v' ? "view" : kind == 'm' ? "materialized view" : "relation",
                        rv->name);

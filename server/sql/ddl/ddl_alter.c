@@ -14,7 +14,10 @@
 #include "server/sql/ddl/ddl_inherit.h"
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_spread.h"
+#include "server/sql/ddl/ddl_table_option.h"
+#include "server/sql/ddl/ddl_typed.h"
 #include "server/sql/ddl/ddl_view_option.h"
 #include "types/expr/tree.h"
 #include "types/type/type.h"
@@ -383,6 +386,11 @@ static int set_not_null(struct ddl *d, const struct cat_object *old,
     if (!on && pk && constraint_uses(pk, c->attnum))
         return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" is in a primary key",
                        c->name);
+    for (uint32_t i = 0; !on && i < old->relation->n_indexes; i++)
+        if (old->relation->indexes[i].identifies &&
+            index_uses(&old->relation->indexes[i], c->attnum))
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "column \"%s\" is in index used as replica identity", c->name);
     if (!on && c->identity)
         return err_set(err, ERR_SYNTAX_ERROR,
                        "column \"%s\" of relation \"%s\" is an identity column", c->name,
@@ -733,7 +741,9 @@ static int drop_column(struct ddl *d, const struct cat_object *old,
         cat_object_unref(copy);
         return rc;
     }
-    return ddl_put(d, old, copy, err);
+    const char *what = arena_printf(d->arena, "column %s of table %s", cmd->name, old->name);
+    rc = ddl_put(d, old, copy, err);
+    return rc ? rc : ddl_check_rules(d, oid, what, cmd->behavior == AST_DROP_CASCADE, err);
 }
 
 /* ---- the rest ---- */
@@ -760,25 +770,9 @@ static int set_options(struct ddl *d, const struct cat_object *old,
     return ddl_put(d, old, copy, err);
 }
 
-/* Rows lie in the order of the table's key: only the index's name is looked at. */
-static int cluster_on(const struct cat_object *table, const char *index, struct err *err)
-{
-    for (uint32_t i = 0; i < table->relation->n_indexes; i++)
-        if (strcmp(table->relation->indexes[i].name, index) == 0)
-            return 0;
-    return err_set(err, ERR_UNDEFINED_OBJECT, "index \"%s\" for table \"%s\" does not exist", index,
-                   table->name);
-}
-
 static const char *name_refused(const struct ast_alter_table_cmd *cmd)
 {
     switch (cmd->kind) {
-    case AST_AT_ENABLE_RULE:
-    case AST_AT_DISABLE_RULE:
-        return "enabling or disabling a rule";
-    case AST_AT_OF_TYPE:
-    case AST_AT_NOT_OF_TYPE:
-        return "a typed table";
     case AST_AT_SET_ACCESS_METHOD:
         return "ALTER TABLE ... SET ACCESS METHOD";
     case AST_AT_SET_TABLESPACE:
@@ -795,7 +789,9 @@ static int run_command(struct ddl *d, const struct cat_object *old,
                        const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     bool storing = cmd->kind == AST_AT_SET_OPTIONS || cmd->kind == AST_AT_RESET_OPTIONS ||
-                   cmd->kind == AST_AT_CLUSTER_ON;
+                   cmd->kind == AST_AT_CLUSTER_ON || cmd->kind == AST_AT_SET_WITHOUT_CLUSTER ||
+                   cmd->kind == AST_AT_REPLICA_IDENTITY;
+    const struct cat_column *column;
     bool table = (storing ? old->relation->kind : cat_relkind(old->relation)) == 'r';
     switch (cmd->kind) {
     case AST_AT_OWNER:
@@ -805,11 +801,10 @@ static int run_command(struct ddl *d, const struct cat_object *old,
     case AST_AT_RESET_COLUMN_OPTIONS:
     case AST_AT_SET_STORAGE:
     case AST_AT_SET_COMPRESSION:
+        return cmd->name ? ddl_find_column(d, old, cmd->name, &column, err) : 0;
     case AST_AT_SET_LOGGED:
     case AST_AT_SET_UNLOGGED:
     case AST_AT_SET_WITHOUT_OIDS:
-    case AST_AT_SET_WITHOUT_CLUSTER:
-    case AST_AT_REPLICA_IDENTITY:
         return 0; /* about PostgreSQL's storage */
     default:
         break;
@@ -857,7 +852,13 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     case AST_AT_DISABLE_TRIGGER:
         return ddl_switch_triggers(d, old, cmd, err);
     case AST_AT_CLUSTER_ON:
-        return cluster_on(old, cmd->name, err);
+    case AST_AT_SET_WITHOUT_CLUSTER:
+        return ddl_table_cluster_on(d, old, cmd->name, err);
+    case AST_AT_REPLICA_IDENTITY:
+        return ddl_table_replica_identity(d, old, cmd, err);
+    case AST_AT_OF_TYPE:
+    case AST_AT_NOT_OF_TYPE:
+        return ddl_typed_alter(d, old, cmd, err);
     case AST_AT_SET_NOT_NULL:
     case AST_AT_DROP_NOT_NULL:
         return set_not_null(d, old, cmd, err);
@@ -869,6 +870,9 @@ static int change_table(struct ddl *d, const struct cat_object *old,
         return ddl_alter_constraint(d, old, cmd, err);
     case AST_AT_VALIDATE_CONSTRAINT:
         return validate_constraint(d, old, cmd, err);
+    case AST_AT_ENABLE_RULE:
+    case AST_AT_DISABLE_RULE:
+        return ddl_switch_rule(d, old, cmd, err);
     case AST_AT_INHERIT:
     case AST_AT_NO_INHERIT:
         return ddl_inherit_alter(d, old, cmd, err);

@@ -98,6 +98,26 @@ int ddl_analyze_next(struct ddl *d, struct err *err)
     return rc;
 }
 
+/* All columns are sampled, whichever are named. */
+static int check_columns(struct ddl *d, const struct cat_object *table,
+                         const struct ast_list *names, struct err *err)
+{
+    const struct cat_column *c;
+    if (names && !d->result->build.analyzes)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "ANALYZE option must be specified when a column list is provided");
+    for (uint32_t i = 0; i < ast_count(names); i++) {
+        if (ddl_find_column(d, table, ast_string_at(names, i), &c, err))
+            return err->code;
+        for (uint32_t k = 0; k < i; k++)
+            if (strcmp(ast_string_at(names, k), c->name) == 0)
+                return err_set(err, ERR_DUPLICATE_COLUMN,
+                               "column \"%s\" of relation \"%s\" appears more than once", c->name,
+                               table->name);
+    }
+    return 0;
+}
+
 static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *oids,
                        struct err *err)
 {
@@ -121,8 +141,8 @@ static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *
         int rc = table && d->nowait ? 0
                                     : ddl_find_for(d, rv, "rm", KV_ACCESS_SHARE, false,
                                                    DDL_NEEDS_NOTHING, &table, err);
-        if (rc)
-            return rc;
+        if (rc || check_columns(d, table, ast_to(vacuum_relation, named->items[i])->columns, err))
+            return err->code;
         buf_put_le32(oids, table->oid);
         object_unlock_to(d->task, d->s, n_locks);
     }

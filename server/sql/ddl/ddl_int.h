@@ -164,8 +164,9 @@ int ddl_alter_sequence(struct ddl *d, const struct ast_alter_seq_stmt *stmt,
 int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err *err) MUST_CHECK;
 int ddl_create_extension(struct ddl *d, const struct ast_create_extension_stmt *stmt,
                          struct err *err) MUST_CHECK;
+typedef int ddl_command(struct ddl *d, const struct ast_node *stmt, struct err *err);
 int ddl_create_schema(struct ddl *d, const struct ast_create_schema_stmt *stmt,
-                      struct err *err) MUST_CHECK;
+                      ddl_command *run_element, struct err *err) MUST_CHECK;
 int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *stmt,
                         struct err *err) MUST_CHECK;
 int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt,

@@ -5,6 +5,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_inherit.h"
+#include "server/sql/ddl/ddl_typed.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -30,13 +31,52 @@ static int add_options(struct ddl *d, struct ast_list *columns,
         return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", options->name);
     for (uint32_t i = 0; i < ast_count(options->constraints); i++) {
         kept = ast_list_add(d->arena, kept, options->constraints->items[i]);
-        has_default |= ast_to(constraint, kept->items[i])->kind == AST_CONSTR_DEFAULT;
+        enum ast_constraint_kind kind = ast_to(constraint, kept->items[i])->kind;
+        has_default |= kind == AST_CONSTR_DEFAULT;
+        if (kind == AST_CONSTR_GENERATED || kind == AST_CONSTR_IDENTITY)
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "%s columns are not supported on partitions and typed tables",
+                           kind == AST_CONSTR_IDENTITY ? "identity" : "generated");
     }
     for (uint32_t i = 0; i < ast_count(def->constraints); i++)
         if (!has_default ||
             ast_to(constraint, def->constraints->items[i])->kind != AST_CONSTR_DEFAULT)
             kept = ast_list_add(d->arena, kept, def->constraints->items[i]);
     def->constraints = kept;
+    return 0;
+}
+
+/* A check that is said again. Whether it is the same is seen when the table is attached. */
+static void forget_check(struct ast_list *elements, const struct ast_constraint *own)
+{
+    for (uint32_t i = 0; own->kind == AST_CONSTR_CHECK && own->name && i < ast_count(elements);
+         i++) {
+        const struct ast_constraint *c = ast_to(constraint, elements->items[i]);
+        if (ast_is(constraint, elements->items[i]) && c->name && strcmp(c->name, own->name) == 0)
+            elements->items[i--] = elements->items[--elements->count];
+    }
+}
+
+int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struct ast_list *own,
+                          struct err *err)
+{
+    for (uint32_t i = 0; i < ast_count(own); i++)
+        if (ast_is(constraint, own->items[i]))
+            forget_check(*elements, ast_to(constraint, own->items[i]));
+    for (uint32_t i = 0; i < ast_count(own); i++) {
+        const struct ast_column_def *def = ast_to(column_def, own->items[i]);
+        if (!ast_is(column_def, own->items[i])) {
+            *elements = ast_list_add(d->arena, *elements, own->items[i]);
+            continue;
+        }
+        for (uint32_t k = 0; k < i; k++)
+            if (ast_is(column_def, own->items[k]) &&
+                strcmp(ast_to(column_def, own->items[k])->name, def->name) == 0)
+                return err_set(err, ERR_DUPLICATE_COLUMN, "column \"%s\" specified more than once",
+                               def->name);
+        if (add_options(d, *elements, def, err))
+            return err->code;
+    }
     return 0;
 }
 
@@ -72,13 +112,8 @@ static int spell_out(struct ddl *d, struct ast_range_var *of, struct ast_create_
                        (*parent)->name);
     if (ddl_like_all(d, of, true, &elements, err))
         return err->code;
-    for (uint32_t i = 0; i < ast_count(stmt->elements); i++) {
-        struct ast_node *own = stmt->elements->items[i];
-        if (!ast_is(column_def, own))
-            elements = ast_list_add(d->arena, elements, own);
-        else if (add_options(d, elements, ast_to(column_def, own), err))
-            return err->code;
-    }
+    if (ddl_partition_add_own(d, &elements, stmt->elements, err))
+        return err->code;
     stmt->elements = elements;
     take_tablets(d, *parent, stmt);
     return 0;
@@ -148,7 +183,7 @@ static bool may_go_alone(const struct ast_node *stmt)
                                              : AST_CONSTR_PRIMARY;
         if (added == AST_CONSTR_CHECK || added == AST_CONSTR_FOREIGN ||
             cmd->kind == AST_AT_ADD_COLUMN || cmd->kind == AST_AT_DROP_COLUMN ||
-            cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_SET_NOT_NULL ||
+            cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_DROP_NOT_NULL ||
             cmd->kind == AST_AT_DROP_CONSTRAINT || cmd->kind == AST_AT_DROP_EXPRESSION)
             return false;
     }
@@ -357,5 +392,5 @@ int ddl_partition_run(struct ddl *d, ddl_command *command, const struct ast_node
     if (ddl_partition_trigger_table(stmt, &rv) &&
         is_in_tree(catalog_view_relation(d->view, rv.schema, rv.name)))
         return ddl_partition_change_triggers(d, command, run, &rv, stmt, err);
-    return run(d, command, stmt, err);
+    return ddl_typed_run(d, command, run, stmt, err);
 }

@@ -19,8 +19,6 @@
 #include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_int.h"
 
-typedef int ddl_command(struct ddl *d, const struct ast_node *stmt, struct err *err);
-
 /* Runs a statement by `command`, with all that it means for partitions. */
 int ddl_partition_run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
                       struct err *err) MUST_CHECK;
@@ -39,6 +37,10 @@ int ddl_partition_check_unreferenced(struct ddl *d, const struct cat_object *par
 
 struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table);
 
+/* Adds what a statement says itself to the elements that it has from elsewhere: constraints, and
+ * `column WITH OPTIONS`. */
+int ddl_partition_add_own(struct ddl *d, struct ast_list **elements, const struct ast_list *own,
+                          struct err *err) MUST_CHECK;
 /* Into `table`, which is being changed. */
 int ddl_partition_set_key(struct ddl *d, struct cat_object *table,
                           const struct ast_partition_spec *spec, struct err *err) MUST_CHECK;

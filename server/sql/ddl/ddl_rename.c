@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_type.h"
 
 const char *ddl_last_name(const struct ast_node *object, const char **schema)
@@ -110,7 +111,8 @@ static int rename_column(struct ddl *d, const struct ast_rename_stmt *stmt, stru
     struct cat_object *copy = cat_object_copy(obj);
     ((struct cat_column *)cat_column_at(copy->relation, c->attnum))->name =
         arena_strdup(copy->arena, stmt->new_name);
-    return ddl_put(d, obj, copy, err);
+    rc = ddl_put(d, obj, copy, err);
+    return rc ? rc : ddl_check_rules(d, obj->oid, NULL, false, err);
 }
 
 static int rename_constraint(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)

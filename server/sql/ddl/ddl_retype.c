@@ -14,6 +14,7 @@
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_type.h"
 #include "server/sql/run/run.h"
 #include "types/func/func.h"
@@ -398,6 +399,8 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
         cat_object_unref(t.copy);
         return rc;
     }
-    return t.rewrites ? ddl_rewrite(d, old, t.copy, t.values, t.n, err)
-                      : ddl_put(d, old, t.copy, err);
+    uint32_t oid = old->oid;
+    rc =
+        t.rewrites ? ddl_rewrite(d, old, t.copy, t.values, t.n, err) : ddl_put(d, old, t.copy, err);
+    return rc ? rc : ddl_check_rules(d, oid, NULL, false, err);
 }

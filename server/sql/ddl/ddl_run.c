@@ -8,6 +8,8 @@
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/ddl_rule.h"
+#include "server/sql/ddl/ddl_table_option.h"
 #include "server/sql/ddl/ddl_type.h"
 
 bool ddl_handles(const struct ast_node *stmt)
@@ -58,6 +60,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_define_stmt:
     case AST_create_function_stmt:
     case AST_create_trigger_stmt:
+    case AST_rule_stmt:
     case AST_alter_function_stmt:
     case AST_unsupported_stmt:
         return true;
@@ -75,7 +78,6 @@ static int refuse(const struct ast_node *stmt, struct err *err)
         const char *name;
     } names[] = {
         {AST_alter_database_stmt, "ALTER DATABASE"},
-        {AST_cluster_stmt, "CLUSTER"},
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (names[i].tag == ast_tag_of(stmt))
@@ -118,6 +120,10 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
         return ddl_create_range(d, ast_to(create_range_stmt, stmt), err);
     case AST_create_cast_stmt:
         return ddl_create_cast(d, ast_to(create_cast_stmt, stmt), err);
+    case AST_rule_stmt:
+        return ddl_create_rule(d, ast_to(rule_stmt, stmt), err);
+    case AST_cluster_stmt:
+        return ddl_table_cluster(d, ast_to(cluster_stmt, stmt), err);
     case AST_create_enum_stmt:
         return ddl_create_enum(d, ast_to(create_enum_stmt, stmt), err);
     case AST_alter_enum_stmt:
@@ -132,6 +138,13 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
         return ddl_routine_handles(stmt) ? ddl_routine_run(d, stmt, err)
                                          : dispatch_access(d, stmt, err);
     }
+}
+
+static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err);
+
+static int run_element(struct ddl *d, const struct ast_node *stmt, struct err *err)
+{
+    return ddl_partition_run(d, dispatch, stmt, err);
 }
 
 static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
@@ -158,7 +171,7 @@ static int dispatch(struct ddl *d, const struct ast_node *stmt, struct err *err)
     case AST_view_stmt:
         return ddl_create_view(d, ast_to(view_stmt, stmt), err);
     case AST_create_schema_stmt:
-        return ddl_create_schema(d, ast_to(create_schema_stmt, stmt), err);
+        return ddl_create_schema(d, ast_to(create_schema_stmt, stmt), run_element, err);
     case AST_create_extension_stmt:
         return ddl_create_extension(d, ast_to(create_extension_stmt, stmt), err);
     case AST_create_database_stmt:

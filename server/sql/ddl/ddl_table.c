@@ -8,6 +8,7 @@
 #include "planner/catalog/collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
+#include "server/sql/ddl/ddl_table_option.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "storage/kv_level.h"
 #include "types/type/form.h"
@@ -270,23 +271,6 @@ int ddl_add_column(struct ddl *d, struct cat_object *table, const struct ast_col
 
 /* ---- options ---- */
 
-static bool is_known_option(const char *name)
-{
-    static const char *const known[] = {"fillfactor",
-                                        "parallel_workers",
-                                        "user_catalog_table",
-                                        "toast_tuple_target",
-                                        "vacuum_truncate",
-                                        "vacuum_index_cleanup",
-                                        "log_autovacuum_min_duration"};
-    if (strncmp(name, "autovacuum_", 11) == 0)
-        return true;
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strcmp(name, known[i]) == 0)
-            return true;
-    return false;
-}
-
 static int add_option(struct ddl *d, struct cat_object *table, const struct ast_def_elem *e,
                       struct err *err)
 {
@@ -296,9 +280,11 @@ static int add_option(struct ddl *d, struct cat_object *table, const struct ast_
     if (e->name_space && strcmp(e->name_space, "toast") == 0)
         return 0;
     if (strcmp(e->name, "oids") == 0)
-        return ddl_int_of(e->arg, &number) && !number ? 0 : session_unsupported(err, "WITH OIDS");
-    if (!tablets && !is_known_option(e->name))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->name);
+        return (ddl_int_of(e->arg, &number)
+                    ? !number
+                    : ddl_text_of(e->arg) && !strcasecmp(ddl_text_of(e->arg), "false"))
+                   ? 0
+                   : session_unsupported(err, "WITH OIDS");
     if (tablets && (!ddl_int_of(e->arg, &number) || number < 1 || number > DDL_TABLETS_MAX))
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "value out of bounds for option \"tablets\" (1 to %d)", DDL_TABLETS_MAX);
@@ -327,7 +313,7 @@ static void forget_option(struct cat_relation *r, const char *name)
 int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_list *options,
                     bool reset, struct err *err)
 {
-    int rc = 0;
+    int rc = ddl_table_option_check(d, options, reset, err);
     for (uint32_t i = 0; i < ast_count(options) && !rc; i++) {
         const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
         if (!e->name_space)
@@ -338,27 +324,13 @@ int ddl_set_options(struct ddl *d, struct cat_object *table, const struct ast_li
     return rc;
 }
 
-static int add_options(struct ddl *d, struct cat_object *table, const struct ast_list *options,
-                       struct err *err)
-{
-    for (uint32_t i = 0; i < ast_count(options); i++) {
-        int rc = add_option(d, table, ast_to(def_elem, options->items[i]), err);
-        if (rc)
-            return rc;
-    }
-    return 0;
-}
-
 /* ---- CREATE TABLE ---- */
 
 static int refuse_forms(const struct ast_create_stmt *stmt, struct err *err)
 {
-    if (ast_count(stmt->inherits))
-        return session_unsupported(err, "table inheritance within CREATE SCHEMA");
-    if (stmt->of_type)
-        return session_unsupported(err, "CREATE TABLE ... OF");
-    if (stmt->partition_of || stmt->partition_by) /* else ddl_partition.c has seen to it */
-        return session_unsupported(err, "table partitioning within CREATE SCHEMA");
+    /* ddl_partition_run has seen to these */
+    if (bug_if(stmt->inherits || stmt->of_type || stmt->partition_of || stmt->partition_by, err))
+        return err->code;
     if (stmt->access_method && strcmp(stmt->access_method, "heap") != 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                        stmt->access_method);
@@ -466,7 +438,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
         return rc;
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, stmt->relation->name);
     struct ast_list *later = NULL;
-    rc = add_options(d, table, stmt->options, err);
+    rc = ddl_set_options(d, table, stmt->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, stmt->on_commit, err);
     if (!rc)
@@ -544,7 +516,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     bool exists;
     ddl_tag(d, "CREATE TABLE AS");
     if (!ast_is(select_stmt, query))
-        return session_unsupported(err, "CREATE TABLE AS EXECUTE");
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "prepared statement is not a SELECT");
     int rc = ddl_namespace_for(d, into->relation, &ns, err);
     if (!rc)
         rc = check_exists(d, ns, into->relation->name, if_not_exists, &exists, err);
@@ -556,7 +528,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
     ast_to(select_stmt, query)->into = NULL;
     struct ast_node *run = into->no_data ? NULL : ast_copy(d->arena, query); /* binding marks it */
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, into->relation->name);
-    rc = add_options(d, table, into->options, err);
+    rc = ddl_set_options(d, table, into->options, false, err);
     if (!rc)
         rc = ddl_temp_on_commit(d, table, into->on_commit, err);
     if (!rc)

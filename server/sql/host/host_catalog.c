@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_partition.h"
@@ -111,7 +112,8 @@ static int answer_view(struct host_answer *a, const struct cat_object *obj, stru
         answer_null(a);
         return 0;
     }
-    int rc = system_def_view(a->view, obj, &out, err);
+    bool pretty = a->n_args > 1 && (a->args[1].kind != PHYS_BOOL || is_pretty(a, 1));
+    int rc = system_def_view(a->view, obj, pretty, &out, err);
     if (rc)
         buf_done(&out);
     else
@@ -124,14 +126,17 @@ static int answer_rule(struct host_answer *a, struct err *err)
 {
     struct buf out = {0};
     const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
-    if (!obj || !obj->relation || !obj->relation->view_query) {
+    if (!obj || !(obj->rule || (obj->relation && obj->relation->view_query))) {
         answer_null(a);
         return 0;
     }
-    buf_put_text(&out, "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO ");
-    system_def_relation(a->view, obj, true, &out);
-    buf_put_text(&out, " DO INSTEAD ");
-    int rc = system_def_view(a->view, obj, &out, err);
+    if (!obj->rule) {
+        buf_put_text(&out, "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO ");
+        system_def_relation(a->view, obj, true, &out);
+        buf_put_text(&out, " DO INSTEAD ");
+    }
+    int rc = obj->rule ? rule_put_definition(a->view, obj, &out, err)
+                       : system_def_view(a->view, obj, is_pretty(a, 1), &out, err);
     if (rc)
         buf_done(&out);
     else

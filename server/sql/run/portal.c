@@ -832,6 +832,47 @@ static int fetch_forward_stored(struct task *task, struct session *s, struct por
     return rc;
 }
 
+/* ABSOLUTE and RELATIVE of a cursor that keeps no rows. */
+static int skip_ahead(struct task *task, struct session *s, struct portal *p, uint8_t dir,
+                      int64_t count, struct row_target *target, struct err *err)
+{
+    if (dir == AST_FETCH_ABSOLUTE && count > 0)
+        count -= (int64_t)p->position;
+    if (count <= 0 || dir == AST_FETCH_BACKWARD)
+        return refuse_backward(p, err);
+    struct row_target nobody = {.rows_max = (uint64_t)count - 1};
+    if (count > 1 && portal_run(task, s, p, &nobody, err))
+        return err->code;
+    target->rows_max = 1;
+    return portal_run(task, s, p, target, err);
+}
+
+/* A cursor without SCROLL can go back while it has given few rows. If row `upto` is beyond those,
+ * it gives what it has kept (of `count`), and keeps none from then on. */
+static int outgrow_store(struct task *task, struct session *s, struct portal *p, int64_t *count,
+                         struct row_target *target, struct err *err)
+{
+    enum { KEPT_BYTES_MAX = 1 << 20, STEP_ROWS = 64 };
+    uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
+    size_t bytes = 0;
+    for (uint64_t i = 0; p->exec && p->stored_rows < upto && bytes < KEPT_BYTES_MAX;) {
+        uint64_t next = p->stored_rows + STEP_ROWS;
+        if (i == p->n_stored && store_until(task, p, next < upto ? next : upto, err))
+            return err->code;
+        for (; i < p->n_stored; i++)
+            bytes += p->stored[i]->arena->total_bytes;
+    }
+    if (bytes < KEPT_BYTES_MAX || !p->exec || p->stored_rows >= upto)
+        return 0;
+    target->rows = p->stored_rows - p->position;
+    int rc = deliver_stored(task, s, p, target, p->position, target->rows, err);
+    *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
+    p->position = p->stored_rows;
+    p->stores = false;
+    drop_stored(p);
+    return rc;
+}
+
 int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
                  struct row_target *target, struct err *err)
 {
@@ -852,15 +893,20 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
         target->rows = on_row;
         return 0;
     }
+    bool forward =
+        (dir == AST_FETCH_FORWARD && count > 0) || (dir == AST_FETCH_RELATIVE && count == 1);
+    if (p->stores && p->stores_first && forward && outgrow_store(task, s, p, &count, target, err))
+        return err->code;
+    if (!p->stores && !forward)
+        return skip_ahead(task, s, p, dir, count, target, err);
     if (!p->stores) {
-        bool forward = dir == AST_FETCH_FORWARD && count > 0;
-        bool relative = dir == AST_FETCH_RELATIVE && count == 1;
-        if (!forward && !relative)
-            return refuse_backward(p, err);
+        uint64_t kept = target->rows;
         if (p->state == PORTAL_DONE)
             return 0;
         target->rows_max = count == INT64_MAX ? 0 : (uint64_t)count;
-        return portal_run(task, s, p, target, err);
+        int rc = portal_run(task, s, p, target, err);
+        target->rows += kept;
+        return rc;
     }
     bool reverse = dir == AST_FETCH_BACKWARD || count < 0 || dir == AST_FETCH_ABSOLUTE;
     if (p->no_scroll && (reverse || count == 0))

@@ -162,6 +162,7 @@ struct portal {
     struct exec *before;  /* exec_env.before; exec is NULL then */
     /* Stored rows: DML with RETURNING under a row limit, scrollable and held cursors. */
     bool stores;
+    bool stores_first; /* a cursor without SCROLL: only while they are few */
     struct batch **stored;
     uint64_t n_stored, stored_capacity, stored_rows;
     uint64_t

@@ -30,6 +30,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .text_len = len,
                                     .unnest = s->settings->s.unnest_subqueries,
                                     .remote = s->node->remote != NULL,
+                                    .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
                                     .size_est = estimate_size,
                                     .n_param_types = s->params ? s->params->n : 0,

@@ -82,7 +82,8 @@ int cursor_declare(struct task *task, struct utility_run *u,
     p->is_cursor = true;
     p->hold = stmt->hold;
     p->scroll = stmt->scroll;
-    p->stores = stmt->scroll;
+    p->stores = !stmt->no_scroll;
+    p->stores_first = !stmt->scroll;
     p->binary = stmt->binary;
     rc = portal_open_waiting(task, s, p, err);
     prepare_keep(p->prepared);
@@ -289,5 +290,35 @@ int prepare_execute(struct task *task, struct utility_run *u, const struct ast_e
     prepared_ref(pr);
     int rc = run_prepared(task, u, pr, stmt, err);
     prepared_unref(pr);
+    return rc;
+}
+
+int execute_into_table(struct task *task, struct utility_run *u, utility_command *create,
+                       struct err *err)
+{
+    struct session *s = u->s;
+    struct ast_create_table_as stmt = *ast_to(create_table_as, u->node);
+    const struct ast_execute_stmt *execute = ast_to(execute_stmt, stmt.query);
+    struct prepared *pr = prepared_find(s, execute->name, err);
+    struct portal *p; /* for the arguments */
+    if (!pr)
+        return err->code;
+    portal_create_internal(s, NULL, &p);
+    p->prepared = prepared_ref(pr);
+    int rc = prepared_need_ast(task, s, pr, err);
+    if (!rc)
+        rc = execute_evaluate(task, u, execute->params, pr, p, err);
+    if (!rc) {
+        const struct statement_params *outer = s->params;
+        struct statement_params given = {p->n_params, pr->types, p->params};
+        struct utility_run own = *u;
+        stmt.query = pr->node;
+        own.node = &stmt.node;
+        s->params = &given;
+        rc = create(task, &own, err);
+        s->params = outer;
+        memcpy(u->tag, own.tag, sizeof u->tag);
+    }
+    portal_drop(task, s, p);
     return rc;
 }

@@ -35,6 +35,10 @@ int cursor_declare(struct task *task, struct utility_run *u,
                    const struct ast_declare_cursor_stmt *stmt, struct err *err) MUST_CHECK;
 int cursor_fetch(struct task *task, struct utility_run *u, const struct ast_fetch_stmt *stmt,
                  struct err *err) MUST_CHECK;
+typedef int utility_command(struct task *task, struct utility_run *u, struct err *err);
+/* CREATE TABLE AS EXECUTE: `create` gets it with the prepared statement's query and arguments. */
+int execute_into_table(struct task *task, struct utility_run *u, utility_command *create,
+                       struct err *err) MUST_CHECK;
 int prepare_execute(struct task *task, struct utility_run *u, const struct ast_execute_stmt *stmt,
                     struct err *err) MUST_CHECK;
 int prepare_statement(struct task *task, struct utility_run *u, const struct ast_prepare_stmt *stmt,

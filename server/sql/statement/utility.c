@@ -64,6 +64,7 @@ static const struct {
     {AST_composite_type_stmt, "CREATE TYPE"},
     {AST_alter_enum_stmt, "ALTER TYPE"},
     {AST_create_trigger_stmt, "CREATE TRIGGER"},
+    {AST_rule_stmt, "CREATE RULE"},
     {AST_alter_function_stmt, "ALTER FUNCTION"},
     {AST_alter_default_privileges_stmt, "ALTER DEFAULT PRIVILEGES"},
     {AST_drop_owned_stmt, "DROP OWNED"},
@@ -590,6 +591,10 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
         if (u->top_level && backup_call_is(u->node))
             return backup_call_run(task, u, err);
         return routine_command(task, u, err);
+    case AST_create_table_as:
+        if (ast_is(execute_stmt, ast_to(create_table_as, u->node)->query))
+            return execute_into_table(task, u, run_ddl, err);
+        return run_ddl(task, u, err);
     default:
         return ddl_handles(u->node) ? run_ddl(task, u, err) : maintain(task, u, err);
     }

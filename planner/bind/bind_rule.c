@@ -1,0 +1,592 @@
+#include "planner/bind/bind_rule.h"
+
+#include <string.h>
+
+#include "parser/ast_print.h"
+#include "parser/parser.h"
+#include "planner/bind/bind_dml.h"
+#include "planner/bind/write_view.h"
+
+enum { OLD, NEW };
+enum { WRITER_TURNS_MAX = 16 };
+
+/* A rule that is being applied to a statement. */
+struct applying {
+    struct binder *b;
+    struct query *q;
+    struct rel *target;
+    struct rel *names[2];
+    struct ast_node *condition, *action;
+    struct rel *rows;
+    uint32_t capacity; /* of the targets of its query */
+};
+
+uint32_t rules_of_statement(struct binder *b, const struct query *q, const struct cat_object ***out)
+{
+    if (q->command == PLAN_SELECT)
+        return 0;
+    const struct cat_object *relation = b->rels[q->target_rel]->object;
+    if (q->command != PLAN_MERGE)
+        return rules_in_force(b, relation, q->command, out);
+    return cat_rules_of(b->view, relation->oid, b->arena, out);
+}
+
+/* ---- OLD and NEW ---- */
+
+struct mention {
+    const char *row, *column; /* column NULL: any */
+    bool found;
+};
+
+static int find_mention(struct ast_node *node, void *arg)
+{
+    struct mention *m = arg;
+    const struct ast_list *f = ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (!f || !ast_is(string, f->items[0]))
+        return 0;
+    const char *first = ast_string_at(f, 0);
+    if (strcmp(first, m->row) == 0)
+        m->found = !m->column || f->count == 1 || !ast_is(string, f->items[1]) ||
+                   strcmp(ast_string_at(f, 1), m->column) == 0;
+    return m->found ? -1 : 0;
+}
+
+static bool mentions(const struct applying *a, const char *row, const char *column)
+{
+    struct mention m = {row, column};
+    if (a->condition)
+        ast_walk(a->condition, a->b->arena, find_mention, &m);
+    if (a->action && !m.found)
+        ast_walk(a->action, a->b->arena, find_mention, &m);
+    return m.found;
+}
+
+static void make_names(struct applying *a, const struct cat_object *relation, uint8_t command)
+{
+    for (int i = OLD; i <= NEW; i++) {
+        if (command == (i == OLD ? PLAN_INSERT : PLAN_DELETE))
+            continue;
+        struct rel *rel = a->names[i] = bind_object_rel(a->b, relation);
+        rel->alias = i == OLD ? "old" : "new";
+        rel->n_columns = rel->n_visible;
+        rel->partitioned = false;
+    }
+}
+
+/* In the statement's own terms. What the rule does not use is not computed. */
+static struct expr *value_of(const struct applying *a, int row, uint32_t at)
+{
+    const struct rel_column *c = &a->target->columns[at];
+    const struct query *q = a->q;
+    if (!mentions(a, a->names[row]->alias, c->name))
+        return expr_const_null(a->b->arena, c->type, c->typmod);
+    if (q->command == PLAN_INSERT)
+        return q->targets[at].expr;
+    return row == NEW && q->set_exprs[at] ? q->set_exprs[at] : rel_column_expr(a->b, a->target, at);
+}
+
+static struct view_level *add_level(struct binder *b, struct view_level *before, uint32_t rel,
+                                    struct query *query)
+{
+    struct view_level *level = arena_new(b->arena, struct view_level);
+    *level = (struct view_level){before, rel, query};
+    return level;
+}
+
+/* All that stands between the statement's names and its relations, in order. */
+static struct view_level *levels_of(struct binder *b, const struct query *q)
+{
+    const struct write_view *through = b->rels[q->target_rel]->through;
+    const struct view_level *lists[2] = {q->levels, through ? through->levels : NULL};
+    struct view_level *first = NULL, **last = &first;
+    for (int i = 0; i < 2; i++) {
+        for (const struct view_level *l = lists[i]; l; l = l->next) {
+            *last = add_level(b, NULL, l->rel, l->query);
+            last = &(*last)->next;
+        }
+    }
+    return first;
+}
+
+static struct expr *add_to_rows(struct applying *a, struct expr *e)
+{
+    struct query *q = a->rows->query;
+    uint32_t n = q->n_targets++, capacity = a->capacity;
+    a->rows->columns = bind_grow(a->b, a->rows->columns, n, &capacity, sizeof *a->rows->columns);
+    q->targets = bind_grow(a->b, q->targets, n, &a->capacity, sizeof *q->targets);
+    q->targets[n] = (struct target){.expr = e, .name = "?column?"};
+    a->rows->columns[n] = (struct rel_column){
+        .name = "?column?", .type = e->type, .typmod = e->typmod, .collation = e->collation};
+    a->rows->n_columns = a->rows->n_visible = n + 1;
+    return rel_column_expr(a->b, a->rows, n);
+}
+
+/* `user` reads OLD and NEW: from the rows, or without any from the statement itself. */
+static void explain_names(struct applying *a, struct query *user)
+{
+    for (int i = OLD; i <= NEW; i++) {
+        if (!a->names[i])
+            continue;
+        struct query *values = arena_new(a->b->arena, struct query);
+        values->targets = arena_array(a->b->arena, struct target, a->names[i]->n_visible + 1);
+        for (uint32_t c = 0; c < a->names[i]->n_visible; c++) {
+            struct expr *e = value_of(a, i, c);
+            values->targets[c].expr = a->rows && e->op != EXPR_CONST ? add_to_rows(a, e) : e;
+        }
+        user->levels = add_level(a->b, user->levels, a->names[i]->number, values);
+    }
+}
+
+static bool find_column(const struct expr *e, void *found, bool *stop)
+{
+    *stop = *(bool *)found |= e->op == EXPR_COLUMN;
+    return true;
+}
+
+/* An action is not joined with a table of which nobody asks anything: it runs once. */
+static void drop_idle_target(struct applying *a)
+{
+    struct query *q = a->rows->query;
+    bool reads = q->where || !q->from || !q->from->is_leaf || a->q->command == PLAN_INSERT;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, find_column, &reads);
+    if (!reads)
+        q->from = NULL;
+}
+
+static void make_rows(struct applying *a)
+{
+    struct query *rows = arena_new(a->b->arena, struct query);
+    *rows = (struct query){.from = a->q->from,
+                           .where = a->q->where,
+                           .has_srf = a->q->has_srf,
+                           .is_barrier = true, /* the policies of its table come first */
+                           .levels = levels_of(a->b, a->q)};
+    a->rows = bind_new_rel(a->b, REL_SUBQUERY, a->target->alias);
+    a->rows->query = rows;
+    a->b->n_queries++;
+}
+
+/* ---- the condition and the action ---- */
+
+static int bind_condition(struct applying *a, struct query *q, struct expr **out, struct err *err)
+{
+    struct scope s = {.query = q};
+    for (int i = OLD; i <= NEW; i++)
+        if (a->names[i] && scope_add_rel(a->b, &s, a->names[i], true, err))
+            return err->code;
+    return bind_bool(a->b, &s, a->condition, CLAUSE_WHERE, "WHERE", out, err);
+}
+
+static int bind_select(struct applying *a, struct query **out, struct err *err)
+{
+    struct binder *b = a->b;
+    struct query *q = *out = arena_new(b->arena, struct query), *inner;
+    struct scope s = {.query = q};
+    if (rule_offer_names(b, &s, err) || bind_query(b, &s, a->action, false, &inner, err))
+        return err->code;
+    struct rel *rel = bind_new_rel(b, REL_SUBQUERY, "*SELECT*");
+    rel->query = inner;
+    rel->columns = arena_array(b->arena, struct rel_column, inner->n_targets + 1);
+    q->targets = arena_array(b->arena, struct target, inner->n_targets + 1);
+    for (uint32_t i = 0; i < inner->n_targets && !inner->targets[i].junk; i++) {
+        const struct target *t = &inner->targets[i];
+        rel->columns[i] =
+            (struct rel_column){.name = t->name, .type = t->expr->type, .typmod = t->expr->typmod};
+        q->n_targets = rel->n_columns = rel->n_visible = i + 1;
+        q->targets[i] = (struct target){.expr = rel_column_expr(b, rel, i), .name = t->name};
+    }
+    q->from = bind_leaf(b, rel);
+    return 0;
+}
+
+static int bind_action(struct applying *a, const struct rule_passed *passed, struct query **out,
+                       struct err *err)
+{
+    struct binder *b = a->b;
+    b->rules = arena_new(b->arena, struct rule_context);
+    *b->rules = (struct rule_context){passed, {a->names[OLD], a->names[NEW]}};
+    return ast_is(select_stmt, a->action) ? bind_select(a, out, err)
+                                          : bind_statement(b, NULL, a->action, out, err);
+}
+
+static int parse_one(struct binder *b, const char *sql, struct ast_node **out, struct err *err)
+{
+    struct parse_result parsed;
+    if (parse_sql(sql, strlen(sql), b->arena, NULL, &parsed, err) || bug_if(parsed.count != 1, err))
+        return err->code;
+    *out = parsed.statements[0].node;
+    return 0;
+}
+
+/* action: NULL for the condition alone. */
+static int read_rule(struct applying *a, const struct cat_object *rule, const char *action,
+                     struct err *err)
+{
+    const char *condition = rule->rule->condition;
+    const struct cat_object *relation = catalog_view_object(a->b->view, rule->parent_oid);
+    if (bug_if(!relation, err) ||
+        (condition &&
+         parse_expression(condition, strlen(condition), a->b->arena, &a->condition, err)) ||
+        (action && parse_one(a->b, action, &a->action, err)))
+        return err->code;
+    make_names(a, relation, rule->rule->command);
+    return 0;
+}
+
+static struct expr *both(struct binder *b, struct expr *first, struct expr *second)
+{
+    struct expr *terms[2] = {first, second};
+    return first ? expr_and(b->arena, terms, 2) : second;
+}
+
+/* ---- RETURNING ---- */
+
+struct substitution {
+    struct applying *a;
+    uint32_t rel;
+    const struct query *values;
+    const struct query *action; /* the last one: its RETURNING stands for rel, other columns come
+                                   with the rows */
+};
+
+static struct expr *substitute(struct expr *e, void *arg, struct err *err)
+{
+    const struct substitution *s = arg;
+    if (e->op == EXPR_SUBQUERY) {
+        struct query *q = ((struct sub_link *)e->extra)->query;
+        for (uint32_t i = 0; i < q->n_params && i < e->n_args; i++)
+            q->params[i].from = e->args[i];
+    }
+    if (e->op != EXPR_COLUMN || (!s->action && e->rel != s->rel))
+        return e;
+    if (!s->action)
+        return s->values->targets[e->index].expr;
+    if (e->rel == s->rel && e->index < s->action->n_returning)
+        return s->action->returning[e->index].expr;
+    if (e->rel != s->rel && s->action->command != PLAN_INSERT)
+        return add_to_rows(s->a, e);
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+            "RETURNING asks for a column that the rule does not give");
+    return NULL;
+}
+
+static int substitute_all(struct substitution *s, struct err *err)
+{
+    struct query *q = s->a->q;
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        if (expr_rewrite(s->a->b->arena, q->returning[i].expr, substitute, s, &q->returning[i].expr,
+                         err))
+            return err->code;
+    return 0;
+}
+
+static int pass_returning(struct applying *a, struct query *action, struct err *err)
+{
+    if (!action->n_returning || !a->q->n_returning) {
+        action->n_returning = 0;
+        return 0;
+    }
+    for (const struct view_level *l = a->rows->query->levels; l; l = l->next)
+        if (substitute_all(&(struct substitution){a, l->rel, l->query}, err))
+            return err->code;
+    if (substitute_all(&(struct substitution){a, a->target->number, NULL, action}, err))
+        return err->code;
+    action->returning = a->q->returning;
+    action->n_returning = a->q->n_returning;
+    return 0;
+}
+
+/* ---- applying ---- */
+
+/* WITH stands at the top. */
+static void pass_ctes(struct binder *b, const struct query *from, struct query *to)
+{
+    struct cte **all = arena_array(b->arena, struct cte *, from->n_ctes + to->n_ctes + 1);
+    for (uint32_t i = 0; i < from->n_ctes + to->n_ctes; i++)
+        all[i] = i < from->n_ctes ? from->ctes[i] : to->ctes[i - from->n_ctes];
+    to->ctes = all;
+    to->n_ctes += from->n_ctes;
+    to->shares |= from->shares;
+}
+
+static void join_rows(struct applying *a, struct query *action)
+{
+    struct join_node *rows = bind_leaf(a->b, a->rows), *own = action->from;
+    action->from = own ? arena_new(a->b->arena, struct join_node) : rows;
+    if (own)
+        *action->from = (struct join_node){.type = PLAN_JOIN_INNER, .left = rows, .right = own};
+}
+
+/* It is sent once, whatever rows there are. */
+static int bind_notify(struct binder *b, const struct ast_notify_stmt *notify, struct query **out,
+                       struct err *err)
+{
+    struct ast_node *call;
+    const char *sql = arena_printf(
+        b->arena, "SELECT pg_catalog.pg_notify(%s, %s)", ast_print_literal(b->arena, notify->name),
+        ast_print_literal(b->arena, notify->payload ? notify->payload : ""));
+    return parse_one(b, sql, &call, err) ? err->code : bind_query(b, NULL, call, true, out, err);
+}
+
+static int apply_action(struct applying *a, const struct rule_passed *passed, struct query **out,
+                        struct err *err)
+{
+    struct binder *b = a->b;
+    struct expr *condition = NULL;
+    if (ast_is(notify_stmt, a->action))
+        return bind_notify(b, ast_to(notify_stmt, a->action), out, err);
+    make_rows(a);
+    if (bind_action(a, passed, out, err) ||
+        (a->condition && bind_condition(a, *out, &condition, err)))
+        return err->code;
+    struct query *action = *out;
+    if (condition && action->command != PLAN_INSERT && action->command != PLAN_SELECT &&
+        (action->recheck || expr_traits(condition) & EXPR_HAS_SUBQUERY)) {
+        struct expr *again; /* rewriting may make a join of the first */
+        if (bind_condition(a, action, &again, err))
+            return err->code;
+        action->recheck = both(b, action->recheck ? action->recheck : action->where, again);
+    }
+    if (condition)
+        action->where = both(b, action->where, condition);
+    explain_names(a, action);
+    if (pass_returning(a, action, err))
+        return err->code;
+    drop_idle_target(a);
+    join_rows(a, action);
+    pass_ctes(b, a->q, action);
+    return 0;
+}
+
+/* It knows neither the statement's text nor its variables, and has the privileges of its relation's
+ * owner. Returns whose they were. */
+static uint32_t enter_rule(struct binder *b, const struct cat_object *rule)
+{
+    uint32_t as_role = b->as_role;
+    b->as_role = catalog_view_object(b->view, rule->parent_oid)->owner;
+    b->view_depth++;
+    return as_role;
+}
+
+static void leave_rule(struct binder *b, uint32_t as_role)
+{
+    b->as_role = as_role;
+    b->view_depth--;
+}
+
+int bind_rule_action(struct binder *b, struct query **q, const struct cat_object *rule,
+                     uint32_t action, const struct rule_passed *passed, struct err *err)
+{
+    struct applying a = {.b = b, .q = *q, .target = b->rels[(*q)->target_rel]};
+    if (bind_check_rels(b, err) || read_rule(&a, rule, rule->rule->actions.items[action], err))
+        return err->code;
+    uint32_t as_role = enter_rule(b, rule);
+    int rc = apply_action(&a, passed, q, err);
+    leave_rule(b, as_role);
+    return rc;
+}
+
+int bind_rule_exception(struct binder *b, struct query *q, const struct cat_object *rule,
+                        struct err *err)
+{
+    struct applying a = {.b = b, .q = q, .target = b->rels[q->target_rel]};
+    struct expr *fails = expr_new(b->arena, EXPR_BOOL_TEST, TYPE_BOOL, -1, 1);
+    fails->sub = EXPR_IS_NOT_TRUE;
+    if (read_rule(&a, rule, NULL, err))
+        return err->code;
+    uint32_t as_role = enter_rule(b, rule);
+    int rc = bind_condition(&a, q, &fails->args[0], err);
+    leave_rule(b, as_role);
+    if (rc)
+        return rc;
+    q->where = both(b, q->where, fails);
+    if (q->recheck)
+        q->recheck = both(b, q->recheck, fails);
+    explain_names(&a, q);
+    return 0;
+}
+
+static bool returns(struct binder *b, const char *action)
+{
+    struct ast_node *stmt;
+    struct err ignored;
+    if (parse_one(b, action, &stmt, &ignored))
+        return false;
+    return ast_is(insert_stmt, stmt) ? ast_to(insert_stmt, stmt)->returning != NULL
+           : ast_is(update_stmt, stmt)
+               ? ast_to(update_stmt, stmt)->returning != NULL
+               : ast_is(delete_stmt, stmt) && ast_to(delete_stmt, stmt)->returning != NULL;
+}
+
+int bind_rule_check(struct binder *b, const struct query *q, const struct cat_object *const *rules,
+                    uint32_t n, struct err *err)
+{
+    const char *name = b->rels[q->target_rel]->object->name, *verb = rule_command_name(q->command);
+    uint32_t n_returning = 0;
+    bool instead = false;
+    if (q->command == PLAN_MERGE) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot execute MERGE on relation \"%s\"", name);
+        return err_detail(err, "MERGE is not supported for relations with rules.");
+    }
+    if (q->conflict)
+        return err_set(
+            err, ERR_FEATURE_NOT_SUPPORTED,
+            "INSERT with ON CONFLICT clause cannot be used with table that has INSERT or "
+            "UPDATE rules");
+    for (uint32_t i = 0; q->n_returning && i < n; i++) {
+        instead |= rules[i]->rule->instead;
+        for (uint32_t k = 0; k < rules[i]->rule->actions.n; k++)
+            n_returning += returns(b, rules[i]->rule->actions.items[k]);
+    }
+    if (n_returning > 1)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "cannot have RETURNING lists in multiple rules");
+    if (!instead || n_returning)
+        return 0;
+    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot perform %s RETURNING on relation \"%s\"", verb,
+            name);
+    return err_hint(err, "You need an unconditional ON %s DO INSTEAD rule with a RETURNING clause.",
+                    verb);
+}
+
+int bind_rule_writer(struct binder *b, struct scope *parent, const struct ast_node *stmt,
+                     struct query **out, struct err *err)
+{
+    struct rule_context *outer = b->rules;
+    const struct cat_object **rules;
+    b->rules = NULL;
+    int rc = bind_statement(b, parent, stmt, out, err);
+    for (uint32_t turn = 0, n; !rc && (n = rules_of_statement(b, *out, &rules)); turn++) {
+        const struct cat_rule *r = rules[0]->rule;
+        bool is_plain = n == 1 && r->instead && !r->condition && r->actions.n == 1;
+        if (turn == WRITER_TURNS_MAX)
+            return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                           "infinite recursion detected in rules for relation \"%s\"",
+                           b->rels[(*out)->target_rel]->object->name);
+        rc = bind_rule_check(b, *out, rules, n, err);
+        if (!rc && is_plain)
+            rc = bind_rule_action(b, out, rules[0], 0, NULL, err);
+        if (!rc && (!is_plain || (*out)->command == PLAN_SELECT))
+            rc = err_set(
+                err, ERR_FEATURE_NOT_SUPPORTED,
+                "only an unconditional DO INSTEAD rule with one INSERT, UPDATE or DELETE is "
+                "supported for data-modifying statements in WITH");
+    }
+    b->rules = outer;
+    return rc;
+}
+
+/* ---- as it is written ---- */
+
+static int check_returned(const struct applying *a, const struct ast_rule_stmt *stmt,
+                          const struct query *action, struct err *err)
+{
+    const struct rel *row = a->names[NEW] ? a->names[NEW] : a->names[OLD];
+    if (stmt->where || !stmt->instead)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "RETURNING lists are not supported in %s rules",
+                       stmt->where ? "conditional" : "non-INSTEAD");
+    if (action->n_returning != row->n_visible)
+        return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "RETURNING list has too %s entries",
+                       action->n_returning > row->n_visible ? "many" : "few");
+    for (uint32_t i = 0; i < row->n_visible; i++) {
+        const struct expr *e = action->returning[i].expr;
+        const struct rel_column *c = &row->columns[i];
+        if (e->type != c->type || (e->typmod != c->typmod && e->typmod != -1 && c->typmod != -1))
+            return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                           "RETURNING list's entry %u has different %s from column \"%s\"", i + 1,
+                           e->type != c->type ? "type" : "size", c->name);
+    }
+    return 0;
+}
+
+/* The relation that an action writes goes by its OID; an INSERT says which columns it gives. */
+static void pin_target(struct binder *b, struct ast_node *action, const struct query *q)
+{
+    struct ast_insert_stmt *insert =
+        ast_is(insert_stmt, action) ? ast_to(insert_stmt, action) : NULL;
+    struct ast_range_var *var = insert ? insert->relation
+                                : ast_is(update_stmt, action)
+                                    ? ast_to(update_stmt, action)->relation
+                                    : ast_to(delete_stmt, action)->relation;
+    const struct rel *named = write_view_named(b->rels[q->target_rel]);
+    for (uint32_t i = 0; insert && ast_count(insert->columns) == i && i < q->n_given; i++) {
+        struct ast_res_target *column = ast_new(b->arena, res_target);
+        column->name = named->columns[i].name;
+        insert->columns = ast_list_add(b->arena, insert->columns, column);
+    }
+    if (!var->alias) {
+        var->alias = ast_new(b->arena, alias);
+        var->alias->name = named->object->name;
+    }
+    var->catalog = var->schema = NULL;
+    var->name = arena_printf(b->arena, "\x01%u", named->object->oid);
+}
+
+static int store_action(struct applying *a, const struct ast_rule_stmt *stmt, const char **bound,
+                        struct err *err)
+{
+    struct query *q;
+    for (int i = OLD; i <= NEW; i++)
+        if (!a->names[i] && mentions(a, i == OLD ? "old" : "new", NULL))
+            return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                           i == OLD ? "ON INSERT rule cannot use OLD"
+                                    : "ON DELETE rule cannot use NEW");
+    if (ast_is(notify_stmt, a->action)) {
+        *bound = ast_print(a->b->arena, a->action);
+        return stmt->where ? err_set(err, ERR_INVALID_OBJECT_DEFINITION,
+                                     "rules with WHERE conditions can only have SELECT, INSERT, "
+                                     "UPDATE, or DELETE actions")
+                           : 0;
+    }
+    if (bind_action(a, NULL, &q, err) || (q->n_returning && check_returned(a, stmt, q, err)))
+        return err->code;
+    if (q->command != PLAN_SELECT)
+        pin_target(a->b, a->action, q);
+    return bind_make_bound_query(a->b, a->action, bound, err);
+}
+
+int bind_rule_texts(const struct planner_options *options, const struct cat_object *relation,
+                    const struct ast_rule_stmt *stmt, struct arena *arena, struct cat_rule *out,
+                    struct err *err)
+{
+    uint32_t n = out->actions.n = ast_count(stmt->actions);
+    out->actions.items = arena_array(arena, const char *, n + 1);
+    for (uint32_t i = 0; i < n + (stmt->where != NULL); i++) {
+        struct binder b;
+        struct applying a = {.b = &b};
+        struct expr *condition;
+        bind_init(&b, options, arena);
+        b.records_refs = true;
+        make_names(&a, relation, out->command);
+        *(i < n ? &a.action : &a.condition) = i < n ? stmt->actions->items[i] : stmt->where;
+        if (i < n ? store_action(&a, stmt, &out->actions.items[i], err)
+                  : bind_condition(&a, arena_new(arena, struct query), &condition, err) ||
+                        bind_make_bound_query(&b, a.condition, &out->condition, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int bind_rule_verify(const struct planner_options *options, const struct cat_object *rule,
+                     struct arena *arena, struct err *err)
+{
+    const struct cat_texts *actions = &rule->rule->actions;
+    for (uint32_t i = 0; i <= actions->n; i++) {
+        struct binder b;
+        struct applying a = {.b = &b};
+        struct query *q = arena_new(arena, struct query);
+        struct expr *condition;
+        bind_init(&b, options, arena);
+        b.view_depth++;
+        if (read_rule(&a, rule, i < actions->n ? actions->items[i] : NULL, err))
+            return err->code;
+        if (a.action ? !ast_is(notify_stmt, a.action) && bind_action(&a, NULL, &q, err)
+                     : a.condition && bind_condition(&a, q, &condition, err))
+            return err->code;
+        if (q->n_returning && check_returned(&a, &(struct ast_rule_stmt){.instead = true}, q, err))
+            return err->code;
+    }
+    return 0;
+}

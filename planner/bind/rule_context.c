@@ -1,0 +1,28 @@
+#include "planner/bind/rule_context.h"
+
+uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uint8_t command,
+                        const struct cat_object ***out)
+{
+    uint32_t n_all = cat_rules_of(b->view, relation->oid, b->arena, out), n = 0;
+    for (const struct rule_passed *p = b->rules ? b->rules->passed : NULL; p; p = p->next)
+        if (p->oid == relation->oid)
+            return 0;
+    for (uint32_t i = 0; i < n_all; i++) {
+        const struct cat_rule *r = (*out)[i]->rule;
+        if (r->command == command &&
+            (r->enabled == 'A' || r->enabled == (b->opt->is_replica ? 'R' : 'O')))
+            (*out)[n++] = (*out)[i];
+    }
+    return n;
+}
+
+int rule_offer_names(struct binder *b, struct scope *s, struct err *err)
+{
+    for (int i = 0; b->rules && i < 2; i++) {
+        struct rel *rel = b->rules->names[i];
+        b->rules->names[i] = NULL;
+        if (rel && scope_add_rel(b, s, rel, false, err))
+            return err->code;
+    }
+    return 0;
+}
