@@ -51,6 +51,8 @@ static void note_advice(struct advisor *a, const char *sql, const char *line)
 {
     const char *create = strstr(line, "CREATE INDEX"), *arrow = strstr(line, "-> ");
     struct advised **at = &a->indexes;
+    if (strncmp(line, "Advice: ", 8) != 0 || !create || !arrow)
+        return;
     while (*at && strcmp((*at)->create, create) != 0)
         at = &(*at)->next;
     if (!*at) {
@@ -58,7 +60,7 @@ static void note_advice(struct advisor *a, const char *sql, const char *line)
         (*at)->create = arena_strdup(&a->arena, create);
     }
     struct advised *x = *at;
-    x->predicted_ms[0] += strtod(strchr(line, ' '), NULL);
+    x->predicted_ms[0] += strtod(line + 8, NULL);
     x->predicted_ms[1] += strtod(arrow + 2, NULL);
     x->statements =
         arena_memdup(&a->arena, &(struct helped){x->statements, sql}, sizeof *x->statements);
@@ -78,12 +80,8 @@ static void read_statements(struct advisor *a)
         }
         const char *sql = arena_strdup(&a->arena, buf_text(&text));
         PGresult *r = *sql ? ask(a, "EXPLAIN (ADVISE) ", sql) : NULL;
-        for (int i = 0; i < PQntuples(r); i++) {
-            const char *line = PQgetvalue(r, i, 0);
-            if (strncmp(line, "Advice: ", 8) == 0 && strstr(line, "-> ") &&
-                strstr(line, "CREATE INDEX"))
-                note_advice(a, sql, line);
-        }
+        for (int i = 0; i < PQntuples(r); i++)
+            note_advice(a, sql, PQgetvalue(r, i, 0));
         PQclear(r);
         buf_reset(&text);
     }

@@ -18,6 +18,7 @@
 #include "server/sql/session/pg_setting.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/session_snapshot.h"
+#include "server/sql/statement/cost_model.h"
 #include "server/sql/statement/statement.h"
 #include "types/type/datetime.h"
 #include "types/type/text.h"
@@ -92,6 +93,8 @@ const char *statement_tag(const struct ast_node *node)
         return "CREATE MATERIALIZED VIEW";
     if (ast_is(create_function_stmt, node))
         return ddl_function_tag(ast_to(create_function_stmt, node));
+    if (ast_is(cost_model_stmt, node))
+        return cost_model_tag(ast_to(cost_model_stmt, node));
     if (ast_is(unsupported_stmt, node))
         return ast_to(unsupported_stmt, node)->name;
     if (ast_is(policy_stmt, node))
@@ -161,6 +164,8 @@ void utility_shape(struct session *s, const struct ast_node *node, struct arena 
         }
         return;
     }
+    if (ast_is(cost_model_stmt, node))
+        cost_model_shape(ast_to(cost_model_stmt, node), arena, shape);
     if (ast_is(explain_stmt, node)) {
         explain_shape(ast_to(explain_stmt, node), arena, shape);
         return;
@@ -413,6 +418,8 @@ static int maintain(struct task *task, struct utility_run *u, struct err *err)
         return session_require(u->s, session_acts_as(u->s, ROLE_CHECKPOINT), err,
                                "must be superuser or have privileges of pg_checkpoint to do "
                                "CHECKPOINT");
+    case AST_cost_model_stmt:
+        return cost_model_run(task, u, err);
     case AST_constraints_set_stmt:
         snprintf(u->tag, sizeof u->tag, "SET CONSTRAINTS");
         return foreign_set_modes(task, u->s, ast_to(constraints_set_stmt, u->node), err);

@@ -1,0 +1,56 @@
+#!/bin/sh
+# A node trains a cost model on what it has run, refuses a bad one, keeps a promoted one over a restart, and takes it back.
+. "$(dirname "$0")/common.sh"
+export NODES=1
+start_cluster "$1"
+URL=$(node_url 1)
+state() { sql "$URL" -c 'SHOW COST MODELS' | cut -d '|' -f 1-3 | grep -v ^analytic | paste -sd ' ' -; }
+code() { sql "$URL" -v VERBOSITY=sqlstate "$@" 2>&1 | tail -n 1; }
+
+check "nothing to learn from" "ERROR:  55000" "$(code -c 'TRAIN COST MODEL')"
+check "no candidate" "ERROR:  55000" "$(code -c 'PROMOTE COST MODEL')"
+check "nothing to take back" "ERROR:  55000" "$(code -c 'ROLLBACK COST MODEL')"
+check "no such option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (force)')"
+check "not in a block" "ERROR:  25001" "$(code -c BEGIN -c 'TRAIN COST MODEL')"
+check "not for everybody" "ERROR:  42501" "$(code -c 'CREATE ROLE guest' -c 'SET ROLE guest' -c 'SHOW COST MODELS')"
+
+sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, k int, v int)' \
+    -c 'INSERT INTO t SELECT g, g % 50, g % 7 FROM generate_series(1, 12000) g'
+sum=v
+for terms in $(seq 20); do
+    sum="$sum + k"
+    columns="max($sum)"
+    for _ in $(seq 12); do
+        columns="$columns, min(v + ${#columns})"
+        echo "EXPLAIN ANALYZE SELECT $columns FROM t WHERE id < $((terms * 400 + 4000));"
+    done
+done | sql "$URL" >/dev/null
+
+sql "$URL" -c 'TRAIN COST MODEL (SHUFFLE)' >/dev/null
+check "a candidate chooses nothing" "default|in force|100" "$(state | cut -d ' ' -f 1-2)"
+ends 0 '"model":"candidate"' cost-model train 1 --json
+ends 5 "no such node" cost-model show 9
+sql "$URL" -c 'PROMOTE COST MODEL (FORCE)'
+check "promoted" "default|in reserve|100 local|in force|150" "$(state)"
+check "explained" 1 "$(sql "$URL" -c 'EXPLAIN (COST MODEL, ANALYZE) SELECT sum(v) FROM t' | grep -c 'Met: rows=12000 .* trained=.* actual=')"
+
+printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
+check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
+check "and not left" 1 "$(sql "$URL" -c "SELECT count(*) FROM pg_indexes WHERE tablename = 't'")"
+
+stop_node 1
+start_node 1
+wait_healthy
+check "kept over a restart" "default|in reserve|100 local|in force|150" "$(state)"
+ends 0 "ROLLBACK COST MODEL" cost-model rollback 1
+check "taken back" "default|in force|100" "$(state)"
+
+stop_node 1
+echo damaged >"$(node_store 1)/cost_model"
+start_node 1
+wait_healthy
+check "a damaged one is left aside" "default|in force|100" "$(state)"
+
+# shellcheck disable=SC2154 # common.sh counts them
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]
