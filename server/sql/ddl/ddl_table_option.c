@@ -210,7 +210,9 @@ int ddl_table_replica_identity(struct ddl *d, const struct cat_object *table,
                                const struct ast_alter_table_cmd *cmd, struct err *err)
 {
     const struct cat_index *x = NULL;
-    if (cmd->name2 && (find_index(d, table, cmd->name2, &x, err) || check_identity(table, x, err)))
+    if (cmd->name2 && find_index(d, table, cmd->name2, &x, err))
+        return err->code;
+    if (x && check_identity(table, x, err))
         return err->code;
     if (!can_keep(d))
         return 0;
