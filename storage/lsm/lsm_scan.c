@@ -602,10 +602,13 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     while (!*out && !ended) {
         if (scan->n_pending >= rows_max)
             break;
+        uint64_t read_bytes = scan->reads.bytes_from_disk;
         int code = scan->points ? step_points(task, scan, &ended, err)
                                 : step_ranges(task, scan, rows_max, &ended, account, out, err);
         if (code == 0 && task->core) {
-            task_tick(task, scan->points ? 12 : 4);
+            /* A block that the system had in its cache came without a wait, and was expanded. */
+            read_bytes = scan->reads.bytes_from_disk - read_bytes;
+            task_tick(task, (scan->points ? 12 : 4) + (uint32_t)(read_bytes / 32));
             code = task_check(task, err);
         }
         if (code) {
