@@ -15,7 +15,10 @@ INSTALL_LIB = $(DESTDIR)$(PREFIX)/lib
 install: $(B)/cairnd $(B)/cairnctl $(B)/cairnsql
 	install -d "$(INSTALL_BIN)" "$(INSTALL_DOC)" "$(INSTALL_LIB)/systemd/system" "$(INSTALL_LIB)/sysusers.d"
 	install -m 755 $^ "$(INSTALL_BIN)"
-	sed 's#/usr/\(bin\|share\)/#$(PREFIX)/\1/#' deploy/cairnd.service >"$(INSTALL_LIB)/systemd/system/cairnd.service"
+	@# A node that the old unit started with --insecure has clients that count on it.
+	unit="$(INSTALL_LIB)/systemd/system/cairnd.service"; \
+	kept=$$(grep -s '^Environment=' "$$unit" | grep -o ' --insecure'); \
+	sed -e 's#/usr/\(bin\|share\)/#$(PREFIX)/\1/#' -e "/^Environment=/s/\"\$$/$$kept\"/" deploy/cairnd.service >"$$unit"
 	install -m 644 deploy/cairn.sysusers "$(INSTALL_LIB)/sysusers.d/cairn.conf"
 	install -m 644 README.md LICENSE docs/*.md deploy/packages.txt "$(INSTALL_DOC)"
 	install -m 644 deploy/README.md "$(INSTALL_DOC)/deploy.md"
