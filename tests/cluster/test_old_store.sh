@@ -76,4 +76,20 @@ mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format3.tar.gz" -C "$DIR/nodes" || exit 1
 NODES=1 start_cluster "$1"
 check 'format 3' '' "$(sql "$URLS" <"$stores/../backups/objects_look.sql" 2>&1 | diff "$stores/../backups/objects.out" -)"
+stop_cluster
+
+# Format 4: sealed and compressed, with privileges, a policy, a rule, a collation and a prepared transaction.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format4.tar.gz" -C "$DIR/nodes" || exit 1
+(umask 077 && printf '%064d\n' 0 | tr 0 4 >"$DIR/key")
+start_node 1 --store-key "file:$DIR/key"
+eventually sql "$URLS" -c 'SELECT 1'
+check 'rows of format 4' '3000|295893|4506000|3000' "$(sql "$URLS" -c "SELECT count(*), sum(length(body)), sum(upper(weight)),
+    max((xpath('/n/text()', head))[1]::text::int) FROM letter")"
+check 'what was prepared, and the rule' '3001 3002' "$(sql "$URLS" -c "COMMIT PREPARED 'late'" \
+    -c 'INSERT INTO parcel (id) VALUES (3002)' -c 'SELECT id FROM sent ORDER BY id' | paste -sd ' ')"
+check 'its collation' 'Äpfel' "$(sql "$URLS" -c 'SELECT title FROM ONLY letter ORDER BY title LIMIT 1')"
+check 'its policy and privileges' '1500 ERROR:  42501' "$(sql "$URLS" -v VERBOSITY=sqlstate -c 'SET ROLE clerk' \
+    -c 'SELECT count(id) FROM letter' -c 'SELECT body FROM letter' 2>&1 | paste -sd ' ')"
 end_rounds
