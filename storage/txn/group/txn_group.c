@@ -194,13 +194,16 @@ int txn_propose_patiently(struct task *task, struct txn_group *g, const struct b
         command->len > BUF_LONG ? group_cut_make(task, command->data, command->len) : NULL;
     int code = 0;
     *status = TXN_BUSY;
-    while (!code && *status == TXN_BUSY) {
+    while (!code) {
         if (!txn_group_is_leading(g, term)) {
             *status = TXN_ELSEWHERE;
             break;
         }
         code = propose(task, g, command, cut, status, answer, err);
-        if (code || *status != TXN_BUSY || atomic_load(&g->kv->stopping))
+        /* A transfer of the lead may be given up, and then the locks stand. Sent away now, a write
+         * would come back and meet the rows it has done already (L6). */
+        bool may_pass = *status == TXN_BUSY || *status == TXN_ELSEWHERE;
+        if (code || !may_pass || atomic_load(&g->kv->stopping))
             break;
         code = task_sleep(task, 2 * TXN_MS, err);
     }

@@ -97,7 +97,7 @@ int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *
                       uint8_t *status, struct txn_answer *answer, struct err *err) MUST_CHECK;
 /* The same for commands that may be long and that nothing was published for. Lets others run before
  * it proposes, and waits for room in the log and for memtables: what keeps a load at the pace of
- * the disks. */
+ * the disks. Waits out a transfer of the lead too: ELSEWHERE means that the locks are gone. */
 int txn_propose_patiently(struct task *task, struct txn_group *g, const struct buf *command,
                           uint8_t *status, struct txn_answer *answer, struct err *err) MUST_CHECK;
 
