@@ -133,6 +133,7 @@ struct copy {
     enum { COPY_MISSING, COPY_DAMAGED, COPY_LOCKED, COPY_OPEN } state;
     bool is_under_first;
     uint32_t n, renewed;
+    uint32_t store_crc; /* of its first key, which no rotation changes */
 };
 
 static void take_text(struct keyring *ring, const struct seal_key *key, struct buf *bytes,
@@ -146,6 +147,7 @@ static void take_text(struct keyring *ring, const struct seal_key *key, struct b
         copy->state = COPY_OPEN;
         copy->renewed = load_le32(text);
         copy->n = (uint32_t)(len / SEAL_KEY_BYTES);
+        copy->store_crc = crc32c(0, text + 4, SEAL_KEY_BYTES);
         memcpy(ring->keys + 1, text + 4, len - 4);
     }
     seal_wipe(text, len);
@@ -195,6 +197,14 @@ static int fail_unopened(const char *store, bool is_locked, struct err *err)
                          "gets its copies anew.");
 }
 
+/* A start without both makes new ones. Nothing here tells which of the two was put back since. */
+static int fail_strangers(const char *store, struct err *err)
+{
+    err_set(err, ERR_CONFIG_FILE_ERROR, "KEYS and KEYS.copy of store \"%s\" hold different keys",
+            store);
+    return err_hint(err, "Nothing was changed. If one was put back, take the other away.");
+}
+
 int keyring_open(struct task *task, struct keyring *ring, const char *store,
                  const struct operator_keys *keys, bool is_new, struct err *err)
 {
@@ -209,6 +219,9 @@ int keyring_open(struct task *task, struct keyring *ring, const char *store,
         best = (struct copy){.n = 1, .renewed = is_new};
     else if (best.state != COPY_OPEN)
         return fail_unopened(store, best.state == COPY_LOCKED, err);
+    if (first.state == COPY_OPEN && second.state == COPY_OPEN &&
+        first.store_crc != second.store_crc)
+        return fail_strangers(store, err);
     if (second.n > best.n)
         best = second;
     bool is_whole = first.state == COPY_OPEN && second.state == COPY_OPEN && first.n == second.n &&

@@ -137,6 +137,27 @@ static void body_files(struct task *task, void *arg)
     keyring_remove(task->env);
 }
 
+/* Both were lost, a start has made new ones, and then one is put back. */
+static void body_one_put_back(struct task *task, void *arg)
+{
+    const char *names[] = {"s/KEYS", "s/KEYS.copy"};
+    struct err err;
+    enum fs_result result;
+    rt_check(restart(task, &old_key) == 0);
+    write_file(task, "s/sst/first");
+    for (int back = 0; back < 2; back++) {
+        rt_ok(fs_rename(task, names[back], "aside", &err), &err);
+        rt_ok(fs_unlink(task, names[!back], &result, &err), &err);
+        rt_check(restart(task, &old_key) == 0);
+        rt_ok(fs_rename(task, "aside", names[back], &err), &err);
+        rt_check(restart(task, &old_key) == ERR_CONFIG_FILE_ERROR);
+        rt_ok(fs_unlink(task, names[!back], &result, &err), &err);
+        rt_check(restart(task, &old_key) == 0 && read_back(task, "s/sst/first") == 0);
+        rt_ok(keyring_rotate(task, keyring_of(task->env), &old_key, &err), &err);
+    }
+    keyring_remove(task->env);
+}
+
 static void check_states(struct task *task, struct manifest *m)
 {
     for (uint32_t group = 1; group <= 2; group++) {
@@ -228,6 +249,7 @@ static void body_log(struct task *task, void *arg)
 static void test_files(void **state)
 {
     rt_test_run(body_files, NULL);
+    rt_test_run(body_one_put_back, NULL);
 }
 
 static void test_manifest(void **state)
