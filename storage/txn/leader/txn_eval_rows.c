@@ -403,6 +403,20 @@ static bool copy_ahead(struct serving *s, const uint8_t *data, size_t len)
     return s->result->status == TXN_OK;
 }
 
+/* A request that is sent away comes again. Where its locks stand it would meet the rows it has done
+ * (L6), so the statement has to start over. */
+static int forbid_repeat(struct serving *s, struct err *err)
+{
+    struct txn_result *result = s->result;
+    if (result->status == TXN_OK || !result->body.len ||
+        !txn_has_locks(s->g, &s->call->txn, result->lock_epoch, result->incarnation))
+        return 0;
+    result->retry = KV_RETRY_STATEMENT;
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not serialize access: group %u took only a part of a write",
+                   group_id(s->g->group));
+}
+
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,
                    struct txn_result *result, struct err *err)
 {
@@ -442,7 +456,8 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     if (!code && in.bad)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "write request is malformed");
     assert(code || result->status != TXN_OK || result->body.len == n); /* an answer a row */
-    return code ? code : spill_if_big(&s, err);
+    code = code ? code : spill_if_big(&s, err);
+    return code ? code : forbid_repeat(&s, err);
 }
 
 /* ---- locking -------------------------------------------------------------------------------- */

@@ -17,13 +17,13 @@ struct fixture {
     struct cluster c;
     struct kv_rows_table t;
     struct arena arena;
-    int leader, absent; /* of c.nodes */
+    int leader, absent, gateway; /* of c.nodes */
     struct txn_group *g;
 };
 
 static struct kv_txn *begin(struct task *task, struct fixture *f, struct kv_read *read)
 {
-    struct kv_txn *txn = kv_txn_begin(f->c.nodes[f->leader].kv, &(struct kv_txn_options){0});
+    struct kv_txn *txn = kv_txn_begin(f->c.nodes[f->gateway].kv, &(struct kv_txn_options){0});
     rt_ok(kv_stmt_begin(task, txn, NULL, 0, NULL, read, &err), &err);
     return txn;
 }
@@ -81,6 +81,7 @@ static void init_fixture(struct task *task, struct fixture *f)
     rt_ok(kv_commit(task, txn, NULL, &err), &err);
     find_leader(task, f);
     f->absent = (f->leader + 1) % f->c.n;
+    f->gateway = (f->leader + 2) % f->c.n;
     stop_node(task, &f->c, f->absent);
     txn = begin(task, f, &read);
     rt_ok(write_rows(task, f, txn, KV_INSERT, 0, 0), &err);
@@ -127,6 +128,22 @@ static void run_failed_transfer(struct task *task, void *arg)
     arena_done(&f.arena);
 }
 
+static void run_stopping_leader(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    struct kv_read read;
+    init_fixture(task, &f);
+    find_leader(task, &f);
+    f.gateway = f.c.n - f.leader - f.absent; /* the third of 0, 1, 2 */
+    struct kv_txn *txn = begin(task, &f, &read);
+    kv_node_end_waits(task, f.c.nodes[f.leader].kv);
+    int code = write_in_transfer(task, &f, txn, KV_INSERT, ROWS, 0);
+    rt_check(!code || code == ERR_SERIALIZATION_FAILURE); /* 0: it came after the transfer */
+    kv_abort(task, txn);
+    stop_cluster(task, &f.c);
+    arena_done(&f.arena);
+}
+
 /* Served again, it would find its own rows in the way. */
 static void test_insert_in_failed_transfer(void **state)
 {
@@ -139,11 +156,18 @@ static void test_delete_in_failed_transfer(void **state)
     rt_test_run(run_failed_transfer, &(uint8_t){KV_DELETE});
 }
 
+/* A node that is about to stop waits for nothing, and still serves. */
+static void test_stopping_leader(void **state)
+{
+    rt_test_run(run_stopping_leader, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_insert_in_failed_transfer),
         cmocka_unit_test(test_delete_in_failed_transfer),
+        cmocka_unit_test(test_stopping_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
