@@ -39,6 +39,7 @@ struct planner_options {
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */
     bool is_replica;    /* session_replication_role, for rules */
     bool tables_only;   /* secondary indexes may be younger than the snapshot */
+    bool serializable;  /* all that a scan covers may end other transactions */
     uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
     struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */
     struct advice *advice;    /* opt/advice.h; NULL: none is wanted */

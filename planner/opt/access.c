@@ -557,7 +557,7 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
     double taken = limit_value(p->limit, p->offset);
     if (taken > 0 && taken < n->rows && (!s->n_order || n->n_order))
         rows_asked *= taken / n->rows;
-    cost += rows_asked * choice->row_cost;
+    cost += rows_asked * choice->row_cost + price_marks(p, rows_covered(n));
     cost *= price_noise(p, (uint64_t)s->rel->number << 32 | choice->n_offered++);
     if (choice->best && cost >= choice->cost)
         return false;

@@ -391,7 +391,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     rc = rc ? rc : plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
-    if (rc || fed.node->cost >= r->node->cost) {
+    if (rc || fed.node->cost + price_marks(p, rows_covered(fed.node)) >= unit_score(r)) {
         p->b->n_outer = slots;
         return NULL;
     }
@@ -422,6 +422,14 @@ static void keep_rival(struct rivals *r, const struct unit *u)
     r->n += r->n < RIVALS_MAX;
 }
 
+/* Of a join that does not run its table's own plan. */
+static double rows_looked_up(const struct pnode *n)
+{
+    while (n->kind == PLAN_OP_PROJECT)
+        n = n->child[0];
+    return n->kind == PLAN_OP_APPLY ? n->child[0]->rows * rows_covered(n->child[1]) : n->scanned;
+}
+
 /* l and r: the units whose plans run; r is NULL where its table is looked up. */
 static void offer(struct choice *c, struct pnode *n, const struct unit *l, const struct unit *r)
 {
@@ -433,6 +441,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     n->null_aware = c->ask->null_aware;
     u.node = forget_computed(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
+    u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
     uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
     u.risk += own * (price_noise(c->p, way) - 1);
     if (c->ask->other)

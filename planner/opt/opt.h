@@ -216,6 +216,10 @@ double cost_of_part(const struct pnode *n, double rows);
 void node_work(struct planner *p, struct pnode *n);
 /* What the cost of one way is multiplied by to get other plans than the best: 1 without a seed. */
 double price_noise(const struct planner *p, uint64_t way);
+/* Microseconds that count against reading so many rows of a table, beside the time it takes. */
+double price_marks(const struct planner *p, double rows);
+/* The rows that the spans of a way into one table cover, however few of them are asked for. */
+double rows_covered(const struct pnode *n);
 
 /* narrow.c: the plan without the columns that nothing reads any more. */
 struct pnode *narrow_plan(struct planner *p, struct pnode *root);

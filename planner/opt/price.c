@@ -203,6 +203,21 @@ double price_noise(const struct planner *p, uint64_t way)
     return exp2(((double)(hash_combine(p->opt->seed, way) % STEPS) * 2 / STEPS - 1) * DOUBLINGS);
 }
 
+/* Under SERIALIZABLE whoever writes a row that was covered may have to run again. A read of more
+ * rows than a transaction keeps marks for is not narrow by any way: there time alone decides. */
+double price_marks(const struct planner *p, double rows)
+{
+    enum { ROW_US = 100, ROWS_MAX = 512 };
+    return p->opt->serializable ? fmin(rows, ROWS_MAX) * ROW_US : 0;
+}
+
+double rows_covered(const struct pnode *n)
+{
+    while (n->child[0] && n->kind != PLAN_OP_KEY_SCAN)
+        n = n->child[0];
+    return n->scanned;
+}
+
 void node_price(struct planner *p, struct pnode *n)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];

@@ -1,7 +1,8 @@
 /* plan_cache.c: plans of a core, found by what they were made from.
  *
  *   key := search path OIDs, temporary schema, database, role, hash of plan-relevant settings, the
- *          same of those its constants are read by, parameter types, statement text
+ *          same of those its constants are read by, whether the transaction is SERIALIZABLE,
+ *          parameter types, statement text
  *
  * A plan found is good for the catalog it was made from: in the next one its text may mean other
  * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
@@ -52,6 +53,11 @@ void plan_cache_destroy(struct plan_cache *cache)
 
 /* ---- keys and validity ---- */
 
+static bool is_serializable(const struct session *s)
+{
+    return s->txn.isolation == KV_SERIALIZABLE;
+}
+
 static void make_key(struct session *s, const struct session_settings *reads, const char *text,
                      size_t len, const uint32_t *types, uint32_t n_types, struct buf *out)
 {
@@ -63,6 +69,7 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put_le32(out, s->role_oid);
     buf_put_le32(out, s->session_role_oid);
     buf_put_le32(out, s->view.refuses_policies);
+    buf_put_u8(out, is_serializable(s));
     buf_put_le64(out, s->settings->plan_hash);
     buf_put_le64(out, (reads ? reads : s->settings)->plan_hash);
     buf_put_le32(out, n_types);
@@ -170,6 +177,7 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     session_judge_close(&judge, rc ? NULL : *out);
     if (!rc) {
         (*out)->momentary = momentary;
+        (*out)->serializable = options.serializable;
         note_sizes(task, s, *out);
     }
     arena_done(&arena);
@@ -266,7 +274,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
 int plan_get(struct task *task, struct session *s, struct prepared *pr, struct cached_plan **out,
              struct err *err)
 {
-    if (pr->plan && pr->plan_stamp == s->view_stamp && sizes_hold(task, s, pr->plan)) {
+    if (pr->plan && pr->plan_stamp == s->view_stamp &&
+        pr->plan->serializable == is_serializable(s) && sizes_hold(task, s, pr->plan)) {
         *out = cached_plan_ref(pr->plan);
         return 0;
     }

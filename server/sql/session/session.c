@@ -32,6 +32,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .remote = s->node->remote != NULL,
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
+                                    .serializable = s->txn.isolation == KV_SERIALIZABLE,
                                     .size_est = estimate_size,
                                     .n_param_types = s->params ? s->params->n : 0,
                                     .param_types = s->params ? s->params->types : NULL,
