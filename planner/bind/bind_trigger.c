@@ -1,8 +1,6 @@
 /* bind_trigger.c: the WHEN condition of a trigger, as it is written and as it is stored. */
 #include <string.h>
 
-#include <string.h>
-
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 

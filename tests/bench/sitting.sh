@@ -48,7 +48,12 @@ stop_servers() {
 
 start_servers() {
     stop_servers
-    "$CAIRND" demo --nodes "$NODES" --dir "$RUN/cairn" --sql-port "$BASE" --no-shell >>"$OUT/cairn.log" 2>&1 &
+    if [ "$NODES" = 1 ]; then # a demo's nodes have one core each
+        set -- start --store "$RUN/cairn" --sql "127.0.0.1:$BASE" --rpc "127.0.0.1:$((BASE + 100))" --http "127.0.0.1:$((BASE + 200))"
+    else
+        set -- demo --nodes "$NODES" --dir "$RUN/cairn" --sql-port "$BASE" --no-shell
+    fi
+    "$CAIRND" "$@" --insecure >>"$OUT/cairn.log" 2>&1 & # as PostgreSQL's peer is
     cairn_pid=$!
     ! has "$PEERS" pg || "$HERE/pg_peer.sh" start || fail "PostgreSQL does not start"
     for _ in $(seq 300); do
