@@ -21,8 +21,12 @@ int plan_fill(const struct fill_wish *wish, const struct planner_options *option
               struct arena *arena, struct plan *out, struct err *err)
 {
     struct binder b;
-    bind_init(&b, options, arena);
-    struct planner p = {.b = &b, .opt = options, .arena = arena, .writes = true};
+    struct catalog_view as_owner = *options->view;
+    struct planner_options own = *options;
+    as_owner.role_oid = wish->table->owner;
+    own.view = &as_owner;
+    bind_init(&b, &own, arena);
+    struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
     struct rel *rel =
         bind_object_rel(&b, wish->index ? with_only(wish->table, wish->index, arena) : wish->table);
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
@@ -41,5 +45,7 @@ int plan_fill(const struct fill_wish *wish, const struct planner_options *option
                  : wish->shared    ? PLAN_FILL_SHARED
                  : wish->index     ? PLAN_FILL_INDEX
                                    : PLAN_FILL_ALL;
-    return emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);
+    int rc = emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);
+    out->refusal = b.refusal;
+    return rc;
 }

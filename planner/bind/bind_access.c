@@ -154,6 +154,14 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
     b->refusal = refusal;
 }
 
+int bind_access_verdict(const struct binder *b, struct err *err)
+{
+    if (!b->refusal || !acl_is_enforced(b->view))
+        return 0;
+    *err = *b->refusal;
+    return err->code;
+}
+
 void bind_access_schema(struct binder *b, uint32_t oid)
 {
     struct acl_subject schema;

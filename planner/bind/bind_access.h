@@ -81,7 +81,9 @@ void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subjec
 /* An INSERT, UPDATE, DELETE or MERGE is bound; stmt NULL: a COPY. */
 int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, struct query *q,
                              struct err *err) MUST_CHECK;
-/* The whole statement is. */
+/* For an expression that is computed without a plan, which would have carried the refusal. */
+int bind_access_verdict(const struct binder *b, struct err *err) MUST_CHECK;
+/* The whole statement is bound. */
 int bind_access_settle(struct binder *b, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,6 +1,6 @@
 /* bind_alone.c: what routines compute without a plan: expressions, casts, the arguments of CALL. */
+#include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
-#include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine_def.h"
 
@@ -57,7 +57,8 @@ int plan_cast(uint32_t from, uint32_t to, int32_t typmod, const struct planner_o
         read->args[0] = e;
         e = read;
     }
-    return coerce_to(&b, e, to, typmod, COERCE_ASSIGNMENT, out, err);
+    int rc = coerce_to(&b, e, to, typmod, COERCE_ASSIGNMENT, out, err);
+    return rc ? rc : bind_access_verdict(&b, err);
 }
 
 bool plan_is_assignable(const struct planner_options *options, uint32_t from, uint32_t to)
@@ -110,10 +111,7 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
     options->n_param_types = b.n_params;
     options->param_types = b.param_types;
     int rc = bind_routine_call(&b, bind_stored_func(func), call, args.items, out, err);
-    if (rc || !b.refusal || !acl_is_enforced(b.view))
-        return rc;
-    *err = *b.refusal;
-    return err->code;
+    return rc ? rc : bind_access_verdict(&b, err);
 }
 
 /* ---- what an aggregate or operator stands on ---- */

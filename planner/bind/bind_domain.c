@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_access.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 
@@ -138,8 +139,9 @@ int bind_conversion(const struct planner_options *options, uint32_t from, uint32
 {
     struct binder b;
     bind_init(&b, options, arena);
-    return coerce_to(&b, expr_new(arena, EXPR_PARAM, from, -1, 0), declared, -1, COERCE_ASSIGNMENT,
-                     out, err);
+    struct expr *value = expr_new(arena, EXPR_PARAM, from, -1, 0);
+    int rc = coerce_to(&b, value, declared, -1, COERCE_ASSIGNMENT, out, err);
+    return rc ? rc : bind_access_verdict(&b, err);
 }
 
 int coerce_column(struct binder *b, struct expr *e, const struct cat_column *column,

@@ -5,6 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/catalog/acl.h"
 #include "planner/catalog/bound_sql.h"
 
 static int compare_names(const void *a, const void *b)
@@ -61,4 +62,15 @@ int policy_condition_sql(const struct catalog_view *v, const struct cat_object *
     ast_walk(where, arena, shorten_name, arena);
     *sql = ast_print(arena, where);
     return 0;
+}
+
+bool statistics_are_visible(const struct catalog_view *v, const struct cat_object *table,
+                            int32_t attnum)
+{
+    struct acl_subject subject;
+    if (policies_bind(v, table, v->role_oid))
+        return false;
+    return !acl_is_enforced(v) ||
+           (acl_subject_of(v, table, &subject) &&
+            (acl_column_rights(v, v->role_oid, &subject, attnum) & ACL_SELECT));
 }

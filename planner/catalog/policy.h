@@ -26,6 +26,9 @@ uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct ar
                      const struct cat_object ***out);
 /* Do the table's policies hold for this role? */
 bool policies_bind(const struct catalog_view *v, const struct cat_object *table, uint32_t role);
+/* Statistics hold values of all rows: they are for who may read the column under no policy. */
+bool statistics_are_visible(const struct catalog_view *v, const struct cat_object *table,
+                            int32_t attnum);
 /* One of the two conditions as SQL, with today's names. */
 int policy_condition_sql(const struct catalog_view *v, const struct cat_object *policy,
                          const char *bound, struct arena *arena, const char **sql,

@@ -9,6 +9,8 @@
 #include <math.h>
 #include <string.h>
 
+#include "planner/bind/leak.h"
+#include "planner/catalog/policy.h"
 #include "planner/opt/access_int.h"
 
 enum { ROWS_UNKNOWN = 1000 };
@@ -284,6 +286,8 @@ static double try_values(struct planner *p, struct expr *e)
                                       ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
                                       : NULL;
     if (!s || s->type != b.column->type || s->n_common + s->n_bounds < 2)
+        return -1;
+    if (!term_is_leakproof(e) && !statistics_are_visible(p->b->view, rel->object, c->attnum))
         return -1;
     double share = 0, common = 0, hits = 0;
     for (uint32_t i = 0; i < s->n_common; i++) {

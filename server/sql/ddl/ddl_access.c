@@ -104,6 +104,9 @@ int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct er
     uint32_t role = bind_view_is_invokers(view) ? d->s->role_oid : view->owner;
     struct acl_subject below;
     for (uint32_t i = 0; d->needs && r->kind == 'v' && i < r->n_depends; i++) {
+        /* What an inner view reads is asked of that one's owner. */
+        if (!strstr(r->view_query, arena_printf(d->arena, "\"\x01%u\"", r->depends[i])))
+            continue;
         if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
             below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & d->needs))
             continue;

@@ -8,6 +8,7 @@
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_type.h"
+#include "server/sql/session/session_role.h"
 #include "storage/kv_level.h"
 
 static int read_types(struct ddl *d, const struct ast_type_cast *pair, struct cast_info *out,
@@ -94,9 +95,12 @@ static bool owns(const struct ddl *d, uint32_t type)
 
 static int check_types(struct ddl *d, const struct cast_info *c, struct err *err)
 {
-    if (!owns(d, c->from) && !owns(d, c->to))
-        return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be owner of type %s or type %s",
-                       ddl_type_name(d, c->from), ddl_type_name(d, c->to));
+    if (session_require(d->s, owns(d, c->from) || owns(d, c->to), err,
+                        "must be owner of type %s or type %s", ddl_type_name(d, c->from),
+                        ddl_type_name(d, c->to)) ||
+        session_need(d->s, ACL_OF_TYPE, c->from, ACL_USAGE, err) ||
+        session_need(d->s, ACL_OF_TYPE, c->to, ACL_USAGE, err))
+        return err->code;
     if (!type_info(c->from) || !type_info(c->to))
         return session_unsupported(err, "a cast from or to a domain");
     if ((type_info(c->from)->flags | type_info(c->to)->flags) & TYPE_PSEUDO)

@@ -12,6 +12,7 @@
 #include "planner/fill.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/session/row_id.h"
+#include "server/sql/session/session_loan.h"
 #include "server/sql/session/session_role.h"
 
 /* Full rows, out of a scan or one batch. */
@@ -23,7 +24,18 @@ struct row_source {
     int32_t *places;              /* of each column in what the scan gives; -1: nobody needs it */
     const struct intmap *numbers; /* of a copy under other OIDs, with its columns' types: */
     uint32_t *types;              /* 0: the values stay as they are */
+    const struct err *refusal;    /* the owner may not call what the index computes */
 };
+
+/* As in PostgreSQL, an index of no rows needs no EXECUTE. */
+static int admit_rows(struct row_source *source, struct err *err)
+{
+    if (!source->refusal)
+        return 0;
+    *err = *source->refusal;
+    source->refusal = NULL;
+    return session_refuse(source->d->s, err);
+}
 
 static void renumber_column(const struct row_source *source, uint32_t type, struct batch *b,
                             struct vec *column)
@@ -59,7 +71,7 @@ static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     }
     b->cols = columns;
     b->n_cols = source->n_columns;
-    return 0;
+    return admit_rows(source, err);
 }
 
 static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -68,7 +80,7 @@ static int give_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
     struct row_source *source = ctx;
     *out = source->rows ? batch_compact(source->rows, &source->d->s->account) : NULL;
     source->rows = NULL;
-    return 0;
+    return *out ? admit_rows(source, err) : 0;
 }
 
 static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv_read *read,
@@ -88,14 +100,14 @@ static int run_fill(struct ddl *d, const struct fill_wish *wish, const struct kv
                            .row_id = session_row_id,
                            .row_id_ctx = s->node};
     int rc = plan_fill(wish, &d->po, d->arena, &plan, err);
+    source->refusal = !rc && wish->index && !d->restores_all ? plan.refusal : NULL;
     const struct kv_read *read_before = d->host.read;
     d->host.read = read;
-    /* A table's expressions are its owner's code: who fills it for him lends it no privileges. */
-    uint32_t owner = wish->table->owner;
-    uint32_t acting = session_act_as(s, owner == s->role_oid ? s->who.acting_oid : owner);
+    struct session_loan loan;
+    session_lend(s, wish->table->owner, &loan);
     if (!rc)
         rc = exec_run(&plan, &env, err);
-    session_act_as(s, acting);
+    rc = session_reclaim(s, &loan, rc, err);
     d->host.read = read_before;
     return rc;
 }

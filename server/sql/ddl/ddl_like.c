@@ -107,14 +107,13 @@ static int put_elements(struct ddl *d, const struct cat_object *from,
     return rc;
 }
 
-int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct ast_list **elements,
-                      struct err *err)
+static int read_elements(struct ddl *d, const struct ast_table_like *like, uint32_t needs,
+                         struct ast_list **elements, struct err *err)
 {
     const struct cat_object *from;
     struct parse_result parsed;
     struct buf sql = {0};
-    int rc = ddl_find_for(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, ACL_SELECT | ACL_USAGE,
-                          &from, err);
+    int rc = ddl_find_for(d, like->relation, "rvcm", KV_ACCESS_SHARE, false, needs, &from, err);
     *elements = NULL;
     if (rc || is_spelled_out(like))
         return rc;
@@ -130,6 +129,12 @@ int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct a
     return rc;
 }
 
+int ddl_like_elements(struct ddl *d, const struct ast_table_like *like, struct ast_list **elements,
+                      struct err *err)
+{
+    return read_elements(d, like, ACL_SELECT | ACL_USAGE, elements, err);
+}
+
 int ddl_like_all(struct ddl *d, struct ast_range_var *table, bool keys, struct ast_list **elements,
                  struct err *err)
 {
@@ -139,7 +144,8 @@ int ddl_like_all(struct ddl *d, struct ast_range_var *table, bool keys, struct a
     include(d, &like, "constraints");
     if (keys)
         include(d, &like, "indexes");
-    return ddl_like_elements(d, &like, elements, err);
+    /* Whose parent or type it is has been asked for more than LIKE needs, or for something else. */
+    return read_elements(d, &like, DDL_NEEDS_NOTHING, elements, err);
 }
 
 int ddl_like_spell_out(struct ddl *d, const struct ast_list *elements, struct ast_list **out,

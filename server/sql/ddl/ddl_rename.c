@@ -285,10 +285,18 @@ int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct
         return session_unsupported(
             err, arena_printf(d->arena, "ALTER %s ... OWNER TO", ast_object_kind_name(stmt->kind)));
     int rc = ddl_role(d, stmt->owner, &owner, err);
+    /* Anybody may give it to who has it. */
     if (!rc && class)
+        rc = class->find(d, stmt->kind, stmt->object, false, &obj, err);
+    else
+        obj = catalog_view_named(
+            d->view, stmt->kind == AST_OBJ_SCHEMA ? CLASS_NAMESPACE : CLASS_DATABASE, 0, name);
+    if (rc || (obj && obj->owner == owner && !d->s->who.is_superuser))
+        return rc;
+    if (class)
         rc = ddl_find_object(d, stmt->kind, stmt->object, KV_SHARE_UPDATE_EXCLUSIVE, false, &obj,
                              err);
-    else if (!rc)
+    else
         rc = ddl_find_named(d, stmt->kind, name, KV_SHARE_UPDATE_EXCLUSIVE, &obj, err);
     return rc ? rc : ddl_give(d, obj, owner, err);
 }

@@ -8,6 +8,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_type.h"
+#include "server/sql/session/session_loan.h"
 
 static int verify(struct ddl *d, const struct cat_object *changed, const struct cat_object *user,
                   struct err *err)
@@ -97,7 +98,13 @@ static int rewrite_holder(struct ddl *d, const struct cat_object *table, uint32_
                 .attnum = c->attnum,
                 .sql = arena_printf(d->arena, "pg_catalog.cairn_row_reshape(%s, '%u', '%s')",
                                     ast_print_name(d->arena, c->name), type, sources)};
-    return n ? ddl_rewrite(d, table, cat_object_copy(table), values, n, err) : 0;
+    if (!n)
+        return 0;
+    /* Who changes a type has not asked to run the checks of everybody's tables as himself. */
+    struct session_loan loan;
+    session_lend(d->s, table->owner, &loan);
+    int rc = ddl_rewrite(d, table, cat_object_copy(table), values, n, err);
+    return session_reclaim(d->s, &loan, rc, err);
 }
 
 static int reshape_type(struct ddl *d, const struct cat_object *old, struct err *err)

@@ -17,6 +17,7 @@
 #include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_type.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/session_loan.h"
 #include "types/func/func.h"
 #include "types/type/collator.h"
 #include "types/type/type.h"
@@ -138,6 +139,18 @@ static int explain_failure(struct ddl *d, const struct cat_object *table,
     return err->code;
 }
 
+static bool has_computed_index(const struct cat_relation *r)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        if (r->indexes[i].predicate)
+            return true;
+        for (uint32_t k = 0; k < r->indexes[i].n_keys; k++)
+            if (r->indexes[i].keys[k].expr)
+                return true;
+    }
+    return false;
+}
+
 static int copy_rows(struct ddl *d, const struct cat_object *old, const struct cat_object *twin,
                      const struct ddl_value *values, uint32_t n, struct err *err)
 {
@@ -150,9 +163,13 @@ static int copy_rows(struct ddl *d, const struct cat_object *old, const struct c
     put_columns(twin->relation, values, n, &sql);
     buf_put_text(&sql, " FROM ONLY ");
     system_def_name(&sql, ddl_bound_name(d, old));
+    /* One statement makes rows and entries, and entries are the owner's to compute. */
+    struct session_loan loan = {0};
+    if (has_computed_index(twin->relation))
+        session_lend(d->s, old->owner, &loan);
     int rc = ddl_run_latest(d, buf_text(&sql), NULL, NULL, err);
     buf_done(&sql);
-    return rc;
+    return session_reclaim(d->s, &loan, rc, err);
 }
 
 /* ---- the take-over ---- */
@@ -323,6 +340,23 @@ struct retyping {
     bool rewrites;
 };
 
+static int find_subquery(struct ast_node *node, void *found)
+{
+    *(bool *)found |= ast_is(sub_link, node);
+    return 0;
+}
+
+/* USING becomes part of a statement of the server's own, which may read any table. */
+static int check_using(struct ddl *d, struct ast_node *using, struct err *err)
+{
+    bool found = false;
+    if (using)
+        ast_walk(using, d->arena, find_subquery, &found);
+    if (!found)
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot use subquery in transform expression");
+}
+
 static int retype_column(struct ddl *d, const struct cat_object *old,
                          const struct ast_alter_table_cmd *cmd, struct retyping *t, struct err *err)
 {
@@ -390,7 +424,10 @@ int ddl_alter_types(struct ddl *d, const struct cat_object *old,
     int rc = 0;
     for (uint32_t i = 0; i < n && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        if (cmd->kind == AST_AT_ALTER_TYPE)
+        if (cmd->kind != AST_AT_ALTER_TYPE)
+            continue;
+        rc = check_using(d, cmd->expr, err);
+        if (!rc)
             rc = retype_column(d, old, cmd, &t, err);
     }
     for (uint32_t i = 0; i < t.n && !rc; i++)

@@ -4,6 +4,7 @@
 
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/inherit.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "storage/kv_level.h"
 
 /* Nobody alters it until the transaction ends. */
@@ -41,7 +42,8 @@ static int create_table(struct ddl *d, ddl_command *command, ddl_partition_runne
         return err->code;
     if (ddl_name_taken(d, ns, stmt->relation->name))
         return command(d, &plain.node, err); /* which says so */
-    if (ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
+    if (ddl_need(d, type, ACL_USAGE, err) ||
+        ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
         ddl_partition_add_own(d, &plain.elements, stmt->elements, err) ||
         run(d, command, &plain.node, err))
         return err->code;

@@ -1,6 +1,5 @@
 #include "server/sql/host/host_access.h"
 
-#include "planner/catalog/policy.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/activity.h"
@@ -98,15 +97,4 @@ int host_admit(struct task *task, struct host_answer *a, enum host_func func, st
 bool host_may_watch(const struct session *s, uint32_t role)
 {
     return session_acts_as(s, role) || session_acts_as(s, ROLE_READ_ALL_STATS);
-}
-
-bool host_may_see_statistics(const struct session *s, const struct cat_object *table,
-                             int32_t attnum)
-{
-    struct acl_subject subject;
-    if (policies_bind(&s->view, table, s->role_oid))
-        return false;
-    return !acl_is_enforced(&s->view) ||
-           (acl_subject_of(&s->view, table, &subject) &&
-            (acl_column_rights(&s->view, s->role_oid, &subject, attnum) & ACL_SELECT));
 }

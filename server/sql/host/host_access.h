@@ -9,8 +9,5 @@ int host_admit(struct task *task, struct host_answer *a, enum host_func func,
                struct err *err) MUST_CHECK;
 /* May the session see what another one of this role does? */
 bool host_may_watch(const struct session *s, uint32_t role);
-/* pg_stats shows values. */
-bool host_may_see_statistics(const struct session *s, const struct cat_object *table,
-                             int32_t attnum);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "executor/remote.h"
 #include "planner/catalog/catalog_type.h"
+#include "planner/catalog/policy.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/array.h"
@@ -81,7 +82,7 @@ void host_add_stats(struct system_rows *rows, const struct session *s)
     while ((obj = catalog_view_next(&s->view, CLASS_RELATION, &at))) {
         const struct stat_table *t = obj->relation ? obj->relation->statistics : NULL;
         for (uint32_t i = 0; t && i < t->n_columns; i++)
-            if (host_may_see_statistics(s, obj, t->columns[i].attnum))
+            if (statistics_are_visible(&s->view, obj, t->columns[i].attnum))
                 add_column(rows, s, obj, &t->columns[i]);
     }
 }

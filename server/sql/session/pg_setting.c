@@ -166,13 +166,19 @@ int pg_setting_check(const struct pg_setting *p, const char *value, char out[SET
     return rc;
 }
 
-/* Of one that base/setting.def lacks. Two of those are read by name where they matter. */
+/* Of one that base/setting.def lacks. Some of those are read by name where they matter. */
 static const char *describe(const struct pg_setting *p, struct arena *arena)
 {
     if (strcmp(p->info.name, "check_function_bodies") == 0)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
     if (strcmp(p->info.name, "session_replication_role") == 0)
         return "With replica, foreign keys and ordinary triggers do nothing.";
+    if (strcmp(p->info.name, "row_security") == 0)
+        return "With off, a statement that a policy would hold for fails instead.";
+    if (strcmp(p->info.name, "xmlbinary") == 0)
+        return "How bytea is written in xml: base64 or hex.";
+    if (strcmp(p->info.name, "xmloption") == 0)
+        return "Whether text that becomes xml must be a document or may be content.";
     return arena_printf(arena, "No effect here: %s.", p->no_effect);
 }
 

@@ -145,6 +145,12 @@ static int check_name(struct ast_node *node, void *arg)
         schema = qualifier_of(ast_to(create_trigger_stmt, node)->function, 1);
     } else if (ast_is(type_name, node)) {
         schema = qualifier_of(ast_to(type_name, node)->names, 1);
+    } else if (ast_is(collate_clause, node)) {
+        schema = qualifier_of(ast_to(collate_clause, node)->name, 1);
+    } else if (ast_is(column_def, node)) {
+        schema = qualifier_of(ast_to(column_def, node)->collation, 1);
+    } else if (ast_is(index_elem, node)) {
+        schema = qualifier_of(ast_to(index_elem, node)->collation, 1);
     } else if (ast_is(a_expr, node)) {
         schema = qualifier_of(ast_to(a_expr, node)->name, 1);
     } else if (ast_is(object_with_args, node)) {

@@ -16,6 +16,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/pg_setting.h"
+#include "server/sql/session/session_loan.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/statement/cost_model.h"
@@ -629,6 +630,8 @@ int utility_execute(struct task *task, struct utility_run *u, struct err *err)
 {
     struct session *s = u->s;
     uint64_t mark = s->client->ops->mark(s->client);
+    if (session_loan_admit(s, u->node, err))
+        return err->code;
     for (;;) {
         s->begin_again = false;
         int rc = execute(task, u, err);
