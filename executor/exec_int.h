@@ -94,6 +94,7 @@ struct exec {
     struct exec_subplan *subplans;
     struct program *programs;
     bool sees_writes; /* one of them has EXPR_SEES_WRITES: rows are written one at a time */
+    bool has_impure;  /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */
     uint64_t affected;
     bool wrote;
@@ -164,8 +165,8 @@ void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uin
                 struct arena *arena);
 /* to[i] = from[sel[i]] (sel NULL: from[i]) for n values of `width` bytes. */
 void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
-/* The same rows, for programs that may make long values in the batch's arena: that of storage's
- * batches is charged to nobody. */
+/* A batch of storage's as an operator may give it out. Programs make their values in a batch's
+ * arena, and that of storage's is charged to nobody. */
 struct batch *batch_charged(struct exec *x, struct batch *take_batch);
 /* Some rows of b, in its memory, with vectors of their own: flattening them for these rows leaves
  * b's as they are. */

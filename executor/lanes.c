@@ -378,6 +378,7 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     int rc = exec_open(x->plan, &env, &lane->x, err);
     if (rc)
         return rc;
+    lane->x->has_impure |= x->has_impure; /* its batches may be fed to the statement's programs */
     for (struct op *op = lane->x->root; op; op = find_source(op))
         lane->scan = op;
     return bug_if(lane->scan->plan != all->scan->plan, err) ? err->code : 0;

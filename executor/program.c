@@ -22,6 +22,7 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
         return rc;
     out->traits = info.traits;
     x->sees_writes |= (info.traits & EXPR_SEES_WRITES) != 0;
+    x->has_impure |= !program_pure(out);
     if (info.traits & EXPR_HAS_OUTER)
         expr_exec_outer(out->exec, x->outer, x->n_outer);
     struct program *link = op_alloc(x, sizeof *link);

@@ -147,7 +147,7 @@ static void destroy_inner(void *batch)
 
 struct batch *batch_charged(struct exec *x, struct batch *take_batch)
 {
-    if (take_batch->arena->account)
+    if (!x->has_impure || take_batch->arena->account)
         return take_batch;
     struct batch *b = batch_for(x, 0);
     struct arena *arena = b->arena;

@@ -470,7 +470,7 @@ static bool may_extend(const struct join_op *j, uint32_t rows_max)
 
 static int extend_left(struct join_op *j, struct batch **out, struct err *err)
 {
-    struct batch *b = *out = j->op.pure ? take_left(j) : batch_charged(j->op.x, take_left(j));
+    struct batch *b = *out = take_left(j);
     uint32_t *rows = j->cursors, seen;
     if (b->sel) {
         rows = arena_array(&j->probe, uint32_t, b->n_rows);

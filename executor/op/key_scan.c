@@ -167,9 +167,11 @@ static int next_key_scan(struct op *op, uint32_t rows_max, struct batch **out, s
         else if (!(rc = kv_scan_next(op->x->env.task, k->scan, BATCH_ROWS, out, err)) && !*out)
             close_request(k);
     }
-    if (!rc && *out)
-        recheck_rows(k, *out, err);
-    return rc;
+    if (rc || !*out)
+        return rc;
+    *out = batch_charged(op->x, *out);
+    recheck_rows(k, *out, err);
+    return 0;
 }
 
 static void rewind_key_scan(struct op *op)

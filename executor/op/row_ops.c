@@ -40,8 +40,6 @@ static int next_filter(struct op *op, uint32_t rows_max, struct batch **out, str
         int rc = op_next(op->child[0], op_want(op->child[0], rows_max), &f->held, err);
         if (rc || !f->held)
             return rc;
-        if (!op->pure)
-            f->held = batch_charged(op->x, f->held);
     }
     struct batch *b = f->held;
     uint32_t live = batch_count(b), seen;
@@ -175,8 +173,6 @@ static int next_project(struct op *op, uint32_t rows_max, struct batch **out, st
     int rc = op_next(op->child[0], max, &b, err);
     if (rc || !b)
         return rc;
-    if (!op->pure)
-        b = batch_charged(op->x, b);
     struct vec *cols = arena_array(b->arena, struct vec, p->n + 1);
     uint32_t n_ok;
     if (programs_eval(op->x, p->programs, p->n, p->types, b, cols, &n_ok, err)) {

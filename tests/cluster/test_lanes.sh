@@ -56,6 +56,10 @@ for others in 0 2; do # a batch of these is 40 MB
         set max_parallel_workers_per_gather = $others; select count(repeat(s, 1000)) from t")"
     check "memory of a filter, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
         set max_parallel_workers_per_gather = $others; select count(*) from t where repeat(s, 1000) > 'a'")"
+    check "memory of a FILTER, $others more cores" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
+        set max_parallel_workers_per_gather = $others; select count(*) filter (where repeat(s, 1000) > 'a') from t")"
 done
+check "memory of rows found by their keys" "ERROR:  53200" "$(ask "set statement_mem_limit = '16MB';
+    select count(*) filter (where repeat(s, 50000) > 'a') from t where k = 39 or id = 7")"
 check "a cursor left open" 3000 "$(ask "begin; declare c cursor for select repeat(s, 30) || id from t; fetch 3000 c; commit" | grep -c .)"
 end_rounds
