@@ -8,9 +8,6 @@
 #include "storage/kv_export.h"
 #include "storage/txn/gateway/kv_txn.h"
 
-/* By then the importer's node has told all that it reads there (txn_upkeep.c). */
-#define LENT_NS (UINT64_C(5000) * TXN_MS)
-
 struct kv_exported {
     struct kv_exported *older;
     uint32_t number, realm, n_groups;
@@ -47,14 +44,11 @@ static void lend(struct task *task, void *arg)
     const struct lending *l = arg;
     const struct kv_txn *txn = intmap_get(&l->core->txns, l->txn_number);
     const struct kv_exported *e = txn ? txn->exported : NULL;
-    uint64_t now = env_mono_ns(task->env);
     while (e && e->number != l->number)
         e = e->older;
     if (!e)
         return;
-    if (now >= l->core->lent_until_ns || e->ts < l->core->lent_ts)
-        l->core->lent_ts = e->ts;
-    l->core->lent_until_ns = now + LENT_NS;
+    lent_snapshots_add(&l->core->lent, e->ts, env_mono_ns(task->env));
     buf_put_le64(l->answer, e->ts);
     buf_put_le32(l->answer, e->realm);
     buf_put_le32(l->answer, e->n_groups);

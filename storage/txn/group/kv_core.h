@@ -25,6 +25,7 @@
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_call.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/group/lent_snapshots.h"
 
 enum txn_method {
     TXN_METHOD_CALL = 32, /* txn_call.h */
@@ -208,8 +209,7 @@ struct kv_core {
     uint64_t order_next;
     struct mutex id_mutex;
     uint64_t id_next, id_end;
-    hlc_time lent_ts; /* the oldest snapshot that was imported lately; counts as read until: */
-    uint64_t lent_until_ns;
+    struct lent_snapshots lent;
     _Atomic uint64_t oldest_read; /* of the core's transactions; UINT64_MAX = none */
 };
 

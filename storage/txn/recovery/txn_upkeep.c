@@ -402,7 +402,7 @@ static void tend_spilled(struct task *task, struct txn_group *g, raft_term term)
 
 static hlc_time oldest_of_core(struct kv_core *core)
 {
-    hlc_time oldest = env_mono_ns(core->kv->env) < core->lent_until_ns ? core->lent_ts : UINT64_MAX;
+    hlc_time oldest = lent_snapshots_oldest(&core->lent, env_mono_ns(core->kv->env));
     list_each(struct kv_txn, txn, &core->active,
               link) if (txn->oldest_ts && txn->oldest_ts < oldest) oldest = txn->oldest_ts;
     return oldest;
