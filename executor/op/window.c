@@ -4,7 +4,6 @@
  * the frame's end (frames that start at the partition's beginning, the default, cost one pass).
  * When its start moves they start over, or are merged from two parts where that is exact.
  */
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -234,20 +233,6 @@ static int index_range(struct window_op *w, struct window_one *c, struct err *er
     return rc;
 }
 
-/* Infinity less infinity: all numbers are within. */
-static struct datum range_bound(const struct window_op *w, const struct window_one *c, uint32_t row,
-                                bool end)
-{
-    const struct plan *plan = &w->op.x->plan->plan;
-    const struct plan_sort_key *order =
-        plan_at(plan, plan_list_get(plan, w->plan->order, 0), struct plan_sort_key);
-    struct datum d = cell(w, row, end ? c->plan->range_end : c->plan->range_start);
-    if (d.kind == PHYS_FLOAT64 && !d.null && isnan(d.u.f64) &&
-        !isnan(cell(w, row, c->plan->range_key).u.f64))
-        d.u.f64 = end != order->desc ? INFINITY : -INFINITY;
-    return d;
-}
-
 /* The first row whose value is not before the bound of `row` (or, for an end, is behind it). */
 static uint32_t range_edge(const struct window_op *w, const struct window_one *c, uint32_t row,
                            bool end)
@@ -257,7 +242,8 @@ static uint32_t range_edge(const struct window_op *w, const struct window_one *c
     struct buf key;
     uint32_t low = c->range_from, high = c->range_to;
     buf_init(&key);
-    range_key(w, range_bound(w, c, row, end), c->plan->range_key, &key);
+    range_key(w, cell(w, row, end ? c->plan->range_end : c->plan->range_start), c->plan->range_key,
+              &key);
     while (low < high) {
         uint32_t mid = low + (high - low) / 2;
         const struct bytes_view *at = &c->range[mid];

@@ -338,15 +338,37 @@ static uint32_t range_type(uint32_t type)
     }
 }
 
+static int make_literal(struct planner *p, uint32_t type, const char *text, struct expr **out,
+                        struct err *err)
+{
+    struct datum d = datum_bytes(text, (uint32_t)strlen(text));
+    return coerce_to(p->b, expr_const(p->arena, TYPE_UNKNOWN, -1, &d), type, -1, COERCE_IMPLICIT,
+                     out, err);
+}
+
 /* `by` op 'text' */
 static int compare_text(struct planner *p, const char *op, struct expr *by, const char *text,
                         struct expr **out, struct err *err)
 {
-    struct datum d = datum_bytes(text, (uint32_t)strlen(text));
     struct expr *value;
-    int rc = coerce_to(p->b, expr_const(p->arena, TYPE_UNKNOWN, -1, &d), by->type, -1,
-                       COERCE_IMPLICIT, &value, err);
+    int rc = make_literal(p, by->type, text, &value, err);
     return rc ? rc : call_oper(p, op, by, value, out, err);
+}
+
+/* Infinity less infinity is no number: all numbers are within such a bound. */
+static int guard_infinity(struct planner *p, const struct window_spec *w, struct expr *by,
+                          bool less, bool end, struct expr **bound, struct err *err)
+{
+    struct expr *both[2], *e = expr_new(p->arena, EXPR_CASE, (*bound)->type, -1, 3);
+    if (compare_text(p, "=", by, "Infinity", &both[0], err) ||
+        compare_text(p, "=", w->range_key, less ? "Infinity" : "-Infinity", &both[1], err) ||
+        make_literal(p, e->type, end != w->order[0].desc ? "Infinity" : "-Infinity", &e->args[1],
+                     err))
+        return err->code;
+    e->args[0] = expr_and(p->arena, both, 2);
+    e->args[2] = *bound;
+    *bound = e;
+    return 0;
 }
 
 /* Times of day are apart by hours: months and days of the offset do not count. */
@@ -361,13 +383,13 @@ static int drop_days(struct planner *p, struct expr *by, struct expr **out, stru
 
 /* `*offset` PRECEDING or FOLLOWING as a value per row; then `*offset` says whether it is negative
  * or no number. */
-static int make_bound(struct planner *p, const struct window_spec *w, uint8_t kind,
+static int make_bound(struct planner *p, const struct window_spec *w, bool end,
                       struct expr **offset, struct expr **out, struct err *err)
 {
     if (!*offset)
         return 0;
     struct expr *by = *offset, *wrong[2];
-    bool less = (kind == 1) != w->order[0].desc;
+    bool less = ((end ? w->end_kind : w->start_kind) == 1) != w->order[0].desc;
     bool has_nan = by->type == TYPE_NUMERIC || by->type == TYPE_FLOAT8;
     int rc = w->order[0].expr->type == TYPE_TIME ? drop_days(p, by, &by, err) : 0;
     if (rc == 0)
@@ -378,7 +400,9 @@ static int make_bound(struct planner *p, const struct window_spec *w, uint8_t ki
         *offset = expr_or(p->arena, wrong, 1 + has_nan);
     if (rc == 0 && by->type == TYPE_INT8)
         rc = coerce_to(p->b, by, TYPE_NUMERIC, -1, COERCE_IMPLICIT, &by, err);
-    return rc ? rc : call_oper(p, less ? "-" : "+", w->range_key, by, out, err);
+    if (rc == 0)
+        rc = call_oper(p, less ? "-" : "+", w->range_key, by, out, err);
+    return rc || !has_nan ? rc : guard_infinity(p, w, by, less, end, out, err);
 }
 
 static int make_range(struct planner *p, struct window_spec *w, struct err *err)
@@ -388,8 +412,8 @@ static int make_range(struct planner *p, struct window_spec *w, struct err *err)
     struct expr *key = w->order[0].expr;
     int rc = coerce_to(p->b, key, range_type(key->type), -1, COERCE_EXPLICIT, &w->range_key, err);
     if (rc == 0)
-        rc = make_bound(p, w, w->start_kind, &w->start_offset, &w->range_start, err);
-    return rc ? rc : make_bound(p, w, w->end_kind, &w->end_offset, &w->range_end, err);
+        rc = make_bound(p, w, false, &w->start_offset, &w->range_start, err);
+    return rc ? rc : make_bound(p, w, true, &w->end_offset, &w->range_end, err);
 }
 
 static struct pnode *plan_window(struct planner *p, struct query *q, uint32_t w,
