@@ -248,7 +248,7 @@ static int check_row_sizes(struct binder *b, uint32_t n, uint32_t m, const struc
 {
     if (n == m && n > 0)
         return 0;
-    err_set(err, ERR_SYNTAX_ERROR,
+    err_set(err, n == m ? ERR_FEATURE_NOT_SUPPORTED : ERR_SYNTAX_ERROR,
             n == m ? "cannot compare rows of zero length"
                    : "unequal number of entries in row expressions");
     return bind_error(b, at, err);

@@ -234,7 +234,7 @@ static int bind_cte_rel(struct binder *b, struct scope *s, struct cte *cte,
         if (l->query)
             l->query->reads_varying = true;
     rel->n_columns = cte->n_columns;
-    rel->n_visible = cte->n_columns - (cte->in_recursion ? cte->n_added : cte->n_hidden);
+    rel->n_visible = cte->n_columns - cte->n_hidden;
     rel->columns = arena_memdup(b->arena, cte->columns, cte->n_columns * sizeof *cte->columns);
     *out = rel;
     return rename_columns(b, rel, rv->alias, err);
@@ -470,8 +470,10 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
     const struct func_out *outs;
     uint32_t n_outs = srf ? func_outs(e->func, &outs) : 0;
     fn->func = srf ? e->func : 0;
-    fn->n_args = srf ? e->n_args : 1;
-    fn->args = srf ? e->args : arena_memdup(b->arena, &e, sizeof e);
+    struct datum first = datum_i64(1);
+    struct expr *row[2] = {e, expr_const(b->arena, TYPE_INT8, -1, &first)}; /* of a plain one */
+    fn->n_args = srf ? e->n_args : 1u + f->ordinality;
+    fn->args = srf ? e->args : arena_memdup(b->arena, row, sizeof row);
     fn->ordinality = f->ordinality;
     fn->columns = arena_array(b->arena, struct rel_column, n_outs + 2);
     for (uint32_t i = 0; i < n_outs; i++)
@@ -559,11 +561,43 @@ static void put_sides(const struct side *sides, uint32_t n, bool are_arrays, str
     buf_put_text(sql, has_rows ? ") AS f" : "");
 }
 
+static bool unnests_several(const struct ast_node *func)
+{
+    const struct ast_func_call *call = ast_to(func_call, func);
+    return ast_is(func_call, func) && ast_count(call->args) > 1 &&
+           strcmp(ast_string_at(call->name, ast_count(call->name) - 1), "unnest") == 0;
+}
+
+/* ROWS FROM (unnest(a, b), f()) is ROWS FROM (unnest(a), unnest(b), f()). */
+static const struct ast_range_function *split_unnests(struct arena *arena,
+                                                      const struct ast_range_function *f)
+{
+    struct ast_range_function *split = arena_memdup(arena, f, sizeof *f);
+    split->functions = NULL;
+    for (uint32_t i = 0; i < ast_count(f->functions); i++) {
+        struct ast_range_function_item *item = ast_to(range_function_item, f->functions->items[i]);
+        const struct ast_func_call *all = ast_to(func_call, item->func);
+        if (!unnests_several(item->func)) {
+            split->functions = ast_list_add(arena, split->functions, item);
+            continue;
+        }
+        for (uint32_t k = 0; k < ast_count(all->args); k++) {
+            struct ast_range_function_item *one = arena_memdup(arena, item, sizeof *item);
+            struct ast_func_call *call = arena_memdup(arena, all, sizeof *all);
+            call->args = ast_list_add(arena, NULL, all->args->items[k]);
+            one->func = &call->node;
+            split->functions = ast_list_add(arena, split->functions, one);
+        }
+    }
+    return split;
+}
+
 /* unnest(a, b) and ROWS FROM (f(), g()): functions side by side, as in a select list, where the
  * shorter ones go on with nulls. */
 static int bind_several(struct binder *b, struct scope *s, const struct ast_range_function *f,
                         struct join_node **out, struct err *err)
 {
+    f = ast_count(f->functions) > 1 ? split_unnests(b->arena, f) : f;
     const struct ast_func_call *only =
         ast_count(f->functions) == 1
             ? ast_to(func_call, ast_to(range_function_item, f->functions->items[0])->func)
@@ -593,11 +627,7 @@ static bool is_several(const struct ast_range_function *f)
 {
     if (ast_count(f->functions) > 1)
         return !ast_count(f->column_defs);
-    const struct ast_node *func = ast_to(range_function_item, f->functions->items[0])->func;
-    return ast_is(func_call, func) && ast_count(ast_to(func_call, func)->args) > 1 &&
-           strcmp(ast_string_at(ast_to(func_call, func)->name,
-                                ast_count(ast_to(func_call, func)->name) - 1),
-                  "unnest") == 0;
+    return unnests_several(ast_to(range_function_item, f->functions->items[0])->func);
 }
 
 static int bind_function(struct binder *b, struct scope *s, const struct ast_range_function *f,

@@ -99,11 +99,15 @@ static const char *field_name(struct binder *b, const struct expr *row, uint32_t
     return arena_strndup(b->arena, (const char *)view_data(&name.u.bytes), name.u.bytes.len);
 }
 
-/* What a query below computes for a column that holds records; NULL: several things may. */
+/* What another query computes for a column that holds records; NULL: several things may. */
 static struct expr *find_origin(const struct binder *b, const struct expr *e)
 {
     struct expr *origin = NULL;
-    while (e->op == EXPR_COLUMN) {
+    while (e->op == EXPR_COLUMN || (e->op == EXPR_OUTER && e->extra)) {
+        if (e->op == EXPR_OUTER) {
+            e = origin = e->extra;
+            continue;
+        }
         const struct rel *rel = bind_rel(b, e->rel);
         const struct query *q = !rel                        ? NULL
                                 : rel->kind == REL_SUBQUERY ? rel->query

@@ -155,6 +155,28 @@ int bind_sub_row(struct binder *b, struct scope *s, const struct ast_node *query
     return rc;
 }
 
+/* (a, b) <= (c, d) is a < c OR a = c AND b <= d. terms: a <= c, b <= d; the first becomes that. */
+static int order_rows(struct binder *b, const char *name, struct expr *const *left, struct rel *rel,
+                      struct expr **terms, const struct ast_node *at, struct err *err)
+{
+    const char *strictly = name[0] == '<' ? "<" : ">";
+    if (strcmp(name, strictly) != 0 && strcmp(name, name[0] == '<' ? "<=" : ">=") != 0)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "operator %s on rows is not supported",
+                       name);
+    for (uint32_t i = rel->n_columns - 1; i-- > 0;) {
+        struct expr *either[2], *both[2] = {NULL, terms[i + 1]};
+        if (resolve_implied_oper(b, strictly, USERS_OPER_REFUSED, left[i],
+                                 rel_column_expr(b, rel, i), at, &either[0], err) ||
+            resolve_implied_oper(b, "=", USERS_OPER_REFUSED, left[i], rel_column_expr(b, rel, i),
+                                 at, &both[0], err) ||
+            collate_expr(b, either[0], err) || collate_expr(b, both[0], err))
+            return err->code;
+        either[1] = expr_and(b->arena, both, 2);
+        terms[i] = expr_or(b->arena, either, 2);
+    }
+    return 0;
+}
+
 /* x op ANY (q): SELECT x op column FROM (q), asked with x as a parameter. */
 static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_sub_link *link,
                            struct expr **tests, uint32_t n, struct sub_link *l, struct err *err)
@@ -176,11 +198,10 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
     const char *name = link->oper ? ast_string_at(link->oper, ast_count(link->oper) - 1) : "=";
     for (uint32_t i = 0; i < n; i++) {
         struct expr *right = rel_column_expr(b, rel, i);
-        struct expr *left = tests[i];
-        if (left->op != EXPR_CONST && left->op != EXPR_PARAM)
-            left = scope_outer(b, &scope, s, left);
-        rc = resolve_implied_oper(b, name, USERS_OPER_REFUSED, left, right, &link->node, &terms[i],
-                                  err);
+        if (tests[i]->op != EXPR_CONST && tests[i]->op != EXPR_PARAM)
+            tests[i] = scope_outer(b, &scope, s, tests[i]);
+        rc = resolve_implied_oper(b, name, USERS_OPER_REFUSED, tests[i], right, &link->node,
+                                  &terms[i], err);
         if (rc || (rc = collate_expr(b, terms[i], err)))
             return rc;
         if (terms[i]->type != TYPE_BOOL) {
@@ -189,9 +210,11 @@ static int wrap_comparison(struct binder *b, struct scope *s, const struct ast_s
             return bind_error(b, &link->node, err);
         }
     }
-    if (n > 1 && strcmp(name, "=") != 0 && strcmp(name, "<>") != 0)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "ordering comparison of rows with a subquery is not supported");
+    if (n > 1 && strcmp(name, "=") != 0 && strcmp(name, "<>") != 0) {
+        if (order_rows(b, name, tests, rel, terms, &link->node, err))
+            return err->code;
+        n = 1;
+    }
     l->is_in = strcmp(name, "=") == 0;
     keep_rows(b, outer, rel, l->is_in && l->kind == PLAN_SUB_ANY);
     outer->from = bind_leaf(b, rel);

@@ -44,6 +44,7 @@ static struct expr *make_outer(struct binder *b, const struct expr *from, uint32
     e->index = slot;
     e->collation = from->collation;
     e->derivation = from->derivation;
+    e->extra = from->type == TYPE_RECORD ? (void *)from : NULL; /* for bind_record_fields */
     return e;
 }
 
@@ -378,6 +379,19 @@ struct ast_node *scope_column_name(struct binder *b, struct scope *s, const stru
     return &ref->node;
 }
 
+/* The columns that SEARCH and CYCLE add have names within the recursion, but no star means them. */
+static uint32_t count_starred(const struct rel *rel)
+{
+    bool within = rel->kind == REL_CTE && rel->cte->in_recursion;
+    return within ? rel->n_columns - rel->cte->n_added : rel->n_visible;
+}
+
+static bool is_starred(const struct scope_column *c)
+{
+    return !c->hidden && !(c->rel && c->rel->kind == REL_CTE && c->expr->op == EXPR_COLUMN &&
+                           c->expr->index >= count_starred(c->rel));
+}
+
 struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
                                     const struct ast_column_ref *ref)
 {
@@ -385,13 +399,13 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
     const char *table = parts > 1 ? ast_string_at(ref->fields, parts - 2) : NULL;
     const struct scope_rel *r = table ? scope_find_rel(s, NULL, table) : NULL;
     struct ast_list *columns = NULL;
-    for (uint32_t i = 0; i < (r ? r->rel->n_visible : table ? 0 : s->n_columns); i++) {
+    for (uint32_t i = 0; i < (r ? count_starred(r->rel) : table ? 0 : s->n_columns); i++) {
         const struct scope_column *c = r ? NULL : &s->columns[i];
         struct rel *rel = r ? r->rel : c->rel;
         const char *name = r ? rel->columns[i].name : c->name;
         const char *alias = find_alias(s, s, rel);
         bool again;
-        if (c && c->hidden)
+        if (c && !is_starred(c))
             continue;
         if (rel && (!alias || (find_in_rel(rel, name, &again) >= 0 && again)))
             return NULL;
@@ -412,7 +426,7 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
             return bind_error(b, &ref->node, err);
         }
         for (uint32_t i = 0; i < s->n_columns; i++)
-            if (!s->columns[i].hidden)
+            if (is_starred(&s->columns[i]))
                 add_star_target(b, &s->columns[i], targets, n, cap);
         return 0;
     }
@@ -428,7 +442,7 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
         if (r->lateral_only)
             return report_lateral(b, table, &ref->node, err);
         bind_access_read_whole(b, r->rel);
-        for (uint32_t i = 0; i < r->rel->n_visible; i++) {
+        for (uint32_t i = 0; i < count_starred(r->rel); i++) {
             struct expr *e = scope_outer(b, s, level, rel_column_expr(b, r->rel, i));
             struct scope_column c = {.name = r->rel->columns[i].name, .expr = e};
             add_star_target(b, &c, targets, n, cap);

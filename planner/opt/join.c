@@ -81,9 +81,6 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
             n->kind = PLAN_OP_VALUES;
             n->rows_exprs = rel->args;
             n->n_rows = 1;
-            if (rel->ordinality)
-                return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                               "WITH ORDINALITY for a plain function is not supported");
         }
         break;
     case REL_CTE:
