@@ -142,6 +142,7 @@ int bind_function_of_types(const struct planner_options *options, const struct a
     struct call_args args = {.items = arena_array(arena, struct expr *, n + 1), .n = n};
     const struct func_info *func;
     bind_init(&b, options, arena);
+    args.variadic = n && routine_variadic_element(types[n - 1]);
     bool open = false;
     for (uint32_t i = 0; i < n; i++) {
         open |= routine_type_is_polymorphic(types[i]);

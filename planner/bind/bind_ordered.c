@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 #include "types/type/array.h"
 
@@ -83,7 +84,16 @@ static int put_constant(enum ordered which, const char *values, const struct dat
     return 0;
 }
 
-/* One for each of an array's, and nothing of no values. */
+/* Of how many of the array's dimensions element `at` is the first. */
+static uint32_t count_beginnings(const struct array *a, uint32_t at)
+{
+    uint32_t n = 0;
+    for (; n < a->n_dims && at % (uint32_t)a->dims[a->n_dims - 1 - n] == 0; n++)
+        at /= (uint32_t)a->dims[a->n_dims - 1 - n];
+    return n;
+}
+
+/* One for each of an array's, in its shape, and nothing of no values. */
 static int put_constants(enum ordered which, const char *values, const struct datum *shares,
                          struct buf *sql, struct err *err)
 {
@@ -94,12 +104,16 @@ static int put_constants(enum ordered which, const char *values, const struct da
         buf_printf(sql, shares->null ? "%s[NULL::int4:1]" : "%s[2:1]", values);
         return 0;
     }
-    buf_printf(sql, "CASE WHEN %s IS NOT NULL THEN ARRAY[", values);
+    buf_printf(sql, "CASE WHEN %s IS NOT NULL THEN ", values);
     for (uint32_t i = 0; rc == 0 && array_next(&a, &share); i++) {
         buf_put_text(sql, i ? ", " : "");
+        for (uint32_t k = count_beginnings(&a, i); k > 0; k--)
+            buf_put_text(sql, "ARRAY[");
         rc = put_constant(which, values, &share, sql, err);
+        for (uint32_t k = count_beginnings(&a, i + 1); k > 0; k--)
+            buf_put_text(sql, "]");
     }
-    buf_put_text(sql, "] END");
+    buf_put_text(sql, " END");
     return rc;
 }
 
@@ -252,9 +266,14 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
     enum ordered which = find_name(call);
     uint32_t n = which == ORDERED_MODE ? 0 : 1;
     *out = NULL;
-    if (!call->within_group || which == ORDERED_COUNT)
+    if (!call->within_group && which <= ORDERED_DISC && ast_count(call->args) == 2 &&
+        !bind_find_routines(b, ast_count(call->name) > 1 ? ast_string_at(call->name, 0) : NULL,
+                            names[which]))
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "WITHIN GROUP is required for ordered-set aggregate %s",
+                names[which]);
+    else if (!call->within_group || which == ORDERED_COUNT)
         return 0;
-    if (call->over)
+    else if (call->over)
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "OVER is not supported for ordered-set aggregate %s", names[which]);
     else if (which >= ORDERED_RANK && ast_count(call->args) != ast_count(call->order_by))

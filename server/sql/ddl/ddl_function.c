@@ -58,7 +58,7 @@ static int check_usable(struct ddl *d, const struct cat_function *f, uint32_t ty
     bool sql = f->language == LANGUAGE_SQL;
     if (!info || !(info->flags & TYPE_PSEUDO) || routine_type_is_polymorphic(type) ||
         (type == TYPE_RECORD && (result || !sql)) || (result && type == TYPE_VOID) ||
-        (result && type == TYPE_TRIGGER && !sql))
+        (result && type == TYPE_TRIGGER && !sql) || (!result && type == TYPE_ANY && f->kind == 'a'))
         return 0;
     if (sql)
         return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "SQL functions cannot %s type %s",
