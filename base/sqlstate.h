@@ -1,4 +1,4 @@
-/* sqlstate.h: error codes for the SQLSTATEs that users make up (RAISE ... USING ERRCODE).
+/* sqlstate.h: error codes by their SQLSTATE, also those that users make up (RAISE ... ERRCODE).
  *
  * One that err.def lacks is kept in the code itself: its five characters, six bits each, above a
  * bit that no line of err.def reaches. err_sqlstate spells both kinds; its text of this kind is

@@ -17,6 +17,7 @@ struct applying {
     struct rel *target;
     struct rel *names[2];
     struct ast_node *condition, *action;
+    struct expr **generated; /* by the target's columns: NEW of those that are generated */
     struct rel *rows;
     uint32_t capacity; /* of the targets of its query */
 };
@@ -73,16 +74,47 @@ static void make_names(struct applying *a, const struct cat_object *relation, ui
     }
 }
 
+static struct expr *written_to(const struct applying *a, uint32_t at)
+{
+    if (a->q->command == PLAN_INSERT)
+        return a->q->targets[at].expr;
+    return a->q->set_exprs[at] ? a->q->set_exprs[at] : rel_column_expr(a->b, a->target, at);
+}
+
+static struct expr *read_written(struct expr *e, void *applying, struct err *err)
+{
+    return e->op == EXPR_COLUMN ? written_to(applying, e->index) : e;
+}
+
+/* The statement gives no value for a generated column: NEW has the one that will be stored. */
+static int find_generated(struct applying *a, struct err *err)
+{
+    const struct rel *target = a->target;
+    a->generated = arena_array(a->b->arena, struct expr *, target->n_columns + 1);
+    for (uint32_t i = 0; target->kind == REL_TABLE && i < a->names[NEW]->n_visible; i++) {
+        const struct cat_column *c =
+            cat_column_at(target->object->relation, target->columns[i].attnum);
+        struct expr *e;
+        if (!c || !c->generated_expr)
+            continue;
+        if (bind_stored(a->b, target->object, target->number, c->generated_expr, &e, err) ||
+            coerce_to(a->b, e, c->type_oid, target->columns[i].typmod, COERCE_ASSIGNMENT, &e,
+                      err) ||
+            expr_rewrite(a->b->arena, e, read_written, a, &a->generated[i], err))
+            return err->code;
+    }
+    return 0;
+}
+
 /* In the statement's own terms. What the rule does not use is not computed. */
 static struct expr *value_of(const struct applying *a, int row, uint32_t at)
 {
     const struct rel_column *c = &a->target->columns[at];
-    const struct query *q = a->q;
     if (!mentions(a, a->names[row]->alias, c->name))
         return expr_const_null(a->b->arena, c->type, c->typmod);
-    if (q->command == PLAN_INSERT)
-        return q->targets[at].expr;
-    return row == NEW && q->set_exprs[at] ? q->set_exprs[at] : rel_column_expr(a->b, a->target, at);
+    if (row == OLD)
+        return rel_column_expr(a->b, a->target, at);
+    return a->generated[at] ? a->generated[at] : written_to(a, at);
 }
 
 static struct view_level *add_level(struct binder *b, struct view_level *before, uint32_t rel,
@@ -231,7 +263,7 @@ static int read_rule(struct applying *a, const struct cat_object *rule, const ch
         (action && parse_one(a->b, action, &a->action, err)))
         return err->code;
     make_names(a, relation, rule->rule->command);
-    return 0;
+    return a->q && a->names[NEW] ? find_generated(a, err) : 0;
 }
 
 static struct expr *both(struct binder *b, struct expr *first, struct expr *second)

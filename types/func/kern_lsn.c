@@ -45,7 +45,7 @@ static int shift_rows(struct func_call *call, uint32_t number_arg, bool minus, s
                 err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot convert infinity to pg_lsn"));
         if (n.kind == NUMERIC_NAN)
             return fail_row(call, i,
-                            err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                                     call->n_args == 1 ? "cannot convert NaN to pg_lsn"
                                     : minus           ? "cannot subtract NaN from pg_lsn"
                                                       : "cannot add NaN to pg_lsn"));

@@ -727,11 +727,23 @@ static int64_t time_of(const struct datetime *t)
     return t->hour * US_PER_HOUR + t->minute * US_PER_MIN + t->second * US_PER_SEC + t->us;
 }
 
+/* The offset of a zone with summer time is that of a date, which must be there, and whole. */
+static enum outcome check_time_zone(const struct reading *r)
+{
+    int64_t now = r->env->now_us, later = now + 182 * US_PER_DAY;
+    if (r->have & DATE)
+        return (r->have & DATE) == DATE ? OK : BAD_SYNTAX;
+    return r->zone && tz_at(r->zone, now).seconds != tz_at(r->zone, later).seconds ? BAD_SYNTAX
+                                                                                   : OK;
+}
+
 int time_in(const struct type_env *env, const char *text, size_t len, int32_t typmod, int64_t *out,
             struct err *err)
 {
     struct reading r;
     enum outcome o = read_text(&r, env, text, len, true);
+    if (o == OK)
+        o = check_time_zone(&r);
     end_reading(&r);
     if (o)
         return report(o, &r, "time", text, len, err);
@@ -739,21 +751,17 @@ int time_in(const struct type_env *env, const char *text, size_t len, int32_t ty
     return 0;
 }
 
-/* The offset of a zone with summer time is that of a date, which must be there. */
 static enum outcome time_offset(struct reading *r)
 {
     const struct tz *zone = r->have & ZONE ? r->zone : r->env->zone;
     bool dated = (r->have & DATE) == DATE;
     int64_t local;
+    if (check_time_zone(r))
+        return BAD_SYNTAX;
     if ((r->have & ZONE) && !zone)
         return OK;
-    if (dated ? !datetime_join(&r->t, &local) : (r->have & DATE) != 0)
+    if (dated && !datetime_join(&r->t, &local))
         return BAD_SYNTAX;
-    if (!dated && r->zone) {
-        int64_t half = 182 * US_PER_DAY;
-        if (tz_at(zone, r->env->now_us).seconds != tz_at(zone, r->env->now_us + half).seconds)
-            return BAD_SYNTAX;
-    }
     if (!dated) {
         local = local_now(r->env);
         local += time_of(&r->t) - ((local % US_PER_DAY) + US_PER_DAY) % US_PER_DAY;

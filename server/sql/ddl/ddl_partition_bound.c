@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_partition.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/index_kind.h"
 #include "server/sql/ddl/ddl_partition.h"
@@ -49,14 +50,29 @@ static int check_part(struct ddl *d, const struct cat_object *table, enum partit
     return 0;
 }
 
+/* text_ops or varchar_ops for a varchar: they say what holds without them. */
+static bool is_own_class(struct ddl *d, enum partition_kind kind, uint32_t type,
+                         const struct ast_list *names)
+{
+    uint32_t n = ast_count(names);
+    const char *name = ast_string_at(names, n - 1);
+    const char *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
+    const struct opclass_info *all = opclass_table(&n);
+    const struct opclass_info *own =
+        opclass_default(kind == PARTITION_HASH ? INDEX_HASH : INDEX_BTREE, type);
+    for (uint32_t i = 0; own && i < n; i++)
+        if (all[i].family == own->family && all[i].type == own->type &&
+            strcmp(all[i].name, name) == 0)
+            return catalog_builtin_is_in(d->view, all[i].oid, schema);
+    return false;
+}
+
 static int read_part(struct ddl *d, struct cat_object *table, enum partition_kind kind,
                      const struct ast_index_elem *elem, const char **out, struct err *err)
 {
     struct ast_node *written = elem->expr;
     struct expr *e;
     const char *bound;
-    if (ast_count(elem->opclass))
-        return session_unsupported(err, "an operator class in a partition key");
     if (elem->name && !cat_column_named(table->relation, elem->name)) {
         err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" named in partition key does not exist",
                 elem->name);
@@ -80,7 +96,11 @@ static int read_part(struct ddl *d, struct cat_object *table, enum partition_kin
     if (rc)
         return rc;
     *out = arena_strdup(table->arena, bound);
-    return check_part(d, table, kind, bound, e, err);
+    rc = check_part(d, table, kind, bound, e, err);
+    if (!rc && ast_count(elem->opclass) && !is_own_class(d, kind, e->type, elem->opclass))
+        return session_unsupported(err, "in a partition key, an operator class that compares "
+                                        "otherwise than the type's own");
+    return rc;
 }
 
 int ddl_partition_set_key(struct ddl *d, struct cat_object *table,

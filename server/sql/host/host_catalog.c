@@ -454,6 +454,14 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
         return answer_reg(a, TYPE_REGNAMESPACE, err);
     case HOST_TO_REGPROC:
         return answer_reg(a, TYPE_REGPROC, err);
+    case HOST_TO_REGOPERATOR:
+        return answer_reg(a, TYPE_REGOPERATOR, err);
+    case HOST_TO_REGPROCEDURE:
+        return answer_reg(a, TYPE_REGPROCEDURE, err);
+    case HOST_TO_REGOPER:
+        return answer_reg(a, TYPE_REGOPER, err);
+    case HOST_TO_REGCOLLATION:
+        return answer_reg(a, TYPE_REGCOLLATION, err);
     case HOST_TO_REGROLE:
         return answer_reg(a, TYPE_REGROLE, err);
     case HOST_PG_RELATION_IS_UPDATABLE:

@@ -201,12 +201,29 @@ struct verifier_job {
     const char *password;
     uint8_t salt[SCRAM_SALT_BYTES];
     struct scram_verifier verifier;
+    bool fits;
 };
 
 static void make_verifier(struct task *task, void *arg)
 {
     struct verifier_job *job = arg;
     scram_verifier_make(job->password, job->salt, &job->verifier);
+}
+
+static void try_verifier(struct task *task, void *arg)
+{
+    struct verifier_job *job = arg;
+    job->fits = scram_verifier_fits(&job->verifier, job->password);
+}
+
+/* Also a verifier made of it, unless its rounds are so many that trying would hold a worker up. */
+static bool is_empty_password(struct task *task, const char *text)
+{
+    struct verifier_job job = {.password = ""};
+    if (scram_verifier_parse(text, &job.verifier) &&
+        job.verifier.iterations <= 16 * SCRAM_ITERATIONS)
+        job_run(task, try_verifier, &job);
+    return !*text || job.fits;
 }
 
 static bool is_md5(const char *text)
@@ -221,7 +238,7 @@ int login_make_verifier(struct task *task, struct session *s, const char *text, 
 {
     struct verifier_job job = {.password = text};
     *out = NULL;
-    if (!*text) {
+    if (is_empty_password(task, text)) {
         session_notice(s, "NOTICE", ERR_OK,
                        "empty string is not a valid password, clearing password");
         return 0;

@@ -250,6 +250,18 @@ static int find_explained(struct task *task, struct utility_run *u,
     return rc;
 }
 
+/* The query that fills a new table; else `node`. */
+static const struct ast_node *find_filling(struct arena *arena, const struct ast_node *node)
+{
+    if (ast_is(create_table_as, node))
+        return ast_to(create_table_as, node)->query;
+    if (!ast_is(select_stmt, node) || !ast_to(select_stmt, node)->into)
+        return node;
+    struct ast_select_stmt *plain = arena_memdup(arena, node, sizeof *plain);
+    plain->into = NULL;
+    return &plain->node;
+}
+
 int explain_run(struct task *task, struct utility_run *u, const struct ast_explain_stmt *stmt,
                 struct err *err)
 {
@@ -260,12 +272,15 @@ int explain_run(struct task *task, struct utility_run *u, const struct ast_expla
         return rc;
     struct explained x = {.query = stmt->query, .text = u->text, .len = u->len};
     struct buf text = {0};
+    if (!o.analyze) /* which would have to make the table */
+        x.query = find_filling(&u->s->message_arena, x.query);
     if (ast_is(execute_stmt, x.query))
         rc = find_explained(task, u, ast_to(execute_stmt, x.query), &x, err);
     else if (ast_is(declare_cursor_stmt, x.query))
         x.query = ast_to(declare_cursor_stmt, x.query)->query;
     if (!rc && !statement_is_plannable(x.query))
-        rc = session_unsupported(err, "EXPLAIN of this statement");
+        rc = session_unsupported(err, o.analyze ? "EXPLAIN ANALYZE of this statement"
+                                                : "EXPLAIN of this statement");
     if (!rc)
         rc = explain_plan(task, u, &x, &o, &text, err);
     if (!rc)
