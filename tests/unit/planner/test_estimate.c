@@ -22,8 +22,10 @@
 #include "planner/planner.h"
 
 enum { ITEMS = 100000, KINDS = 1000, TINY = 10, SAMPLE = 3000, ITEM = 20000, KIND = 20010 };
+enum { HUGE_ROWS = 50000000, HUGE_OID = 20030 };
 
-/* item(id, kind, price, day, note) with an index on kind; kind(id, name); tiny(id, kind). */
+/* item(id, kind, price, day, note) with an index on kind; kind(id, name); tiny(id, kind);
+ * huge(id, kind). */
 struct item {
     int32_t kind, day;
     int64_t price;
@@ -146,6 +148,7 @@ static void make_rows(struct world *w)
 static void size_est(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes)
 {
     *rows = schema->home == ITEM ? ITEMS : schema->home == KIND ? KINDS : TINY;
+    *rows = schema->home == HUGE_OID ? HUGE_ROWS : *rows;
     *bytes = *rows * 40;
 }
 
@@ -175,6 +178,7 @@ static int set_up(void **state)
     create_table(&w, ITEM, "item", item, 5, 2);
     create_table(&w, KIND, "kind", kind, 2, 0);
     create_table(&w, 20020, "tiny", tiny, 2, 0);
+    create_table(&w, HUGE_OID, "huge", tiny, 2, 0);
     make_rows(&w);
     *state = &w;
     return 0;
