@@ -6,7 +6,7 @@
 #include "storage/kv_schema.h"
 #include "storage/tablet/store_int.h"
 
-enum { PIECE_BYTES = 256 << 10 };
+enum { PIECE_BYTES = 256 << 10, NAP_NS = 100000000 };
 enum { PART_STATE = 1, PART_TABLET, PART_FILE, PART_DATA, PART_CLOSE, PART_END };
 
 /* ---- sending ---- */
@@ -55,15 +55,18 @@ static int await_turn(struct task *task, struct store *store, size_t bytes, stru
 {
     uint64_t rate = atomic_load(&store->copy_rate);
     mono_ns now = env_mono_ns(task->env), booked = atomic_load(&store->copies_sent_at), start;
-    if (atomic_load(&store->stopping))
-        return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
-    if (!rate)
-        return 0;
     do
-        start = booked > now ? booked : now;
-    while (!atomic_compare_exchange_weak(&store->copies_sent_at, &booked,
-                                         start + bytes * UINT64_C(1000000000) / rate));
-    return start > now ? task_sleep(task, start - now, err) : 0;
+        start = rate && booked > now ? booked : now;
+    while (rate && !atomic_compare_exchange_weak(&store->copies_sent_at, &booked,
+                                                 start + bytes * UINT64_C(1000000000) / rate));
+    while (!atomic_load(&store->stopping)) {
+        now = env_mono_ns(task->env);
+        if (now >= start)
+            return 0;
+        if (task_sleep(task, start - now < NAP_NS ? start - now : NAP_NS, err))
+            return err->code;
+    }
+    return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
 }
 
 static int send_file(struct task *task, struct rpc_stream *stream, struct store *store,
