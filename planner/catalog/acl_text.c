@@ -1,4 +1,5 @@
 /* acl_text.c: privileges in words: their names, aclitem, and the error for one that is missing. */
+#include <assert.h>
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
@@ -140,7 +141,9 @@ static void put_subject(const struct catalog_view *v, const struct acl_subject *
     if (obj && obj->function) {
         struct arena arena;
         arena_init(&arena, NULL);
-        buf_put_text(out, strchr(routine_identity(v, obj, &arena), '('));
+        const char *arguments = strchr(routine_identity(v, obj, &arena), '(');
+        assert(arguments);
+        buf_put_text(out, arguments);
         arena_done(&arena);
     }
 }

@@ -161,7 +161,9 @@ static const struct ast_range_var *find_created(const struct ast_node *stmt)
 static int need_listed_schema(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                               struct err *err)
 {
-    const struct ast_list *names = ast_is(node_list, name) ? ast_to(node_list, name)->items : NULL;
+    if (!ast_is(node_list, name))
+        return 0;
+    const struct ast_list *names = ast_to(node_list, name)->items;
     bool is_part = kind == AST_OBJ_COLUMN || kind == AST_OBJ_TABCONSTRAINT ||
                    kind == AST_OBJ_TRIGGER || kind == AST_OBJ_RULE || kind == AST_OBJ_POLICY;
     uint32_t n = ast_count(names), parts = is_part ? 3 : 2;

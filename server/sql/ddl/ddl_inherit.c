@@ -1,6 +1,7 @@
 /* ddl_inherit.c: tying an heir to a parent, and keeping it one. */
 #include "server/sql/ddl/ddl_inherit.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
@@ -333,6 +334,7 @@ static int take_as_own(struct ddl *d, const struct cat_object *table,
     if (bind_table_expr(&d->po, ast_copy(d->arena, said->expr), table, TYPE_BOOL, "CHECK", d->arena,
                         &bound, &tree, err))
         return err->code;
+    assert(had);
     if (strcmp(bound, had->check_expr) != 0)
         return err_set(err, ERR_DUPLICATE_OBJECT,
                        "constraint \"%s\" for relation \"%s\" already exists", had->name,
@@ -344,7 +346,9 @@ static int take_as_own(struct ddl *d, const struct cat_object *table,
     session_notice(d->s, "NOTICE", ERR_OK, "merging constraint \"%s\" with inherited definition",
                    had->name);
     struct cat_object *copy = cat_object_copy(table);
-    constraint_named(copy, said->name)->inherited = false;
+    struct cat_constraint *own = constraint_named(copy, said->name);
+    assert(own);
+    own->inherited = false;
     return ddl_put(d, table, copy, err);
 }
 
