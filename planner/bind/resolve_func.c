@@ -377,6 +377,16 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
     return 0;
 }
 
+/* Stored text names users' routines by their OIDs, so a bare name in it meant a built-in one. It
+ * still does when its reader has put a closer match on his search path: the text may be a policy. */
+static bool choose_as_stored(struct binder *b, const char *text, const struct call_args *call,
+                             struct candidate *chosen, uint32_t *result)
+{
+    struct err none;
+    return b->view_depth && bind_find_routines(b, NULL, text) &&
+           choose(b, text, "pg_catalog", text, call, NULL, chosen, result, &none) == 0;
+}
+
 int resolve_func(struct binder *b, const struct ast_list *name, struct call_args *call,
                  const struct ast_node *at, const struct func_info **func, uint32_t *result,
                  struct err *err)
@@ -392,7 +402,7 @@ int resolve_func(struct binder *b, const struct ast_list *name, struct call_args
     const char *full = schema ? arena_printf(b->arena, "%s.%s", schema, text) : text;
     struct candidate chosen;
     int rc = check_names(b, call, at, err);
-    if (rc == 0)
+    if (rc == 0 && (schema || !choose_as_stored(b, text, call, &chosen, result)))
         rc = choose(b, text, schema, full, call, at, &chosen, result, err);
     if (rc == 0 && (chosen.func && chosen.func->kind == 'p') != call->of_procedure)
         rc = report_no_func(b, full, call, 1, at, err);
@@ -451,6 +461,14 @@ static bool has_exact(const struct stored_func *all, const struct call_args *arg
     return false;
 }
 
+/* As for functions (choose_as_stored); and the server's own statements compare keys, some of them
+ * as another role. */
+static bool means_compiled(const struct binder *b, const struct ast_list *name)
+{
+    return ast_count(name) == 1 &&
+           (b->view_depth || (b->view->is_trusted && strcmp(ast_string_at(name, 0), "=") == 0));
+}
+
 /* A user's is chosen if it takes exactly these types, or if none that is compiled in fits: then
  * *oper is that one and `args` what it takes. Else *out is the call of one that is compiled in. */
 static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
@@ -468,8 +486,9 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
     both[0] = left;
     both[1] = right;
     *args = (struct call_args){.items = both + !left, .n = left ? 2 : 1};
-    int rc = has_exact(all, args) ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
-    if (rc ? rc != ERR_UNDEFINED_FUNCTION : !has_exact(all, args))
+    bool is_users = has_exact(all, args) && !means_compiled(b, name);
+    int rc = is_users ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
+    if (rc ? rc != ERR_UNDEFINED_FUNCTION : !is_users)
         return rc;
     const struct func_info *func;
     struct err own;
