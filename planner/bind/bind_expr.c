@@ -293,10 +293,24 @@ int bind_pair(struct binder *b, struct scope *s, const struct ast_list *name,
     return rc ? rc : resolve_oper(b, name, l, r, at, out, err);
 }
 
+/* a + b + c becomes (a + b) + c: in what is stored, each step names its own operator. */
+static void split_chain(struct binder *b, struct ast_a_expr *e)
+{
+    struct ast_a_expr *head = arena_memdup(b->arena, e, sizeof *e);
+    head->args = arena_memdup(b->arena, e->args, sizeof *e->args);
+    struct ast_node *last = head->args->items[--head->args->count];
+    e->args = ast_list_add(b->arena, ast_list_add(b->arena, NULL, &head->node), last);
+    e->ops = NULL;
+    head->ops = NULL;
+}
+
 /* A chain a op b op c is left-deep; folded in a loop so that depth costs no stack. */
 static int bind_op(struct binder *b, struct scope *s, const struct ast_a_expr *e, struct expr **out,
                    struct err *err)
 {
+    if (bind_stores(b) && ast_count(e->args) > 2 && ast_count(e->name) == 1 &&
+        bind_find_routines(b, NULL, ast_string_at(e->name, 0)))
+        split_chain(b, (struct ast_a_expr *)e);
     uint32_t n = ast_count(e->args);
     struct expr *left;
     if (n == 1) {

@@ -36,7 +36,11 @@ static const struct cat_object *find_relation(struct binder *b, const struct ast
 {
     if (rv->name[0] == 1)
         return catalog_view_object(b->view, (uint32_t)strtoul(rv->name + 1, NULL, 10));
-    return catalog_view_relation(b->view, rv->schema, rv->name);
+    /* Stored text has bare names only for the catalogs: no temporary table takes their place. */
+    bool is_bare = b->view_depth && !rv->schema;
+    const struct cat_object *built_in =
+        is_bare ? catalog_view_relation(b->view, "pg_catalog", rv->name) : NULL;
+    return built_in ? built_in : catalog_view_relation(b->view, rv->schema, rv->name);
 }
 
 void bind_table_columns(struct binder *b, struct rel *rel, const struct cat_object *obj, bool only)

@@ -378,7 +378,7 @@ static int choose(struct binder *b, const char *text, const char *schema, const 
 }
 
 /* Stored text names users' routines by their OIDs, so a bare name in it meant a built-in one. It
- * still does when its reader has put a closer match on his search path: the text may be a policy. */
+ * still does when its reader has put a closer match on his path: the text may be a policy. */
 static bool choose_as_stored(struct binder *b, const char *text, const struct call_args *call,
                              struct candidate *chosen, uint32_t *result)
 {
@@ -518,9 +518,13 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
     struct ast_a_expr *e = ast_is(a_expr, at) ? (struct ast_a_expr *)at : NULL;
     if (!e || (e->kind != AST_EXPR_OP && e->kind != AST_EXPR_LIKE && e->kind != AST_EXPR_ILIKE))
         return refuse_operator(b, at, err);
-    if (bind_stores(b) && e->kind == AST_EXPR_OP && ast_count(e->args) <= 2)
+    if (bind_stores(b) && e->kind != AST_EXPR_OP && ast_count(e->args) > 2)
+        return refuse_operator(b, at, err); /* with ESCAPE it could not be named */
+    if (bind_stores(b) && ast_count(e->args) <= 2) {
+        e->kind = AST_EXPR_OP; /* LIKE has no place for a schema */
         e->name = ast_name_list(b->arena, catalog_view_namespace_name(b->view, oper->namespace_oid),
                                 oper->name);
+    }
     return bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
 }
 
