@@ -6,7 +6,7 @@
 enum {
     ASKED_LEAST = 20,
     SET_ROWS_MAX = 2000000, /* a few hundred megabytes, which cannot go to disk */
-    BY_INDEX_US_MAX = 1000, /* an answer that takes longer was searched for in the whole table */
+    BY_INDEX_US_MAX = 1000, /* of a key's rows; what takes longer reads the whole table */
 };
 
 /* Microseconds, for a row put into the set or asked of it. */
@@ -104,12 +104,11 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
         plan_query(p, q, false, &each, &ignored) ||
         plan_query(p, set->query, false, &all, &ignored))
         return NULL;
-    double each_us = cost_of_part(each, 1);
-    if (all->rows > SET_ROWS_MAX && each_us < BY_INDEX_US_MAX)
+    if (all->rows > SET_ROWS_MAX && each->cost < BY_INDEX_US_MAX)
         return NULL;
     double runs = exprs_distinct(p, k.tests, k.n, asked);
     *tests = k.tests;
-    return all->cost + all->rows * SET_ROW < runs * (each_us + START) ? set : NULL;
+    return all->cost + all->rows * SET_ROW < runs * (cost_of_part(each, 1) + START) ? set : NULL;
 }
 
 struct expr *exists_answer(struct planner *p, struct expr *in)
