@@ -387,6 +387,22 @@ static void fatal(void *arg, const struct err *err)
     ((struct world *)arg)->dead = true;
 }
 
+/* A crash may bring back removed files whose room was used again, which no real disk does. */
+static bool is_overfull(struct world *w)
+{
+    size_t n;
+    uint64_t bytes = 0;
+    char **paths = sim_disk_paths(w->sim, 0, &n);
+    while (n--) {
+        struct buf file = {0};
+        bytes += sim_disk_read(w->sim, 0, paths[n], &file) ? file.len : 0;
+        buf_done(&file);
+        free(paths[n]);
+    }
+    free(paths);
+    return bytes > w->capacity_bytes;
+}
+
 static void recover(struct world *w, struct task *task)
 {
     struct err err;
@@ -415,7 +431,7 @@ static void recover(struct world *w, struct task *task)
     if (code)
         give_up(w, task);
     code = wal_open(task, "wal", &wal_config, &w->wal, &err);
-    rt_check(!(code == ERR_DISK_FULL && w->capacity_bytes));
+    rt_check(!(code == ERR_DISK_FULL && w->capacity_bytes && !is_overfull(w)));
     if (code)
         give_up(w, task);
     for (uint32_t g = 1; g <= GROUPS; g++) {
