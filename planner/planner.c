@@ -5,6 +5,7 @@
 #include "base/compute.h"
 #include "base/stack.h"
 #include "planner/bind/bind_access.h"
+#include "planner/bind/bind_current.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/coerce_user.h"
@@ -105,6 +106,8 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     b.bind_writer = bind_rule_writer;
     int rc = bind_statement(&b, NULL, stmt, &q, err);
     const struct cat_object **rules;
+    if (!rc && options->for_cursor)
+        bind_cursor_keys(&b, q);
     if (rc)
         rc = unless_over(rc, err);
     else if (rules_of_statement(&b, q, &rules))

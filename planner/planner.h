@@ -34,6 +34,7 @@ struct planner_options {
     const struct planner_variables *variables; /* of a routine (variable.h); NULL = none */
     bool params_extend; /* more parameters than n_param_types may occur and be inferred (Parse
                            message) */
+    bool for_cursor;    /* the result tells which rows it has locked (bind/bind_current.h) */
     bool explain;       /* fill titles and details */
     bool unnest;        /* setting */
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */

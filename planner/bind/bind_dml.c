@@ -6,6 +6,7 @@
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_assign.h"
+#include "planner/bind/bind_current.h"
 #include "planner/bind/bind_index.h"
 #include "planner/bind/bind_partition.h"
 #include "planner/bind/binder.h"
@@ -628,6 +629,14 @@ static int join_sources(struct binder *b, struct scope *s, struct query *q, stru
     return 0;
 }
 
+static int bind_where(struct binder *b, struct scope *s, struct query *q,
+                      const struct ast_node *where, struct err *err)
+{
+    return where && ast_is(current_of, where)
+               ? bind_current_of(b, q, ast_to(current_of, where), err)
+               : bind_locked_where(b, s, q, where, err);
+}
+
 static int bind_update(struct binder *b, struct scope *parent, const struct ast_update_stmt *stmt,
                        struct query **out, struct err *err)
 {
@@ -644,7 +653,7 @@ static int bind_update(struct binder *b, struct scope *parent, const struct ast_
     }
     /* PostgreSQL's order: it shows in an untyped parameter that stands in several places. */
     if (rc == 0)
-        rc = bind_locked_where(b, &s, q, stmt->where, err);
+        rc = bind_where(b, &s, q, stmt->where, err);
     if (rc == 0)
         rc = bind_returning(b, &s, q, stmt->returning, err);
     *out = q;
@@ -668,7 +677,7 @@ static int bind_delete(struct binder *b, struct scope *parent, const struct ast_
         rc = join_sources(b, &s, q, target, stmt->using_items, err);
     }
     if (rc == 0)
-        rc = bind_locked_where(b, &s, q, stmt->where, err);
+        rc = bind_where(b, &s, q, stmt->where, err);
     *out = q;
     if (rc == 0)
         rc = bind_returning(b, &s, q, stmt->returning, err);

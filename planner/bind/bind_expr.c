@@ -979,8 +979,6 @@ static int bind_node(struct binder *b, struct scope *s, const struct ast_node *n
     case AST_set_to_default:
         err_set(err, ERR_SYNTAX_ERROR, "DEFAULT is not allowed in this context");
         return bind_error(b, node, err);
-    case AST_current_of:
-        return refuse(b, "WHERE CURRENT OF", node, err);
     case AST_named_arg:
         return refuse(b, "calling a function with named arguments", node, err);
     case AST_unsupported_expr:

@@ -206,12 +206,13 @@ struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr
 
 /* ---- a table that is read ---- */
 
-/* A barrier is planned by itself, and is not to fetch what nobody reads. */
+/* A barrier is planned by itself, and is not to fetch what nobody reads; of locked rows a cursor
+ * may need the keys. */
 static struct expr *show_column(struct binder *b, const struct rel_access *access,
                                 struct rel *inner, uint32_t at, bool is_barrier)
 {
     const struct rel_column *c = &inner->columns[at];
-    if (!is_barrier || access->reads_whole || c->attnum == REL_TABLEOID ||
+    if (!is_barrier || inner->lock || access->reads_whole || c->attnum == REL_TABLEOID ||
         column_set_has(&access->read, c->attnum))
         return rel_column_expr(b, inner, at);
     return expr_const_null(b->arena, c->type, c->typmod);

@@ -171,6 +171,8 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
     case HOST_PG_NOTIFICATION_QUEUE_USAGE:
         a->out->u.f64 = notify_queue_usage(s->node);
         return 0;
+    case HOST_CURSOR_KEY:
+        return s->above->cursor_key(s, a->args, a->arena, a->out, err);
     case HOST_SETSEED:
         return answer_setseed(a, err);
     default:

@@ -28,7 +28,8 @@ void site_drop(struct site *site)
 static int count_names(struct ast_node *node, void *arg)
 {
     struct finding *finding = arg;
-    finding->capacity += ast_is(column_ref, node) || ast_is(param_ref, node);
+    finding->capacity +=
+        ast_is(column_ref, node) || ast_is(param_ref, node) || ast_is(current_of, node);
     if (!ast_is(param_ref, node))
         return 0;
     int64_t number = ast_to(param_ref, node)->number;
@@ -81,6 +82,9 @@ static int find_variable(struct ast_node *node, void *arg)
         add_variable(finding, NULL, (uint32_t)ast_to(param_ref, node)->number - 1, NULL, false);
     const struct ast_list *fields =
         ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (ast_is(current_of, node))
+        fields =
+            ast_name_list(&finding->site->prepared->arena, NULL, ast_to(current_of, node)->cursor);
     const char *names[NAMES_MAX];
     uint32_t n = 0, var;
     while (n < ast_count(fields) && n < NAMES_MAX && ast_is(string, fields->items[n])) {

@@ -37,6 +37,8 @@ static void fill_shape(const struct plan *plan, struct cached_plan *p)
                                    .table_oid = c->table_oid,
                                    .attnum = c->attnum};
     }
+    for (; p->shape.n && !*p->shape.columns[p->shape.n - 1].name; p->shape.n--)
+        p->n_keys++;
 }
 
 /* What the statement does with each storage: what it does with the table that has it. */

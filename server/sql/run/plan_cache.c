@@ -165,6 +165,7 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     options.param_types = pr->types;
     options.params_extend = !pr->settled;
     options.variables = pr->variables;
+    options.for_cursor = pr->for_cursor;
     struct catalog_view trusted = s->view;
     trusted.is_trusted = true;
     options.view = pr->is_trusted ? &trusted : options.view;
@@ -247,6 +248,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
     make_key(s, pr->settings, pr->text, pr->len, pr->types, pr->n_types, &key);
     if (pr->is_trusted) /* no client's text holds this byte */
         buf_put(&key, "", 1);
+    if (pr->for_cursor)
+        buf_put(&key, "\0c", 2);
     struct cached_plan *p = look_up(s, &key);
     if (p && !sizes_hold(task, s, p)) {
         forget(s->sql_core->plans, p);

@@ -10,6 +10,7 @@
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
+#include "server/sql/run/portal_key.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/advisory.h"
@@ -141,6 +142,7 @@ void portal_drop(struct task *task, struct session *s, struct portal *p)
     if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
         hashmap_remove(&s->portals, p->name, strlen(p->name));
     drop_stored(p);
+    portal_key_forget(p);
     release_run(task, p);
     close_exec(task, &p->before);
     cached_plan_unref(p->plan);
@@ -284,6 +286,7 @@ static int settle_plan(struct task *task, struct session *s, struct portal *p, s
     if (p->prepared) {
         cached_plan_unref(p->plan);
         p->plan = NULL;
+        p->prepared->for_cursor |= p->is_cursor;
         rc = portal_plan(task, s, p->prepared, &p->plan, err);
     } else {
         rc = settle_made(task, s, p, err);
@@ -416,8 +419,8 @@ static int check_memory(struct portal *p, struct err *err)
 }
 
 /* Values are written as the session's settings and names are now: a cursor may be older. */
-static int deliver(struct task *task, struct session *s, struct portal *p,
-                   const struct row_target *target, struct batch *batch, struct err *err)
+static int hand_over(struct task *task, struct session *s, struct portal *p,
+                     const struct row_target *target, struct batch *batch, struct err *err)
 {
     if (!target->to_client && (!target->each || !p->exec || p->computes))
         return target->each ? target->each(target->ctx, batch, err) : 0;
@@ -431,6 +434,29 @@ static int deliver(struct task *task, struct session *s, struct portal *p,
     struct session_host now;
     session_host_init(&now, s, &s->view, p->host.host.stmt_now_us);
     return s->client->ops->rows(task, s->client, &now.host.env, target->shape, batch, err);
+}
+
+/* A loop over a cursor's rows may ask for the current one: it is given them one by one. */
+static int deliver(struct task *task, struct session *s, struct portal *p,
+                   const struct row_target *target, struct batch *batch, struct err *err)
+{
+    if (!p->plan || !p->plan->n_keys)
+        return hand_over(task, s, p, target, batch, err);
+    uint32_t n = batch_count(batch);
+    struct batch shown = *batch;
+    shown.n_cols = p->plan->shape.n;
+    for (uint32_t c = 0; c < batch->n_cols; c++)
+        vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
+    int rc = 0;
+    for (uint32_t i = target->each || !n ? 0 : n - 1; !rc && i < n; i++) {
+        uint16_t row = (uint16_t)batch_row(batch, i);
+        struct batch one = shown;
+        one.sel = &row;
+        one.n_sel = 1;
+        portal_key_keep(p, batch, row);
+        rc = hand_over(task, s, p, target, target->each ? &one : &shown, err);
+    }
+    return rc;
 }
 
 /* batch_compact with pauses, for a thousand wide rows are long. */
@@ -873,8 +899,15 @@ static int outgrow_store(struct task *task, struct session *s, struct portal *p,
     return rc;
 }
 
-int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
-                 struct row_target *target, struct err *err)
+/* Before the first row and behind the last there is nothing to fetch again. */
+static bool is_on_row(const struct portal *p)
+{
+    return p->position &&
+           (p->stores ? p->position <= p->stored_rows || p->exec : p->state != PORTAL_DONE);
+}
+
+static int move(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
+                struct row_target *target, struct err *err)
 {
     target->rows = 0;
     if (p->state == PORTAL_FAILED || p->computes)
@@ -885,9 +918,7 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
         dir = dir == AST_FETCH_FORWARD ? AST_FETCH_BACKWARD : AST_FETCH_FORWARD;
         count = count == INT64_MIN ? INT64_MAX : -count;
     }
-    /* Before the first row and behind the last there is nothing to fetch again. */
-    bool on_row = p->position &&
-                  (p->stores ? p->position <= p->stored_rows || p->exec : p->state != PORTAL_DONE);
+    bool on_row = is_on_row(p);
     if (count == 0 && dir != AST_FETCH_ABSOLUTE &&
         (!on_row || (!target->to_client && !target->each))) {
         target->rows = on_row;
@@ -920,6 +951,15 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
     if (dir == AST_FETCH_BACKWARD)
         return fetch_backward(task, s, p, count, target, err);
     return fetch_forward_stored(task, s, p, count, target, err);
+}
+
+int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
+                 struct row_target *target, struct err *err)
+{
+    int rc = move(task, s, p, dir, count, target, err);
+    if (rc || !is_on_row(p))
+        portal_key_forget(p);
+    return rc;
 }
 
 void portal_tag(const struct portal *p, uint64_t rows, char tag[96])

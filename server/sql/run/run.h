@@ -29,6 +29,7 @@ struct cached_plan {
     uint32_t n_params;
     const uint32_t *params;
     struct result_shape shape; /* formats all text */
+    uint32_t n_keys;           /* shape.columns beyond shape.n (portal_key.h) */
     uint32_t n_depends;
     const uint32_t *depends;
     const uint8_t *locks;        /* enum kv_table_lock of each */
@@ -109,6 +110,7 @@ struct prepared {
     struct ast_node *node; /* NULL: empty, or not parsed yet */
     bool parsed, empty, plannable, from_sql;
     bool is_trusted; /* the server's own: catalog_view.is_trusted */
+    bool for_cursor; /* planner_options.for_cursor */
     bool composed; /* a tree put together by a command, not by its text alone: no plan is shared */
     const char *source; /* the query string with its PREPARE; NULL: as `whole` */
     const char *whole;  /* the query string the node's offsets count in */
@@ -168,6 +170,7 @@ struct portal {
     uint64_t n_stored, stored_capacity, stored_rows;
     uint64_t
         position; /* rows given so far (cursor: on row `position`; past the end stored_rows + 1) */
+    struct batch *current; /* the keys of that row (portal_key.h); NULL: none */
     uint64_t affected;
     /* The session's when it was made: its parameters are no older. */
     uint64_t view_number, view_changes;

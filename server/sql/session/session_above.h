@@ -14,6 +14,9 @@ struct session_above {
                          bool *settled, struct err *err);
     /* Rows of pg_cursors, or else of pg_prepared_statements. */
     void (*add_portals)(const struct session *s, bool cursors, struct system_rows *rows);
+    /* portal_key_get, for WHERE CURRENT OF. */
+    int (*cursor_key)(struct session *s, const struct datum *args, struct arena *arena,
+                      struct datum *out, struct err *err);
     /* These are in routine/routine.h. */
     func_kernel call_routine;
     int (*check_routine)(struct task *task, struct session *s, const struct cat_object *function,

@@ -7,6 +7,7 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/run/portal_key.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_role.h"
@@ -159,6 +160,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
                                            .setting_text = utility_setting_text,
+                                           .cursor_key = portal_key_get,
                                            .add_portals = portal_add_rows};
 
 int session_create(struct task *task, struct sql_node *node, const struct session_start *start,

@@ -1,0 +1,117 @@
+#include "planner/bind/bind_current.h"
+
+#include <string.h>
+
+#include "planner/bind/bind_routine.h"
+
+enum { FUNC_CURSOR_KEY = 12996, KEYS_MAX = 3 + 32 };
+
+static struct expr *make_number(struct binder *b, uint32_t type, int64_t value)
+{
+    struct datum d = datum_i64(value);
+    return expr_const(b->arena, type, -1, &d);
+}
+
+/* NULL: it has none such. */
+static struct expr *find_column(struct binder *b, struct rel *rel, int32_t attnum)
+{
+    for (uint32_t i = 0; i < rel->n_columns; i++)
+        if (rel->columns[i].attnum == attnum)
+            return rel_column_expr(b, rel, i);
+    return NULL;
+}
+
+static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KEYS_MAX])
+{
+    const struct cat_relation *r = rel->object->relation;
+    const struct cat_index *key = r->n_indexes && r->indexes[0].primary ? r->indexes : NULL;
+    uint32_t n = 0;
+    out[n++] = make_number(b, TYPE_INT8, r->schema ? (int64_t)r->schema->home : 0);
+    out[n++] = rel->partitioned ? find_column(b, rel, REL_TABLEOID)
+                                : make_number(b, TYPE_OID, rel->object->oid);
+    out[n++] = find_column(b, rel, REL_KEY);
+    if (r->hidden_rowid && !rel->partitioned)
+        out[n++] = find_column(b, rel, CATALOG_ROWID);
+    /* An heir need not have its parent's key, and may hold nulls there. */
+    bool has_heirs = rel->partitioned && !r->partition_key.n;
+    for (uint32_t i = 0; key && !has_heirs && i < key->n_keys && n < KEYS_MAX; i++)
+        out[n++] = find_column(b, rel, key->keys[i].attnum);
+    return n;
+}
+
+/* Before those that only ORDER BY needs. */
+static void add_keys(struct binder *b, struct query *q, struct rel *rel)
+{
+    struct expr *keys[KEYS_MAX];
+    uint32_t n = list_keys(b, rel, keys), at = 0;
+    struct target *all = arena_array(b->arena, struct target, q->n_targets + n);
+    while (at < q->n_targets && !q->targets[at].junk)
+        at++;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        all[i < at ? i : i + n] = q->targets[i];
+    for (uint32_t i = 0; i < n; i++)
+        all[at + i] = (struct target){
+            .expr = keys[i], .name = "", .table_oid = rel->object->oid, .attnum = (int32_t)i};
+    for (uint32_t i = 0; i < q->n_sort; i++)
+        q->sort[i].target += q->sort[i].target < at ? 0 : n;
+    q->targets = all;
+    q->n_targets += n;
+}
+
+/* As deep as the joins, of REL_MAX relations at most. */
+static void add_keys_below(struct binder *b, struct query *q, const struct join_node *j)
+{
+    if (!j->is_leaf) {
+        add_keys_below(b, q, j->left);
+        add_keys_below(b, q, j->right);
+        return;
+    }
+    struct rel *rel = b->rels[j->rel];
+    if (rel->kind == REL_TABLE && rel->lock && !rel->object->relation->system)
+        add_keys(b, q, rel);
+}
+
+void bind_cursor_keys(struct binder *b, struct query *q)
+{
+    if (q->command == PLAN_SELECT && q->locks && q->from && b->n_rels < REL_MAX)
+        add_keys_below(b, q, q->from);
+}
+
+/* A routine's variable of that name holds the cursor's. */
+static struct expr *name_cursor(struct binder *b, const char *name)
+{
+    struct ast_column_ref *ref = ast_new(b->arena, column_ref);
+    struct scope nothing = {.query = arena_new(b->arena, struct query)};
+    struct expr *variable;
+    struct err none;
+    ref->fields = ast_name_list(b->arena, NULL, name);
+    if (!bind_name(b, &nothing, ref, &variable, &none) && variable->type == TYPE_REFCURSOR)
+        return variable;
+    struct datum text = datum_bytes(name, (uint32_t)strlen(name));
+    text = datum_copy(&text, b->arena);
+    return expr_const(b->arena, TYPE_REFCURSOR, -1, &text);
+}
+
+int bind_current_of(struct binder *b, struct query *q, const struct ast_current_of *of,
+                    struct err *err)
+{
+    struct rel *rel = b->rels[q->target_rel];
+    if (rel->kind != REL_TABLE || rel->through || rel->object->relation->kind == 'v' ||
+        rel->object->relation->system) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "WHERE CURRENT OF on a view is not implemented");
+        return bind_error(b, &of->node, err);
+    }
+    struct expr *keys[KEYS_MAX], *cursor = name_cursor(b, of->cursor);
+    uint32_t n = list_keys(b, rel, keys);
+    struct expr **terms = arena_array(b->arena, struct expr *, n);
+    for (uint32_t i = 1; i < n; i++) {
+        struct expr *args[] = {cursor, make_number(b, TYPE_OID, rel->object->oid), keys[0],
+                               make_number(b, TYPE_INT8, i),
+                               make_number(b, TYPE_OID, keys[i]->type)};
+        struct expr *kept = expr_call(b->arena, FUNC_CURSOR_KEY, keys[i]->type, args, 5);
+        if (resolve_oper_name(b, "=", keys[i], kept, &of->node, &terms[i], err))
+            return err->code;
+    }
+    q->where = expr_and(b->arena, terms + 1, n - 1);
+    return 0;
+}
