@@ -297,6 +297,7 @@ static int read_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
     struct buf text = {0};
     int rc = print_sql_body(d, stmt->sql_body, &text, err);
     f->sql_body = true;
+    ddl_function_keep_path(d, routine);
     f->source = arena_strdup(routine->arena, buf_text(&text));
     buf_done(&text);
     return rc;

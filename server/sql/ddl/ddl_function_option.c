@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "parser/ast_print.h"
 #include "server/sql/ddl/ddl_routine.h"
 
 /* value NULL: it is set no more. */
@@ -126,6 +127,26 @@ int ddl_function_options(struct ddl *d, const struct ast_list *options, struct c
     return 0;
 }
 
+void ddl_function_keep_path(struct ddl *d, struct cat_object *routine)
+{
+    static const char prefix[] = "search_path=";
+    const struct cat_function *f = routine->function;
+    bool needs = f->sql_body && f->security_definer;
+    for (uint32_t i = 0; i < f->n_settings; i++)
+        needs &= strncasecmp(f->settings[i], prefix, sizeof prefix - 1) != 0;
+    if (!needs)
+        return;
+    struct buf path = {0};
+    for (uint32_t i = 0; i < d->view->n_search_path; i++) {
+        const char *name = catalog_view_namespace_name(d->view, d->view->search_path[i]);
+        if (name && d->view->search_path[i] != d->view->temp_oid)
+            buf_printf(&path, "%s, ", ast_print_name(d->arena, name));
+    }
+    buf_put_text(&path, "pg_temp");
+    put_setting(routine, "search_path", buf_text(&path));
+    buf_done(&path);
+}
+
 int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt, struct err *err)
 {
     const struct cat_object *old;
@@ -134,8 +155,10 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
                         err))
         return err->code;
     struct cat_object *copy = cat_object_copy(old);
-    if (!ddl_function_options(d, stmt->actions, copy, err))
-        return ddl_put(d, old, copy, err);
-    cat_object_unref(copy);
-    return err->code;
+    if (ddl_function_options(d, stmt->actions, copy, err)) {
+        cat_object_unref(copy);
+        return err->code;
+    }
+    ddl_function_keep_path(d, copy);
+    return ddl_put(d, old, copy, err);
 }

@@ -22,6 +22,9 @@ int ddl_alter_function(struct ddl *d, const struct ast_alter_function_stmt *stmt
  * left to the caller. */
 int ddl_function_options(struct ddl *d, const struct ast_list *options, struct cat_object *routine,
                          struct err *err) MUST_CHECK;
+/* PostgreSQL binds a RETURN or BEGIN ATOMIC body at once, so its author names no search path. Here
+ * it is text: one that runs as its owner gets today's path, lest a caller choose what it calls. */
+void ddl_function_keep_path(struct ddl *d, struct cat_object *routine);
 
 /* Of an aggregate or operator (ddl_defined.c): its parameters, and when those are read the rest. */
 int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
