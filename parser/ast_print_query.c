@@ -143,7 +143,7 @@ static void print_range_function(struct printer *p, const void *node)
     if (r->lateral)
         print_text(p, "LATERAL ");
     if (r->is_rows_from)
-        print_text(p, "ROWS FROM (");
+        print_text(p, print_style_of(p) ? "ROWS FROM(" : "ROWS FROM (");
     print_list(p, r->functions, ", ");
     if (r->is_rows_from)
         print_text(p, ")");
@@ -283,8 +283,9 @@ static void print_window_def(struct printer *p, const void *node)
 static void print_grouping_set(struct printer *p, const void *node)
 {
     static const char *const words[] = {"(", "ROLLUP (", "CUBE (", "GROUPING SETS ("};
+    static const char *const close[] = {"(", "ROLLUP(", "CUBE(", "GROUPING SETS ("};
     const struct ast_grouping_set *g = node;
-    print_text(p, words[g->kind]);
+    print_text(p, (print_style_of(p) ? close : words)[g->kind]);
     print_list(p, g->content, ", ");
     print_text(p, ")");
 }
@@ -348,7 +349,11 @@ static void print_common_table_expr(struct printer *p, const void *node)
     static const char *const words[] = {" AS (", " AS MATERIALIZED (", " AS NOT MATERIALIZED ("};
     const struct ast_common_table_expr *c = node;
     print_name(p, c->name);
-    print_columns(p, c->columns);
+    if (c->columns) {
+        print_text(p, print_style_of(p) ? "(" : " (");
+        print_strings(p, c->columns);
+        print_text(p, ")");
+    }
     print_text(p, words[c->materialize]);
     print_line(p, 0, "");
     print_child(p, c->query);

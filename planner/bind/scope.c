@@ -29,11 +29,31 @@ struct scope_rel *scope_find_rel(struct scope *s, const char *schema, const char
         struct scope_rel *r = &s->rels[i];
         if (!r->visible || !r->alias || strcmp(r->alias, name) != 0)
             continue;
-        if (schema && (r->rel->kind != REL_TABLE || strcmp(r->rel->object->name, name) != 0))
+        if (schema && (!r->rel->object || strcmp(r->rel->object->name, name) != 0))
             continue;
         return r;
     }
     return NULL;
+}
+
+static bool is_relation(const struct scope_rel *r, const struct cat_object *relation)
+{
+    return r && relation && r->rel->object->oid == relation->oid;
+}
+
+/* Not a table of that name in another schema; but a stored query's may have moved to one. */
+static struct scope_rel *find_meant(const struct binder *b, struct scope *level, const char *schema,
+                                    const char *name)
+{
+    struct scope_rel *r = scope_find_rel(level, schema, name);
+    const struct cat_object *meant =
+        r && schema ? catalog_view_relation(b->view, schema, name) : NULL;
+    if (!r || !schema || is_relation(r, meant))
+        return r;
+    for (struct scope *up = level->parent; up; up = up->parent)
+        if (is_relation(scope_find_rel(up, schema, name), meant))
+            return NULL;
+    return b->view_depth ? r : NULL;
 }
 
 /* An expression of `owner`'s level as `from`'s level sees it: each query in between gets a
@@ -186,7 +206,7 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
 {
     bool blocked = false;
     for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
-        struct scope_rel *r = scope_find_rel(level, schema, table);
+        struct scope_rel *r = find_meant(b, level, schema, table);
         if (!r)
             continue;
         if (blocked)
@@ -224,7 +244,7 @@ static bool find_whole(struct binder *b, struct scope *s, const char *schema, co
 {
     bool blocked = false;
     for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
-        struct scope_rel *r = blocked ? NULL : scope_find_rel(level, schema, name);
+        struct scope_rel *r = blocked ? NULL : find_meant(b, level, schema, name);
         if (r && !r->lateral_only) {
             *out = scope_outer(b, s, level, bind_whole_row(b, r->rel));
             return true;
@@ -434,7 +454,7 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
     const char *schema = parts > 2 ? ast_string_at(ref->fields, parts - 3) : NULL;
     bool blocked = false;
     for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
-        struct scope_rel *r = scope_find_rel(level, schema, table);
+        struct scope_rel *r = find_meant(b, level, schema, table);
         if (!r)
             continue;
         if (blocked)
