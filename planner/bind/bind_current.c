@@ -105,6 +105,8 @@ int bind_current_of(struct binder *b, struct query *q, const struct ast_current_
     uint32_t n = list_keys(b, rel, keys);
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     for (uint32_t i = 1; i < n; i++) {
+        if (!keys[i])
+            return err_set(err, ERR_INTERNAL_ERROR, "key %u of a table is not known", i);
         struct expr *args[] = {cursor, make_number(b, TYPE_OID, rel->object->oid), keys[0],
                                make_number(b, TYPE_INT8, i),
                                make_number(b, TYPE_OID, keys[i]->type)};
