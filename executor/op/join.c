@@ -194,12 +194,25 @@ static void pass_on_filters(struct join_op *j)
     }
 }
 
+/* The plan's rows are those that the filters leave; they are asked of all that a scan reads. */
+static double estimate_rows_probed(const struct join_op *j)
+{
+    double rows = (double)j->op.child[LEFT]->plan->rows_est;
+    for (uint32_t k = 0; k < j->n_keys && drops_left(j); k++) {
+        uint32_t column = j->cols[LEFT][k];
+        const struct op *scan = key_filter_target(j->op.child[LEFT], &column);
+        if (scan && (double)scan->plan->work.scanned > rows)
+            rows = (double)scan->plan->work.scanned;
+    }
+    return rows;
+}
+
 static int build(struct join_op *j, struct err *err)
 {
     struct op *left = j->op.child[LEFT];
     int rc = fill_table(j, err);
     if (!rc)
-        rc = join_table_link(j->table, has_marks(j), (double)left->plan->rows_est, err);
+        rc = join_table_link(j->table, has_marks(j), estimate_rows_probed(j), err);
     if (!rc)
         rc = check_memory(j, err);
     if (rc)

@@ -207,18 +207,56 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_ask *a
     return plan_side(p, j->right, own, n_own, NULL, 0, out, err);
 }
 
+static bool find_correlated(const struct expr *e, void *found, bool *stop)
+{
+    if (e->op == EXPR_SUBQUERY && (expr_traits(e) & EXPR_HAS_COLUMN))
+        *stop = *(bool *)found = true;
+    return true;
+}
+
+/* Takes the terms that run a subquery for each row out of the WHERE of a subquery that was pulled
+ * up. Not above an inner join: below it they might be asked of fewer rows. */
+static uint32_t take_subqueries(struct planner *p, struct join_node *j, struct expr ***out)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0, kept = 0, taken = 0;
+    if (j->is_leaf || j->type != PLAN_JOIN_INNER || j->right || !j->left || !j->on ||
+        !is_movable(p, j->left) || (expr_traits(j->on) & EXPR_HAS_VOLATILE))
+        return 0;
+    split_terms(p->arena, j->on, &terms, &n, &cap);
+    *out = arena_array(p->arena, struct expr *, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        bool correlated = false;
+        expr_walk(terms[i], find_correlated, &correlated);
+        if (correlated)
+            (*out)[taken++] = terms[i];
+        else
+            terms[kept++] = terms[i];
+    }
+    j->on = kept ? expr_and(p->arena, terms, kept) : NULL;
+    return taken;
+}
+
 static int plan_tested(struct planner *p, struct join_node *j, struct unit *out, struct err *err)
 {
     struct join_ask *ask = arena_new(p->arena, struct join_ask);
     struct relset left = {0}, read = relset_of(j->on);
-    int rc = plan_right(p, j, ask, out, err);
+    struct join_node join = *j, right = *j->right; /* the tree may be planned again */
+    struct expr **last = NULL;
+    uint32_t n_last = j->null_aware ? 0 : take_subqueries(p, &right, &last);
+    join.right = &right;
+    int rc = plan_right(p, &join, ask, out, err);
+    if (rc)
+        return rc;
+    filter_unit(p, out, last, n_last);
+    out->asks_last = n_last > 0;
     relset_add_join(&left, j->left);
     out->tests = ask;
     for (uint32_t i = 0; i < REL_MAX / 64; i++)
         out->needs.w[i] = read.w[i] & left.w[i];
     if (relset_empty(&out->needs))
         out->needs = left;
-    return rc;
+    return 0;
 }
 
 static int plan_group(struct planner *p, struct group *g, struct join_node **nodes, uint32_t n,
@@ -235,10 +273,10 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
         if (!tested)
             relset_add_join(&rels, nodes[i]);
         uint32_t n_terms = take_terms(p, g, &rels, &terms);
-        int rc = tested   ? plan_tested(p, nodes[i], &g->units[i], err)
-                 : n == 1 ? plan_tree(p, nodes[i], terms, n_terms, order, n_order, g->units, err)
-                          : plan_side(p, nodes[i], terms, n_terms, order, n_order, &g->units[i],
-                                      err);
+        int rc = tested ? plan_tested(p, nodes[i], &g->units[i], err)
+                 : n == 1
+                     ? plan_tree(p, nodes[i], terms, n_terms, order, n_order, g->units, err)
+                     : plan_side(p, nodes[i], terms, n_terms, order, n_order, &g->units[i], err);
         if (rc)
             return rc;
     }
@@ -367,8 +405,9 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
     p->limit = limit;
     p->offset = offset;
     rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
-    if (!rc && first.leads && cost_of_part(first.node, limit_value(limit, offset)) <
-                                  node_sort(p, all.node, order, n_order, limit, offset)->cost)
+    if (!rc && first.leads &&
+        cost_of_part(first.node, limit_value(limit, offset)) <
+            node_sort(p, all.node, order, n_order, limit, offset)->cost)
         *out = first.node;
     return rc;
 }

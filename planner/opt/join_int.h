@@ -4,6 +4,7 @@
  *     join_graph.c    what connects a group's units, and how many rows a set of them gives
  *     join_order.c    the search for the order
  *     join_method.c   the ways to join two units
+ *     join_filter.c   what a hash join's key filter spares its probe side
  *     join_rerank.c   the best few orders before the trained model
  */
 #ifndef CAIRN_PLANNER_OPT_JOIN_INT_H
@@ -33,7 +34,9 @@ struct unit {
     uint32_t n_terms;
     struct query_param *params; /* lateral: must come after what they read */
     uint32_t n_params;
-    bool leads;    /* its rows come in the order that a LIMIT takes the first of */
+    bool leads; /* its rows come in the order that a LIMIT takes the first of */
+    /* With `tests`: its top is a filter of subqueries, which the join may ask instead. */
+    bool asks_last;
     double excess; /* the bound of its rows is 1 + excess times the estimate */
     double risk;   /* microseconds that count against it beside its cost */
     /* The right side of a semi- or anti-join: joined by this alone, to whoever has `needs`. */
@@ -73,6 +76,13 @@ bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left
 double share_tested(struct planner *p, const struct unit *left, const struct unit *right);
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                const struct join_ask *ask, struct unit *out, struct err *err) MUST_CHECK;
+
+/* ---- join_filter.c ---- */
+
+/* `probe`, the left side of a hash join that drops rows without a partner, with the rows and the
+ * cost that the best of its keys' filters leaves. */
+struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struct join_size *size,
+                             double rows_joined);
 
 /* ---- join_graph.c; sets of units are bits, by their places in the group as it was ---- */
 

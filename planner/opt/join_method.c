@@ -122,6 +122,13 @@ static struct pnode *hash_join(struct planner *p, const struct unit *l, const st
 {
     struct pnode *left = node_with(p, l->node, t->hash_left, t->n_hash);
     struct pnode *right = node_with(p, r->node, t->hash_right, t->n_hash);
+    struct join_size size = {.left = left->rows,
+                             .right = right->rows,
+                             .left_keys = t->hash_left,
+                             .right_keys = t->hash_right,
+                             .n_keys = t->n_hash};
+    if (type == PLAN_JOIN_INNER || type == PLAN_JOIN_SEMI || type >= PLAN_JOIN_RIGHT_SEMI)
+        left = filter_by_keys(p, left, &size, t->rows);
     struct pnode *n = node_new(p, PLAN_OP_HASH_JOIN, left, right);
     n->join_type = type;
     n->left_keys = t->hash_left;
@@ -437,7 +444,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     if (!n)
         return;
     struct unit u = *c->best;
-    double own = n->cost - l->node->cost - (r ? r->node->cost : 0);
+    double own = fmax(n->cost - l->node->cost - (r ? r->node->cost : 0), 0);
     n->null_aware = c->ask->null_aware;
     u.node = forget_computed(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
@@ -478,6 +485,20 @@ static void offer_hash_joins(struct choice *c, const struct unit *l, const struc
             hash_join(c->p, r, l, &swapped,
                       c->ask->type == PLAN_JOIN_SEMI ? PLAN_JOIN_RIGHT_SEMI : PLAN_JOIN_RIGHT_ANTI),
             r, l);
+}
+
+/* The subqueries of the right side are asked only of its rows that have met a partner. */
+static void offer_asking_last(struct choice *c, const struct unit *l, const struct unit *r,
+                              const struct join_terms *t)
+{
+    const struct pnode *filter = r->node;
+    struct unit unasked = {.node = filter->child[0], .rels = r->rels, .risk = r->risk};
+    struct join_terms all = *t;
+    all.n_rest += filter->n_terms;
+    all.rest = arena_array(c->p->arena, struct expr *, all.n_rest);
+    for (uint32_t i = 0; i < all.n_rest; i++)
+        all.rest[i] = i < t->n_rest ? t->rest[i] : filter->terms[i - t->n_rest];
+    offer(c, hash_join(c->p, l, &unasked, &all, c->ask->type), l, &unasked);
 }
 
 static void offer_lookups(struct choice *c, const struct unit *l, const struct unit *r,
@@ -547,6 +568,8 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         return 0;
     if (t.n_hash)
         offer_hash_joins(&c, l, r, &t);
+    if (t.n_hash && r->asks_last)
+        offer_asking_last(&c, l, r, &t);
     /* As PostgreSQL has it; the operator could. */
     if (!t.n_hash && ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,

@@ -38,9 +38,9 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
         return false; /* computed below, here a column */
     case EXPR_SUBQUERY:
     case EXPR_SUBPLAN:
-        n->terms += !e->n_args                                           ? 1
+        n->terms += !e->n_args                                         ? 1
                     : e->extra && ((struct sub_link *)e->extra)->is_in ? 4 * SET_TERMS
-                                                                         : SUBQUERY_TERMS;
+                                                                       : SUBQUERY_TERMS;
         return true;
     default:
         n->terms += e->op == EXPR_IN ? SET_TERMS : 1;
@@ -218,6 +218,32 @@ double rows_covered(const struct pnode *n)
     return n->scanned;
 }
 
+/* The rows that an index leads to lie all over their table: each misses the processor's caches in
+ * the filter, the block index and every column. The formulas are fitted to tables that the caches
+ * hold; this is what a row takes more for each doubling beyond. */
+static double price_scattered(struct planner *p, const struct pnode *n)
+{
+    enum { CACHED_BYTES = 16 << 20, DOUBLINGS_MAX = 5 };
+    const double row_us = 0.8;
+    if (n->kind != PLAN_OP_LOOKUP_JOIN || !(n->through || n->child[0]->rel == n->rel))
+        return 0;
+    double caches = rel_known(p, n->rel)->bytes / CACHED_BYTES;
+    return caches > 1 ? n->scanned * row_us * fmin(log2(caches), DOUBLINGS_MAX) : 0;
+}
+
+/* The formulas charge a hash join's terms for the rows it gives. A subquery among them is too dear
+ * to overlook the pairs that it turns down. */
+static double price_turned_down(struct planner *p, const struct pnode *n)
+{
+    if (n->kind != PLAN_OP_HASH_JOIN || n->work.terms < SUBQUERY_TERMS)
+        return 0;
+    double most = fmax(n->child[0]->rows, n->child[1]->rows);
+    double share = terms_selectivity(p, n->terms, n->n_terms);
+    bool known = n->join_type != PLAN_JOIN_ANTI && n->rows < most * share;
+    double pairs = known ? n->rows / share : most;
+    return fmax(pairs - n->rows, 0) * n->work.terms * cost_constants[COST_TERM].us;
+}
+
 void node_price(struct planner *p, struct pnode *n)
 {
     const struct pnode *l = n->child[0], *r = n->child[1];
@@ -230,7 +256,7 @@ void node_price(struct planner *p, struct pnode *n)
     node_work(p, n);
     cost_op(n->kind, &n->work, &rows, &run, &build);
     n->startup = cost_sum(&build);
-    n->cost = n->startup + cost_sum(&run);
+    n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
     for (int i = 0; i < 2 && n->child[i]; i++) {
         double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;
         n->cost += times * n->child[i]->cost;

@@ -1,0 +1,106 @@
+/* join_filter.c: what the key filter of a hash join (executor/key_filter.h) leaves of its probe
+ * side.
+ *
+ * The scan that a key comes from drops rows without a partner before it decodes them, so every
+ * operator between it and the join sees fewer. Those operators are priced again, as copies: the
+ * search has other uses for the side as it was. */
+#include <math.h>
+
+#include "planner/opt/join_int.h"
+#include "types/type/type.h"
+
+/* Below this many rows the choice of a plan does not hang on a filter. */
+enum { SCANNED_LEAST = 10000, DEPTH_MAX = 12 };
+
+/* The scan gives up a filter that passes more. */
+#define SHARE_MAX 0.75
+
+static bool is_integer(uint32_t type)
+{
+    const struct type_info *t = type_info(type);
+    return t && (t->flags & TYPE_PHYS_ORDER) && t->phys >= PHYS_INT16 && t->phys <= PHYS_INT64;
+}
+
+static int trace_join(const struct pnode *n, int32_t *column)
+{
+    int32_t n_left = (int32_t)n->child[0]->n_outs;
+    if (n->join_type == PLAN_JOIN_RIGHT_SEMI || n->join_type == PLAN_JOIN_RIGHT_ANTI)
+        return 1;
+    if (n->join_type == PLAN_JOIN_FULL || n->join_type == PLAN_JOIN_SINGLE)
+        return -1;
+    if (*column < n_left)
+        return 0;
+    *column -= n_left;
+    return n->join_type == PLAN_JOIN_INNER && n->child[1] ? 1 : -1;
+}
+
+/* The child that a column comes from unchanged, as key_filter_target has it; -1: none. */
+static int trace_column(const struct pnode *n, int32_t *column)
+{
+    switch (n->kind) {
+    case PLAN_OP_FILTER:
+        return 0;
+    case PLAN_OP_PROJECT:
+        *column = node_find(n->child[0], n->defs[*column]);
+        return *column < 0 ? -1 : 0;
+    case PLAN_OP_AGGREGATE:
+        if (n->n_sets || (uint32_t)*column >= n->n_group)
+            return -1;
+        *column = node_find(n->child[0], n->group[*column]);
+        return *column < 0 ? -1 : 0;
+    case PLAN_OP_HASH_JOIN:
+    case PLAN_OP_LOOKUP_JOIN:
+        return trace_join(n, column);
+    default:
+        return -1;
+    }
+}
+
+static bool reaches_scan(const struct pnode *n, int32_t column)
+{
+    for (uint32_t depth = 0; n->kind != PLAN_OP_SCAN; depth++) {
+        int child = column < 0 || depth == DEPTH_MAX ? -1 : trace_column(n, &column);
+        if (child < 0)
+            return false;
+        n = n->child[child];
+    }
+    return column >= 0 && n->scanned >= SCANNED_LEAST && !n->lock &&
+           !(n->work.flags & PLAN_WORK_REMOTE);
+}
+
+static struct pnode *thin_out(struct planner *p, const struct pnode *before, int32_t column,
+                              double share)
+{
+    struct pnode *n = arena_memdup(p->arena, before, sizeof *n);
+    if (n->kind != PLAN_OP_SCAN) {
+        int child = trace_column(n, &column);
+        n->child[child] = thin_out(p, n->child[child], column, share);
+        n->scanned *= share;
+    }
+    n->rows = fmax(n->rows * share, 1);
+    node_price(p, n);
+    return n;
+}
+
+struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struct join_size *size,
+                             double rows_joined)
+{
+    double least = SHARE_MAX;
+    int32_t best = -1;
+    for (uint32_t k = 0; k < size->n_keys && rows_joined < SHARE_MAX * probe->rows; k++) {
+        int32_t column = node_find(probe, size->left_keys[k]);
+        if (!is_integer(size->left_keys[k]->type) || !reaches_scan(probe, column))
+            continue;
+        struct join_size one = {.left = size->left,
+                                .right = size->right,
+                                .left_keys = size->left_keys + k,
+                                .right_keys = size->right_keys + k,
+                                .n_keys = 1};
+        double share = fmax(join_rows(p, &one, PLAN_JOIN_SEMI), rows_joined) / probe->rows;
+        if (share < least) {
+            least = share;
+            best = column;
+        }
+    }
+    return best < 0 ? probe : thin_out(p, probe, best, least);
+}
