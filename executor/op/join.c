@@ -317,7 +317,7 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
             p->left[n] = at;
             p->right[n] = row;
             n += !once || !join_table_is_marked(table, row);
-            row = join_table_next(table, row);
+            row = once ? join_table_next_unmarked(table, row) : join_table_next(table, row);
         }
         j->cursors[at] = row;
         if (row != NO_ROW)

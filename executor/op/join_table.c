@@ -29,10 +29,11 @@ void join_table_clear(struct join_table *table)
     key_table_clear(&table->keys);
     row_store_clear(&table->rows);
     free(table->heads);
-    free(table->next);
+    free((void *)table->next);
     free((void *)table->marks);
     mem_release(account_of(table), table->charged_bytes);
-    table->heads = table->next = NULL;
+    table->heads = NULL;
+    table->next = NULL;
     table->marks = NULL;
     table->ranks = table->has_null_key = false;
     table->charged_bytes = 0;
@@ -100,7 +101,7 @@ static void chain_rows(struct join_table *table, uint32_t first, uint32_t n,
         if (*head != KEY_NONE && !table->next)
             table->next = alloc_charged(table, table->rows.n * sizeof *table->next, 0xff);
         if (table->next)
-            table->next[first + i] = *head;
+            atomic_store_explicit(&table->next[first + i], *head, memory_order_relaxed);
         *head = first + i;
     }
 }
@@ -157,4 +158,18 @@ int join_table_find(const struct join_table *table, struct batch *b, const uint3
         firsts[i] = heads[firsts[i] & ~absent] | absent;
     }
     return 0;
+}
+
+/* Marks are never taken back, so whichever core's link stays, it passes over marked rows only. */
+uint32_t join_table_next_unmarked(const struct join_table *table, uint32_t row)
+{
+    uint32_t next = join_table_next(table, row), passed = 0;
+    for (; next != KEY_NONE && join_table_is_marked(table, next); passed++) {
+        next = join_table_next(table, next);
+        if (passed % 1024 == 1023)
+            compute_tick(200);
+    }
+    if (passed)
+        atomic_store_explicit(&table->next[row], next, memory_order_relaxed);
+    return next;
 }

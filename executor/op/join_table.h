@@ -5,7 +5,8 @@
  * One integer key whose values lie close together finds its entry by counting bits (key_filter.h),
  * any other in a hash table (key_table.h). A join without keys has one chain of all rows.
  *
- * Once linked nothing of it changes but the marks: cores may share it.
+ * Once linked nothing of it changes but the marks, and links that pass over marked rows: cores may
+ * share it.
  */
 #ifndef CAIRN_EXECUTOR_OP_JOIN_TABLE_H
 #define CAIRN_EXECUTOR_OP_JOIN_TABLE_H
@@ -24,7 +25,7 @@ struct join_table {
     struct key_filter *filters; /* by key */
     bool ranks;                 /* filters[0] gives the entries */
     uint32_t *heads;
-    uint32_t *next;         /* NULL: no key comes twice */
+    _Atomic uint32_t *next; /* NULL: no key comes twice */
     _Atomic uint8_t *marks; /* by row: it found a partner; for the joins that ask */
     bool has_null_key;
     uint64_t charged_bytes; /* of heads, next and marks */
@@ -45,9 +46,13 @@ MUST_CHECK int join_table_link(struct join_table *table, bool with_marks, double
 MUST_CHECK int join_table_find(const struct join_table *table, struct batch *b,
                                const uint32_t *cols, uint32_t *firsts, struct err *err);
 
+/* For a join that wants no marked row again: the next of the chain that has no mark. Those between
+ * are left out of it from then on. */
+uint32_t join_table_next_unmarked(const struct join_table *table, uint32_t row);
+
 static inline uint32_t join_table_next(const struct join_table *table, uint32_t row)
 {
-    return table->next ? table->next[row] : KEY_NONE;
+    return table->next ? atomic_load_explicit(&table->next[row], memory_order_relaxed) : KEY_NONE;
 }
 
 static inline bool join_table_is_marked(const struct join_table *table, uint32_t row)

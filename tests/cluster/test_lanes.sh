@@ -37,6 +37,10 @@ alike "more rows than a round holds" "select md5(string_agg(x, '')) from (select
 alike "joins" "select a.k, count(*), sum(b.n) from t a join t b on b.id = a.k * 50 left join t c on c.s = a.s and c.id < 50
                group by 1 order by 1"
 alike "semi-joins" "select count(*) from t a where id < 3000 and not exists (select from t b where b.k + 1 = a.k and b.n > a.n * 99)"
+# Of 300 million pairs few are looked at: a row that has its partner leaves its key's chain.
+few_keys="select count(*) from t a where id <= 10000 and exists (select from t b where b.k & 1 = a.k & 1 and b.n < a.n)"
+check "few keys are built" 1 "$(ask "explain $few_keys" | grep -c 'Right Semi')"
+check "few keys" 9998 "$(ask "$few_keys")"
 alike "own rows" "begin; delete from t where k = 5; $sums; rollback"
 alike "spilling" "set statement_mem_limit = '16MB';
                   select sum(c), max(m) from (select count(*) c, max(s) m from t group by repeat(s, 9) || id) g"
