@@ -24,6 +24,7 @@
 #include "executor/spill.h"
 
 enum { LEFT = 0, RIGHT = 1 };
+enum { WARM_ROWS_MIN = 1 << 18, WARM_CHAINS = 32, WARM_LINKS = 32 };
 #define NO_ROW KEY_NONE
 
 struct pairs {
@@ -304,6 +305,28 @@ static struct pairs *start_pairs(struct join_op *j)
     return p;
 }
 
+/* A chain through a large table misses the cache at every link, and one link waits for the other.
+ * Several chains that are walked side by side wait together, and are in the cache afterwards. */
+static void warm_chains(const struct join_table *table, const uint32_t *cursors, uint32_t n)
+{
+    uint32_t rows[WARM_CHAINS], left = 0;
+    for (uint32_t i = 0; i < n && i < WARM_CHAINS; i++) {
+        rows[left] = cursors[i];
+        left += cursors[i] != NO_ROW;
+    }
+    for (uint32_t link = 0; left > 1 && link < WARM_LINKS; link++) {
+        uint32_t going = 0;
+        for (uint32_t i = 0; i < left; i++)
+            rows[i] = join_table_next(table, rows[i]);
+        for (uint32_t i = 0; i < left; i++) {
+            uint32_t row = rows[i];
+            rows[going] = row;
+            going += row != NO_ROW;
+        }
+        left = going;
+    }
+}
+
 /* Up to `max` candidates, row after row. A right row that is only to be marked is tried until it
  * is. */
 static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
@@ -311,8 +334,11 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
     const struct join_table *table = j->table;
     uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
     bool once = gives_right(j);
+    bool warms = !once && table->next && table->rows.n >= WARM_ROWS_MIN && max >= BATCH_ROWS / 2;
     for (; at < live; at++) {
         uint32_t row = j->cursors[at];
+        if (warms && at % WARM_CHAINS == 0)
+            warm_chains(table, j->cursors + at, live - at);
         for (; row != NO_ROW && n < max && steps < 8 * BATCH_ROWS; steps++) {
             p->left[n] = at;
             p->right[n] = row;
