@@ -68,6 +68,15 @@ static bool reaches_scan(const struct pnode *n, int32_t column)
            !(n->work.flags & PLAN_WORK_REMOTE);
 }
 
+/* The formulas ask a scan's terms of all its rows; the filter comes before them. */
+static void spare_terms(struct planner *p, struct pnode *scan, double share)
+{
+    struct pnode bare = *scan;
+    bare.n_terms = 0;
+    node_price(p, &bare);
+    scan->cost = bare.cost + (scan->cost - bare.cost) * share;
+}
+
 static struct pnode *thin_out(struct planner *p, const struct pnode *before, int32_t column,
                               double share)
 {
@@ -79,6 +88,8 @@ static struct pnode *thin_out(struct planner *p, const struct pnode *before, int
     }
     n->rows = fmax(n->rows * share, 1);
     node_price(p, n);
+    if (n->kind == PLAN_OP_SCAN && n->n_terms)
+        spare_terms(p, n, share);
     return n;
 }
 

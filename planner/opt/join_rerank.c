@@ -44,7 +44,7 @@ static bool add_op(struct sketch *s, const struct pnode *n, int32_t parent, uint
 static double learned_score(const struct cost_model *m, struct sketch *s, const struct unit *u,
                             bool *in_range)
 {
-    double us = unit_score(u);
+    double us = unit_score(u), by_formulas = 0, correction = 0;
     s->shape = (struct cost_shape){.nodes = s->nodes, .order = s->order};
     *in_range = add_op(s, u->node, -1, 0);
     if (!*in_range)
@@ -54,12 +54,14 @@ static double learned_score(const struct cost_model *m, struct sketch *s, const 
         struct cost_time time;
         struct cost_example e;
         cost_pipeline(&s->shape, i, s->rows, &time);
+        by_formulas += time.cpu;
         if (time.cpu < SHARE_LEAST * u->node->cost)
             continue;
         cost_example_of(&s->shape, i, s->rows, &e);
-        us += cost_model_predict(m, &e, in_range) - time.cpu;
+        correction += cost_model_predict(m, &e, in_range) - time.cpu;
     }
-    return us;
+    /* Terms that a key filter spares are in the pipelines, but not in the cost. */
+    return us + correction * (by_formulas > u->node->cost ? u->node->cost / by_formulas : 1);
 }
 
 static uint64_t hash_plan(const struct pnode *n)
