@@ -23,7 +23,8 @@ compare() { # METRIC TARGET BESIDE
 start() { # NAME PORT OPTION...
     local name=$1 port=$2 began=${EPOCHREALTIME/[.,]/}
     shift 2
-    "$BUILD/cairnd" demo --dir "$DIR/$name" --sql-port "$port" --no-shell "$@" >"$DIR/$name.out" &
+    echo 'rebalance_delay = -1' >"$DIR/settings"
+    "$BUILD/cairnd" demo --dir "$DIR/$name" --sql-port "$port" --settings "$DIR/settings" --no-shell "$@" >"$DIR/$name.out" &
     demos+=($!)
     until grep -qs '^ready' "$DIR/$name.out"; do kill -0 $! && sleep 0.01; done
     record start_ms "$name" $(((${EPOCHREALTIME/[.,]/} - began) / 1000)) ms
@@ -43,6 +44,13 @@ start secure "$PORT"
 url[insecure]="postgresql://cairn@127.0.0.1:$((PORT + 10))/cairn?sslmode=disable"
 url[secure]="$("$BUILD/cairnctl" user add bench --url "127.0.0.1:$((PORT + 200))" --out "$DIR" 2>/dev/null)&channel_binding=require&hostaddr=127.0.0.1"
 for target in insecure secure; do pgbench -i -q -I dtGp -s "$SCALE" "${url[$target]}" 2>/dev/null; done
+# Both at the node that leads the tables: a hop more would cost as much as all the rest.
+leader_port() { # FIRST_PORT
+    echo $(($1 - 1 + $("$BUILD/cairnctl" tablet ls pgbench_accounts --plain --url "127.0.0.1:$(($1 + 200))" | head -n 1 | cut -f 5)))
+}
+url[insecure]=${url[insecure]/:$((PORT + 10))/:$(leader_port $((PORT + 10)))}
+url[secure]=${url[secure]/:$PORT/:$(leader_port "$PORT")}
+PORT=$(leader_port "$PORT")
 
 for ((round = 1; round <= ROUNDS; round++)); do
     for target in insecure secure; do run tpcb $target "${url[$target]}"; done
