@@ -9,6 +9,7 @@ restart_all() {
     for n in 1 2 3; do start_node "$n" "$@"; done
     wait_healthy || exit 1
 }
+at_leader() { node_url "$(leader_of pgbench_accounts)"; } # a hop more would cost more than the cipher
 per_second() { # COMMAND...: how often it could run in one
     began=$(date +%s%N)
     "$@" >/dev/null 2>&1 || exit 1
@@ -22,9 +23,9 @@ measure() { # BUILD_DIR KIND
     [ "$kind" = plain ] || set -- --store-key "file:$DIR/key"
     restart_all "$@"
     echo "load $kind $(per_second pgbench -i -q -s "${SCALE:-5}" "$(node_url 1)")"
-    pgbench -n -M prepared -c 8 -T "${RUN_S:-8}" "$(node_url 1)" | awk -v kind="$kind" '/^tps/ { print "tpcb", kind, $3 }'
+    pgbench -n -M prepared -c 8 -T "${RUN_S:-8}" "$(at_leader)" | awk -v kind="$kind" '/^tps/ { print "tpcb", kind, $3 }'
     restart_all "$@"
-    echo "cold_scan $kind $(per_second sql "$(node_url 1)" -c 'SELECT sum(abalance), sum(aid), max(filler) FROM pgbench_accounts')"
+    echo "cold_scan $kind $(per_second sql "$(at_leader)" -c 'SELECT sum(abalance), sum(aid), max(filler) FROM pgbench_accounts')"
     stop_cluster
     rm -rf "$DIR/nodes"
 }
