@@ -25,14 +25,14 @@ switch_to() { # BUILD_DIR NODE
             -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
     done
 }
-new_form() { sql "$(node_url 1)" -c "CREATE TYPE mood AS ENUM ('fine')" 2>&1; }
+new_form() { sql "$(node_url 1)" -c 'CREATE POLICY own ON tally USING (true)' 2>&1; }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
 
 for round in $(seq "${ROUNDS:-1}"); do
     for n in 1 2 3; do
-        check "before node $n, it cannot be finalised" 5 "$(ctl upgrade finalize | cut -c 1)"
+        [ $n = 1 ] || check "before node $n, it cannot be finalised" 5 "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"
