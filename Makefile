@@ -84,7 +84,7 @@ $(B)/obj/gen/%.o: $(B)/gen/%.c
 UNIT_SRC := $(shell find tests/unit -name 'test_*.c' 2>/dev/null | LC_ALL=C sort)
 UNIT_BIN := $(UNIT_SRC:%.c=$(B)/%)
 # libsupport.a holds kv_local, a second implementation of storage/kv.h: the planner's and the executor's tests
-# see it before the real one. The tests of storage and server have the real one alone.
+# take all of it, or the real one would answer what it is asked for later. The tests of storage and server have the real one alone.
 SUPPORT_FIRST_planner := $(B)/lib/libsupport.a
 SUPPORT_FIRST_executor := $(B)/lib/libsupport.a
 SUPPORT_LAST_storage := $(B)/lib/libsupportkv.a
@@ -94,7 +94,8 @@ $$(B)/tests/unit/$(1)/%: $$(B)/obj/tests/unit/$(1)/%.o $$(call libs_of,$(1)) $$(
 		$$(SUPPORT_LAST_$(1))
 	@mkdir -p $$(@D)
 	@echo "  LINK  $$@"
-	@$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS_ALL) -o $$@ $$< -Wl,--start-group $$(SUPPORT_FIRST_$(1)) \
+	@$$(CC) $$(CFLAGS_ALL) $$(LDFLAGS_ALL) -o $$@ $$< -Wl,--start-group \
+		-Wl,--whole-archive $$(SUPPORT_FIRST_$(1)) -Wl,--no-whole-archive \
 		$$(call libs_of,$(1)) $$(SUPPORT_LAST_$(1)) -Wl,--end-group \
 		-lcmocka $$(LIBS_SYS)
 $$(patsubst %.c,$$(B)/obj/%.o,$$(filter tests/unit/$(1)/%,$$(UNIT_SRC))): | \
