@@ -126,6 +126,8 @@ void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYT
 bool scram_verifier_fits(const struct scram_verifier *v, const char *password)
 {
     struct scram_verifier tried = *v;
+    if (v->iterations > SCRAM_TRIED_ITERATIONS_MAX)
+        return false;
     derive_keys(password, &tried);
     return CRYPTO_memcmp(tried.stored_key, v->stored_key, SCRAM_KEY_BYTES) == 0 && v->is_real;
 }

@@ -30,6 +30,8 @@ enum {
     SCRAM_NONCE_BYTES = 18,
     SCRAM_BINDING_MAX = 64,
     SCRAM_ITERATIONS = 4096,
+    /* A role chooses its own rounds, and a worker cannot be called back from them. */
+    SCRAM_TRIED_ITERATIONS_MAX = 16 * SCRAM_ITERATIONS,
     SCRAM_MESSAGE_MAX = 1024,
 };
 
@@ -47,6 +49,7 @@ void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scr
 /* Both compute for a millisecond or more: for a worker job. */
 void scram_verifier_make(const char *password, const uint8_t salt[SCRAM_SALT_BYTES],
                          struct scram_verifier *out);
+/* No password fits one of more than SCRAM_TRIED_ITERATIONS_MAX rounds. */
 bool scram_verifier_fits(const struct scram_verifier *v, const char *password);
 
 /* One login. The caller zeroes it and fills in the first block. */

@@ -59,6 +59,8 @@ check 'HTTP: a monitor looks, but gives no orders' '200 200 403' \
     "$(page /metrics -u ann:opensesame) $(page /status -u ann:opensesame) $(page /token -u ann:opensesame -X POST)"
 check 'HTTP: a wrong password; a role that is no monitor' '401 403' \
     "$(page /status -u ann:wrong) $(page /status -u dumped:pencil)"
+ask 1 "CREATE ROLE slow LOGIN PASSWORD '$(ask 1 "SELECT replace(rolpassword, '4096:', '2000000000:') FROM pg_authid WHERE rolname = 'dumped'")'"
+check 'HTTP: a verifier of endless rounds is not tried' 401 "$(page /status -u slow:pencil --max-time 20)"
 check "HTTP: the own user, but not a foreign page in his browser" '200 401 403 403 200' \
     "$(page /status) $(page /status -H 'Host: evil.example') $(page /status -H 'Origin: https://evil.example') $(
         page /token -X POST) $(page /health -H 'Host: evil.example')"

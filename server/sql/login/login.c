@@ -220,8 +220,7 @@ static void try_verifier(struct task *task, void *arg)
 static bool is_empty_password(struct task *task, const char *text)
 {
     struct verifier_job job = {.password = ""};
-    if (scram_verifier_parse(text, &job.verifier) &&
-        job.verifier.iterations <= 16 * SCRAM_ITERATIONS)
+    if (scram_verifier_parse(text, &job.verifier))
         job_run(task, try_verifier, &job);
     return !*text || job.fits;
 }
