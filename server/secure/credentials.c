@@ -235,10 +235,11 @@ int credentials_name(struct task *task, struct credentials *c, const char *uri, 
     return rc;
 }
 
-static void open_hour(struct credentials *c)
+/* The one that the node was started with. */
+static void take_token_until(struct credentials *c, int64_t until_s)
 {
     lock_take(&c->lock);
-    c->token_until_s = c->config.is_demo ? INT64_MAX : now_of(c) + TOKEN_LIFE_S;
+    c->token_until_s = c->config.is_demo ? INT64_MAX : until_s;
     lock_give(&c->lock);
 }
 
@@ -247,6 +248,8 @@ int credentials_adopt(struct task *task, struct credentials *c, const struct cer
 {
     bool changed, is_first = !tls_has_certificate(c->tls);
     mutex_lock_always(task, &c->changing);
+    if (!is_first && !is_same(&authority->key, &c->files.authority.key))
+        take_token_until(c, 0); /* it lay beside the old key, and would fetch the new one */
     int rc = mark_store(task, c, err);
     if (!rc)
         rc = write_key(task, c, &authority->key, err);
@@ -256,7 +259,7 @@ int credentials_adopt(struct task *task, struct credentials *c, const struct cer
         rc = load(task, c, &changed, err);
     mutex_unlock(task, &c->changing);
     if (!rc && is_first)
-        open_hour(c);
+        take_token_until(c, now_of(c) + TOKEN_LIFE_S);
     return rc;
 }
 
@@ -355,7 +358,7 @@ int credentials_open(struct task *task, const struct credentials_config *config,
     if (!tls_has_certificate(c->tls))
         c->token_until_s = INT64_MAX;
     else if (config->is_forming || config->is_demo)
-        open_hour(c);
+        take_token_until(c, now_of(c) + TOKEN_LIFE_S);
     *out = c;
     return 0;
 }

@@ -57,8 +57,12 @@ at 2 cert rotate-ca sign >/dev/null
 at 3 cert rotate-ca finish >/dev/null
 check 'the new one signs' '1 1' "$(verified 1 "$DIR/both.crt") $(grep -c BEGIN "$DIR/n1/certs/ca.crt")"
 has 'the old one is gone' 'certificate verify failed' "$(verified 1 "$DIR/first.crt")"
-node_down 1 2 3
-rm -r "$DIR"/n[123]
+node_up 4 --join "$JOIN" --token "$token"
+is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'does not take this token'; }
+eventually is_answered
+check 'the first token does not fetch the new one' '' "$(find "$DIR/n4" -name ca.key)"
+node_down 1 2 3 4
+rm -r "$DIR"/n[1234]
 
 # Insecure, then two rolling restarts; these with certificates from elsewhere.
 for n in 1 2 3; do node_up $n --join "$JOIN" --insecure; done
