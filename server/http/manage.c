@@ -189,11 +189,12 @@ static size_t find_second(struct buf *pem)
 static int take_step(const char *step, int64_t now_s, struct cert_pair *now, struct err *err)
 {
     size_t cert_at = find_second(&now->cert), key_at = find_second(&now->key);
-    bool has_next = key_at < now->key.len, has_two = cert_at < now->cert.len;
+    bool has_two = cert_at < now->cert.len, has_next = has_two && key_at < now->key.len;
     struct cert_pair next = {0};
     int rc = 0;
     if (strcmp(step, "trust") == 0 && !has_two) {
         rc = cert_make_authority(now_s, &next, err);
+        now->key.len = key_at; /* a crash may have left a second one without its certificate */
         buf_put_text(&now->cert, buf_text(&next.cert));
         buf_put_text(&now->key, buf_text(&next.key));
     } else if (strcmp(step, "sign") == 0 && has_next) {

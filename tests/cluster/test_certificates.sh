@@ -49,6 +49,13 @@ said 3 '^ready'
 check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
 eventually at 1 status
 
+# As if node 1 had crashed in the step "trust", between its two files.
+loads() { grep -ac event=certificate_loaded "$DIR/n1.log"; }
+before=$(loads)
+cat "$DIR/foreign/ca.key" >>"$DIR/n1/certs/ca.key"
+kill -HUP "$(cat "$DIR/n1.pid")"
+is_loaded() { [ "$(loads)" -gt "$before" ]; }
+eventually is_loaded
 has 'a step too early' 'the next step is "trust"' "$(at 1 cert rotate-ca sign)"
 eventually at 1 cert rotate-ca trust
 at 2 cert ca >"$DIR/both.crt"
