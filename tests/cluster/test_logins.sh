@@ -87,6 +87,11 @@ check 'pg_hba_file_rules' '2|hostssl|{+staff}|10.0.0.0|255.0.0.0' \
     "$(ask 1 'SELECT line_number, type, user_name, address, netmask FROM pg_hba_file_rules WHERE line_number = 2')"
 has 'a faulty rule' 'line 1: unsupported authentication method "ldap"' "$(echo 'host all all all ldap' | at 1 rules set -)"
 has 'rules that lock their maker out' 'would keep this session out' "$(echo 'host all all all reject' | at 1 rules set -)"
+for method in cert scram-sha-256; do
+    has "or ask for what he lacks: $method" 'would keep this session out' \
+        "$(ask 1 "ALTER SYSTEM SET login_rules = 'hostssl all all all $method'")"
+    by_socket cairn 'ALTER SYSTEM RESET login_rules'
+done
 by_socket cairn "ALTER SYSTEM SET login_rules = 'local all all reject'"
 check 'locked out' 28000 "$(try user=cairn)"
 by_socket cairn 'ALTER SYSTEM RESET login_rules'

@@ -84,23 +84,6 @@ static bool is_beyond_rules(const struct login_facts *f)
     return f->is_local && f->peer.is_own_user;
 }
 
-int login_check_rules(struct session *s, const char *text, struct err *err)
-{
-    struct arena arena;
-    struct rule *rules, rule;
-    arena_init(&arena, NULL);
-    int rc = rules_parse(text, &arena, &rules, err);
-    arena_done(&arena);
-    if (rc || !s->login || is_beyond_rules(s->login))
-        return rc;
-    struct login_facts facts = *s->login;
-    struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
-    if (!find_rule(&s->view, text, &login, &rule, err))
-        return 0;
-    err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login rules would keep this session out");
-    return err_hint(err, "If that is meant, set them through a node's Unix socket.");
-}
-
 /* ---- its method ---- */
 
 /* A node's certificate stands for no role, whatever its name. */
@@ -160,20 +143,45 @@ static int apply_rule(struct task *task, struct sql_node *node, const struct rul
     return check_certificate(login, rule->cert, err);
 }
 
-int login_begin(struct task *task, struct sql_node *node, struct login *login, struct err *err)
+static int judge(struct task *task, struct sql_node *node, const struct catalog_view *view,
+                 const char *rules, struct login *login, struct err *err)
 {
+    struct rule rule = {0};
     login->wants_password = false;
     if (is_beyond_rules(login->facts)) {
         login->facts->method = rule_method_name(RULE_PEER);
         return 0;
     }
+    bool has_password = find_verifier(node, view, login);
+    int rc = find_rule(view, rules, login, &rule, err);
+    return rc ? rc : apply_rule(task, node, &rule, has_password, login, err);
+}
+
+int login_begin(struct task *task, struct sql_node *node, struct login *login, struct err *err)
+{
     uint64_t number;
     struct catalog_view view = {.catalog = node_catalog_get(node->catalog, &number)};
-    struct rule rule = {0};
-    bool has_password = find_verifier(node, &view, login);
-    int rc = find_rule(&view, login_rules(view.catalog), login, &rule, err);
+    int rc = judge(task, node, &view, login_rules(view.catalog), login, err);
     catalog_unref(view.catalog);
-    return rc ? rc : apply_rule(task, node, &rule, has_password, login, err);
+    return rc;
+}
+
+int login_check_rules(struct session *s, const char *text, struct err *err)
+{
+    struct arena arena;
+    struct rule *rules;
+    arena_init(&arena, NULL);
+    int rc = rules_parse(text, &arena, &rules, err);
+    arena_done(&arena);
+    if (rc || !s->login)
+        return rc;
+    struct login_facts facts = *s->login;
+    struct login login = {.facts = &facts, .role = s->session_role, .database = s->database};
+    if (!judge(s->task, s->node, &s->view, text, &login, err) &&
+        (!login.wants_password || login.verifier.is_real))
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "these login rules would keep this session out");
+    return err_hint(err, "If that is meant, set them through a node's Unix socket.");
 }
 
 int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
