@@ -131,7 +131,8 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
         http_refuse(a, 403, "not for other sites' pages; an order needs the header X-Cairn");
         return false;
     }
-    facts.peer.is_own_user &= is_own_host(r);
+    if (facts.peer.has_user && !is_own_host(r))
+        facts.peer.has_user = facts.peer.is_own_user = false; /* nor for the rule "peer" */
     bool has_role = find_role(r, &t);
     if (facts.peer.is_own_user && (!has_role || r->is_from_tool))
         return true;

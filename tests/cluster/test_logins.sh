@@ -97,6 +97,12 @@ check 'locked out' 28000 "$(try user=cairn)"
 by_socket cairn 'ALTER SYSTEM RESET login_rules'
 check 'but for the Unix socket' cairn "$(try user=cairn)"
 
+me=$(id -un)
+[ "$me" = cairn ] || ask 1 "CREATE ROLE \"$me\" LOGIN IN ROLE pg_monitor"
+rules 'host all all samehost peer'
+check 'HTTP: a foreign page is no peer' '200 401' \
+    "$(page /status -u "$me:") $(page /status -u "$me:" -H 'Host: evil.example')"
+
 rules 'hostssl all +staff all cert' 'hostssl all dumped all scram-sha-256 clientcert=verify-full'
 at 1 cert create-client ann --out "$DIR" >/dev/null
 "$BUILD/cairnctl" cert create-ca --certs "$DIR/foreign" >/dev/null
