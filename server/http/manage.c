@@ -186,6 +186,21 @@ static size_t find_second(struct buf *pem)
     return second ? (size_t)(second - text) : pem->len;
 }
 
+/* It stands first, unless a crash came between the two files of the step "sign". */
+static void keep_signer(struct cert_pair *now, size_t cert_at, int64_t now_s)
+{
+    struct cert_pair first = {.key = now->key}, made = {0};
+    struct cert_wish wish = {.common_name = "trial", .now_s = now_s, .days = 1};
+    struct err misfit;
+    buf_put(&first.cert, now->cert.data, cert_at);
+    if (cert_at < now->cert.len && cert_issue(&first, &wish, &made, &misfit))
+        buf_consume(&now->cert, cert_at);
+    else
+        now->cert.len = cert_at;
+    buf_done(&first.cert);
+    cert_pair_done(&made);
+}
+
 static int take_step(const char *step, int64_t now_s, struct cert_pair *now, struct err *err)
 {
     size_t cert_at = find_second(&now->cert), key_at = find_second(&now->key);
@@ -203,7 +218,7 @@ static int take_step(const char *step, int64_t now_s, struct cert_pair *now, str
         buf_put_text(&now->cert, buf_text(&next.cert));
         buf_consume(&now->key, key_at);
     } else if (strcmp(step, "finish") == 0 && !has_next) {
-        now->cert.len = cert_at;
+        keep_signer(now, cert_at, now_s);
     } else if (strcmp(step, has_next ? "trust" : has_two ? "sign" : "finish") != 0) {
         rc = err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "the next step is \"%s\"",
                      has_next  ? "sign"

@@ -49,19 +49,23 @@ said 3 '^ready'
 check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
 eventually at 1 status
 
-# As if node 1 had crashed in the step "trust", between its two files.
-loads() { grep -ac event=certificate_loaded "$DIR/n1.log"; }
-before=$(loads)
-cat "$DIR/foreign/ca.key" >>"$DIR/n1/certs/ca.key"
-kill -HUP "$(cat "$DIR/n1.pid")"
-is_loaded() { [ "$(loads)" -gt "$before" ]; }
-eventually is_loaded
+# crashed N FILE SOURCE...: node N has these for FILE, as after a crash between the two files of a step
+crashed() {
+    n=$1 file=$DIR/n$1/certs/$2 before=$(grep -ac event=certificate_loaded "$DIR/n$1.log")
+    shift 2
+    cat "$@" >"$DIR/left" && mv "$DIR/left" "$file"
+    kill -HUP "$(cat "$DIR/n$n.pid")"
+    eventually is_loaded
+}
+is_loaded() { [ "$(grep -ac event=certificate_loaded "$DIR/n$n.log")" -gt "$before" ]; }
+crashed 1 ca.key "$DIR/n1/certs/ca.key" "$DIR/foreign/ca.key"
 has 'a step too early' 'the next step is "trust"' "$(at 1 cert rotate-ca sign)"
 eventually at 1 cert rotate-ca trust
 at 2 cert ca >"$DIR/both.crt"
 check 'both are trusted' '1 1' "$(verified 3 "$DIR/first.crt") $(verified 3 "$DIR/both.crt")"
 at 2 cert rotate-ca sign >/dev/null
-at 3 cert rotate-ca finish >/dev/null
+crashed 3 ca.crt "$DIR/both.crt"
+has 'the last step' 'is trusted no more' "$(at 3 cert rotate-ca finish)"
 check 'the new one signs' '1 1' "$(verified 1 "$DIR/both.crt") $(grep -c BEGIN "$DIR/n1/certs/ca.crt")"
 has 'the old one is gone' 'certificate verify failed' "$(verified 1 "$DIR/first.crt")"
 node_up 4 --join "$JOIN" --token "$token"
