@@ -140,7 +140,8 @@ static int refresh_view(struct task *task, struct session *s, const char *text, 
                         struct err *err)
 {
     int rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, err);
-    bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR;
+    bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR ||
+                   rc == ERR_ADMIN_SHUTDOWN; /* it began to stop while it waited for others */
     return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;
 }
 
