@@ -2,12 +2,8 @@
 
 #include <string.h>
 
-#include "base/sqlstate.h"
 #include "parser/parser.h"
 #include "planner/catalog/system_def.h"
-
-#define INVALID_TABLESAMPLE_REPEAT sqlstate_code("2202G")
-#define INVALID_TABLESAMPLE_ARGUMENT sqlstate_code("2202H")
 
 static int check_form(struct binder *b, const struct ast_range_table_sample *sample, bool is_cte,
                       struct err *err)
@@ -21,7 +17,7 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     if (strcmp(method, "system") != 0 && strcmp(method, "bernoulli") != 0)
         return err_set(err, ERR_UNDEFINED_OBJECT, "tablesample method %s does not exist", method);
     if (ast_count(sample->args) != 1)
-        return err_set(err, INVALID_TABLESAMPLE_ARGUMENT,
+        return err_set(err, ERR_INVALID_TABLESAMPLE_ARGUMENT,
                        "tablesample method %s requires 1 argument, not %u", method,
                        ast_count(sample->args));
     return 0;
@@ -48,11 +44,11 @@ static int put_condition(struct binder *b, const struct sample *sample, const ch
         (sample->seed && read_number(b, sample->seed, &seed, err)))
         return err->code;
     if (percent.null || !(percent.u.f64 >= 0 && percent.u.f64 <= 100))
-        return err_set(err, INVALID_TABLESAMPLE_ARGUMENT,
+        return err_set(err, ERR_INVALID_TABLESAMPLE_ARGUMENT,
                        percent.null ? "TABLESAMPLE parameter cannot be null"
                                     : "sample percentage must be between 0 and 100");
     if (seed.null)
-        return err_set(err, INVALID_TABLESAMPLE_REPEAT,
+        return err_set(err, ERR_INVALID_TABLESAMPLE_REPEAT,
                        "TABLESAMPLE REPEATABLE parameter cannot be null");
     if (sample->seed) { /* by the row's values: equal rows are in or out together */
         buf_printf(sql, "(pg_catalog.hashtextextended('%.17g' || ", seed.u.f64);

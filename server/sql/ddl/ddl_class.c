@@ -82,6 +82,28 @@ static const char *name_relation(struct ddl *d, const struct cat_object *obj, co
                : arena_printf(d->arena, "%s.%s", ast_print_name(d->arena, schema), name);
 }
 
+const char *ddl_split_table_name(const struct ast_node *name, struct ast_range_var *table)
+{
+    const struct ast_list *names = ast_to(node_list, name)->items;
+    uint32_t n = names->count;
+    *table = (struct ast_range_var){.node = *name, .name = ast_string_at(names, n - 2)};
+    table->schema = n > 2 ? ast_string_at(names, n - 3) : NULL;
+    return ast_string_at(names, n - 1);
+}
+
+int ddl_cascade_to(struct ddl *d, const char *dependant, const char *dropped, bool cascade,
+                   struct err *err)
+{
+    if (cascade) {
+        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", dependant);
+        return 0;
+    }
+    err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+            "cannot drop %s because other objects depend on it", dropped);
+    err_detail(err, "%s depends on %s", dependant, dropped);
+    return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
+}
+
 const char *ddl_describe(struct ddl *d, const struct cat_object *obj)
 {
     const struct ddl_class *class = ddl_class_of(obj);

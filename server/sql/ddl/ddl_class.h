@@ -39,6 +39,11 @@ int ddl_move_object(struct ddl *d, const struct cat_object *obj, uint32_t namesp
                     const char *name, struct err *err) MUST_CHECK;
 /* Any object in a message: "table s.t", "type mood". */
 const char *ddl_describe(struct ddl *d, const struct cat_object *obj);
+/* Triggers, rules and policies are named by their table's names, then their own: returns that. */
+const char *ddl_split_table_name(const struct ast_node *name, struct ast_range_var *table);
+/* `dependant` goes with what is `dropped`: a notice under CASCADE, else 2BP01. */
+int ddl_cascade_to(struct ddl *d, const char *dependant, const char *dropped, bool cascade,
+                   struct err *err) MUST_CHECK;
 /* Of the column, constraint or index; NULL: it is gone. */
 const char *ddl_part_name(struct ddl *d, const struct cat_object *obj, const struct cat_use *use);
 /* "default value for column a of table t" */

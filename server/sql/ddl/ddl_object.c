@@ -1,7 +1,6 @@
 /* ddl_object.c: views, schemas, databases. */
 #include <string.h>
 
-#include "base/sqlstate.h"
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
@@ -204,7 +203,7 @@ static int run_elements(struct ddl *d, const struct ast_create_schema_stmt *stmt
         struct ast_node *e = stmt->elements->items[i % n];
         struct ast_range_var *rv = place_element(e, &turn);
         if (rv && rv->schema && strcmp(rv->schema, name) != 0)
-            rc = err_set(err, sqlstate_code("42P15"),
+            rc = err_set(err, ERR_INVALID_SCHEMA_DEFINITION,
                          "CREATE specifies a schema (%s) different from the one being created (%s)",
                          rv->schema, name);
         if (rc || (uint32_t)turn != i / n)

@@ -5,6 +5,7 @@
 
 #include "planner/catalog/routine.h"
 #include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_partition.h"
 
 struct triggers {
@@ -139,10 +140,7 @@ bool ddl_partition_trigger_table(const struct ast_node *stmt, struct ast_range_v
         name = ast_to(drop_stmt, stmt)->objects->items[0];
     if (!name)
         return rv != NULL;
-    const struct ast_list *names = ast_to(node_list, name)->items;
-    uint32_t n = names->count; /* the last is the trigger's */
-    *table = (struct ast_range_var){.node = *stmt, .name = ast_string_at(names, n - 2)};
-    table->schema = n > 2 ? ast_string_at(names, n - 3) : NULL;
+    (void)ddl_split_table_name(name, table);
     return true;
 }
 

@@ -172,14 +172,7 @@ int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
                     "cannot alter type of a column used in a policy definition");
             return err_detail(err, "%s depends on column \"%s\"", policy, column->name);
         }
-        if (!cascade) {
-            err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                    "cannot drop %s because other objects depend on it", what);
-            err_detail(err, "%s depends on %s", policy, what);
-            return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
-        }
-        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", policy);
-        if (ddl_put(d, all[i], NULL, err))
+        if (ddl_cascade_to(d, policy, what, cascade, err) || ddl_put(d, all[i], NULL, err))
             return err->code;
     }
     return 0;
@@ -191,12 +184,9 @@ int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
-    const struct ast_list *names = ast_to(node_list, name)->items;
-    uint32_t n = names->count;
-    const char *own = ast_string_at(names, n - 1);
+    struct ast_range_var rv;
+    const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *table;
-    struct ast_range_var rv = {.node = *name, .name = ast_string_at(names, n - 2)};
-    rv.schema = n > 2 ? ast_string_at(names, n - 3) : NULL;
     *out = NULL;
     d->drops = false; /* the schema's owner may drop the table, but not lay its rows open */
     int rc = ddl_find(d, &rv, "r", KV_ACCESS_EXCLUSIVE, missing_ok, &table, err);

@@ -129,13 +129,8 @@ static int give_way(struct ddl *d, const struct cat_object *rule, const char *dr
         err_detail(err, "%s depends on it.", name);
         return err_hint(err, "Drop the rule, and create it again afterwards.");
     }
-    if (!cascade) {
-        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                "cannot drop %s because other objects depend on it", dropped);
-        err_detail(err, "%s depends on %s", name, dropped);
-        return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
-    }
-    session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", name);
+    if (ddl_cascade_to(d, name, dropped, cascade, err))
+        return err->code;
     return before_drop(d, rule, err) ? err->code : ddl_put(d, rule, NULL, err);
 }
 
@@ -158,12 +153,9 @@ int ddl_check_rules(struct ddl *d, uint32_t relation_oid, const char *dropped, b
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
-    const struct ast_list *names = ast_to(node_list, name)->items;
-    uint32_t n = names->count;
-    const char *own = ast_string_at(names, n - 1);
+    struct ast_range_var rv;
+    const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *relation;
-    struct ast_range_var rv = {.node = *name, .name = ast_string_at(names, n - 2)};
-    rv.schema = n > 2 ? ast_string_at(names, n - 3) : NULL;
     *out = NULL;
     int rc = ddl_find(d, &rv, "rv", KV_ACCESS_EXCLUSIVE, missing_ok, &relation, err);
     if (rc || !relation)

@@ -290,16 +290,9 @@ int ddl_free_column_of_triggers(struct ddl *d, const struct cat_object *table,
                    "cannot alter type of a column used in a trigger definition");
             return err_detail(err, "%s depends on column \"%s\"", trigger, column->name);
         }
-        if (!cascade) {
-            const char *what =
-                arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
-            err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                    "cannot drop %s because other objects depend on it", what);
-            err_detail(err, "%s depends on %s", trigger, what);
-            return err_hint(err, "Use DROP ... CASCADE to drop the dependent objects too.");
-        }
-        session_notice(d->s, "NOTICE", ERR_OK, "drop cascades to %s", trigger);
-        if (ddl_put(d, all[i], NULL, err))
+        const char *what =
+            arena_printf(d->arena, "column %s of %s", column->name, ddl_describe(d, table));
+        if (ddl_cascade_to(d, trigger, what, cascade, err) || ddl_put(d, all[i], NULL, err))
             return err->code;
     }
     return 0;
@@ -328,22 +321,20 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
-    const struct ast_list *names = ast_to(node_list, name)->items;
-    uint32_t n = names->count;
+    struct ast_range_var rv;
+    const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *table;
-    struct ast_range_var rv = {.node = *name, .name = ast_string_at(names, n - 2)};
-    rv.schema = n > 2 ? ast_string_at(names, n - 3) : NULL;
     *out = NULL;
     int rc = ddl_find(d, &rv, "rv", KV_SHARE_ROW_EXCLUSIVE, missing_ok, &table, err);
     if (rc || !table)
         return rc;
-    *out = catalog_view_named(d->view, CLASS_TRIGGER, table->oid, ast_string_at(names, n - 1));
+    *out = catalog_view_named(d->view, CLASS_TRIGGER, table->oid, own);
     if (!*out && !missing_ok)
-        return refuse_missing(ast_string_at(names, n - 1), table, err);
+        return refuse_missing(own, table, err);
     if (!*out)
         session_notice(d->s, "NOTICE", ERR_OK,
-                       "trigger \"%s\" for relation \"%s\" does not exist, skipping",
-                       ast_string_at(names, n - 1), table->name);
+                       "trigger \"%s\" for relation \"%s\" does not exist, skipping", own,
+                       table->name);
     return 0;
 }
 
