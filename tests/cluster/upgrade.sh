@@ -32,7 +32,8 @@ has_all_changes() {
 
 for round in $(seq "${ROUNDS:-1}"); do
     for n in 1 2 3; do
-        [ $n = 1 ] || check "before node $n, it cannot be finalised" 5 "$(ctl upgrade finalize | cut -c 1)"
+        # While all are old, the cluster is finalised as it is.
+        check "finalising before node $n" $((n == 1 ? 0 : 5)) "$(ctl upgrade finalize | cut -c 1)"
         switch_to "$new" $n
     done
     check 'all are upgraded' 0 "$(ctl upgrade check | cut -c 1)"

@@ -37,6 +37,7 @@ txn lost-prepare 100
 txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
+txn claim-unseen 3000
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
@@ -53,7 +54,6 @@ if [ "${2:-all}" = all ]; then
         prepared-dropped void-kept kept-dropped gates-in-memory writers-passed; do
         txn $bug 1500
     done
-    txn claim-unseen 3000
     hunt "stores: all four of store_sim" "$B/store_sim" --hunt 300
     cluster locks-unchecked 256 5
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
