@@ -70,8 +70,8 @@ struct rpc_version {
 /* 2: table locks are entries of the logs; 3: long messages travel in parts; 4: tablets are copied;
  * 5: nodes join and leave; 6: the catalog holds types, routines and more kinds of indexes;
  * 7: tables move to other tablets, groups become more; 8: privileges, inheritance, serializable
- * and prepared transactions, files that are compressed, sealed or named by an entry */
-enum { RPC_LEVEL = 8 };
+ * and prepared transactions, files that are compressed or sealed; 9: files named by an entry */
+enum { RPC_LEVEL = 9 };
 
 struct rpc_config {
     uint8_t cluster_id[16];
