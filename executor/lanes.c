@@ -463,6 +463,7 @@ static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
         /* The top counts gathered rows itself, and the time it waits for them. */
         to->rows += x->ops[id] == all->top ? from->rows - lane->kept_rows : from->rows;
         to->scanned += from->scanned;
+        to->asked += from->asked;
         to->key_filtered += from->key_filtered;
         to->blocks_read += from->blocks_read;
         to->blocks_pruned += from->blocks_pruned;

@@ -23,7 +23,7 @@ enum {
     METHOD_FRAGMENT = 128,
     PLANS_MAX = 256,
     KNOWN_MAX = 4096,
-    STATS_VALUES = 13,
+    STATS_VALUES = 15,
     STATS_BYTES = 4 + 8 * STATS_VALUES
 };
 
@@ -164,11 +164,11 @@ int remote_start(struct task *task, struct exec_remote *r, struct exec *x, uint3
 /* The counters of an operator that travel, in their order on the wire. */
 static void list_counters(struct plan_actual *a, uint64_t *out[STATS_VALUES])
 {
-    uint64_t *const all[STATS_VALUES] = {&a->rows,           &a->time_ns,        &a->blocks_read,
-                                         &a->blocks_pruned,  &a->values_decoded, &a->tablets,
-                                         &a->memory_bytes,   &a->scanned,        &a->cpu_ns,
-                                         &a->build_ns,       &a->build_cpu_ns,   &a->batches,
-                                         &a->columns_decoded};
+    uint64_t *const all[STATS_VALUES] = {&a->rows,            &a->time_ns,        &a->blocks_read,
+                                         &a->blocks_pruned,   &a->values_decoded, &a->tablets,
+                                         &a->memory_bytes,    &a->scanned,        &a->cpu_ns,
+                                         &a->build_ns,        &a->build_cpu_ns,   &a->batches,
+                                         &a->columns_decoded, &a->asked,          &a->key_filtered};
     memcpy(out, all, sizeof all);
 }
 

@@ -43,9 +43,13 @@ struct planner_options {
     bool serializable;  /* all that a scan covers may end other transactions */
     uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
     struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */
+    struct plan_machine machine;
     struct advice *advice;    /* opt/advice.h; NULL: none is wanted */
     /* Estimated rows and bytes of a storage. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
+    /* Those of them that no file holds yet. May be NULL. */
+    void (*unflushed_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows,
+                          uint64_t *bytes);
     /* What is known of a table's columns; NULL = nothing. Constant while a statement is planned. */
     const struct stat_table *(*stats)(void *ctx, const struct cat_object *table);
     void *ctx;

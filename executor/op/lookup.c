@@ -144,7 +144,8 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
     }
     struct kv_scan_stats stats;
     kv_scan_stats_get(scan, &stats);
-    l->op.actual.scanned += stats.rows_out;
+    if (out == &l->found) /* an index's entry and the row it leads to are one */
+        l->op.actual.scanned += stats.rows_out;
     l->op.actual.remote_requests += stats.remote_requests;
     l->op.actual.network_bytes += stats.remote_bytes;
     l->op.actual.blocks_read += stats.blocks_read;
@@ -211,6 +212,7 @@ static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t 
                      !through && l->plan->with_key);
     spec.spans = spans;
     spec.n_spans = n_spans;
+    l->op.actual.asked += n_spans;
     int rc = collect_answers(l, &spec, through ? &entries : &l->found, err);
     for (uint32_t b = 0; b < entries.n && !rc; b++)
         rc = follow_entries(l, entries.batches[b], err);

@@ -432,6 +432,7 @@ static int next_scan(struct op *op, uint32_t rows_max, struct batch **out, struc
             return 0;
         }
         apply_filters(s, s->held);
+        op->actual.asked += batch_count(s->held);
         s->held = batch_charged(op->x, s->held);
     }
     return filter_held(s, op->pure ? BATCH_ROWS : rows_max, out, err);

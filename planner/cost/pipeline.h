@@ -24,6 +24,7 @@
 struct plan_actual {
     uint64_t rows, loops, batches;
     uint64_t scanned;                /* rows looked at in storage */
+    uint64_t asked;                  /* plan_work's */
     uint64_t time_ns, cpu_ns;        /* with its children; cpu: while its fiber ran */
     uint64_t build_ns, build_cpu_ns; /* of them: until a breaker had all its rows */
     uint64_t memory_bytes;
@@ -46,6 +47,7 @@ const char *cost_feature_name(enum cost_feature f); /* lower case */
 
 struct cost_shape {
     uint32_t n_ops, n_pipelines;
+    struct plan_machine machine;
     struct cost_node {
         const struct plan_op *op; /* NULL: no such operator in the fragments' trees */
         int32_t parent;           /* id; -1 = none */

@@ -878,5 +878,6 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
     h.n_outer = p->b->n_outer;
     h.n_ctes = p->b->n_ctes;
     h.cost_est = (float)root->cost;
+    h.machine = p->opt->machine;
     return plan_finish(&p->pb, &h, p->arena, out, err);
 }

@@ -44,6 +44,9 @@ struct pnode {
     double cost;             /* of the whole subtree, microseconds (price.c) */
     double startup;          /* of it: before the first row */
     struct plan_work work;
+    uint64_t rels;           /* those of the first 64 relations that it reads */
+    double fetched;          /* SCAN: rows that pass its tests; 0: not worked out yet */
+    double sifted;           /* SCAN: the share of them that the key filters of joins drop */
     uint32_t n_order; /* the order its rows come in */
     struct expr_order *order;
 
@@ -109,12 +112,20 @@ struct pnode {
     struct route *route; /* ROUTE (partitioned.h) */
 };
 
+/* A column that conditions alone read is not carried further once all that they read is joined. */
+struct column_use {
+    uint64_t partners; /* those relations; all ones: it is read to the end */
+    float width;       /* 0: not asked yet */
+};
+
 /* What the planner was told of a relation. */
 struct known {
     bool asked;
     double rows, bytes;             /* rows >= 1 */
     const struct stat_table *stats; /* NULL = none */
     struct bound_index *indexes;    /* those that were needed so far (index_trees) */
+    struct column_use *uses;        /* by column; NULL: all are read to the end */
+    struct known_storage *storages; /* those that were priced so far */
 };
 
 struct planner {

@@ -92,6 +92,13 @@ enum plan_flags {
     PLAN_FIRST_LOCK = 16,  /* times 1 + ast_lock_strength of its first FOR UPDATE, SHARE ... */
 };
 
+/* What the time of an operator hangs on, and by how much the machine that has made a plan takes
+ * longer for it than the one that planner/cost's constants come from: 0 = alike, -0.5 = half. */
+enum plan_resource { PLAN_LOOPS, PLAN_BRANCHES, PLAN_MEMORY, PLAN_RESOURCES };
+struct plan_machine {
+    float slower[PLAN_RESOURCES];
+};
+
 struct plan_header {
     uint32_t magic;
     uint16_t version;
@@ -112,6 +119,7 @@ struct plan_header {
     uint32_t n_outer; /* number of $outer slots */
     uint32_t n_ctes;  /* number of CTE / spool slots */
     float cost_est;   /* microseconds of CPU, from planner/cost */
+    struct plan_machine machine;
 };
 
 struct plan_result_column {
@@ -167,24 +175,37 @@ enum plan_op_kind {
 enum plan_work_flags {
     PLAN_WORK_REMOTE = 1, /* rows may lie on other nodes */
     PLAN_WORK_TOP_N = 2,  /* a sort that keeps only what its limit lets out */
+    PLAN_WORK_UNIQUE = 4, /* a join whose left rows have one partner at most */
+    PLAN_WORK_INTEGER = 8, /* a hash join by one integer */
+};
+struct plan_storage {
+    float bytes;     /* of its files */
+    float unflushed; /* the share of its rows that are in memtables, which are read row by row */
 };
 struct plan_work {
-    float width;      /* bytes of an output row, on average */
-    float cold;       /* bytes from disk for a row looked at */
-    float scanned;    /* rows looked at in storage, estimated */
-    uint16_t terms;   /* expression nodes computed for a row */
-    uint8_t keys;     /* columns hashed, compared or sorted by; writes: storages written */
-    uint8_t text_keys;
+    float width;   /* bytes of an output row, on average */
+    float live;    /* of them, those that an operator above reads */
+    float cold;    /* bytes from disk for a row looked at */
+    float scanned; /* rows looked at in storage, estimated */
+    float sifted;  /* likewise: rows of a scan that the key filters of joins drop */
+    float asked;   /* likewise: rows that a scan's terms are asked of; keys that are looked up */
+    struct plan_storage storage, through; /* what is read; the table that an index leads to */
+    uint16_t terms;                       /* expression nodes computed for a row */
+    uint16_t text_bytes;                  /* that they read */
+    uint16_t spans;                       /* key spans */
+    uint16_t tablets;
+    uint8_t text_terms, coded_terms, numeric_terms; /* coded: of text with few values */
+    uint8_t keys; /* columns hashed, compared or sorted by; writes: storages written */
+    uint8_t text_keys, coded_keys, numeric_keys, key_bytes;
     uint8_t calls; /* aggregates or window functions */
-    uint8_t distinct_calls;
+    uint8_t distinct_calls, text_calls, numeric_calls, bare_calls; /* bare: count(*) */
     uint8_t columns; /* read from storage; of other operators: put into an output row */
     uint8_t texts;   /* those of them whose values have a length */
+    uint8_t carried; /* joins: columns of the left side that are copied for each pair */
     uint8_t tests;   /* tests pushed to storage */
-    uint8_t text_terms;
-    uint16_t spans; /* key spans */
-    uint16_t tablets;
-    uint8_t flags;  /* enum plan_work_flags */
-    uint8_t stored; /* bytes of a row in storage */
+    uint8_t flags;   /* enum plan_work_flags */
+    uint8_t stored;  /* bytes of a row in a file */
+    uint8_t spare;
 };
 
 /* Every operator starts with this. */

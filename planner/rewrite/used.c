@@ -4,13 +4,26 @@
 
 struct used_ctx {
     struct planner *p;
+    uint64_t partners; /* column_use's */
 };
+
+static void note_use(const struct used_ctx *c, const struct expr *column)
+{
+    struct known *k = &c->p->known[column->rel];
+    uint32_t n = c->p->b->rels[column->rel]->n_columns;
+    if (c->p->b->n_rels < 2 || column->rel >= 64 || column->index >= n)
+        return;
+    k->uses = k->uses ? k->uses : arena_array(c->p->arena, struct column_use, n);
+    k->uses[column->index].partners |= c->partners;
+}
 
 static bool visit(const struct expr *e, void *arg, bool *stop)
 {
-    struct planner *p = arg;
-    if (e->op == EXPR_COLUMN && e->rel < p->b->n_rels)
+    struct planner *p = ((struct used_ctx *)arg)->p;
+    if (e->op == EXPR_COLUMN && e->rel < p->b->n_rels) {
         p->used[e->rel][e->index / 64] |= (uint64_t)1 << (e->index % 64);
+        note_use(arg, e);
+    }
     if (e->op == EXPR_SUBQUERY)
         mark_used(p, ((struct sub_link *)e->extra)->query);
     return true;
@@ -19,7 +32,20 @@ static bool visit(const struct expr *e, void *arg, bool *stop)
 static void mark(struct planner *p, const struct expr *e)
 {
     if (e)
-        expr_walk(e, visit, p);
+        expr_walk(e, visit, &(struct used_ctx){p, UINT64_MAX});
+}
+
+static void mark_condition(struct planner *p, struct expr *e)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    if (!e || p->b->n_rels < 2) {
+        mark(p, e);
+        return;
+    }
+    split_terms(p->arena, e, &terms, &n, &cap);
+    for (uint32_t i = 0; i < n; i++)
+        expr_walk(terms[i], visit, &(struct used_ctx){p, relset_of(terms[i]).w[0]});
 }
 
 static void mark_rel(struct planner *p, struct rel *rel)
@@ -36,7 +62,7 @@ static void mark_join(struct planner *p, struct join_node *j)
 {
     if (!j)
         return;
-    mark(p, j->on);
+    mark_condition(p, j->on);
     if (j->is_leaf)
         mark_rel(p, p->b->rels[j->rel]);
     mark_join(p, j->left);
@@ -59,7 +85,7 @@ static void mark_windows(struct planner *p, struct query *q)
 void mark_used(struct planner *p, struct query *q)
 {
     mark_join(p, q->from);
-    mark(p, q->where);
+    mark_condition(p, q->where);
     mark(p, q->recheck);
     mark(p, q->having);
     mark(p, q->limit);

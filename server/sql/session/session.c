@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "parser/blank.h"
 #include "server/sql/session/row_id.h"
+#include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
 
 struct sql_core *sql_core_of(struct core *core)
@@ -19,6 +20,12 @@ static void estimate_size(void *ctx, const struct kv_schema *schema, uint64_t *r
                           uint64_t *bytes)
 {
     kv_size_est(((struct session *)ctx)->node->kv, schema, rows, bytes);
+}
+
+static void estimate_unflushed(void *ctx, const struct kv_schema *schema, uint64_t *rows,
+                               uint64_t *bytes)
+{
+    kv_unflushed_est(((struct session *)ctx)->node->kv, schema, rows, bytes);
 }
 
 void session_planner_options(struct session *s, const struct type_env *env, const char *text,
@@ -34,6 +41,7 @@ void session_planner_options(struct session *s, const struct type_env *env, cons
                                     .tables_only = s->txn.tables_only,
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
                                     .size_est = estimate_size,
+                                    .unflushed_est = estimate_unflushed,
                                     .n_param_types = s->params ? s->params->n : 0,
                                     .param_types = s->params ? s->params->types : NULL,
                                     .variables = s->params ? s->params->variables : NULL,

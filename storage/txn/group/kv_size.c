@@ -4,16 +4,19 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/kv_unflushed.h"
 #include "storage/txn/group/txn_group.h"
 
 struct size {
     uint64_t storage;
     uint16_t shard;
     uint64_t rows, bytes;
+    uint64_t unflushed_rows, unflushed_bytes; /* of them; other nodes do not tell */
 };
 
 struct kv_sizes { /* of one group, ordered by storage and shard */
     uint32_t n, cap;
+    uint32_t rounds_left; /* until they are noted again, for a flush is no entry; 0: never */
     struct size of[];
 };
 
@@ -45,19 +48,39 @@ static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_s
     free(old);
 }
 
+static struct size size_of(uint64_t storage, uint16_t shard, const struct lsm *lsm)
+{
+    struct lsm_stats s;
+    lsm_stats_get(lsm, &s);
+    return (struct size){storage,     shard,           s.rows_est,
+                         s.bytes_est, s.memtable_rows, s.memtable_bytes};
+}
+
 static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
 {
+    enum { ROUNDS = 8 };
     struct kv_sizes **sizes = arg;
-    struct lsm_stats stats;
-    lsm_stats_get(lsm, &stats);
+    struct size size = size_of(storage, shard, lsm);
     const struct size *last = (*sizes)->n ? &(*sizes)->of[(*sizes)->n - 1] : NULL;
     assert(!last || last->storage < storage || (last->storage == storage && last->shard < shard));
-    add_size(sizes, (struct size){storage, shard, stats.rows_est, stats.bytes_est});
+    add_size(sizes, size);
+    if (size.unflushed_rows)
+        (*sizes)->rounds_left = ROUNDS;
+}
+
+static bool may_have_flushed(struct txn_group *g)
+{
+    lock_take(&g->kv->sizes_lock);
+    struct kv_sizes *sizes = g->kv->sizes[group_id(g->group)];
+    bool due = sizes && sizes->rounds_left && !--sizes->rounds_left;
+    lock_give(&g->kv->sizes_lock);
+    return due;
 }
 
 void kv_sizes_note(struct txn_group *g)
 {
-    if (g->kv->n_cores == 1 || g->sized_applied == group_applied(g->group))
+    if (g->kv->n_cores == 1 ||
+        (g->sized_applied == group_applied(g->group) && !may_have_flushed(g)))
         return;
     g->sized_applied = group_applied(g->group);
     struct kv_sizes *sizes = make_sizes();
@@ -135,9 +158,9 @@ void kv_sizes_done(struct kv *kv)
     lock_done(&kv->sizes_lock);
 }
 
-static void add_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t shard,
-                      uint64_t *rows, uint64_t *bytes)
+static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t shard)
 {
+    struct size found = {0};
     lock_take(&kv->sizes_lock);
     const struct kv_sizes *sizes = kv->sizes[group];
     uint32_t lo = 0, hi = sizes ? sizes->n : 0;
@@ -149,30 +172,39 @@ static void add_noted(struct kv *kv, uint32_t group, uint64_t storage, uint16_t 
         else
             hi = mid;
     }
-    if (sizes && lo < sizes->n && sizes->of[lo].storage == storage &&
-        sizes->of[lo].shard == shard) {
-        *rows += sizes->of[lo].rows;
-        *bytes += sizes->of[lo].bytes;
-    }
+    if (sizes && lo < sizes->n && sizes->of[lo].storage == storage && sizes->of[lo].shard == shard)
+        found = sizes->of[lo];
     lock_give(&kv->sizes_lock);
+    return found;
+}
+
+static struct size find_size(struct kv *kv, const struct kv_schema *schema, uint16_t shard)
+{
+    uint32_t group = kv_group_of(kv, schema, shard);
+    struct group *local = store_group(kv->store, group);
+    if (!local || store_group_core(kv->store, group) != core_running())
+        return find_noted(kv, group, schema->id, shard);
+    struct lsm *lsm = group_tablet(local, schema->id, shard);
+    return lsm ? size_of(schema->id, shard, lsm) : (struct size){0};
 }
 
 void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes)
 {
     *rows = *bytes = 0;
     for (uint32_t i = 0; i < schema->n_shards; i++) {
-        uint32_t group = kv_group_of(kv, schema, i);
-        struct group *local = store_group(kv->store, group);
-        if (!local || store_group_core(kv->store, group) != core_running()) {
-            add_noted(kv, group, schema->id, (uint16_t)i, rows, bytes);
-            continue;
-        }
-        struct lsm *lsm = group_tablet(local, schema->id, (uint16_t)i);
-        struct lsm_stats stats;
-        if (!lsm)
-            continue;
-        lsm_stats_get(lsm, &stats);
-        *rows += stats.rows_est;
-        *bytes += stats.bytes_est;
+        struct size size = find_size(kv, schema, (uint16_t)i);
+        *rows += size.rows;
+        *bytes += size.bytes;
+    }
+}
+
+void kv_unflushed_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows,
+                      uint64_t *bytes)
+{
+    *rows = *bytes = 0;
+    for (uint32_t i = 0; i < schema->n_shards; i++) {
+        struct size size = find_size(kv, schema, (uint16_t)i);
+        *rows += size.unflushed_rows;
+        *bytes += size.unflushed_bytes;
     }
 }
