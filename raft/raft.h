@@ -293,7 +293,8 @@ enum raft_change {
 /* The leader's next step towards `goal`: the voters wanted (roles and index are not looked at),
  * which may be others at every call. Voters change once every learner of the goal and a majority
  * of the incoming voters are fit: heard within 4 heartbeats, not quarantined, and holding what was
- * committed support_ms ago. A quiescent leader hears nobody: step RAFT_EV_WAKE unless DONE. */
+ * committed support_ms ago. A learner may be quarantined where the change costs no fit voter.
+ * A quiescent leader hears nobody: step RAFT_EV_WAKE unless DONE. */
 enum raft_change raft_change_next(const struct raft *r, const struct raft_conf *goal,
                                   uint64_t now_us, struct raft_conf *next);
 

@@ -185,18 +185,22 @@ void raft_change_note_answer(struct raft *r, struct raft_progress *pr)
     pr->mark_us = r->now_us;
 }
 
-/* Alive, whole and caught up. Marks set before our first entry committed may be far too low. */
-static bool is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
+/* Alive and caught up. Marks set before our first entry committed may be far too low. */
+static bool keeps_up(const struct raft *r, raft_replica_id id, uint64_t now_us)
 {
     const struct raft_progress *pr = raft_progress_of(r, id);
 
     if (id == r->config.replica_id)
         return true;
-    if (pr == NULL || pr->quarantined || pr->state != PEER_REPLICATE || pr->level_us == 0 ||
-        pr->match < r->term_start)
+    if (pr == NULL || pr->state != PEER_REPLICATE || pr->level_us == 0 || pr->match < r->term_start)
         return false;
     return now_us <= pr->answered_us + ALIVE_HEARTBEATS * ms_to_us(r->config.heartbeat_ms) &&
            now_us <= pr->level_us + ms_to_us(r->config.support_ms);
+}
+
+static bool is_fit(const struct raft *r, raft_replica_id id, uint64_t now_us)
+{
+    return keeps_up(r, id, now_us) && !raft_progress_of(r, id)->quarantined;
 }
 
 /* ---- the way to a goal ---- */
@@ -254,26 +258,35 @@ static bool choose_learners(const struct raft_conf *conf, const struct raft_conf
 }
 
 /* Incoming are the goal and, until it can hand over, the leader. False when that changes nothing,
- * or when a learner among them or their majority is not fit. */
+ * or when a learner among them does not keep up or their majority is not fit.
+ *
+ * A learner that lost its hard state stays quarantined until every member has answered, which the
+ * dead voter that it replaces never does. So it comes in as it is, where that costs no fit voter. */
 static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
                         struct raft_conf *conf)
 {
-    int incoming = 0, fit = 0;
+    int incoming = 0, fit = 0, fit_before = 0;
+    bool takes_quarantined = false;
 
     for (int i = 0; i < conf->count; i++) {
         struct raft_member *member = &conf->members[i];
         bool is_learner = member->roles == RAFT_LEARNER;
 
         member->roles = is_learner ? 0 : RAFT_VOTER_OUTGOING;
+        fit_before += !is_learner && is_fit(r, member->replica_id, now_us);
         if (!is_named(goal, member->replica_id) && member->replica_id != r->config.replica_id)
             continue;
         member->roles |= RAFT_VOTER;
         incoming++;
         if (is_fit(r, member->replica_id, now_us))
             fit++;
+        else if (is_learner && keeps_up(r, member->replica_id, now_us))
+            takes_quarantined = true;
         else if (is_learner && !has_bug(r, RAFT_BUG_EARLY_VOTER))
             return false;
     }
+    if (takes_quarantined && fit < fit_before)
+        return false;
     return fit > incoming / 2 && !is_same_set(conf, RAFT_VOTER, conf, RAFT_VOTER_OUTGOING);
 }
 
