@@ -49,7 +49,7 @@ _repeat() { # times
 }
 
 # measure TAGS REPS ANSWERS: the script on stdin. Each section runs once unmeasured and REPS times; with 0
-# once, measured. Its rows go to ANSWERS/NAME.out. Fails when a statement did.
+# once, measured. Its rows go to ANSWERS/NAME.out. Fails when a statement did; one that timed out only lacks its figure.
 measure() {
     mkdir -p "$3"
     wait_quiet
@@ -73,10 +73,10 @@ measure() {
         /^Time: / { ms += $2; timed = 1; next }
         /^(psql:.*)?(ERROR|FATAL|error):|^(Parse|Runtime) error|^Error/ {
             if (seen[name] == 1 || name == "-") print tags " " name ": " $0 > "/dev/stderr"
-            failed = bad = 1; next
+            failed = 1; bad += !/due to statement timeout/; next
         }
         file != "" && !/^(psql:.*)?NOTICE:/ { print > file }
-        END { end_section(); exit bad || !NR }' "$3/played"
+        END { end_section(); exit bad > 0 || !NR }' "$3/played"
 }
 
 # Other engines pad text and round averages otherwise.

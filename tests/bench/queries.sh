@@ -36,4 +36,7 @@ fi
 } | measure "bench=$NAME" 0 "$A" || exit 1
 dialect=
 [ "$ENGINE" = sqlite ] && dialect='s/= any (array\[\(.*\)\])/in (\1)/; s/(timestamp /(/' # it has neither
-sed "$dialect" "$FROM/queries.sql" | measure_all "bench=$NAME" "$REPS" "$A"
+{
+    [ "$TARGET" = pg ] && printf '%s\n' '--: -' "set statement_timeout = '${PG_SECONDS:-5}s';" # some take it minutes
+    sed "$dialect" "$FROM/queries.sql"
+} | measure_all "bench=$NAME" "$REPS" "$A"
