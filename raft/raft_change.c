@@ -261,7 +261,7 @@ static bool choose_learners(const struct raft_conf *conf, const struct raft_conf
  * or when a learner among them does not keep up or their majority is not fit.
  *
  * A learner that lost its hard state stays quarantined until every member has answered, which the
- * dead voter that it replaces never does. So it comes in as it is, where that costs no fit voter. */
+ * dead voter that it replaces never does. So it comes in as it is, if that costs no fit voter. */
 static bool enter_joint(const struct raft *r, const struct raft_conf *goal, uint64_t now_us,
                         struct raft_conf *conf)
 {

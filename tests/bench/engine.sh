@@ -62,7 +62,7 @@ measure() {
                 printf "FIG %s case=%s metric=seconds value=%.6f unit=s rep=%d foreign=%s\n", tags, name,
                     ms / 1000, seen[name] - (reps > 0), foreign
             if (file != "") close(file)
-            if (failed && file != "") system("rm -f \"" file "\"")
+            if ((failed || !timed) && file != "") system("rm -f \"" file "\"")
             ms = timed = failed = 0; file = ""
         }
         $1 == "@@" {
