@@ -30,7 +30,8 @@
  *     granted for support_ms. A term that rises does not end it; RELEASE or a vote marked TRANSFER
  *     does. A voter counts for the lease only once it acknowledged an entry of the leader's term
  *     in its present boot.
- *  6. A leader that sent TIMEOUT_NOW has no lease for the rest of its term.
+ *  6. A leader that sent TIMEOUT_NOW has no lease for the rest of its term. So it can say how far
+ *     it and all before it have read, and who leads the very next term need not wait out limits.
  *  7. A quarantined replica neither votes, campaigns nor acknowledges before it was refilled. One
  *     that knows where its log ended votes: by that end, not by what is left (raft_refill.c).
  *  8. The configuration in force is the last one in the log, committed or not, else the snapshot's.
@@ -149,6 +150,7 @@ struct raft_event {
     bool ended; /* SUPPORT: this moment, whatever until_us said before */
     uint64_t now_us;
     uint64_t read_limit;   /* HLC + max_clock_offset, sent with heartbeats; 0 = as before */
+    uint64_t last_read;    /* HLC: no read served here lies above; 0 = successors are not told */
     uint64_t log_alive_us; /* when the log's writer last got on; 0 = as before */
 
     raft_replica_id peer;
@@ -270,7 +272,8 @@ bool raft_lease_ok(const struct raft *r, uint64_t now_us);
 uint64_t raft_lease_until_us(const struct raft *r);
 /* Largest read limit a quorum acknowledged to this leader; reads above it must not be served. */
 uint64_t raft_read_limit(const struct raft *r);
-/* Largest limit returned by the votes that made this leader: where its read cache starts. */
+/* No earlier leader served a read above it: the largest limit returned by the votes that made this
+ * leader, or the last read of the one who handed over (invariant 6). Its read cache starts here. */
 uint64_t raft_read_floor(const struct raft *r);
 /* Head of a snapshot stream: what the receiving driver steps as RAFT_EV_MESSAGE once all of the
  * state arrived. False when r no longer leads or `to` is no member any more. `meta` must outlive

@@ -138,6 +138,8 @@ static void become_leader(struct raft *r, struct raft_effects *out)
     r->tries = 0;
     r->supported.replica = 0; /* whom we once supported leads no longer: we were elected */
     r->supported.until_us = 0;
+    if (r->handed_term == r->hs.term && r->handed_floor < r->read_floor)
+        r->read_floor = r->handed_floor;
     r->term_start = r->log.last + 1;
     r->elected_us = r->active_us = r->now_us;
     raft_leader_start(r);

@@ -47,6 +47,7 @@ enum raft_bug {
     RAFT_BUG_FLOOR_NOT_PASSED_ON = 1 << 24,     /* new voters never hear of old limits */
     RAFT_BUG_SOLE_LIMIT_FORGOTTEN = 1 << 25,    /* limits sent to nobody are not kept */
     RAFT_BUG_EARLY_VOTER = 1 << 26,             /* a learner need not have caught up */
+    RAFT_BUG_FLOOR_NOT_HANDED_ON = 1 << 27,     /* who hands over tells of its own reads alone */
 };
 
 enum { PEER_PROBE, PEER_REPLICATE, PEER_SNAPSHOT };
@@ -141,6 +142,9 @@ struct raft {
     uint64_t heard_sent_us, heard_round, heard_read_limit;
     uint64_t promised_read_limit; /* largest ever heard in this boot */
     uint64_t own_read_limit;
+    uint64_t last_read;    /* of the event at hand */
+    uint64_t handed_floor; /* no read lies above in any term before handed_term */
+    raft_term handed_term;
     uint64_t log_alive_us;
     bool quiescent;
     uint64_t active_us; /* last time there was work */

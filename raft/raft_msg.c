@@ -83,6 +83,10 @@ static int list_body(const struct raft_message *msg, size_t offsets[8])
         offsets[n++] = AT(vote_term);
         offsets[n++] = AT(read_limit);
         break;
+    case RAFT_MSG_TIMEOUT_NOW:
+        if (msg->flags & RAFT_FLAG_TRANSFER)
+            offsets[n++] = AT(read_limit);
+        break;
     case RAFT_MSG_SNAPSHOT:
         offsets[n++] = AT(index);
         offsets[n++] = AT(log_term);

@@ -16,7 +16,7 @@
  *       APPEND_RESP   index match hint_index hint_term sent_us round read_limit
  *       VOTE PREVOTE  vote_term index log_term
  *       .._RESP       vote_term read_limit
- *       TIMEOUT_NOW RELEASE  nothing
+ *       TIMEOUT_NOW   with the flag TRANSFER read_limit, else nothing; RELEASE nothing
  *       SNAPSHOT      index log_term, configuration (raft_conf.h)
  *       REFILL        nothing; REFILL_RESP index
  *     Entry terms never fall within a message and indexes are consecutive, so neither is repeated.
@@ -54,7 +54,8 @@ enum raft_msg_kind {
 
 enum raft_msg_flag {
     RAFT_FLAG_REJECT = 1,      /* _RESP: no */
-    RAFT_FLAG_TRANSFER = 2,    /* VOTE: the leader of vote_term - 1 gave up its lease for this */
+    RAFT_FLAG_TRANSFER = 2,    /* VOTE: the leader of vote_term - 1 gave up its lease for this;
+                                  TIMEOUT_NOW: nobody has read above read_limit */
     RAFT_FLAG_QUIESCE = 4,     /* APPEND: nothing to say until something happens */
     RAFT_FLAG_QUARANTINED = 8, /* APPEND_RESP: needs a refill, acknowledges nothing */
     RAFT_FLAG_BUSY = 16,       /* APPEND_RESP: installing a snapshot */

@@ -33,6 +33,12 @@ static void send_timeout_now(struct raft *r, struct raft_effects *out, raft_repl
      * the message arrives, so the lease is gone for this term. */
     r->lease_lost = true;
     raft_update_lease(r);
+    if (r->last_read != 0) {
+        msg.flags = RAFT_FLAG_TRANSFER;
+        msg.read_limit = r->last_read;
+        if (r->read_floor > msg.read_limit && !has_bug(r, RAFT_BUG_FLOOR_NOT_HANDED_ON))
+            msg.read_limit = r->read_floor;
+    }
     raft_send(r, out, &msg);
 }
 
@@ -80,6 +86,10 @@ void raft_on_timeout_now(struct raft *r, struct raft_effects *out, const struct 
 {
     if (r->role == RAFT_LEADER || msg->from != r->leader || !raft_can_campaign(r))
         return;
+    if (msg->flags & RAFT_FLAG_TRANSFER) {
+        r->handed_term = msg->term + 1;
+        r->handed_floor = msg->read_limit;
+    }
     raft_campaign(r, out, true);
 }
 

@@ -47,7 +47,7 @@ if [ "${2:-all}" = all ]; then
         read_old_round quarantined_votes reset_not_written vote_any_log truncate_always leader_counts_unsynced \
         lease_before_own_entry read_limit_forgotten votes_by_what_is_left conf_survives_cut no_joint_step \
         change_before_own_entry conf_not_recovered snapshot_conf_ignored floor_not_passed_on sole_limit_forgotten \
-        early_voter; do
+        early_voter floor_not_handed_on; do
         raft $bug 50000
     done
     for bug in publish-late no-marker outcome-unchecked abort-early locks-unchecked newer-unchecked no-restart \

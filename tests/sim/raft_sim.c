@@ -203,6 +203,7 @@ void sim_step(struct raft_sim *s, struct sim_node *n, struct raft_event event)
         return;
     event.now_us = sim_node_now(s, n);
     event.read_limit = sim_hlc(s, n) + SIM_HLC_OFFSET_US;
+    event.last_read = n->last_read > sim_hlc(s, n) ? n->last_read : sim_hlc(s, n);
     if (!n->unflushed)
         raft_effects_reset(&n->effects);
     raft_step(n->raft, &event, &n->effects);

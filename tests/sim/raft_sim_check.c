@@ -317,6 +317,10 @@ static void lease_read(struct raft_sim *s, struct sim_node *n)
     }
     s->completed = n->applied;
     limit = raft_read_limit(n->raft);
+    if (n->role_term % 3 == 0 && limit > sim_hlc(s, n))
+        limit = sim_hlc(s, n); /* in some terms nobody's clock is ahead */
+    if (limit > n->last_read)
+        n->last_read = limit;
     if (limit > s->served_limit)
         s->served_limit = limit;
     if (n->role_term > s->served_term)
@@ -528,6 +532,7 @@ const struct raft_sim_bug raft_sim_bugs[] = {
     {"floor_not_passed_on", RAFT_BUG_FLOOR_NOT_PASSED_ON},
     {"sole_limit_forgotten", RAFT_BUG_SOLE_LIMIT_FORGOTTEN},
     {"early_voter", RAFT_BUG_EARLY_VOTER},
+    {"floor_not_handed_on", RAFT_BUG_FLOOR_NOT_HANDED_ON},
 };
 const int raft_sim_bugs_count = (int)(sizeof(raft_sim_bugs) / sizeof(raft_sim_bugs[0]));
 

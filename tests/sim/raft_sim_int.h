@@ -60,6 +60,7 @@ struct sim_node {
     bool up;
     bool started_once;
     bool was_damaged;
+    uint64_t last_read;
     uint32_t life;
     uint64_t epoch;
     uint64_t clock_base;

@@ -106,6 +106,8 @@ static void make_message(struct raft_message *msg, int kind, uint64_t *state)
     } else if (kind == RAFT_MSG_VOTE_RESP || kind == RAFT_MSG_PREVOTE_RESP) {
         msg->vote_term = draw_value(state);
         msg->read_limit = draw_value(state);
+    } else if (kind == RAFT_MSG_TIMEOUT_NOW && (msg->flags & RAFT_FLAG_TRANSFER)) {
+        msg->read_limit = draw_value(state);
     } else if (kind == RAFT_MSG_SNAPSHOT) {
         msg->index = draw_value(state);
         msg->log_term = draw_value(state);
