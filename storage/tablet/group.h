@@ -97,8 +97,9 @@ struct group_machine_ops {
     void (*leader_started)(void *machine, raft_term term);
     void (*leader_stopped)(void *machine, raft_term term);
     /* The lead is about to be given away: as long as `on`, let nothing begin that would be lost
-     * with it. True: nothing of the kind is under way. May be NULL. */
-    bool (*lull)(void *machine, bool on);
+     * with it; unless it goes `anyway`, only while that promises a lull. True: nothing of the kind
+     * is under way. May be NULL. */
+    bool (*lull)(void *machine, bool on, bool anyway);
 };
 
 /* ---- inside apply ---- */

@@ -25,14 +25,14 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
     struct err err;
     bool calm = !ops->lull, moved = false;
     while (!calm && group_is_leader(group) && env_mono_ns(group->store->env) < until) {
-        calm = ops->lull(group->machine, true);
+        calm = ops->lull(group->machine, true, anyway);
         if (!calm && task_sleep(task, MS, &err))
             break;
     }
     if ((calm || anyway) && group_transfer(task, group, to_node, &moved, &err))
         moved = false;
     if (ops->lull)
-        ops->lull(group->machine, false);
+        ops->lull(group->machine, false, anyway);
     return moved;
 }
 

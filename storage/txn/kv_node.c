@@ -67,17 +67,23 @@ static void leader_stopped(void *machine, raft_term term)
     txn_group_stopped(machine);
 }
 
-/* What is published or kept stands in the log: the next leader has it. */
-static bool lull(void *machine, bool on)
+/* What is published or kept stands in the log: the next leader has it. A transaction that has
+ * lasted a second will hardly end in a lull, so nobody is kept waiting for it. */
+static bool lull(void *machine, bool on, bool anyway)
 {
     struct txn_group *g = machine;
+    hlc_time long_ago = hlc_make(hlc_wall_us(g->kv->hlc) - 1000000, 0);
+    bool is_calm = list_is_empty(&g->serial.open); /* marks are in no log (V7) */
     g->lull = on;
     for (size_t i = 0; g->leading && i < g->locks.txns.entry_count; i++) {
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
-        if (txn && txn->phase == LOCK_ACTIVE && (!txn->kept || txn->gated))
-            return false;
+        if (!txn || txn->phase != LOCK_ACTIVE || (txn->kept && !txn->gated))
+            continue;
+        is_calm = false;
+        if (txn->started < long_ago && !anyway)
+            g->lull = false;
     }
-    return list_is_empty(&g->serial.open); /* marks are in no log (V7) */
+    return is_calm;
 }
 
 const struct group_machine_ops kv_machine_ops = {

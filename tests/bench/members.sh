@@ -42,8 +42,8 @@ refill() {
     eventually sql "$(node_url 3)" -c 'SELECT 1'
     await_rest 4
 }
+die() { kill_node 4 && sleep 3; } # what it led waits for elections: tests/bench/adversity
 replace() {
-    kill_node 4
     machine 6
     start_node 6
     eventually status node replace 4 --wait
@@ -57,6 +57,7 @@ step calm sleep "${CALM_S:-20}"
 step join join_two
 step leave leave
 step refill refill
+step die die
 step replace replace
 kill -ALRM $LOAD_PID # its own way to end
 wait $LOAD_PID || failed=1
