@@ -113,15 +113,20 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     if (rc)
         return rc;
     uint64_t number = node_catalog_number(s->node->catalog);
-    bool same = s->view_number == number && s->view_settings == s->settings &&
-                s->view_role == s->role_oid && s->view.overlay == t->overlay &&
+    bool same = s->view_settings == s->settings && s->view_role == s->role_oid &&
+                s->view.overlay == t->overlay &&
                 s->view_changes == catalog_overlay_stamp(t->overlay);
-    if (same)
+    if (same && s->view_number == number)
         return 0;
     struct catalog *c = node_catalog_get(s->node->catalog, &number);
     if (!c)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the catalog is not loaded yet");
     leave_catalog(s);
+    if (same && node_catalog_is_alike(s->node->catalog, s->view_number, number, s->temp.oid)) {
+        s->view.catalog = c;
+        s->view_number = number;
+        return 0;
+    }
     s->view = (struct catalog_view){
         .catalog = c, .overlay = t->overlay, .db_oid = s->db_oid, .role_oid = s->role_oid};
     if (follow_role(s, err) || (s->temp.oid && find_temp_schema(s, err)))

@@ -116,7 +116,8 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     struct cached_plan *p = hashmap_get(&cache->by_key, key->data, key->len);
     if (!p)
         return NULL;
-    if (p->catalog_number != s->view_number) {
+    if (!node_catalog_is_alike(s->node->catalog, p->catalog_number, s->view_number, s->temp.oid) ||
+        !plan_holds(s, p)) {
         forget(cache, p);
         return NULL;
     }
