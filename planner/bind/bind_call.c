@@ -682,13 +682,22 @@ static void unnest_string(struct binder *b, struct expr *e)
 }
 
 /* json_populate_recordset is unnest of a function that may be given a null. */
-static void unnest_populated(struct binder *b, struct expr *e)
+static int unnest_populated(struct binder *b, struct expr *e, struct err *err)
 {
     enum { FUNC_UNNEST = 2331, FUNC_JSON_ROWS = 12760, FUNC_JSONB_ROWS = 12761 };
     uint32_t rows = e->args[1]->type == TYPE_JSON ? FUNC_JSON_ROWS : FUNC_JSONB_ROWS;
+    uint32_t domain = bind_domain_of(b, e->args[0]);
     e->args[0] = expr_call(b->arena, rows, array_type_of(e->type), e->args, 2);
     e->n_args = 1;
     e->func = FUNC_UNNEST;
+    return domain ? b->check_domain(b, &e->args[0], domain | USER_TYPE_ARRAY, err) : 0;
+}
+
+/* What json_populate_record makes of a domain's row is of that domain. */
+static int check_populated(struct binder *b, struct expr **e, struct err *err)
+{
+    uint32_t domain = bind_domain_of(b, (*e)->args[0]);
+    return domain ? b->check_domain(b, e, domain, err) : 0;
 }
 
 static int bind_plain(struct binder *b, struct scope *s, const struct resolved *r,
@@ -719,9 +728,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
         *out = make_expr(b, EXPR_SRF, r);
         if (strcmp(func->name, "string_to_table") == 0)
             unnest_string(b, *out);
-        if (strstr(func->name, "_populate_recordset"))
-            unnest_populated(b, *out);
-        return 0;
+        return strstr(func->name, "_populate_recordset") ? unnest_populated(b, *out, err) : 0;
     }
     if (stored) {
         rc = bind_routine_call(b, stored, call, r->args, out, err);
@@ -734,7 +741,7 @@ static int bind_plain(struct binder *b, struct scope *s, const struct resolved *
     *out = expr_call(b->arena, func->oid, r->type, r->args, r->n);
     if (call->form == AST_FORM_SQL)
         (*out)->form = EXPR_FORM_SQL_SYNTAX;
-    return 0;
+    return strstr(func->name, "_populate_record") ? check_populated(b, out, err) : 0;
 }
 
 /* information_schema._pg_expandarray(a) gives pairs: x, an element, and n, its place. JDBC asks for

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
+#include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
 #include "types/type/text.h"
 #include "types/type/user_type.h"
@@ -11,6 +12,7 @@ struct member {
     const char *name;
     uint32_t type;
     int32_t typmod;
+    uint32_t domain; /* over that type, or the array of one; 0 = none */
 };
 
 struct json_record {
@@ -79,6 +81,8 @@ static void put_member(struct binder *b, const struct member *m, const char *obj
     } else {
         put_value(text, m->type, m->typmod, sql);
     }
+    if (m->domain)
+        buf_printf(sql, "::%s", type_name(m->domain, b->arena));
     buf_put_text(sql, " AS ");
     text_quote_ident(m->name, strlen(m->name), sql);
     buf_done(&name);
@@ -96,6 +100,8 @@ static int take_definitions(struct binder *b, const struct ast_list *defs, struc
         int rc = bind_declared_type(b->opt, c->type, b->arena, &m->type, &m->typmod, err);
         if (rc)
             return rc;
+        m->domain = catalog_domain(b->view, m->type) ? m->type : 0;
+        m->type = catalog_type_base(b->view, m->type, &m->typmod);
     }
     return 0;
 }
@@ -114,7 +120,7 @@ static uint32_t find_row_type(const struct binder *b, const struct ast_node *bas
     int32_t typmod;
     struct err none;
     if (!ast_is(type_cast, base) || !is_null(base) ||
-        bind_type_name(b->opt, ast_to(type_cast, base)->type, b->arena, &type, &typmod, &none))
+        bind_declared_type(b->opt, ast_to(type_cast, base)->type, b->arena, &type, &typmod, &none))
         return 0;
     return type_is_named_row(type) ? type : 0;
 }
