@@ -687,6 +687,23 @@ static void print_define_stmt(struct printer *p, const void *node)
         print_reloptions(p, s->options);
 }
 
+static void print_alter_mapping_stmt(struct printer *p, const void *node)
+{
+    const struct ast_alter_mapping_stmt *s = node;
+    print_text(p, "ALTER TEXT SEARCH CONFIGURATION ");
+    print_dotted(p, s->name);
+    print_text(p, s->adds ? " ADD MAPPING" : s->dictionaries ? " ALTER MAPPING" : " DROP MAPPING");
+    print_text(p, s->missing_ok ? " IF EXISTS" : "");
+    for (uint32_t i = 0; i < ast_count(s->tokens); i++) {
+        print_text(p, i ? ", " : " FOR ");
+        print_name(p, ast_string_at(s->tokens, i));
+    }
+    for (uint32_t i = 0; i < ast_count(s->dictionaries); i++) {
+        print_text(p, i == s->replaces ? " WITH " : i ? ", " : " REPLACE ");
+        print_dotted(p, ast_to(node_list, s->dictionaries->items[i])->items);
+    }
+}
+
 static void print_func_option(struct printer *p, const struct ast_def_elem *o)
 {
     static const struct {
@@ -925,6 +942,7 @@ print_fn *print_stmt_fn(enum ast_tag tag)
         [AST_create_range_stmt] = print_create_range_stmt,
         [AST_create_cast_stmt] = print_create_cast_stmt,
         [AST_define_stmt] = print_define_stmt,
+        [AST_alter_mapping_stmt] = print_alter_mapping_stmt,
         [AST_create_function_stmt] = print_create_function_stmt,
         [AST_return_stmt] = print_return_stmt,
         [AST_alter_function_stmt] = print_alter_function_stmt,

@@ -2328,6 +2328,39 @@ alter_object_schema_stmt(A) ::= ALTER(S) COLLATION any_name(T) SET SCHEMA name(N
     A = build_set_schema(ps, S.start, AST_OBJ_COLLATION, NULL, build_name_node(ps, T), N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) COLLATION any_name(N) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_COLLATION, build_name_node(ps, N), R); }
+search_kind(A) ::= TEXT(B) SEARCH CONFIGURATION. { A = B; A.value = AST_OBJ_TS_CONFIGURATION; }
+search_kind(A) ::= TEXT(B) SEARCH DICTIONARY. { A = B; A.value = AST_OBJ_TS_DICTIONARY; }
+stmt(A) ::= CREATE(S) search_kind(K) any_name(N) definition(D). {
+    struct ast_define_stmt *n = NEW(define_stmt, S); n->kind = (enum ast_object_kind)K.value; n->name = N; n->options = D; A = &n->node; }
+stmt(A) ::= ALTER(S) search_kind(K) any_name(N) definition(D). {
+    struct ast_define_stmt *n = NEW(define_stmt, S);
+    n->kind = (enum ast_object_kind)K.value; n->is_alter = true; n->name = N; n->options = D; A = &n->node;
+    if (K.value != AST_OBJ_TS_DICTIONARY) build_error(ps, ERR_SYNTAX_ERROR, S.start, "syntax error in ALTER TEXT SEARCH"); }
+stmt(A) ::= ALTER(S) search_kind(K) any_name(N) search_mapping(M). {
+    M->node.start = M->node.at = S.start; M->name = N; A = &M->node;
+    if (K.value != AST_OBJ_TS_CONFIGURATION) build_error(ps, ERR_SYNTAX_ERROR, S.start, "syntax error in ALTER TEXT SEARCH"); }
+%type search_mapping {struct ast_alter_mapping_stmt *}
+search_mapping(A) ::= ADD(S) MAPPING FOR name_list(T) search_with any_name_list(D). {
+    A = NEW(alter_mapping_stmt, S); A->adds = true; A->tokens = T; A->dictionaries = D; }
+search_mapping(A) ::= ALTER(S) MAPPING FOR name_list(T) search_with any_name_list(D). {
+    A = NEW(alter_mapping_stmt, S); A->tokens = T; A->dictionaries = D; }
+search_mapping(A) ::= ALTER MAPPING FOR name_list(T) search_replace(R). { A = R; A->tokens = T; }
+search_mapping(A) ::= ALTER MAPPING search_replace(R). { A = R; }
+search_mapping(A) ::= DROP(S) MAPPING opt_if_exists(X) FOR name_list(T). {
+    A = NEW(alter_mapping_stmt, S); A->tokens = T; A->missing_ok = X.value; }
+%type search_replace {struct ast_alter_mapping_stmt *}
+search_replace(A) ::= REPLACE(S) any_name(O) search_with any_name(N). {
+    A = NEW(alter_mapping_stmt, S); A->replaces = true; A->dictionaries = ADD(LIST1(build_name_node(ps, O)), build_name_node(ps, N)); }
+search_with ::= WITH.
+search_with ::= WITH_LA.
+rename_stmt(A) ::= ALTER(S) search_kind(K) any_name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, K.value, 0, NULL, build_name_node(ps, T), NULL, N.text, 0); }
+alter_object_schema_stmt(A) ::= ALTER(S) search_kind(K) any_name(T) SET SCHEMA name(N). {
+    A = build_set_schema(ps, S.start, K.value, NULL, build_name_node(ps, T), N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) search_kind(K) any_name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, K.value, build_name_node(ps, N), R); }
+alter_owner_stmt(A) ::= ALTER(S) LARGE OBJECT numeric_only(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_LARGE_OBJECT, N, R); }
 define_type_stmt(A) ::= CREATE(S) TYPE any_name definition. { A = build_unsupported_stmt(ps, S.start, "CREATE TYPE"); }
 define_type_stmt(A) ::= CREATE(S) TYPE any_name. { A = build_unsupported_stmt(ps, S.start, "CREATE TYPE"); }
 %type opt_table_func_element_list {struct ast_list *}

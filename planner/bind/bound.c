@@ -16,6 +16,7 @@
 #include "planner/bind/collate.h"
 #include "planner/catalog/bound_sql.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/text_search.h"
 #include "types/type/extension.h"
 
 /* ---- constants that name a relation ---- */
@@ -100,7 +101,8 @@ static int pin_literal(struct arena *arena, const struct stored_literal *literal
 {
     static_assert(sizeof(struct ast_type_cast) <= sizeof(struct ast_a_const), "takes its place");
     struct buf text = {0};
-    if (!ast_is(a_const, literal->node) || !bound_is_setting_type(literal->type))
+    bool is_stored = search_class_of(literal->type) && literal->value.u.i64 >= CATALOG_OID_FIRST;
+    if (!ast_is(a_const, literal->node) || !(is_stored || bound_is_setting_type(literal->type)))
         return 0;
     int rc = type_out(&type_env_stored, literal->type, &literal->value, &text, err);
     if (!rc &&

@@ -174,6 +174,26 @@ static struct expr *tableoid_of(struct binder *b, struct rel *rel)
     return expr_const(b->arena, TYPE_OID, -1, &oid);
 }
 
+/* A row's key (types/type/tid.h). Only scans give it: not what a statement makes of a row, which
+ * stored expressions and views may come to be asked about. */
+static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
+                     const struct ast_node *at, struct expr **out, struct err *err)
+{
+    uint32_t i = 0;
+    while (i < rel->n_columns && rel->columns[i].attnum != REL_KEY)
+        i++;
+    const struct query *q = owner->query;
+    bool is_written = q->command != PLAN_SELECT && q->target_rel == rel->number;
+    if (i == rel->n_columns || bind_stores(b) || !rel->object || rel->object->relation->kind != 'r' ||
+        (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
+        return report_system_column(b, "ctid", at, err);
+    struct expr *e = expr_new(b->arena, EXPR_RELABEL, TYPE_TID, -1, 1);
+    bind_access_read_system(b, rel);
+    e->args[0] = scope_outer(b, s, owner, rel_column_expr(b, rel, i));
+    *out = e;
+    return 0;
+}
+
 /* The name by which s finds the relation of its own or an outer level; NULL: none. */
 static const char *find_alias(struct scope *s, struct scope *owner, const struct rel *rel)
 {
@@ -225,6 +245,8 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
             *out = xmax_of(b, r->rel);
             return 0;
         }
+        if (i < 0 && r->rel->kind == REL_TABLE && strcmp(column, "ctid") == 0)
+            return find_ctid(b, s, level, r->rel, at, out, err);
         if (i < 0 && r->rel->kind == REL_TABLE && is_system_column(column))
             return report_system_column(b, column, at, err);
         if (i < 0)
@@ -277,6 +299,20 @@ bool scope_has_column(struct scope *s, const struct ast_node *node)
            find_plain(s, ast_string_at(fields, 0), &ignored) != 0;
 }
 
+/* NULL: it has no table, or several. */
+static struct rel *find_only_table(const struct scope *s)
+{
+    struct rel *table = NULL;
+    for (uint32_t i = 0; i < s->n_rels; i++) {
+        if (!s->rels[i].visible || s->rels[i].rel->kind != REL_TABLE)
+            continue;
+        if (table)
+            return NULL;
+        table = s->rels[i].rel;
+    }
+    return table;
+}
+
 static int find_unqualified(struct binder *b, struct scope *s, const char *name,
                             const struct ast_node *at, struct expr **out, struct err *err)
 {
@@ -306,6 +342,9 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
         *out = xmax_of(b, b->inserted);
         return 0;
     }
+    struct rel *only = strcmp(name, "ctid") == 0 ? find_only_table(s) : NULL;
+    if (only)
+        return find_ctid(b, s, s, only, at, out, err);
     if (is_system_column(name) && s->n_rels)
         return report_system_column(b, name, at, err);
     if (find_whole(b, s, NULL, name, out))

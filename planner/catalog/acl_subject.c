@@ -85,7 +85,7 @@ static void describe_relation(const struct catalog_view *v, const struct cat_obj
                               struct acl_subject *out)
 {
     char relkind = cat_relkind(obj->relation);
-    if (obj->relation->system) {
+    if (obj->relation->system || obj->namespace_oid == OID_PG_CATALOG) {
         describe_built_in(v, ACL_OF_TABLE, obj->oid, NULL, obj->name, out);
         out->for_public = is_closed_table(obj->name) ? 0 : ACL_SELECT;
     }

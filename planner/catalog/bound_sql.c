@@ -10,6 +10,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/view_names.h"
+#include "planner/catalog/text_search.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 
@@ -45,7 +46,8 @@ struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
 {
     uint32_t elem = array_element_type(type);
     uint32_t base = elem ? elem : type;
-    bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS; /* what ast_print.c spells out */
+    /* what ast_print.c spells out */
+    bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS && !search_class_of(base);
     struct ast_type_name *name = ast_new(arena, type_name);
     name->names = type_is_user(base)
                       ? ast_name_list(arena, NULL, arena_printf(arena, "\x01%u", base))
@@ -262,11 +264,22 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
                                     arena_strdup(a->arena, catalog_type_name(obj, type, array)));
 }
 
+static void show_search_name(struct unmark_args *a, uint32_t class_oid, struct ast_a_const *c)
+{
+    struct buf name = {0};
+    if (c->kind == AST_CONST_STRING &&
+        search_put_name(a->view, class_oid, (uint32_t)strtoul(c->text, NULL, 10), &name))
+        c->text = arena_strdup(a->arena, buf_text(&name));
+    buf_done(&name);
+}
+
 /* A date or time as the reader's session writes it, labels as they are today. 'now', kept by older
  * versions, stays. */
 static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast)
 {
     uint32_t oid = find_type(a, cast->type);
+    if (search_class_of(oid) && ast_is(a_const, cast->arg))
+        show_search_name(a, search_class_of(oid), ast_to(a_const, cast->arg));
     bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods); /* '1' year */
     if (!bound_is_setting_type(oid) || oid == TYPE_REGCLASS || own_units ||
         !ast_is(a_const, cast->arg) || ast_to(a_const, cast->arg)->kind != AST_CONST_STRING)

@@ -50,7 +50,8 @@ static bool is_oid(const char *field, const char *text, const char *at, const ch
     if (follows(text, at, "\"\x01") || follows(text, at, "val('"))
         return true;
     if (follows(text, at, "'"))
-        return begins(end, "'::regclass") || begins(end, "'::pg_catalog.regclass");
+        return begins(end, "'::regclass") || begins(end, "'::pg_catalog.regclass") ||
+               begins(end, "'::regconfig") || begins(end, "'::regdictionary");
     const char *close = end + strspn(end, "0123456789,{}");
     return begins(close, "'::regclass[]") || begins(close, "'::pg_catalog.regclass[]");
 }
@@ -181,7 +182,8 @@ int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
 static bool is_name_type(uint32_t type)
 {
     return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
-           type == TYPE_REGPROCEDURE || type == TYPE_REGNAMESPACE;
+           type == TYPE_REGPROCEDURE || type == TYPE_REGNAMESPACE || type == TYPE_REGCONFIG ||
+           type == TYPE_REGDICTIONARY;
 }
 
 bool cat_type_has_oids(uint32_t type)

@@ -29,6 +29,16 @@ static void visit_collation(const struct walk *w, enum cat_part part, uint32_t n
         visit_oid(w, part, number, oid);
 }
 
+/* '16400'::regconfig; 0: the string at `at` is no such. */
+static uint32_t read_search_oid(const char *at)
+{
+    static const char config[] = "'::regconfig", dictionary[] = "'::regdictionary";
+    const char *end = at + 1 + strspn(at + 1, "0123456789");
+    bool is_one = strncmp(end, config, sizeof config - 1) == 0 ||
+                  strncmp(end, dictionary, sizeof dictionary - 1) == 0;
+    return is_one ? (uint32_t)strtoul(at + 1, NULL, 10) : 0;
+}
+
 /* Marks stand in quoted names; a string that looks like one is a user's. A doubled quote reads as
  * the end of one piece and the beginning of the next. */
 static void visit_text(const struct walk *w, enum cat_part part, uint32_t number, const char *bound)
@@ -36,6 +46,8 @@ static void visit_text(const struct walk *w, enum cat_part part, uint32_t number
     for (const char *at = bound; at && (at = strpbrk(at, "'\""));) {
         if (at[0] == '"' && at[1] == 1 && (at == bound || at[-1] != '"'))
             visit_oid(w, part, number, (uint32_t)strtoul(at + 2, NULL, 10));
+        if (at[0] == '\'' && (at == bound || at[-1] != '\''))
+            visit_oid(w, part, number, read_search_oid(at));
         at = strchr(at + 1, at[0]);
         if (at)
             at++;

@@ -1,9 +1,9 @@
-/* system_rows_extension.c: rows about extensions, and about the languages of text search. */
+/* system_rows_extension.c: rows about extensions. */
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/system_rows_int.h"
+#include "planner/catalog/text_search.h"
 #include "types/func/func.h"
 #include "types/index/index_class.h"
-#include "types/search/dictionary.h"
 
 static const struct extension plpgsql = {0, "plpgsql", "1.0", "PL/pgSQL procedural language"};
 
@@ -96,73 +96,11 @@ void add_extension_members(struct system_rows *rows)
         add_member(rows, CLASS_OPCLASS, classes[i].oid);
         add_member(rows, CLASS_FAMILY, classes[i].family);
     }
+    add_member(rows, CLASS_TS_DICT, OID_UNACCENT_DICTIONARY);
+    add_member(rows, CLASS_TS_TEMPLATE, TEMPLATE_UNACCENT);
     const struct item_class *items = item_class_table(&n);
     for (uint32_t i = 0; i < n; i++) {
         add_member(rows, CLASS_OPCLASS, items[i].oid);
         add_member(rows, CLASS_FAMILY, items[i].family);
-    }
-}
-
-/* ---- text search ----------------------------------------------------------------------------- */
-
-enum { TEMPLATE_SIMPLE = 3727, TEMPLATE_SNOWBALL = 13150 };
-
-void make_pg_ts_config(struct system_rows *rows)
-{
-    for (const struct language *l = languages; l < languages + LANGUAGE_COUNT; l++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", l->config);
-        system_row_text(rows, "cfgname", l->name);
-        system_row_int(rows, "cfgnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "cfgowner", OID_ROLE_CAIRN);
-        system_row_int(rows, "cfgparser", TOKENIZER_OID);
-    }
-}
-
-void make_pg_ts_config_map(struct system_rows *rows)
-{
-    for (const struct language *l = languages; l < languages + LANGUAGE_COUNT; l++) {
-        for (enum token_kind kind = TOKEN_ASCII_WORD; kind < TOKEN_COUNT; kind++) {
-            if (!dictionary_for(l, kind))
-                continue;
-            system_row_begin(rows);
-            system_row_int(rows, "mapcfg", l->config);
-            system_row_int(rows, "maptokentype", kind);
-            system_row_int(rows, "mapseqno", 1);
-            system_row_int(rows, "mapdict", dictionary_for(l, kind)->dictionary);
-        }
-    }
-}
-
-void make_pg_ts_dict(struct system_rows *rows)
-{
-    for (const struct language *l = languages; l < languages + LANGUAGE_COUNT; l++) {
-        bool stems = l->id != LANGUAGE_simple;
-        system_row_begin(rows);
-        system_row_int(rows, "oid", l->dictionary);
-        system_row_text(rows, "dictname", l->dictionary_name);
-        system_row_int(rows, "dictnamespace", OID_PG_CATALOG);
-        system_row_int(rows, "dictowner", OID_ROLE_CAIRN);
-        system_row_int(rows, "dicttemplate", stems ? TEMPLATE_SNOWBALL : TEMPLATE_SIMPLE);
-        system_row_text(rows, "dictinitoption",
-                        stems ? arena_printf(rows->arena, "language = '%s'", l->name) : NULL);
-    }
-}
-
-void make_pg_ts_parser(struct system_rows *rows)
-{
-    system_row_begin(rows);
-    system_row_int(rows, "oid", TOKENIZER_OID);
-    system_row_text(rows, "prsname", "default");
-    system_row_int(rows, "prsnamespace", OID_PG_CATALOG);
-}
-
-void make_pg_ts_template(struct system_rows *rows)
-{
-    for (int stems = 0; stems < 2; stems++) {
-        system_row_begin(rows);
-        system_row_int(rows, "oid", stems ? TEMPLATE_SNOWBALL : TEMPLATE_SIMPLE);
-        system_row_text(rows, "tmplname", stems ? "snowball" : "simple");
-        system_row_int(rows, "tmplnamespace", OID_PG_CATALOG);
     }
 }

@@ -49,7 +49,8 @@ static void visit_relations(struct system_rows *rows, bool with_system, relation
     uint64_t at = 0;
     const struct cat_object *obj;
     while ((obj = catalog_view_next(rows->view, CLASS_RELATION, &at)))
-        visit(rows, obj);
+        if (obj->namespace_oid != OID_PG_CATALOG) /* of large objects: a system table's double */
+            visit(rows, obj);
 }
 
 /* ---- pg_class ---- */

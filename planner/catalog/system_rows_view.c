@@ -27,7 +27,11 @@ static const struct cat_object *next_relation(struct system_rows *rows, uint32_t
 {
     if (*system_at < system_table_count())
         return system_table_nth((*system_at)++);
-    return catalog_view_next(rows->view, CLASS_RELATION, at);
+    const struct cat_object *obj;
+    do /* those of large objects are doubles of system tables */
+        obj = catalog_view_next(rows->view, CLASS_RELATION, at);
+    while (obj && obj->namespace_oid == OID_PG_CATALOG);
+    return obj;
 }
 
 static bool is_table(const struct cat_object *obj)

@@ -4,6 +4,7 @@
 #include "types/type/array.h"
 
 #include "base/compute.h"
+#include "types/type/extension.h"
 #include "types/type/user_type.h"
 
 struct expr *expr_new(struct arena *arena, enum expr_op op, uint32_t type, int32_t typmod,
@@ -421,11 +422,23 @@ static uint32_t text_cast_traits(uint32_t from, uint32_t to)
     return EXPR_FALLIBLE | text_traits(from, false) | text_traits(to, true);
 }
 
+/* Only the catalog knows the configurations and dictionaries that users have made. */
+static uint32_t search_traits(const struct expr *e)
+{
+    enum { OID_FIRST_STORED = 16384 };
+    const struct expr *first = e->n_args ? e->args[0] : NULL;
+    if (!first || (first->type != TYPE_REGCONFIG && first->type != TYPE_REGDICTIONARY))
+        return 0;
+    bool is_built_in = first->op == EXPR_CONST && first->value.u.i64 < OID_FIRST_STORED &&
+                       (first->value.u.i64 != OID_UNACCENT_DICTIONARY || extension_has(e->func));
+    return is_built_in ? 0 : EXPR_HAS_HOST;
+}
+
 /* text || any and any || text are declared stable for the sake of a few types' text. */
 static uint32_t call_traits(const struct expr *e)
 {
     enum { FUNC_TEXTANYCAT = 2003, FUNC_ANYTEXTCAT = 2004 };
-    uint32_t traits = expr_func_traits(e->func);
+    uint32_t traits = expr_func_traits(e->func) | search_traits(e);
     if (e->func != FUNC_TEXTANYCAT && e->func != FUNC_ANYTEXTCAT)
         return traits;
     return (traits & ~(uint32_t)EXPR_HAS_STABLE) |
@@ -455,7 +468,7 @@ uint32_t expr_node_traits(const struct expr *e)
     case EXPR_WINDOW:
         return EXPR_HAS_WINDOW | EXPR_FALLIBLE;
     case EXPR_SRF:
-        return EXPR_HAS_SRF | expr_func_traits(e->func) | EXPR_FALLIBLE;
+        return EXPR_HAS_SRF | call_traits(e) | EXPR_FALLIBLE;
     case EXPR_SUBQUERY:
         return EXPR_HAS_SUBQUERY | EXPR_FALLIBLE | sub_traits(e);
     case EXPR_COERCE_LENGTH:

@@ -13,6 +13,8 @@
 #include "types/type/money.h"
 #include "types/type/range.h"
 #include "types/type/shape.h"
+#include "types/type/snapshot.h"
+#include "types/type/tid.h"
 #include "types/type/tsquery.h"
 #include "types/type/user_type.h"
 #include "types/type/xml.h"
@@ -33,6 +35,11 @@ const struct type_form *type_form(uint32_t type)
     case TYPE_REGCONFIG:
     case TYPE_REGDICTIONARY:
         return &language_form;
+    case TYPE_PG_SNAPSHOT:
+    case TYPE_TXID_SNAPSHOT:
+        return &snapshot_form;
+    case TYPE_TID:
+        return &tid_form;
     case TYPE_JSONPATH:
         return &jsonpath_form;
     case TYPE_BIT:

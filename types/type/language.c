@@ -53,6 +53,11 @@ static int language_in(const struct form_input *in, struct datum *out, struct er
             return 0;
         }
     }
+    if (in->env->names && in->env->names->oid_of) {
+        int rc = in->env->names->oid_of(in->env->names_ctx, in->type, in->text, in->len, &oid, err);
+        *out = datum_i64(oid);
+        return rc;
+    }
     return err_set(err, ERR_UNDEFINED_OBJECT, "text search %s \"%.*s\" does not exist",
                    is_config ? "configuration" : "dictionary", err_shown(in->len), in->text);
 }
@@ -61,6 +66,9 @@ static int language_out(const struct type_env *env, uint32_t type, const struct 
                         struct buf *out, struct err *err)
 {
     const struct language *l = language_of((uint32_t)value->u.i64);
+    if (!l && env->names && env->names->name_of &&
+        env->names->name_of(env->names_ctx, type, (uint32_t)value->u.i64, out))
+        return 0;
     if (l && value->u.i64 == (type == TYPE_REGCONFIG ? l->config : l->dictionary))
         buf_put_text(out, type == TYPE_REGCONFIG ? l->name : l->dictionary_name);
     else if (type == TYPE_REGDICTIONARY && value->u.i64 == OID_UNACCENT_DICTIONARY)

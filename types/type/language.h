@@ -1,7 +1,7 @@
 /* language.h: the configurations and dictionaries of text search: regconfig and regdictionary.
  *
- * All are compiled in (language.def), so their names are read and printed without a catalog, on
- * whichever node a part of a plan runs.
+ * The names of those that are compiled in (language.def) are read and printed without a catalog, on
+ * whichever node a part of a plan runs. For those of users, type_env.names is asked.
  */
 #ifndef CAIRN_TYPES_TYPE_LANGUAGE_H
 #define CAIRN_TYPES_TYPE_LANGUAGE_H

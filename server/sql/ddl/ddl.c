@@ -134,7 +134,7 @@ int ddl_namespace_for(struct ddl *d, const struct ast_range_var *rv, uint32_t *o
             return ddl_position(d, &rv->node, err);
         }
     }
-    if (*oid == OID_PG_CATALOG || *oid == OID_INFORMATION_SCHEMA) {
+    if ((*oid == OID_PG_CATALOG && !d->s->is_background) || *oid == OID_INFORMATION_SCHEMA) {
         err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to create \"%s.%s\"",
                 catalog_view_namespace_name(d->view, *oid), rv->name);
         return err_detail(err, "System catalog modifications are currently disallowed.");
@@ -146,8 +146,10 @@ bool ddl_name_taken(const struct ddl *d, uint32_t namespace_oid, const char *nam
 {
     const char *schema = catalog_view_namespace_name(d->view, namespace_oid);
     uint32_t at;
-    return schema && (catalog_view_relation(d->view, schema, name) ||
-                      catalog_view_index(d->view, schema, name, &at));
+    const struct cat_object *obj = schema ? catalog_view_relation(d->view, schema, name) : NULL;
+    if (obj) /* the node may put a table in the place of a system table */
+        return !(obj->relation->system && d->s->is_background);
+    return schema && catalog_view_index(d->view, schema, name, &at);
 }
 
 static bool has_own_name(const struct cat_object *self, const char *name)
@@ -235,9 +237,11 @@ static int refuse_kind(const char *name, const char *kinds, struct err *err)
     return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not a %s", name, want);
 }
 
-static int check_kind(const struct cat_object *obj, const char *kinds, struct err *err)
+/* The tables of large objects are the node's to make and to spread (statement/large_store.h). */
+static int check_kind(const struct ddl *d, const struct cat_object *obj, const char *kinds,
+                      struct err *err)
 {
-    if (obj->relation->system) {
+    if (obj->relation->system || (obj->namespace_oid == OID_PG_CATALOG && !d->s->is_background)) {
         err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied: \"%s\" is a system catalog",
                 obj->name);
         return err->code;
@@ -267,7 +271,7 @@ int ddl_find_for(struct ddl *d, const struct ast_range_var *rv, const char *kind
             return refuse_kind(rv->name, kinds, err);
         if (!obj)
             return report_no_relation(d, rv, missing_ok, err);
-        int rc = check_kind(obj, kinds, err);
+        int rc = check_kind(d, obj, kinds, err);
         if (!rc)
             rc = temp_check_access(d->view, obj, err);
         if (!rc)

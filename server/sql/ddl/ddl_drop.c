@@ -542,7 +542,7 @@ static int find_relation(struct ddl *d, const struct ast_range_var *rv, char kin
     }
     if (!obj)
         return err_set(err, ERR_UNDEFINED_TABLE, "%s \"%s\" does not exist", word, rv->name);
-    if (obj->relation->system)
+    if (obj->relation->system || obj->namespace_oid == OID_PG_CATALOG)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE,
                        "permission denied: \"%s\" is a system catalog", obj->name);
     if (cat_relkind(obj->relation) != kind) {

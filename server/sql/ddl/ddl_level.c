@@ -1,6 +1,8 @@
 #include "server/sql/ddl/ddl_level.h"
 
 #include "parser/parser.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/text_search.h"
 #include "storage/kv_level.h"
 #include "storage/tablet/store.h"
 #include "types/func/func.h"
@@ -71,6 +73,24 @@ static int check_text(struct ddl *d, const char *bound, bool is_query, struct er
         return 0;
     const char *what = arena_printf(d->arena, "store an expression with %s", name);
     return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS, what, err);
+}
+
+static bool is_of_level_9(const struct cat_column *c)
+{
+    uint32_t type = array_element_type(c->type_oid) ? array_element_type(c->type_oid) : c->type_oid;
+    return type == TYPE_PG_SNAPSHOT || type == TYPE_TXID_SNAPSHOT || type == TYPE_TID;
+}
+
+int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    bool is_new = obj->class_oid == CLASS_TS_CONFIG || obj->class_oid == CLASS_TS_DICT ||
+                  (obj->type && is_of_level_9(&obj->type->base));
+    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
+        is_new |= is_of_level_9(&obj->relation->columns[i]);
+    if (!is_new)
+        return 0;
+    const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_FILES, what, err);
 }
 
 int ddl_level_check_texts(struct ddl *d, const struct cat_relation *r, struct err *err)

@@ -274,8 +274,23 @@ int ddl_set_schema(struct ddl *d, const struct ast_alter_schema_stmt *stmt, stru
     return ddl_put(d, obj, copy, err);
 }
 
+static int give_large_object(struct ddl *d, const struct ast_alter_owner_stmt *stmt,
+                             struct err *err)
+{
+    int64_t oid;
+    uint32_t owner;
+    ddl_tag(d, "ALTER LARGE OBJECT");
+    if (!ddl_int_of(stmt->object, &oid) || oid < 0 || oid > UINT32_MAX)
+        return err_set(err, ERR_INVALID_TEXT_REPRESENTATION, "invalid input syntax for type oid");
+    if (ddl_role(d, stmt->owner, &owner, err) || ddl_need_member(d, owner, err))
+        return err->code;
+    return d->s->above->large_give(d->task, d->s, (uint32_t)oid, owner, err);
+}
+
 int ddl_set_owner(struct ddl *d, const struct ast_alter_owner_stmt *stmt, struct err *err)
 {
+    if (stmt->kind == AST_OBJ_LARGE_OBJECT)
+        return give_large_object(d, stmt, err);
     const struct ddl_class *class = ddl_class_of_kind(stmt->kind);
     const char *schema, *name = ddl_last_name(stmt->object, &schema);
     const struct cat_object *obj;

@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/text_search.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/session_snapshot.h"
+#include "server/sql/session/session_txid.h"
 #include "types/type/array.h"
 
 /* ---- session ---- */
@@ -142,6 +144,14 @@ static void answer_channels(struct host_answer *a)
     *a->out = array_end(&b, a->arena);
 }
 
+static void answer_search_steps(struct host_answer *a)
+{
+    struct buf steps = {0};
+    a->out->null = !search_put_steps(a->view, arg_oid(a, 0), &steps);
+    a->out->u.bytes = view_copy(a->arena, buf_text(&steps), (uint32_t)steps.len);
+    buf_done(&steps);
+}
+
 /* What a session remembers: settings, sequences it used, its random numbers. */
 static int state_call(struct host_answer *a, enum host_func func, struct err *err)
 {
@@ -173,6 +183,16 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
         return 0;
     case HOST_CURSOR_KEY:
         return s->above->cursor_key(s, a->args, a->arena, a->out, err);
+    case HOST_TXID_CURRENT_IF_ASSIGNED:
+    case HOST_PG_CURRENT_XACT_ID_IF_ASSIGNED:
+        if (session_has_txid(s))
+            answer_int(a, session_txid(s));
+        else
+            answer_null(a);
+        return 0;
+    case HOST_SEARCH_STEPS:
+        answer_search_steps(a);
+        return 0;
     case HOST_SETSEED:
         return answer_setseed(a, err);
     default:
@@ -224,13 +244,7 @@ static int session_call(struct host_answer *a, enum host_func func, struct err *
         return 0;
     case HOST_TXID_CURRENT:
     case HOST_PG_CURRENT_XACT_ID:
-        answer_int(a, (int64_t)kv_txn_id_of(session_kv(s)).number);
-        return 0;
-    case HOST_TXID_CURRENT_IF_ASSIGNED:
-        if (s->txn.kv)
-            answer_int(a, (int64_t)kv_txn_id_of(s->txn.kv).number);
-        else
-            answer_null(a);
+        answer_int(a, session_txid(s));
         return 0;
     case HOST_INET_SERVER_PORT:
     case HOST_INET_CLIENT_PORT:
@@ -458,6 +472,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return 0;
     case HOST_PG_EXPORT_SNAPSHOT:
         return export_snapshot(task, &a, err);
+    case HOST_LO_CREAT ... HOST_LO_PUT:
+        return s->above->large_call(task, s, func, args, arena, out, err);
     case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:

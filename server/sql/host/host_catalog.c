@@ -9,10 +9,10 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
+#include "planner/catalog/text_search.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_partition.h"
 #include "types/search/tokenizer.h"
-#include "types/type/language.h"
 
 /* The pretty form has no brackets around the whole: from `at` on, "(a > 0)" becomes "a > 0". */
 static void drop_outer_brackets(struct buf *text, size_t at)
@@ -264,6 +264,14 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         answer_bool(a, catalog_type_is_visible(a->view, oid));
         return;
     }
+    uint32_t search = func == HOST_PG_TS_CONFIG_IS_VISIBLE ? CLASS_TS_CONFIG
+                      : func == HOST_PG_TS_DICT_IS_VISIBLE ? CLASS_TS_DICT
+                                                           : 0;
+    const char *name = search ? search_name(a->view, search, oid) : NULL;
+    if (name) {
+        answer_bool(a, search_named(a->view, search, NULL, name) == oid);
+        return;
+    }
     if (func == HOST_PG_TYPE_IS_VISIBLE)
         there = oid < USER_TYPE_FIRST && type_info(oid);
     else if (func == HOST_PG_FUNCTION_IS_VISIBLE)
@@ -274,8 +282,6 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         there = is_opclass(oid);
     else if (func == HOST_PG_OPFAMILY_IS_VISIBLE)
         there = true;
-    else if (func == HOST_PG_TS_CONFIG_IS_VISIBLE || func == HOST_PG_TS_DICT_IS_VISIBLE)
-        there = language_of(oid) != NULL;
     else if (func == HOST_PG_TS_PARSER_IS_VISIBLE)
         there = oid == TOKENIZER_OID;
     if (there)

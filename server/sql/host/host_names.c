@@ -7,6 +7,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
+#include "planner/catalog/text_search.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/text.h"
 
@@ -73,15 +74,19 @@ static int find_function(struct session_host *h, const struct host_name *name, c
     return 0;
 }
 
-static int find_collation(struct session_host *h, const struct host_name *name, struct arena *arena,
+/* A collation, or an object of text search. */
+static int find_in_schema(struct session_host *h, uint32_t reg, const struct host_name *name,
                           uint32_t *oid, struct err *err)
 {
     uint32_t schema;
     int rc = host_name_schema(h, name, &schema, err);
     if (rc)
         return rc;
-    return collation_find(h->view, schema ? catalog_view_namespace_name(h->view, schema) : NULL,
-                          name->parts[name->n - 1], oid, err);
+    const char *in = schema ? catalog_view_namespace_name(h->view, schema) : NULL;
+    const char *last = name->parts[name->n - 1];
+    if (reg == TYPE_REGCOLLATION)
+        return collation_find(h->view, in, last, oid, err);
+    return search_find(h->view, search_class_of(reg), in, last, oid, err);
 }
 
 /* Roles and schemas: of one part. */
@@ -121,7 +126,9 @@ static int find_in(struct session_host *h, uint32_t reg, const char *text, struc
     case TYPE_REGPROC:
         return find_function(h, &name, text, oid, err);
     case TYPE_REGCOLLATION:
-        return find_collation(h, &name, arena, oid, err);
+    case TYPE_REGCONFIG:
+    case TYPE_REGDICTIONARY:
+        return find_in_schema(h, reg, &name, oid, err);
     default:
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "reading type %s by name is not supported",
                        type_name(reg, arena));
@@ -187,6 +194,9 @@ static bool name_of(void *ctx, uint32_t reg, uint32_t oid, struct buf *out)
         return put_name(out, obj && obj->class_oid == CLASS_ROLE ? obj->name : NULL);
     case TYPE_REGCOLLATION:
         return collation_put_name(h->view, oid, out);
+    case TYPE_REGCONFIG:
+    case TYPE_REGDICTIONARY:
+        return search_put_name(h->view, search_class_of(reg), oid, out);
     default:
         if ((reg == TYPE_REGPROC || reg == TYPE_REGPROCEDURE) && oid >= CATALOG_OID_FIRST)
             return host_routine_name(h->view, oid, reg == TYPE_REGPROCEDURE, out);

@@ -719,6 +719,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
     const struct advisory_step *advisory = s->txn.advisory_steps;
     struct notify_step *notify = s->txn.notify;
     uint64_t changes = catalog_overlay_stamp(s->txn.overlay); /* a function's DDL is not undone */
+    uint64_t large_moves = s->txn.large_moves;                /* nor a large object's position */
     uint64_t mark = target->to_client ? s->client->ops->mark(s->client) : 0;
     for (int attempt = 0;; attempt++) {
         bool began;
@@ -735,7 +736,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
                          retry == KV_RETRY_SCHEMA || retry == KV_RETRY_GATE;
         if (!fresh || !retriable || attempt >= RETRIES_MAX || err->code == ERR_DEADLOCK_DETECTED ||
             (!target->to_client && target->each && target->rows) ||
-            changes != catalog_overlay_stamp(s->txn.overlay))
+            changes != catalog_overlay_stamp(s->txn.overlay) || large_moves != s->txn.large_moves)
             return rc;
         if (target->to_client && !s->client->ops->rewind(s->client, mark))
             return rc;

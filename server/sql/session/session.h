@@ -88,6 +88,7 @@ struct sql_node {
     struct session_settings *defaults; /* of new sessions */
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
+    _Atomic uint64_t last_txid_tick;   /* session_txid.h */
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */
@@ -207,6 +208,9 @@ struct session_txn {
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */
     struct notify_step *notify;                 /* LISTEN and NOTIFY so far, last first */
     uint32_t foreign_depth;                     /* actions that run, one inside the other */
+    struct large_descriptors *large;            /* statement/large_object.c's, in the arena */
+    uint64_t large_moves;                       /* how often they were used */
+    uint64_t txid;                              /* session_txid.h; 0: nobody has asked */
     bool reads_latest;  /* statements see all that is committed, under any isolation */
     bool tables_only;   /* an index is younger than its snapshot: plans do without */
     struct arena arena; /* lives as long as the transaction */

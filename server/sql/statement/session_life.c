@@ -11,6 +11,7 @@
 #include "server/sql/session/activity.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/statement/large_object.h"
 #include "server/sql/statement/statement.h"
 
 static uint64_t memory_limit(const struct sql_node *node)
@@ -160,6 +161,8 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
                                            .setting_text = utility_setting_text,
+                                           .large_call = large_object_call,
+                                           .large_give = large_object_give,
                                            .cursor_key = portal_key_get,
                                            .add_portals = portal_add_rows};
 

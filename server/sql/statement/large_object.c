@@ -1,0 +1,274 @@
+#include "server/sql/statement/large_object.h"
+
+#include <string.h>
+
+#include "base/stack.h"
+#include "server/sql/session/session_role.h"
+#include "server/sql/statement/large_store.h"
+
+enum { MODE_WRITE = 0x20000, MODE_READ = 0x40000 };
+enum { FROM_START, FROM_HERE, FROM_END };
+
+struct large_descriptor {
+    uint32_t oid; /* 0: it is closed */
+    bool writes;
+    int64_t at;
+};
+
+struct large_descriptors {
+    uint32_t n, capacity;
+    uint32_t free_from; /* those before it are open */
+    struct large_descriptor *items;
+};
+
+struct call {
+    struct large_object object;
+    enum host_func func;
+    const struct datum *args;
+    struct arena *arena;
+    struct datum *out;
+    struct err *err;
+};
+
+static int64_t int_arg(const struct call *c, uint32_t i)
+{
+    return c->args[i].kind == PHYS_INT32 ? c->args[i].u.i32 : c->args[i].u.i64;
+}
+
+static int answer(struct call *c, int64_t value)
+{
+    if (c->out->kind == PHYS_INT64) {
+        c->out->u.i64 = value;
+        return 0;
+    }
+    c->out->u.i32 = (int32_t)value;
+    return value <= INT32_MAX ? 0
+                              : err_set(c->err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
+                                        "position out of range for large object %u", c->object.oid);
+}
+
+static int check_may_write(const struct session *s, struct err *err)
+{
+    return s->txn.read_only ? err_set(err, ERR_READ_ONLY_SQL_TRANSACTION,
+                                      "cannot change a large object in a read-only transaction")
+                            : 0;
+}
+
+/* It is there and the session's own; with `writes` it stays so. */
+static int use_object(const struct large_object *o, bool writes, struct err *err)
+{
+    uint32_t owner;
+    if ((writes && check_may_write(o->s, err)) || large_store_find(o, writes, &owner, err))
+        return err->code;
+    return session_require(o->s, session_acts_as(o->s, owner), err,
+                           "permission denied for large object %u", o->oid);
+}
+
+static int read_bytes(struct call *c, int64_t at, int64_t len)
+{
+    struct buf bytes = {.task = c->object.task};
+    int rc = large_store_read(&c->object, at, len, &bytes, c->err);
+    if (!rc) {
+        uint8_t *copy = arena_alloc(c->arena, bytes.len + 1);
+        task_copy(c->object.task, copy, buf_text(&bytes), bytes.len);
+        c->out->u.bytes = view_of(copy, (uint32_t)bytes.len);
+    }
+    buf_done(&bytes);
+    return rc;
+}
+
+static int check_place(int64_t at, const char *what, struct err *err)
+{
+    if (at >= 0 && at <= LARGE_BYTES_MAX)
+        return 0;
+    return err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid large object %s: %lld", what,
+                   (long long)at);
+}
+
+static int write_bytes(struct call *c, int64_t at, const struct bytes_view *bytes)
+{
+    if (check_place(at, "seek target", c->err) ||
+        check_place(at + bytes->len, "write request size", c->err))
+        return c->err->code;
+    return large_store_write(&c->object, at, bytes, c->err);
+}
+
+/* ---- by descriptor ---- */
+
+static uint32_t find_free(struct session *s)
+{
+    if (!s->txn.large)
+        s->txn.large = arena_new(&s->txn.arena, struct large_descriptors);
+    struct large_descriptors *all = s->txn.large;
+    while (all->free_from < all->n && all->items[all->free_from].oid)
+        all->free_from++;
+    if (all->free_from == all->capacity) {
+        all->capacity = all->capacity ? all->capacity * 2 : 8;
+        struct large_descriptor *more =
+            arena_array(&s->txn.arena, struct large_descriptor, all->capacity);
+        if (all->n)
+            memcpy(more, all->items, all->n * sizeof *more);
+        all->items = more;
+    }
+    all->n += all->free_from == all->n;
+    return all->free_from;
+}
+
+static void close_descriptor(struct large_descriptors *all, uint32_t i)
+{
+    all->items[i].oid = 0;
+    all->free_from = i < all->free_from ? i : all->free_from;
+}
+
+static int open_object(struct call *c)
+{
+    struct session *s = c->object.s;
+    int32_t mode = c->args[1].u.i32;
+    if (!(mode & (MODE_READ | MODE_WRITE)))
+        return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
+                       "invalid flags for opening a large object: %d", mode);
+    /* Drivers open for both whatever they mean to do: only a change locks. */
+    if (use_object(&c->object, false, c->err))
+        return c->err->code;
+    uint32_t i = find_free(s);
+    s->txn.large->items[i] = (struct large_descriptor){c->object.oid, mode & MODE_WRITE, 0};
+    return answer(c, i);
+}
+
+static int seek(struct call *c, struct large_descriptor *d)
+{
+    int32_t whence = c->args[2].u.i32;
+    int64_t at = whence == FROM_HERE ? d->at : 0;
+    if (whence < FROM_START || whence > FROM_END)
+        return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "invalid whence setting: %d", whence);
+    if (whence == FROM_END && large_store_size(&c->object, &at, c->err))
+        return c->err->code;
+    if (__builtin_add_overflow(at, int_arg(c, 1), &at))
+        at = INT64_MAX;
+    if (check_place(at, "seek target", c->err))
+        return c->err->code;
+    d->at = at;
+    return answer(c, at);
+}
+
+static int change(struct call *c, struct large_descriptor *d)
+{
+    uint32_t owner;
+    if (!d->writes)
+        return err_set(c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "large object descriptor %d was not opened for writing", c->args[0].u.i32);
+    if (check_may_write(c->object.s, c->err) || large_store_find(&c->object, true, &owner, c->err))
+        return c->err->code;
+    if (c->func != HOST_LOWRITE)
+        return check_place(int_arg(c, 1), "truncation target", c->err) ||
+                       large_store_truncate(&c->object, int_arg(c, 1), c->err)
+                   ? c->err->code
+                   : answer(c, 0);
+    if (write_bytes(c, d->at, &c->args[1].u.bytes))
+        return c->err->code;
+    d->at += c->args[1].u.bytes.len;
+    return answer(c, c->args[1].u.bytes.len);
+}
+
+static int call_descriptor(struct call *c)
+{
+    struct session *s = c->object.s;
+    uint32_t i = (uint32_t)c->args[0].u.i32;
+    if (!s->txn.large || i >= s->txn.large->n || !s->txn.large->items[i].oid)
+        return err_set(c->err, ERR_UNDEFINED_OBJECT, "invalid large-object descriptor: %d",
+                       c->args[0].u.i32);
+    struct large_descriptor *d = &s->txn.large->items[i];
+    c->object.oid = d->oid;
+    s->txn.large_moves++;
+    switch (c->func) {
+    case HOST_LO_CLOSE:
+        close_descriptor(s->txn.large, i);
+        return answer(c, 0);
+    case HOST_LO_TELL:
+    case HOST_LO_TELL64:
+        return answer(c, d->at);
+    case HOST_LO_LSEEK:
+    case HOST_LO_LSEEK64:
+        return seek(c, d);
+    case HOST_LOREAD:
+        if (read_bytes(c, d->at, c->args[1].u.i32))
+            return c->err->code;
+        d->at += c->out->u.bytes.len;
+        return 0;
+    default:
+        return change(c, d);
+    }
+}
+
+/* ---- by OID ---- */
+
+static int create_object(struct call *c)
+{
+    if (check_may_write(c->object.s, c->err) || large_store_create(&c->object, c->err) ||
+        (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
+        return c->err->code;
+    return answer(c, c->object.oid);
+}
+
+static int unlink_object(struct call *c)
+{
+    struct large_descriptors *all = c->object.s->txn.large;
+    if (use_object(&c->object, true, c->err) || large_store_remove(&c->object, c->err))
+        return c->err->code;
+    for (uint32_t i = 0; all && i < all->n; i++, task_tick(c->object.task, 1))
+        if (all->items[i].oid == c->object.oid)
+            close_descriptor(all, i);
+    return answer(c, 1);
+}
+
+static int get_bytes(struct call *c)
+{
+    bool is_part = c->func == HOST_LO_GET_PART;
+    int64_t at = is_part ? int_arg(c, 1) : 0, len = is_part ? int_arg(c, 2) : TYPE_BYTES_MAX;
+    if (len < 0)
+        return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "requested length cannot be negative");
+    if (use_object(&c->object, false, c->err) || check_place(at, "seek target", c->err))
+        return c->err->code;
+    return read_bytes(c, at, len);
+}
+
+static int run_call(void *arg)
+{
+    struct call *c = arg;
+    c->object.oid = c->args[0].kind == PHYS_INT64 ? (uint32_t)c->args[0].u.i64 : 0;
+    switch (c->func) {
+    case HOST_LO_CREAT:
+    case HOST_LO_CREATE:
+    case HOST_LO_FROM_BYTEA:
+        return create_object(c);
+    case HOST_LO_OPEN:
+        return open_object(c);
+    case HOST_LO_UNLINK:
+        return unlink_object(c);
+    case HOST_LO_GET:
+    case HOST_LO_GET_PART:
+        return get_bytes(c);
+    case HOST_LO_PUT:
+        c->out->u.bytes = view_of("", 0); /* void */
+        return use_object(&c->object, true, c->err)
+                   ? c->err->code
+                   : write_bytes(c, int_arg(c, 1), &c->args[2].u.bytes);
+    default:
+        return call_descriptor(c);
+    }
+}
+
+int large_object_call(struct task *task, struct session *s, enum host_func func,
+                      const struct datum *args, struct arena *arena, struct datum *out,
+                      struct err *err)
+{
+    struct call c = {{task, s, 0}, func, args, arena, out, err};
+    return stack_call_roomy(STACK_SEGMENT_BYTES / 2, run_call, &c, err);
+}
+
+int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
+                      struct err *err)
+{
+    struct large_object o = {task, s, oid};
+    return use_object(&o, true, err) ? err->code : large_store_give(&o, owner, err);
+}
