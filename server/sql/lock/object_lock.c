@@ -375,8 +375,8 @@ static int lock_once(struct asking *a, const struct kv_schema *table, bool *stoo
     struct kv_txn *txn = session_kv(a->s);
     uint32_t seq = kv_savepoint(txn);
     /* Who only keeps others like himself out has no users to wait for. */
-    bool marks = (!table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE) &&
-                 !is_private_table(a->s, a->oid, table);
+    bool marks =
+        (!table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE) && !is_private_table(a->s, a->oid, table);
     struct object_wait wait;
     int rc = 0;
     memset(a->nodes, 0, sizeof a->nodes);

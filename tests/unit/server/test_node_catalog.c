@@ -33,6 +33,7 @@ static bool holds(const struct node_catalog *nc, uint64_t since, uint32_t temp_o
 static void test_temporary_changes(void **state)
 {
     struct node_catalog *nc = node_catalog_create();
+    nc->current = catalog_create(0);
     change(nc, OID_PUBLIC, 0, "public");
     uint64_t first = change(nc, MINE, 0, "pg_temp_1");
     change(nc, YOURS, 0, "pg_temp_2");
