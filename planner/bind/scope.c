@@ -184,7 +184,7 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
         i++;
     const struct query *q = owner->query;
     bool is_written = q->command != PLAN_SELECT && q->target_rel == rel->number;
-    if (i == rel->n_columns || bind_stores(b) || !rel->object || rel->object->relation->kind != 'r' ||
+    if (i == rel->n_columns || bind_stores(b) || rel->object->relation->kind != 'r' ||
         (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
         return report_system_column(b, "ctid", at, err);
     struct expr *e = expr_new(b->arena, EXPR_RELABEL, TYPE_TID, -1, 1);

@@ -9,8 +9,8 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/view_names.h"
 #include "planner/catalog/text_search.h"
+#include "planner/catalog/view_names.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
 

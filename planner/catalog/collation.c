@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/catalog/system_def.h"
 #include "types/func/func.h"
+#include "types/type/text.h"
 
 struct builtin {
     uint32_t oid;
@@ -165,10 +165,10 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
         return false;
     const char *schema = collation_qualifier(v, &c);
     if (schema) {
-        system_def_name(out, schema);
+        text_quote_ident(schema, strlen(schema), out);
         buf_put_text(out, ".");
     }
-    system_def_name(out, c.name);
+    text_quote_ident(c.name, strlen(c.name), out);
     return true;
 }
 

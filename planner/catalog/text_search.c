@@ -7,8 +7,8 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_use.h"
 #include "planner/catalog/collation.h"
-#include "planner/catalog/system_def.h"
 #include "types/search/dictionary.h"
+#include "types/type/text.h"
 
 /* ---- names ---- */
 
@@ -79,10 +79,10 @@ bool search_put_name(const struct catalog_view *v, uint32_t class_oid, uint32_t 
     const char *schema =
         catalog_view_namespace_name(v, obj ? obj->namespace_oid : catalog_builtin_schema(v, oid));
     if (schema && search_named(v, class_oid, NULL, name) != oid) {
-        system_def_name(out, schema);
+        text_quote_ident(schema, strlen(schema), out);
         buf_put_u8(out, '.');
     }
-    system_def_name(out, name);
+    text_quote_ident(name, strlen(name), out);
     return true;
 }
 

@@ -43,6 +43,7 @@
 #include "planner/planner.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
+#include "server/sql/session/session_temp.h"
 #include "server/sql/session/session_who.h"
 #include "storage/kv.h"
 #include "types/expr/host.h"
@@ -232,19 +233,6 @@ struct object_awaited {
     uint32_t oid; /* 0: it does not */
     uint8_t mode; /* enum kv_table_lock */
     uint64_t since_us;
-};
-
-struct session_on_commit {
-    uint32_t oid;   /* of a temporary table */
-    bool drops;     /* else ON COMMIT DELETE ROWS */
-    bool committed; /* the transaction that made it has ended */
-};
-struct session_temp { /* ddl/ddl_temp.h */
-    uint32_t oid;     /* of its schema, which may have been rolled back; 0: none so far */
-    bool committed;
-    bool is_first; /* pg_temp stands first in search_path: new objects go there */
-    uint32_t n_on_commit;
-    struct session_on_commit *on_commit;
 };
 
 struct session {

@@ -12,7 +12,7 @@
 int large_object_call(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err) MUST_CHECK;
-/* ALTER LARGE OBJECT ... OWNER TO; whether the session may act as `owner` is the caller's to ask. */
+/* ALTER LARGE OBJECT ... OWNER TO; the caller asks whether the session may act as `owner`. */
 int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
                       struct err *err) MUST_CHECK;
 

@@ -1,0 +1,21 @@
+/* session_temp.h: what a session remembers of its temporary objects (ddl/ddl_temp.h). */
+#ifndef CAIRN_SERVER_SQL_SESSION_SESSION_TEMP_H
+#define CAIRN_SERVER_SQL_SESSION_SESSION_TEMP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct session_on_commit {
+    uint32_t oid;   /* of a temporary table */
+    bool drops;     /* else ON COMMIT DELETE ROWS */
+    bool committed; /* the transaction that made it has ended */
+};
+struct session_temp {
+    uint32_t oid; /* of its schema, which may have been rolled back; 0: none so far */
+    bool committed;
+    bool is_first; /* pg_temp stands first in search_path: new objects go there */
+    uint32_t n_on_commit;
+    struct session_on_commit *on_commit;
+};
+
+#endif
