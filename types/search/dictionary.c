@@ -19,11 +19,23 @@ static const struct {
                                 STOP_WORDS(portuguese), STOP_WORDS(russian), STOP_WORDS(spanish),
                                 STOP_WORDS(swedish)};
 
+/* Few words make most of any text, and stemming one takes as long as all else that is done with
+ * it. So the last lexeme of each hash is remembered, in the more places the more words come. */
+enum { KNOWN_BYTES = 16, KNOWN_FIRST = 256, KNOWN_MAX = 16384 };
+
+struct known_word {
+    uint64_t word[2]; /* its bytes, zeros, and in the last byte its language's number + 1 */
+    uint8_t lexeme[KNOWN_BYTES - 1], len;
+};
+
 struct dictionary {
     struct func_state state;
     const struct language *language;
     struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* made when first needed */
     struct buf word;
+    struct arena *keep;
+    struct known_word *known;
+    uint32_t n_known, n_missed;
 };
 
 static void close_dictionary(struct func_state *state)
@@ -60,6 +72,7 @@ int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *e
         (*r->call->state)->done = close_dictionary;
     }
     *out = (struct dictionary *)*r->call->state;
+    (*out)->keep = r->call->keep;
     (*out)->language = language_of((uint32_t)oid.u.i64);
     if (oid.u.i64 == OID_UNACCENT_DICTIONARY)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
@@ -104,8 +117,9 @@ static bool is_stop_word(enum language_id id, const char *word)
     return false;
 }
 
-int dictionary_lexize(struct dictionary *d, const struct language *language, const uint8_t *word,
-                      size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
+/* The lexeme is good until the next one. */
+static int find_lexeme(struct dictionary *d, const struct language *language, const uint8_t *word,
+                       size_t len, struct ts_lexeme *out, struct err *err)
 {
     buf_reset(&d->word);
     text_lower(word, len, &d->word);
@@ -121,8 +135,49 @@ int dictionary_lexize(struct dictionary *d, const struct language *language, con
         if (sb_stemmer_length(*stemmer))
             *out = (struct ts_lexeme){stem, (uint32_t)sb_stemmer_length(*stemmer)};
     }
-    out->text = out->len ? arena_memdup(arena, out->text, out->len) : NULL;
     return compute_check(3, err);
+}
+
+/* Where the word would be remembered, and *key as what. NULL: nowhere. */
+static struct known_word *find_known(struct dictionary *d, const struct language *language,
+                                     const uint8_t *word, size_t len, uint64_t key[2])
+{
+    if (d->n_missed > d->n_known / 2 + KNOWN_FIRST / 4 && d->n_known < KNOWN_MAX) {
+        d->n_known = d->n_known ? 8 * d->n_known : KNOWN_FIRST;
+        d->known = arena_array(d->keep, struct known_word, d->n_known);
+        d->n_missed = 0;
+    }
+    if (!d->known || len >= KNOWN_BYTES)
+        return NULL;
+    key[0] = 0;
+    key[1] = (uint64_t)(language->id + 1) << 56;
+    for (size_t i = 0; i < len; i++)
+        key[i / 8] |= (uint64_t)word[i] << i % 8 * 8;
+    uint64_t hash = (key[0] * UINT64_C(0x9e3779b97f4a7c15) + key[1]) * UINT64_C(0xff51afd7ed558ccd);
+    return &d->known[(hash >> 48) & (d->n_known - 1)];
+}
+
+int dictionary_lexize(struct dictionary *d, const struct language *language, const uint8_t *word,
+                      size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
+{
+    uint64_t key[2] = {0};
+    struct known_word *known = find_known(d, language, word, len, key);
+    if (known && known->word[0] == key[0] && known->word[1] == key[1]) {
+        *out = (struct ts_lexeme){NULL, known->len};
+        if (known->len)
+            out->text =
+                memcpy(arena_alloc(arena, KNOWN_BYTES), known->lexeme, sizeof known->lexeme);
+        return 0;
+    }
+    int rc = find_lexeme(d, language, word, len, out, err);
+    d->n_missed++;
+    if (!rc && known && out->len <= sizeof known->lexeme) {
+        *known = (struct known_word){{key[0], key[1]}, .len = (uint8_t)out->len};
+        if (out->len)
+            memcpy(known->lexeme, out->text, out->len);
+    }
+    out->text = out->len ? arena_memdup(arena, out->text, out->len) : NULL;
+    return rc;
 }
 
 struct lexeme_reader lexeme_reader_open(struct dictionary *d, const uint8_t *text, size_t len,

@@ -39,23 +39,32 @@ static bool is_mark(uint32_t c)
     return false;
 }
 
-/* 0 at the end. */
-static uint32_t class_at(const struct tokenizer *t, const uint8_t *p)
+static uint32_t class_of_foreign(const struct tokenizer *t, const uint8_t *p)
 {
-    uint32_t len;
-    if (p >= t->end)
-        return 0;
-    if (*p < 0x80)
-        return (*p | 32) >= 'a' && (*p | 32) <= 'z' ? ASCII
-               : form_is_digit(*p)                  ? DIGIT
-               : form_is_space(*p)                  ? SPACE
-                                                    : OTHER;
-    uint32_t c = text_decode(p, t->end, &len);
+    uint32_t len, c = text_decode(p, t->end, &len);
     return text_is_alnum_char(c) ? FOREIGN : is_mark(c) ? MARK : OTHER;
 }
 
+/* 0 at the end. */
+static inline uint32_t class_at(const struct tokenizer *t, const uint8_t *p)
+{
+    if (p >= t->end)
+        return 0;
+    return (*p | 32) >= 'a' && (*p | 32) <= 'z' ? ASCII
+           : *p >= 0x80                         ? class_of_foreign(t, p)
+           : form_is_digit(*p)                  ? DIGIT
+           : form_is_space(*p)                  ? SPACE
+                                                : OTHER;
+}
+
+static inline const uint8_t *behind(const struct tokenizer *t, const uint8_t *p)
+{
+    return p + (*p < 0x80 ? 1 : text_char_len(p, t->end));
+}
+
 /* Is the character at p of one of the classes, or one of the signs? */
-static bool is_at(const struct tokenizer *t, const uint8_t *p, uint32_t classes, const char *signs)
+static inline bool is_at(const struct tokenizer *t, const uint8_t *p, uint32_t classes,
+                         const char *signs)
 {
     return p < t->end && ((class_at(t, p) & classes) || (*signs && *p && strchr(signs, *p)));
 }
@@ -64,14 +73,15 @@ static const uint8_t *skip(const struct tokenizer *t, const uint8_t *p, uint32_t
                            const char *signs)
 {
     for (size_t i = 0; is_at(t, p, classes, signs) && !compute_byte(i); i++)
-        p += text_char_len(p, t->end);
+        p = behind(t, p);
     return p;
 }
 
-static bool has_text(const struct tokenizer *t, const uint8_t *p, const char *text)
+static inline bool has_text(const struct tokenizer *t, const uint8_t *p, const char *text)
 {
     size_t len = strlen(text);
-    return (size_t)(t->end - p) >= len && strncasecmp((const char *)p, text, len) == 0;
+    return (size_t)(t->end - p) >= len && (*p | 32) == (*text | 32) &&
+           strncasecmp((const char *)p, text, len) == 0;
 }
 
 /* A reading of what begins at t->at. */
@@ -239,7 +249,7 @@ static const uint8_t *read_letters(const struct tokenizer *t, const uint8_t *p, 
     uint32_t class;
     for (size_t i = 0; ((class = class_at(t, p)) & (ALNUM | MARK)) && !compute_byte(i); i++) {
         *seen |= class;
-        p += text_char_len(p, t->end);
+        p = behind(t, p);
     }
     return p;
 }
@@ -263,6 +273,8 @@ static struct found read_word(struct tokenizer *t)
     const uint8_t *end = read_letters(t, t->at, &seen);
     bool goes_on = end < t->end && *end != ' ';
     struct found f = {0};
+    if (seen == ASCII && (!goes_on || (*end < 0x80 && end + 1 < t->end && end[1] == ' ')))
+        return (struct found){end, TOKEN_ASCII_WORD}; /* as most are: before a blank, or ", " */
     if (form_is_digit(*t->at))
         f = read_exponent(t, skip(t, t->at, DIGIT, ""));
     if (!f.end && (goes_on || seen & (FOREIGN | MARK)) && *t->at < 0x80)
@@ -291,11 +303,11 @@ static struct found read_word(struct tokenizer *t)
 
 static struct found read_blank(const struct tokenizer *t)
 {
-    const uint8_t *p = t->at + text_char_len(t->at, t->end);
+    const uint8_t *p = behind(t, t->at);
     for (size_t i = 0; p < t->end && *p != '<' && !compute_byte(i); i++) {
         if (!t->in_script && is_at(t, p, ALNUM, "-+&/"))
             break;
-        p += text_char_len(p, t->end);
+        p = behind(t, p);
     }
     return (struct found){p, TOKEN_BLANK};
 }

@@ -247,17 +247,21 @@ bool text_is_alnum_char(uint32_t c)
     return lo < sizeof alnum_ranges / sizeof *alnum_ranges && alnum_ranges[lo].first <= c;
 }
 
-static void map_text(const uint8_t *data, size_t len, uint32_t (*map)(uint32_t), struct buf *out)
+/* first: the first of the ASCII letters that change their case. */
+static void map_text(const uint8_t *data, size_t len, uint32_t (*map)(uint32_t), uint8_t first,
+                     struct buf *out)
 {
+    enum { RUN_BYTES = 64 };
     const uint8_t *p = data, *end = data + len;
     buf_reserve(out, len);
     for (uint32_t chars = 1; p < end; chars++) {
-        if (chars % 4096 == 0 && compute_over(500))
+        if (chars % 64 == 0 && compute_over(20))
             return;
-        uint32_t n;
-        uint32_t c = text_decode(p, end, &n);
-        uint8_t bytes[4];
-        uint32_t m = text_encode(map(c), bytes);
+        uint32_t n = 0, most = end - p < RUN_BYTES ? (uint32_t)(end - p) : RUN_BYTES;
+        uint8_t bytes[RUN_BYTES];
+        for (; n < most && p[n] < 0x80; n++)
+            bytes[n] = p[n] ^ ((uint8_t)(p[n] - first) < 26 ? 'a' - 'A' : 0);
+        uint32_t m = n ? n : text_encode(map(text_decode(p, end, &n)), bytes);
         buf_put(out, bytes, m);
         p += n;
     }
@@ -265,12 +269,12 @@ static void map_text(const uint8_t *data, size_t len, uint32_t (*map)(uint32_t),
 
 void text_lower(const uint8_t *data, size_t len, struct buf *out)
 {
-    map_text(data, len, text_lower_char, out);
+    map_text(data, len, text_lower_char, 'A', out);
 }
 
 void text_upper(const uint8_t *data, size_t len, struct buf *out)
 {
-    map_text(data, len, text_upper_char, out);
+    map_text(data, len, text_upper_char, 'a', out);
 }
 
 /* ---- char(n) ------------------------------------------------------------------------------- */

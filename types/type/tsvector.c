@@ -57,6 +57,7 @@ uint32_t tsvector_find(const struct bytes_view *v, const uint8_t *text, uint32_t
 
 struct word {
     const uint8_t *text;
+    uint32_t head; /* its first bytes, as a number that decides most comparisons */
     uint16_t len, position;
 };
 
@@ -67,7 +68,9 @@ struct tsvector_builder tsvector_begin(struct arena *arena)
 
 void tsvector_add(struct tsvector_builder *b, const uint8_t *text, uint32_t len, uint16_t position)
 {
-    struct word word = {text, (uint16_t)len, position};
+    struct word word = {text, 0, (uint16_t)len, position};
+    for (uint32_t i = 0; i < sizeof word.head; i++)
+        word.head = word.head << 8 | (i < len ? text[i] : 0);
     buf_put(&b->words, &word, sizeof word);
 }
 
@@ -75,6 +78,8 @@ void tsvector_add(struct tsvector_builder *b, const uint8_t *text, uint32_t len,
 static int compare_words(const void *a, const void *b, void *ctx)
 {
     const struct word *x = a, *y = b;
+    if (x->head != y->head)
+        return x->head < y->head ? -1 : 1;
     int cmp = ts_compare_text(x->text, x->len, y->text, y->len);
     if (!cmp)
         cmp = (x->position & TS_POSITION_MAX) - (y->position & TS_POSITION_MAX);
@@ -89,7 +94,9 @@ static size_t put_lexeme(const struct word *words, size_t n, uint32_t positions_
     size_t i = 0;
     buf_put_le16(body, words->len);
     buf_put(body, words->text, words->len);
-    for (; i < n && !ts_compare_text(words->text, words->len, words[i].text, words[i].len); i++) {
+    for (; i < n && words[i].head == words->head; i++) {
+        if (i && ts_compare_text(words->text, words->len, words[i].text, words[i].len))
+            break;
         if (compute_byte(i))
             return n;
         if ((words[i].position & TS_POSITION_MAX) == last || kept == positions_max)
