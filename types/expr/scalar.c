@@ -1,77 +1,180 @@
+/* scalar.c: binding a tree to the places of its values. */
 #include "types/expr/scalar.h"
 
 #include <string.h>
 
-#include "base/compute.h"
+#include "types/expr/scalar_int.h"
 #include "types/expr/word.h"
-#include "types/type/numeric_vec.h"
 #include "types/type/user_type.h"
 
-enum { DEPTH_MAX = 32 };
+enum { DEPTH_MAX = 48, COMPARED_MAX = 8 }; /* a longer list of IN is a program's set */
 
-struct node {
-    uint8_t op;   /* enum expr_op */
-    uint8_t kind; /* enum phys_kind of its type */
-    bool negated; /* IS NOT NULL */
-    uint32_t input;
-    uint32_t n_args;
-    struct node *args;
-    struct datum value; /* a constant; or where the call above has this argument */
-    struct call *call;
-    const struct word_code *word; /* tried first; NULL = none */
+struct let {
+    uint32_t index;
+    const struct datum *value;
+    const struct let *outer;
 };
 
-struct call {
-    struct func_call call;
-    struct vec *args, out;
-    struct func_state *state;
-    struct call *next;
-};
-
-struct expr_scalar {
-    struct node root;
-    struct call *calls;
-    /* Of the run. */
-    const struct datum *inputs;
-    struct task *task;
+struct maker {
+    struct expr_scalar *x;
+    struct expr_input *inputs;
     struct arena *arena;
+    const struct let *lets;
+    bool within_word;
+    int rc;
     struct err *err;
-    uint64_t no_rows; /* the validity of a null */
-    /* Instead of the tree. */
-    struct expr_exec *program;
-    struct batch row;
-    struct datum *copies;
 };
 
-/* ---- making ---- */
+/* ---- kinds of nodes ---- */
 
-static bool can_walk(const struct expr *e, uint32_t depth)
+static uint8_t kind_of(uint32_t type)
 {
-    const struct func_info *f = e->op == EXPR_FUNC && !e->sub ? func_info(e->func) : NULL;
-    bool can = e->op == EXPR_CONST || e->op == EXPR_PARAM || e->op == EXPR_AND ||
-               e->op == EXPR_OR || e->op == EXPR_NOT || e->op == EXPR_CASE ||
-               e->op == EXPR_COALESCE || (f && f->kernel && !(f->flags & FUNC_RETSET)) ||
-               (e->op == EXPR_IS_NULL && !type_is_record(e->args[0]->type)) ||
-               (e->op == EXPR_RELABEL && type_info(e->args[0]->type) && type_info(e->type) &&
-                type_info(e->type)->phys == type_info(e->args[0]->type)->phys &&
-                !type_info(e->type)->elem);
-    for (uint32_t i = 0; can && i < e->n_args; i++)
-        can = depth < DEPTH_MAX && can_walk(e->args[i], depth + 1);
-    return can;
+    const struct type_info *info = type_info(type);
+    return info ? info->phys : PHYS_BYTES;
 }
 
-static void bind_call(struct expr_scalar *x, const struct expr *e, struct expr_host *host,
-                      struct arena *arena, struct node *node)
+static bool calls(const struct expr *e, const char *src)
 {
-    struct call *c = node->call = arena_new(arena, struct call);
-    uint32_t *types = arena_array(arena, uint32_t, e->n_args + 1);
-    c->args = arena_array(arena, struct vec, e->n_args + 1);
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        types[i] = e->args[i]->type;
-        c->args[i].form = node->args[i].op == EXPR_CONST ? VEC_CONST : VEC_FLAT;
-        c->args[i].n = 1;
+    const struct func_info *f = e->op == EXPR_FUNC && !e->sub ? func_info(e->func) : NULL;
+    return f && f->src && strcmp(f->src, src) == 0;
+}
+
+static bool is_text(uint32_t type)
+{
+    return type == TYPE_TEXT || type == TYPE_VARCHAR;
+}
+
+static bool is_integer(uint32_t type)
+{
+    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
+}
+
+/* text || text, or with a number on one side. */
+static bool is_concat(const struct expr *e)
+{
+    if (!calls(e, "sql_2003") && !calls(e, "sql_2004"))
+        return calls(e, "textcat");
+    uint32_t other = e->args[is_text(e->args[0]->type)]->type;
+    return is_integer(other) || other == TYPE_NUMERIC;
+}
+
+static bool reads_dimensions(const struct expr *e)
+{
+    return calls(e, "array_length") || calls(e, "array_upper") || calls(e, "array_lower") ||
+           calls(e, "array_cardinality") || calls(e, "array_ndims");
+}
+
+static struct expr *skip_relabels(struct expr *e)
+{
+    while (e->op == EXPR_RELABEL && type_info(e->type) && type_info(e->args[0]->type) &&
+           kind_of(e->type) == kind_of(e->args[0]->type) && !type_info(e->type)->elem)
+        e = e->args[0];
+    return e;
+}
+
+static bool is_shallow(const struct expr *e, uint32_t depth)
+{
+    for (uint32_t i = 0; i < e->n_args; i++)
+        if (depth == DEPTH_MAX || !is_shallow(e->args[i], depth + 1))
+            return false;
+    return true;
+}
+
+/* x IN (a, b) as x = a OR x = b. */
+static struct expr *spell_out(struct expr *e, void *arena, struct err *err)
+{
+    if (e->op != EXPR_IN || e->n_args > COMPARED_MAX + 1)
+        return e;
+    struct expr *x = e->args[0], *terms[COMPARED_MAX];
+    if (x->n_args || x->op == EXPR_FUNC) {
+        x = expr_new(arena, EXPR_BOUND, x->type, x->typmod, 0);
+        x->index = EXPR_LET_IN;
     }
-    c->call = (struct func_call){.info = func_info(e->func),
+    for (uint32_t i = 1; i < e->n_args; i++) {
+        const struct oper_info *equal = oper_exact("=", x->type, e->args[i]->type);
+        terms[i - 1] = expr_call(arena, e->func, TYPE_BOOL, (struct expr *[]){x, e->args[i]}, 2);
+        terms[i - 1]->oper = equal && equal->func == e->func ? equal->oid : 0;
+    }
+    struct expr *any = expr_or(arena, terms, e->n_args - 1);
+    struct expr *test = e->sub ? expr_not(arena, any) : any;
+    if (x == e->args[0])
+        return test;
+    struct expr *let = expr_new(arena, EXPR_LET, TYPE_BOOL, -1, 2);
+    let->index = EXPR_LET_IN;
+    let->args[0] = e->args[0];
+    let->args[1] = test;
+    return let;
+}
+
+/* NULL: a program has to do it. */
+static scalar_step *step_of(const struct expr *e)
+{
+    const struct func_info *f = e->op == EXPR_FUNC && !e->sub ? func_info(e->func) : NULL;
+    switch (e->op) {
+    case EXPR_FUNC:
+        return f && f->kernel && !(f->flags & FUNC_RETSET) ? scalar_run_call : NULL;
+    case EXPR_AND:
+    case EXPR_OR:
+        return scalar_run_logic;
+    case EXPR_NOT:
+        return scalar_run_not;
+    case EXPR_IS_NULL:
+        return type_is_record(e->args[0]->type) ? NULL : scalar_run_is_null;
+    case EXPR_CASE:
+        return scalar_run_case;
+    case EXPR_COALESCE:
+        return scalar_run_coalesce;
+    case EXPR_LET:
+        return scalar_run_let;
+    case EXPR_GREATEST:
+    case EXPR_LEAST:
+        return is_integer(e->type) || e->type == TYPE_FLOAT8 ? scalar_run_extreme : NULL;
+    case EXPR_SUBSCRIPT:
+        for (uint32_t i = 1; i < e->n_args; i++)
+            if (e->args[i]->type != TYPE_INT4)
+                return NULL;
+        return e->sub || e->n_args > ARRAY_DIMS_MAX + 1 ? NULL : scalar_run_subscript;
+    case EXPR_CAST_IO:
+        return is_integer(e->args[0]->type) && is_text(e->type) && e->typmod < 0
+                   ? scalar_run_digits
+                   : scalar_run_cast_io;
+    case EXPR_COERCE_LENGTH:
+        return scalar_run_fit;
+    default:
+        return NULL;
+    }
+}
+
+/* ---- binding ---- */
+
+static struct scalar_node *make_node(struct maker *m, struct expr *e, bool whole);
+
+static const struct datum *find_place(const void *maker, const struct expr *e)
+{
+    const struct maker *m = maker;
+    const struct let *let = e->op == EXPR_BOUND ? m->lets : NULL;
+    while (let && let->index != e->index)
+        let = let->outer;
+    return e->op == EXPR_PARAM ? m->inputs[e->index].value : let ? let->value : NULL;
+}
+
+static void bind_call(struct maker *m, const struct expr *e, struct scalar_node *node)
+{
+    struct scalar_call *c = node->call = arena_new(m->arena, struct scalar_call);
+    const struct func_info *f = func_info(e->func);
+    uint32_t *types = arena_array(m->arena, uint32_t, e->n_args + 1);
+    c->args = arena_array(m->arena, struct vec, e->n_args + 1);
+    c->is_plain = f->flags & FUNC_STRICT;
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        const struct scalar_node *arg = node->args[i];
+        types[i] = e->args[i]->type;
+        c->args[i] = (struct vec){arg->kind, arg->e->op == EXPR_CONST ? VEC_CONST : VEC_FLAT, -1, 1,
+                                  .data = (void *)(uintptr_t)&arg->at->u};
+        c->is_plain &= types[i] != TYPE_NUMERIC;
+    }
+    c->has_long_values = node->kind == PHYS_BYTES || c->args[0].kind == PHYS_BYTES;
+    c->out = (struct vec){node->kind, VEC_FLAT, -1, 1, .data = &node->value.u};
+    c->call = (struct func_call){.info = f,
                                  .args = c->args,
                                  .arg_types = types,
                                  .n_args = e->n_args,
@@ -79,216 +182,221 @@ static void bind_call(struct expr_scalar *x, const struct expr *e, struct expr_h
                                  .result_typmod = e->typmod,
                                  .n = 1,
                                  .out = &c->out,
-                                 .keep = arena,
+                                 .keep = m->arena,
                                  .state = &c->state,
-                                 .env = &host->env,
-                                 .host = host};
-    c->next = x->calls;
-    x->calls = c;
+                                 .env = &m->x->host->env,
+                                 .host = m->x->host};
+    c->next = m->x->calls;
+    m->x->calls = c;
+    node->decimal = decimal_function(f);
+    node->run = node->decimal ? scalar_run_decimal : scalar_run_call;
 }
 
-static void make_node(struct expr_scalar *x, const struct expr *e, struct expr_host *host,
-                      struct arena *arena, bool within_word, struct node *node)
+static void make_arguments(struct maker *m, struct expr *e, struct scalar_node *node)
 {
-    while (e->op == EXPR_RELABEL)
-        e = e->args[0];
-    const struct type_info *type = type_info(e->type);
-    *node = (struct node){.op = e->op,
-                          .kind = type ? type->phys : PHYS_BYTES,
-                          .negated = e->sub,
-                          .input = e->index,
-                          .n_args = e->n_args,
-                          .args = arena_array(arena, struct node, e->n_args + 1),
-                          .value = e->value};
-    node->word = e->n_args && !within_word ? word_compile(e, NULL, arena) : NULL;
-    for (uint32_t i = 0; i < e->n_args; i++)
-        make_node(x, e->args[i], host, arena, within_word || node->word, &node->args[i]);
-    if (e->op == EXPR_FUNC)
-        bind_call(x, e, host, arena, node);
+    const struct let *outer = m->lets;
+    struct let let;
+    bool in_parts =
+        node->run == scalar_run_subscript || node->run == scalar_run_is_null || reads_dimensions(e);
+    node->n_args = e->n_args;
+    node->args = arena_array(m->arena, struct scalar_node *, e->n_args + 1);
+    for (uint32_t i = 0; i < e->n_args; i++) {
+        node->args[i] = make_node(m, e->args[i], i || !in_parts);
+        if (e->op == EXPR_LET && !i) {
+            let = (struct let){e->index, node->args[0]->at, outer};
+            m->lets = &let;
+        }
+    }
+    m->lets = outer;
+    if (node->run == scalar_run_subscript && node->args[0]->e->op == EXPR_PARAM)
+        node->table = m->inputs[node->args[0]->e->index].table;
 }
+
+/* a || b || c is one node. With node->args NULL its parts are only counted. */
+static void add_parts(struct maker *m, struct expr *e, struct scalar_node *node)
+{
+    if (is_concat(e)) {
+        add_parts(m, e->args[0], node);
+        add_parts(m, e->args[1], node);
+        return;
+    }
+    if (node->args && !is_text(e->type)) {
+        struct expr *text = expr_new(m->arena, EXPR_CAST_IO, TYPE_TEXT, -1, 1);
+        text->args[0] = e;
+        e = text;
+    }
+    if (node->args)
+        node->args[node->n_args] = make_node(m, e, true);
+    node->n_args++;
+}
+
+static void make_concat(struct maker *m, struct expr *e, struct scalar_node *node)
+{
+    add_parts(m, e, node);
+    node->args = arena_array(m->arena, struct scalar_node *, node->n_args);
+    node->n_args = 0;
+    add_parts(m, e, node);
+    node->run = scalar_run_concat;
+}
+
+/* ---- programs ---- */
+
+struct columns {
+    struct maker *m;
+    struct scalar_node *node;
+};
 
 /* Parameters would be bound anew for each run; columns are just read. */
-static struct expr *make_column(struct expr *e, void *arena, struct err *err)
+static struct expr *make_column(struct columns *c, struct expr *e)
 {
-    return e->op == EXPR_PARAM ? expr_column(arena, 0, e->index, e->type, e->typmod) : e;
+    c->node->args[c->node->n_args] = make_node(c->m, e, true);
+    return expr_column(c->m->arena, 0, c->node->n_args++, e->type, e->typmod);
 }
 
-static int make_program(struct expr_scalar *x, struct expr *e, uint32_t n_inputs,
-                        struct expr_host *host, struct arena *arena, struct err *err)
+static struct expr *replace_parameter(struct expr *e, void *columns, struct err *err)
 {
+    const struct columns *c = columns;
+    for (uint32_t i = 0; e->op == EXPR_PARAM && i < c->node->n_args; i++)
+        if (c->node->args[i]->e->index == e->index)
+            return expr_column(c->m->arena, 0, i, e->type, e->typmod);
+    return e->op == EXPR_PARAM ? make_column(columns, e) : e;
+}
+
+static bool count_parameter(const struct expr *e, void *count, bool *stop)
+{
+    *(uint32_t *)count += e->op == EXPR_PARAM;
+    return true;
+}
+
+/* Of this node alone, whose arguments are nodes; or of all the tree. */
+static void make_program(struct maker *m, struct expr *e, bool all, struct scalar_node *node)
+{
+    struct columns columns = {m, node};
+    struct scalar_program *p = node->program = arena_new(m->arena, struct scalar_program);
     struct buf code = {0};
-    uint32_t at, len;
-    x->row = (struct batch){.n_rows = 1, .n_cols = n_inputs};
-    x->row.cols = arena_array(arena, struct vec, n_inputs + 1);
-    x->copies = arena_array(arena, struct datum, n_inputs + 1);
-    int rc = expr_rewrite(arena, e, make_column, arena, &e, err);
-    if (!rc)
-        rc = expr_compile(NULL, &e, 1, &code, &at, &len, err);
-    if (!rc)
-        rc = expr_exec_create(arena, arena_memdup(arena, code.data + at, len), len,
-                              &(struct expr_env){.host = host}, &x->program, err);
+    uint32_t at, len, most = all ? 0 : e->n_args;
+    if (all)
+        expr_walk(e, count_parameter, &most);
+    node->args = arena_array(m->arena, struct scalar_node *, most + 1);
+    node->run = scalar_run_program;
+    e = expr_clone(m->arena, e);
+    for (uint32_t i = 0; !all && i < e->n_args; i++)
+        if (e->args[i]->op != EXPR_CONST)
+            e->args[i] = make_column(&columns, e->args[i]);
+    if (all)
+        m->rc = expr_rewrite(m->arena, e, replace_parameter, &columns, &e, m->err);
+    p->row = (struct batch){.n_rows = 1, .n_cols = node->n_args};
+    p->row.cols = arena_array(m->arena, struct vec, node->n_args + 1);
+    if (!m->rc)
+        m->rc = expr_compile(NULL, &e, 1, &code, &at, &len, m->err);
+    if (!m->rc)
+        m->rc = expr_exec_create(m->arena, arena_memdup(m->arena, code.data + at, len), len,
+                                 &(struct expr_env){.host = m->x->host}, &p->exec, m->err);
     buf_done(&code);
-    return rc;
+    p->next = m->x->programs;
+    m->x->programs = p;
 }
 
-int expr_scalar_create(struct expr *e, uint32_t n_inputs, struct expr_host *host,
+/* ---- trees ---- */
+
+static struct scalar_node *begin_node(struct maker *m, const struct expr *e)
+{
+    struct scalar_node *node = arena_new(m->arena, struct scalar_node);
+    node->e = e;
+    node->kind = kind_of(e->type);
+    node->value = e->op == EXPR_CONST ? e->value : datum_null((enum phys_kind)node->kind);
+    node->at = &node->value;
+    return node;
+}
+
+/* whole: of an array more is looked at than its dimensions and single elements. */
+static struct scalar_node *make_node(struct maker *m, struct expr *e, bool whole)
+{
+    e = skip_relabels(e);
+    struct scalar_node *node = begin_node(m, e);
+    const struct datum *place = find_place(m, e);
+    if (e->op == EXPR_PARAM)
+        m->inputs[e->index].is_read_whole |= whole;
+    if (place || e->op == EXPR_CONST) {
+        node->at = place ? place : node->at;
+        return node;
+    }
+    bool within_word = m->within_word;
+    node->word = within_word ? NULL : word_compile(e, find_place, m, m->arena);
+    m->within_word |= node->word != NULL;
+    node->run = step_of(e);
+    if (is_concat(e))
+        make_concat(m, e, node);
+    else if (node->run)
+        make_arguments(m, e, node);
+    else
+        make_program(m, e, false, node);
+    if (node->run == scalar_run_call)
+        bind_call(m, e, node);
+    m->within_word = within_word;
+    if (node->word) {
+        node->otherwise = node->run;
+        node->run = scalar_run_word;
+    }
+    return node;
+}
+
+int expr_scalar_create(struct expr *e, struct expr_input *inputs, struct expr_host *host,
                        struct arena *arena, struct expr_scalar **out, struct err *err)
 {
     struct expr_scalar *x = arena_new(arena, struct expr_scalar);
-    if (can_walk(e, 0))
-        make_node(x, e, host, arena, false, &x->root);
-    else if (make_program(x, e, n_inputs, host, arena, err))
-        return err->code;
+    struct maker m = {x, inputs, arena, .err = err};
+    x->host = host;
+    if (!is_shallow(e, 0))
+        make_program(&m, e, true, x->root = begin_node(&m, e));
+    else if (!(m.rc = expr_rewrite(arena, e, spell_out, arena, &e, err)))
+        x->root = make_node(&m, e, true);
+    if (m.rc) {
+        expr_scalar_destroy(x);
+        return m.rc;
+    }
+    if (x->root && !x->root->run)
+        x->root->word = word_compile(x->root->e, find_place, &m, arena);
     *out = x;
     return 0;
 }
 
 void expr_scalar_destroy(struct expr_scalar *x)
 {
-    expr_exec_destroy(x->program);
-    for (struct call *c = x->calls; c; c = c->next)
+    for (struct scalar_program *p = x->programs; p; p = p->next)
+        expr_exec_destroy(p->exec);
+    for (struct scalar_call *c = x->calls; c; c = c->next)
         if (c->state && c->state->done)
             c->state->done(c->state);
 }
 
-/* ---- running ---- */
-
-static int run_node(struct expr_scalar *x, struct node *node, struct datum *out);
-
-static inline void show_value(struct expr_scalar *x, struct datum *value, struct vec *v)
+const struct word_code *expr_scalar_word(const struct expr_scalar *x)
 {
-    v->kind = value->kind;
-    v->dec_scale = value->dec_scale;
-    v->data = &value->u;
-    v->valid = value->null ? &x->no_rows : NULL;
+    return x->root->word;
 }
 
-static int run_call(struct expr_scalar *x, struct node *node, struct datum *out)
+const struct datum *expr_scalar_result(const struct expr_scalar *x)
 {
-    struct call *c = node->call;
-    const struct func_info *f = c->call.info;
-    bool any_null = false;
-    for (uint32_t i = 0; i < node->n_args; i++) {
-        struct node *arg = &node->args[i];
-        if (arg->op == EXPR_PARAM)
-            arg->value = x->inputs[arg->input];
-        else if (arg->op != EXPR_CONST && run_node(x, arg, &arg->value))
-            return x->err->code;
-        any_null |= arg->value.null;
-        show_value(x, &arg->value, &c->args[i]);
-        if (c->call.arg_types[i] == TYPE_NUMERIC)
-            numeric_vec_load(&c->args[i], NULL, 1, x->arena, &c->args[i]);
+    return x->root->at;
+}
+
+struct expr *expr_appended(struct expr *e, struct arena *arena, uint32_t *param)
+{
+    e = skip_relabels(e);
+    if (calls(e, "array_append") && e->args[0]->op == EXPR_PARAM) {
+        *param = e->args[0]->index;
+        return e->args[1];
     }
-    *out = (struct datum){
-        .kind = node->kind, .null = any_null && (f->flags & FUNC_STRICT), .dec_scale = -1};
-    if (out->null)
-        return 0;
-    c->out.form = VEC_FLAT;
-    c->out.n = 1;
-    show_value(x, out, &c->out);
-    c->call.arena = x->arena;
-    c->call.task = f->flags & FUNC_WAITS ? x->task : NULL;
-    int rc = f->kernel(&c->call, x->err);
-    /* Only work on long values breaks off when the statement is over. */
-    bool long_values = node->kind == PHYS_BYTES || c->args[0].kind == PHYS_BYTES;
-    if (long_values && compute_check(0, x->err))
-        return x->err->code;
-    if (!rc && (c->out.data != &out->u || c->out.valid || c->out.kind != node->kind))
-        *out = vec_datum(&c->out, 0);
-    return rc;
-}
-
-static struct datum truth(bool value, bool null)
-{
-    return (struct datum){.kind = PHYS_BOOL, .null = null, .dec_scale = -1, .u.b = value};
-}
-
-static int run_logic(struct expr_scalar *x, struct node *node, struct datum *out)
-{
-    bool deciding = node->op == EXPR_OR, null = false;
-    for (uint32_t i = 0; i < node->n_args; i++) {
-        if (run_node(x, &node->args[i], out))
-            return x->err->code;
-        if (!out->null && out->u.b == deciding)
-            return 0;
-        null |= out->null;
+    struct expr *rest = e, **first = &rest;
+    while (calls(*first, "textcat") || calls(*first, "sql_2003")) {
+        *first = expr_clone(arena, *first);
+        first = &(*first)->args[0];
     }
-    *out = truth(!deciding, null);
-    return 0;
-}
-
-static int run_case(struct expr_scalar *x, struct node *node, struct datum *out)
-{
-    uint32_t i = 0;
-    for (; i + 1 < node->n_args; i += 2) {
-        if (run_node(x, &node->args[i], out))
-            return x->err->code;
-        if (!out->null && out->u.b)
-            return run_node(x, &node->args[i + 1], out);
-    }
-    *out = datum_null((enum phys_kind)node->kind);
-    return i < node->n_args ? run_node(x, &node->args[i], out) : 0;
-}
-
-static int run_node(struct expr_scalar *x, struct node *node, struct datum *out)
-{
-    int rc = 0;
-    int64_t word;
-    if (node->word && word_run(node->word, x->inputs, &word)) {
-        word_put(word, node->kind, out);
-        return 0;
-    }
-    switch (node->op) {
-    case EXPR_FUNC:
-        return run_call(x, node, out);
-    case EXPR_CONST:
-        *out = node->value;
-        return 0;
-    case EXPR_PARAM:
-        *out = x->inputs[node->input];
-        return 0;
-    case EXPR_CASE:
-        return run_case(x, node, out);
-    case EXPR_COALESCE:
-        out->null = true;
-        for (uint32_t i = 0; i < node->n_args && !rc && out->null; i++)
-            rc = run_node(x, &node->args[i], out);
-        return rc;
-    case EXPR_NOT:
-    case EXPR_IS_NULL:
-        if (run_node(x, node->args, out))
-            return x->err->code;
-        *out = node->op == EXPR_NOT ? truth(!out->null && !out->u.b, out->null)
-                                    : truth(out->null != node->negated, false);
-        return 0;
-    default:
-        return run_logic(x, node, out);
-    }
-}
-
-static int run_program(struct expr_scalar *x, struct datum *out)
-{
-    struct vec result;
-    uint32_t n_ok;
-    for (uint32_t i = 0; i < x->row.n_cols; i++) {
-        x->copies[i] = x->inputs[i];
-        x->row.cols[i] = (struct vec){.form = VEC_FLAT, .n = 1};
-        show_value(x, &x->copies[i], &x->row.cols[i]);
-    }
-    x->row.arena = x->arena;
-    int rc = expr_eval(x->task, x->program, &x->row, 1, &result, x->arena, &n_ok, x->err);
-    if (!rc)
-        *out = vec_datum(&result, 0);
-    return rc;
-}
-
-int expr_scalar_run(struct task *task, struct expr_scalar *x, const struct datum *inputs,
-                    struct arena *arena, struct datum *out, struct err *err)
-{
-    x->task = task;
-    x->inputs = inputs;
-    x->arena = arena;
-    x->err = err;
-    x->no_rows = 0;
-    return x->program ? run_program(x, out) : run_node(x, &x->root, out);
+    const struct expr *head = skip_relabels(*first);
+    if (first == &rest || head->op != EXPR_PARAM || !is_text(head->type))
+        return NULL;
+    struct datum nothing = datum_bytes("", 0);
+    *param = head->index;
+    *first = expr_const(arena, TYPE_TEXT, -1, &nothing);
+    return rest;
 }

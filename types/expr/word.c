@@ -3,24 +3,28 @@
 #include <math.h>
 #include <string.h>
 
-#include "types/type/array.h"
+#include "types/type/array_table.h"
+#include "types/type/user_type.h"
 
 enum { STEPS_MAX = 96, STACK_MAX = 16 };
 
 /* A step combines the accumulator with an operand. The order within the first two groups is that of
  * `operators`. */
 // clang-format off
-enum op {
-    INT_ADD, INT_SUB, INT_MUL, INT_DIV, INT_EQ, INT_NE, INT_LT, INT_LE, INT_GT, INT_GE,
-    INT_MOD, INT_AND, INT_OR, INT_XOR,
-    REAL_ADD, REAL_SUB, REAL_MUL, REAL_DIV, REAL_EQ, REAL_NE, REAL_LT, REAL_LE, REAL_GT, REAL_GE,
-    LOAD_ELEMENT, TO_REAL, KEEP, LOAD, PUSH, JUMP, JUMP_IF, JUMP_UNLESS
-};
+#define OPS(X) \
+    X(INT_ADD) X(INT_SUB) X(INT_MUL) X(INT_DIV) X(INT_EQ) X(INT_NE) X(INT_LT) X(INT_LE) X(INT_GT) \
+    X(INT_GE) X(INT_MOD) X(INT_AND) X(INT_OR) X(INT_XOR) X(INT_LEFT) X(INT_RIGHT) \
+    X(REAL_ADD) X(REAL_SUB) X(REAL_MUL) X(REAL_DIV) X(REAL_EQ) X(REAL_NE) X(REAL_LT) X(REAL_LE) \
+    X(REAL_GT) X(REAL_GE) X(INT_LEAST) X(INT_GREATEST) X(INT_ABS) X(ELEMENT) X(ELEMENT_2D) \
+    X(TO_REAL) X(KEEP) X(LOAD)
+#define NAME(op) op,
+enum op { OPS(NAME) IS_NULL, PUSH, JUMP, JUMP_IF, JUMP_UNLESS, END };
+#undef NAME
 // clang-format on
 /* POPPED: the accumulator becomes the operand, and what was pushed the accumulator. */
-enum operand { CONSTANT, POPPED, INPUT_BOOL, INPUT_INT16, INPUT_INT32, INPUT_WORD };
-static const char *const operators[] = {"+",  "-", "*",  "/", "=", "<>", "<",
-                                        "<=", ">", ">=", "%", "&", "|",  "#"};
+enum operand { CONSTANT, POPPED, INPUT_NARROW, INPUT_INT32, INPUT_WORD, OPERAND_COUNT };
+static const char *const operators[] = {
+    "+", "-", "*", "/", "=", "<>", "<", "<=", ">", ">=", "%", "&", "|", "#", "<<", ">>"};
 
 union word {
     int64_t i;
@@ -28,10 +32,14 @@ union word {
 };
 
 struct step {
-    uint8_t op, operand;
+    uint8_t code;       /* op * OPERAND_COUNT + operand: one jump finds what to do */
     uint8_t spare_bits; /* of the word, that the result's type has not */
-    uint32_t at;        /* an input's offset; the step to jump to */
-    union word constant;
+    uint8_t width;      /* of an element */
+    uint32_t to;        /* the step to jump to */
+    union {
+        union word constant;
+        const struct datum *input;
+    };
 };
 
 struct word_code {
@@ -42,7 +50,8 @@ struct word_code {
 /* ---- compiling ---- */
 
 struct compiler {
-    const uint32_t *offsets;
+    word_place_fn *place;
+    const void *ctx;
     uint32_t n, n_pushed;
     struct step steps[STEPS_MAX + 1]; /* the last takes what is too much */
 };
@@ -61,7 +70,7 @@ static struct step *emit(struct compiler *c, enum op op)
 {
     struct step *step = &c->steps[c->n];
     c->n += c->n < STEPS_MAX;
-    *step = (struct step){.op = (uint8_t)op};
+    *step = (struct step){.code = (uint8_t)(op * OPERAND_COUNT)};
     return step;
 }
 
@@ -73,16 +82,11 @@ static inline union word word_of(const struct datum *d)
                                                      : d->u.i64};
 }
 
-static uint32_t offset_of(const struct compiler *c, const struct expr *param)
-{
-    return c->offsets ? c->offsets[param->index] : param->index * (uint32_t)sizeof(struct datum);
-}
-
 static bool compile(struct compiler *c, const struct expr *e, uint32_t depth);
 
-static bool is_leaf(const struct expr *e)
+static bool is_leaf(const struct compiler *c, const struct expr *e)
 {
-    return is_word(e->type) && (e->op == EXPR_PARAM || (e->op == EXPR_CONST && !e->value.null));
+    return is_word(e->type) && (e->op == EXPR_CONST ? !e->value.null : c->place(c->ctx, e) != NULL);
 }
 
 static struct step *emit_with(struct compiler *c, enum op op, const struct expr *leaf)
@@ -92,62 +96,107 @@ static struct step *emit_with(struct compiler *c, enum op op, const struct expr 
         step->constant = word_of(&leaf->value);
         return step;
     }
-    step->at = offset_of(c, leaf);
-    step->operand = leaf->type == TYPE_BOOL   ? INPUT_BOOL
-                    : leaf->type == TYPE_INT2 ? INPUT_INT16
-                    : leaf->type == TYPE_INT4 ? INPUT_INT32
-                                              : INPUT_WORD;
+    step->input = c->place(c->ctx, leaf);
+    step->code += leaf->type == TYPE_INT4                              ? INPUT_INT32
+                  : leaf->type == TYPE_BOOL || leaf->type == TYPE_INT2 ? INPUT_NARROW
+                                                                       : INPUT_WORD;
     return step;
 }
 
-/* These two give their last step, or NULL. */
-static struct step *compile_cast(struct compiler *c, const struct expr *e, uint32_t depth)
+/* All of these give their last step, or NULL. */
+static struct step *emit_behind(struct compiler *c, enum op op, const struct expr *right,
+                                uint32_t depth)
 {
-    if (!is_integer(e->args[0]->type) || e->type == TYPE_BOOL ||
-        strcmp(func_info(e->func)->name, type_info(e->type)->name) != 0 ||
-        !compile(c, e->args[0], depth))
-        return NULL;
-    return emit(c, e->type == TYPE_FLOAT8 ? TO_REAL : KEEP);
-}
-
-static struct step *compile_operator(struct compiler *c, const struct expr *e, uint32_t depth)
-{
-    const struct expr *left = e->args[0], *right = e->args[1];
-    bool real = left->type == TYPE_FLOAT8;
-    uint32_t op = 0, n = real ? INT_MOD : REAL_ADD;
-    while (op < n && strcmp(operators[op], oper_info(e->oper)->name) != 0)
-        op++;
-    if (op == n || real != (right->type == TYPE_FLOAT8) || !compile(c, left, depth))
-        return NULL;
-    op += real ? REAL_ADD : 0;
-    if (is_leaf(right))
+    if (op != ELEMENT_2D && is_leaf(c, right))
         return emit_with(c, op, right);
     emit(c, PUSH);
     if (++c->n_pushed > STACK_MAX || !compile(c, right, depth))
         return NULL;
     c->n_pushed--;
     struct step *step = emit(c, op);
-    step->operand = POPPED;
+    step->code += POPPED;
     return step;
+}
+
+/* A cast, a sign, abs(). */
+static struct step *compile_unary(struct compiler *c, const struct expr *e, uint32_t depth)
+{
+    const char *name = e->oper ? oper_info(e->oper)->name : func_info(e->func)->name;
+    if (!is_integer(e->args[0]->type) || e->type == TYPE_BOOL || !compile(c, e->args[0], depth))
+        return NULL;
+    if (strcmp(name, type_info(e->type)->name) == 0)
+        return emit(c, e->type == TYPE_FLOAT8 ? TO_REAL : KEEP);
+    if (strcmp(name, "-") != 0)
+        return strcmp(name, "abs") == 0 ? emit(c, INT_ABS) : NULL;
+    struct step *step = emit(c, INT_MUL);
+    step->constant.i = -1;
+    return step;
+}
+
+static struct step *compile_binary(struct compiler *c, const struct expr *e, uint32_t depth)
+{
+    const struct expr *left = e->args[0], *right = e->args[1];
+    const char *name = e->oper ? oper_info(e->oper)->name : func_info(e->func)->name;
+    bool real = left->type == TYPE_FLOAT8;
+    uint32_t op = 0, n = real ? INT_MOD : REAL_ADD;
+    name = strcmp(name, "mod") == 0 ? "%" : name;
+    while (op < n && strcmp(operators[op], name) != 0)
+        op++;
+    if (op == n || real != (right->type == TYPE_FLOAT8) || !compile(c, left, depth))
+        return NULL;
+    return emit_behind(c, op + (real ? REAL_ADD : 0), right, depth);
 }
 
 static bool compile_call(struct compiler *c, const struct expr *e, uint32_t depth)
 {
-    struct step *last = e->sub || !func_info(e->func) ? NULL
-                        : e->n_args == 1              ? compile_cast(c, e, depth)
-                        : e->n_args == 2 && e->oper   ? compile_operator(c, e, depth)
-                                                      : NULL;
+    struct step *last = e->sub || !func_info(e->func) || (e->oper && !oper_info(e->oper)) ? NULL
+                        : e->n_args == 1 ? compile_unary(c, e, depth)
+                        : e->n_args == 2 ? compile_binary(c, e, depth)
+                                         : NULL;
     if (last)
         last->spare_bits = e->type == TYPE_INT2 ? 48 : e->type == TYPE_INT4 ? 32 : 0;
     return last != NULL;
 }
 
-/* Jumps to the end are chained by `at` until it is known. */
+static bool compile_extreme(struct compiler *c, const struct expr *e, uint32_t depth)
+{
+    bool can = is_integer(e->type) && compile(c, e->args[0], depth);
+    for (uint32_t i = 1; can && i < e->n_args; i++)
+        can = emit_behind(c, e->op == EXPR_LEAST ? INT_LEAST : INT_GREATEST, e->args[i], depth);
+    return can;
+}
+
+static bool compile_subscript(struct compiler *c, const struct expr *e, uint32_t depth)
+{
+    const struct datum *array = c->place(c->ctx, e->args[0]);
+    if (!array || e->sub || e->n_args < 2 || e->n_args > 3 ||
+        array_element_type(e->args[0]->type) != e->type || e->args[1]->type != TYPE_INT4 ||
+        e->args[e->n_args - 1]->type != TYPE_INT4 || !compile(c, e->args[1], depth))
+        return false;
+    struct step *step =
+        e->n_args == 2 ? emit(c, ELEMENT) : emit_behind(c, ELEMENT_2D, e->args[2], depth);
+    if (step) {
+        step->input = array;
+        step->width = phys_width[type_info(e->type)->phys];
+    }
+    return step != NULL;
+}
+
+static bool compile_is_null(struct compiler *c, const struct expr *e)
+{
+    const struct datum *input = c->place(c->ctx, e->args[0]);
+    if (!input || type_is_record(e->args[0]->type))
+        return false;
+    emit(c, IS_NULL)->input = input;
+    return !e->sub || emit(c, INT_EQ);
+}
+
+/* Jumps to the end are chained by `to` until it is known. */
 static void land_jumps(struct compiler *c, uint32_t last)
 {
     while (last != UINT32_MAX && c->n < STEPS_MAX) {
-        uint32_t before = c->steps[last].at;
-        c->steps[last].at = c->n;
+        uint32_t before = c->steps[last].to;
+        c->steps[last].to = c->n;
         last = before;
     }
 }
@@ -155,7 +204,7 @@ static void land_jumps(struct compiler *c, uint32_t last)
 static uint32_t emit_jump(struct compiler *c, enum op op, uint32_t before)
 {
     struct step *step = emit(c, op);
-    step->at = before;
+    step->to = before;
     return (uint32_t)(step - c->steps);
 }
 
@@ -194,16 +243,18 @@ static bool compile(struct compiler *c, const struct expr *e, uint32_t depth)
 {
     if (!is_word(e->type) || ++depth > STEPS_MAX || c->n == STEPS_MAX)
         return false;
-    if (is_leaf(e))
+    if (is_leaf(c, e))
         return emit_with(c, LOAD, e);
     switch (e->op) {
     case EXPR_SUBSCRIPT:
-        if (e->sub || e->n_args != 2 || e->args[0]->op != EXPR_PARAM ||
-            array_element_type(e->args[0]->type) != e->type || e->args[1]->type != TYPE_INT4 ||
-            !compile(c, e->args[1], depth))
-            return false;
-        emit(c, LOAD_ELEMENT)->at = offset_of(c, e->args[0]);
-        return true;
+        return compile_subscript(c, e, depth);
+    case EXPR_IS_NULL:
+        return compile_is_null(c, e);
+    case EXPR_COALESCE: /* a null gives up */
+        return compile(c, e->args[0], depth);
+    case EXPR_GREATEST:
+    case EXPR_LEAST:
+        return compile_extreme(c, e, depth);
     case EXPR_NOT:
         return compile(c, e->args[0], depth) && emit(c, INT_EQ);
     case EXPR_AND:
@@ -216,11 +267,11 @@ static bool compile(struct compiler *c, const struct expr *e, uint32_t depth)
     }
 }
 
-const struct word_code *word_compile(const struct expr *e, const uint32_t *offsets,
+const struct word_code *word_compile(const struct expr *e, word_place_fn *place, const void *ctx,
                                      struct arena *arena)
 {
-    struct compiler c = {.offsets = offsets};
-    if (!compile(&c, e, 0) || c.n == STEPS_MAX)
+    struct compiler c = {place, ctx};
+    if (!compile(&c, e, 0) || !emit(&c, END) || c.n == STEPS_MAX)
         return NULL;
     struct word_code *code = arena_alloc(arena, sizeof *code + c.n * sizeof *c.steps);
     code->n = c.n;
@@ -243,19 +294,32 @@ static inline bool divide(enum op op, int64_t *r, int64_t s)
     return true;
 }
 
-/* Not inlined: the accumulator is to stay in a register. */
-static __attribute__((noinline)) struct datum element_of(const struct datum *array, int32_t at)
+/* Only of a dense array (array_table.h). */
+static inline __attribute__((always_inline)) bool
+load_element(const struct step *step, const int32_t *at, uint32_t n, union word *r)
 {
-    struct datum element;
-    bool there = !array->null && array_element(&array->u.bytes, &at, 1, &element);
-    return there ? element : datum_null(PHYS_BOOL);
+    const struct bytes_view *array = &step->input->u.bytes;
+    struct array_place place;
+    size_t offset = step->input->null || !array_place(array, at, n, &place)
+                        ? 0
+                        : array_dense_offset(array, &place, step->width);
+    if (!offset)
+        return false;
+    const uint8_t *bytes = array->ptr + offset;
+    r->i = step->width == 4   ? (int32_t)load_le32(bytes)
+           : step->width == 8 ? (int64_t)load_le64(bytes)
+           : step->width == 2 ? (int16_t)load_le16(bytes)
+                              : *bytes;
+    return true;
 }
 
-static inline bool load_element(const struct datum *array, union word *r)
+/* Beyond the type's width a shift is the processor's own affair. */
+static inline bool shift(enum op op, const struct step *step, int64_t *r, int64_t s)
 {
-    struct datum element = element_of(array, (int32_t)r->i);
-    *r = word_of(&element);
-    return !element.null;
+    if ((uint64_t)s >= 64u - step->spare_bits)
+        return false;
+    *r = op == INT_LEFT ? (int64_t)((uint64_t)*r << s) : *r >> s;
+    return true;
 }
 
 /* NaN and the infinities have rules of their own, and so has a product that vanishes. */
@@ -273,9 +337,9 @@ static inline bool take_truth(union word *r, bool truth, double a, double b)
 
 // clang-format off
 static inline __attribute__((always_inline)) bool
-take_step(const struct step *step, const struct datum *input, union word *r, union word s)
+combine(enum op op, const struct step *step, union word *r, union word s)
 {
-    switch ((enum op)step->op) {
+    switch (op) {
     case INT_ADD: return !__builtin_add_overflow(r->i, s.i, &r->i);
     case INT_SUB: return !__builtin_sub_overflow(r->i, s.i, &r->i);
     case INT_MUL: return !__builtin_mul_overflow(r->i, s.i, &r->i);
@@ -300,42 +364,76 @@ take_step(const struct step *step, const struct datum *input, union word *r, uni
     case REAL_LE: return take_truth(r, r->f <= s.f, r->f, s.f);
     case REAL_GT: return take_truth(r, r->f > s.f, r->f, s.f);
     case REAL_GE: return take_truth(r, r->f >= s.f, r->f, s.f);
-    case LOAD_ELEMENT: return load_element(input, r);
+    case INT_LEFT: case INT_RIGHT: return shift(op, step, &r->i, s.i);
+    case INT_LEAST: r->i = s.i < r->i ? s.i : r->i; return true;
+    case INT_GREATEST: r->i = s.i > r->i ? s.i : r->i; return true;
+    case INT_ABS: return r->i >= 0 || !__builtin_sub_overflow(0, r->i, &r->i);
+    case ELEMENT: return load_element(step, (int32_t[]){(int32_t)r->i}, 1, r);
+    case ELEMENT_2D: return load_element(step, (int32_t[]){(int32_t)r->i, (int32_t)s.i}, 2, r);
+    case LOAD: *r = s; return true;
     case TO_REAL: r->f = (double)r->i; return true;
     default: return true;
     }
 }
 // clang-format on
 
-bool word_run(const struct word_code *code, const void *base, int64_t *out)
+/* With constants for its first two arguments little is left of it. */
+static inline __attribute__((always_inline)) bool take_step(enum op op, enum operand operand,
+                                                            const struct step *step, union word *r,
+                                                            union word **top)
+{
+    union word s = step->constant;
+    if (operand == POPPED) {
+        s = *r;
+        *r = *--*top;
+    } else if (operand != CONSTANT) {
+        if (step->input->null)
+            return false;
+        s.i = operand == INPUT_WORD    ? step->input->u.i64
+              : operand == INPUT_INT32 ? step->input->u.i32
+                                       : word_of(step->input).i;
+    }
+    bool may_outgrow = op <= INT_MUL || op == INT_LEFT || op == INT_ABS || op == KEEP;
+    return combine(op, step, r, s) &&
+           (!may_outgrow ||
+            r->i == (int64_t)((uint64_t)r->i << step->spare_bits) >> step->spare_bits);
+}
+
+#define TAKE(op, operand)                                                                          \
+    case (op)*OPERAND_COUNT + (operand):                                                           \
+        goes_on = take_step(op, operand, step, &r, &top);                                          \
+        break;
+#define TAKE_EACH(op)                                                                              \
+    TAKE(op, CONSTANT)                                                                             \
+    TAKE(op, POPPED) TAKE(op, INPUT_NARROW) TAKE(op, INPUT_INT32) TAKE(op, INPUT_WORD)
+
+/* NOLINTNEXTLINE(readability-function-size,readability-function-cognitive-complexity): a table */
+bool word_run(const struct word_code *code, int64_t *out)
 {
     union word r = {0}, stack[STACK_MAX], *top = stack;
-    for (const struct step *step = code->steps, *end = step + code->n; step < end; step++) {
-        const struct datum *input = (const struct datum *)((const char *)base + step->at);
-        union word s = step->constant;
-        if (step->operand >= INPUT_BOOL) {
-            if (input->null)
-                return false;
-            s.i = step->operand == INPUT_WORD    ? input->u.i64
-                  : step->operand == INPUT_INT32 ? input->u.i32
-                  : step->operand == INPUT_BOOL  ? input->u.b
-                                                 : input->u.i16;
-        } else if (step->operand == POPPED && top > stack) {
-            s = r;
-            r = *--top;
-        }
-        if (step->op == LOAD) {
-            r = s;
-        } else if (step->op < LOAD) {
-            if (!take_step(step, input, &r, s) ||
-                r.i != (int64_t)((uint64_t)r.i << step->spare_bits) >> step->spare_bits)
-                return false;
-        } else if (step->op == PUSH) {
+    bool goes_on = true;
+    for (const struct step *step = code->steps; goes_on; step++) {
+        switch (step->code) {
+            OPS(TAKE_EACH)
+        case IS_NULL *OPERAND_COUNT:
+            r.i = step->input->null;
+            break;
+        case PUSH *OPERAND_COUNT:
             *top++ = r;
-        } else if (step->op == JUMP || (r.i != 0) == (step->op == JUMP_IF)) {
-            step = &code->steps[step->at - 1];
+            break;
+        case JUMP *OPERAND_COUNT:
+            step = &code->steps[step->to - 1];
+            break;
+        case JUMP_IF *OPERAND_COUNT:
+            step = r.i ? &code->steps[step->to - 1] : step;
+            break;
+        case JUMP_UNLESS *OPERAND_COUNT:
+            step = r.i ? step : &code->steps[step->to - 1];
+            break;
+        default:
+            *out = r.i;
+            return true;
         }
     }
-    *out = r.i;
-    return true;
+    return false;
 }

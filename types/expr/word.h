@@ -12,12 +12,14 @@
 
 struct word_code;
 
-/* Parameter i is the struct datum at offsets[i] bytes from a run's base; offsets NULL: the base is
- * an array of them. NULL: the tree is of another kind, or large. */
-const struct word_code *word_compile(const struct expr *e, const uint32_t *offsets,
+/* Where a parameter's value lies at each run, or that of a LET; NULL: the node is neither. */
+typedef const struct datum *word_place_fn(const void *ctx, const struct expr *e);
+
+/* NULL: the tree is of another kind, or large. */
+const struct word_code *word_compile(const struct expr *e, word_place_fn *place, const void *ctx,
                                      struct arena *arena);
 /* False: it gave up. *out: an integer, a truth value, or the bits of a float8. */
-bool word_run(const struct word_code *code, const void *base, int64_t *out);
+bool word_run(const struct word_code *code, int64_t *out);
 
 /* The narrower members of a little-endian word are its first bytes. */
 static inline void word_put(int64_t word, uint8_t kind, struct datum *out)

@@ -58,7 +58,8 @@ int slot_assign_row(struct frame *f, struct slot *slot, const struct row *row, s
         rc = convert_row(f, row, slot->shape, &converted, err);
         values = converted;
     } else {
-        const struct shape *shape = shape_of(f, TYPE_RECORD, row->columns, row->n);
+        const struct shape *shape =
+            row->shape ? row->shape : shape_of(f, TYPE_RECORD, row->columns, row->n);
         if (shape != slot->shape)
             slot_declare_row(f, slot, shape);
     }
@@ -169,19 +170,8 @@ static int update_element(const struct update *u)
         return err_set(u->err, ERR_DATATYPE_MISMATCH,
                        "cannot subscript type %s because it does not support subscripting",
                        type_name(whole->type, &f->scratch));
-    for (; step && step->subscript; step = step->next) {
-        struct datum subscript;
-        if (n == ARRAY_DIMS_MAX)
-            return err_set(u->err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                           "number of array dimensions (%u) exceeds the maximum allowed (%d)",
-                           n + 1, ARRAY_DIMS_MAX);
-        if (evaluate_as(f, step->subscript, TYPE_INT4, &subscript, u->err))
-            return u->err->code;
-        if (subscript.null)
-            return err_set(u->err, ERR_NULL_VALUE_NOT_ALLOWED,
-                           "array subscript in assignment must not be null");
-        at[n++] = subscript.u.i32;
-    }
+    if (read_subscripts(f, &step, at, &n, u->err))
+        return u->err->code;
     struct value element = {null_of(type), type, whole->typmod};
     if (step && !whole->datum.null)
         (void)array_element(&whole->datum.u.bytes, at, n, &element.datum);
@@ -224,10 +214,16 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
     }
     if (!step)
         return slot_assign(f, slot, value, err);
-    if (step->subscript && !step->next && quick_put_element(f, slot, step->subscript, value))
-        return 0;
-    struct value whole = slot->value;
-    int rc = update(f, &whole, step, value, err);
+    if (slot_has_element(slot, step)) {
+        struct value element = *value;
+        int rc =
+            convert(f, &element, array_element_type(slot->value.type), slot->value.typmod, 0, err);
+        return rc ? rc : slot_put_element(f, slot, step, &element.datum, err);
+    }
+    struct value whole;
+    int rc = slot_get(f, slot, &whole, err);
+    if (!rc)
+        rc = update(f, &whole, step, value, err);
     return rc ? rc : slot_assign(f, slot, &whole, err);
 }
 

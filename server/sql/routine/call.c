@@ -4,7 +4,7 @@
 
 #include "base/compute.h"
 #include "planner/catalog/routine_def.h"
-#include "server/sql/routine/routine_int.h"
+#include "server/sql/routine/site.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 

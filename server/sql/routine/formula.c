@@ -3,13 +3,6 @@
 
 #include "base/compute.h"
 #include "server/sql/routine/routine_int.h"
-#include "types/expr/scalar.h"
-
-struct formula {
-    struct expr_scalar *scalar;
-    uint32_t type;
-    int32_t typmod;
-};
 
 struct cast {
     struct cast *next;
@@ -17,6 +10,7 @@ struct cast {
     uint32_t from, to;
     int32_t typmod;
     struct formula *formula;
+    struct datum input;
 };
 
 /* ---- what they are made for ---- */
@@ -32,6 +26,7 @@ int frame_refresh(struct frame *f, struct err *err)
     if (key != f->key) {
         casts_drop(f);
         f->typed_key = 0;
+        f->epoch++;
     }
     f->key = key;
     f->stamp = s->view_stamp;
@@ -45,16 +40,17 @@ void frame_planner_options(struct frame *f, struct planner_options *out)
 
 /* ---- formulas ---- */
 
-int formula_create(struct frame *f, struct expr *e, uint32_t n_inputs, struct arena *arena,
+int formula_create(struct frame *f, struct expr *e, struct expr_input *inputs, struct arena *arena,
                    struct formula **out, struct err *err)
 {
-    struct formula *formula = arena_new(arena, struct formula);
-    formula->type = e->type;
-    formula->typmod = e->typmod;
-    int rc = expr_scalar_create(e, n_inputs, &f->host.host, arena, &formula->scalar, err);
-    if (!rc)
-        *out = formula;
-    return rc;
+    struct expr_scalar *x;
+    int rc = expr_scalar_create(e, inputs, &f->host.host, arena, &x, err);
+    if (rc)
+        return rc;
+    *out = arena_new(arena, struct formula);
+    **out = (struct formula){
+        x, expr_scalar_word(x), expr_scalar_result(x), null_of(e->type).kind, e->type, e->typmod};
+    return 0;
 }
 
 void formula_destroy(struct formula *formula)
@@ -63,12 +59,24 @@ void formula_destroy(struct formula *formula)
         expr_scalar_destroy(formula->scalar);
 }
 
-int formula_run(struct frame *f, struct formula *formula, const struct datum *inputs,
-                struct value *out, struct err *err)
+int formula_run(struct frame *f, const struct formula *formula, struct err *err)
 {
-    bool computes = compute_open(f->task);
-    int rc = expr_scalar_run(f->task, formula->scalar, inputs, &f->scratch, &out->datum, err);
-    compute_close(f->task, computes);
+    struct task *task = f->task;
+    bool computes = compute_open(task);
+    int rc = expr_scalar_run(task, formula->scalar, &f->scratch, err);
+    compute_close(task, computes);
+    return rc;
+}
+
+int formula_value(struct frame *f, const struct formula *formula, struct value *out,
+                  struct err *err)
+{
+    int64_t word;
+    int rc = 0;
+    if (formula->word && word_run(formula->word, &word))
+        word_put(word, formula->kind, &out->datum);
+    else if (!(rc = formula_run(f, formula, err)))
+        out->datum = *formula->result;
     out->type = formula->type;
     out->typmod = formula->typmod;
     return rc;
@@ -97,7 +105,7 @@ static int add_cast(struct frame *f, uint32_t from, uint32_t to, int32_t typmod,
     struct cast *cast = arena_new(&arena, struct cast);
     *cast = (struct cast){f->casts, arena, from, to, typmod};
     if (plan_cast(from, to, typmod, &options, &cast->arena, &e, err) ||
-        formula_create(f, e, 1, &cast->arena, &formula, err)) {
+        formula_create(f, e, &(struct expr_input){&cast->input}, &cast->arena, &formula, err)) {
         arena = cast->arena;
         arena_done(&arena);
         return err->code;
@@ -113,11 +121,12 @@ int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmo
         *value = (struct value){null_of(to), to, typmod};
         return 0;
     }
-    const struct cast *cast = f->casts;
+    struct cast *cast = f->casts;
     while (cast && (cast->from != value->type || cast->to != to || cast->typmod != typmod))
         cast = cast->next;
     if (!cast && add_cast(f, value->type, to, typmod, err))
         return err->code;
-    struct datum input = value->datum.null ? null_of(value->type) : value->datum;
-    return formula_run(f, (cast ? cast : f->casts)->formula, &input, value, err);
+    cast = cast ? cast : f->casts;
+    cast->input = value->datum.null ? null_of(value->type) : value->datum;
+    return formula_value(f, cast->formula, value, err);
 }

@@ -7,19 +7,24 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "base/stack.h"
-#include "server/sql/routine/routine_int.h"
+#include "server/sql/routine/site.h"
 
-enum { STEPS_BETWEEN_CHECKS = 64 };
+/* A statement of words is a step; any other counts as QUICK_STEPS, a unit of task.h. */
+enum { QUICK_STEPS = 8, STEPS_BETWEEN_CHECKS = 64 * QUICK_STEPS };
 
 static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err);
 
 /* An endless loop must not keep the core, nor outlast its statement. */
-static int count_step(struct frame *f, struct err *err)
+static int give_way(struct frame *f, struct err *err)
 {
-    if (++f->steps % STEPS_BETWEEN_CHECKS)
-        return 0;
-    task_tick(f->task, STEPS_BETWEEN_CHECKS);
+    task_tick(f->task, f->steps / QUICK_STEPS);
+    f->steps = 0;
     return task_check(f->task, err) ? err->code : mem_check(&f->s->routines->account, err);
+}
+
+static inline int count_steps(struct frame *f, uint32_t n, struct err *err)
+{
+    return (f->steps += n) < STEPS_BETWEEN_CHECKS ? 0 : give_way(f, err);
 }
 
 static inline void clear_scratch(struct frame *f)
@@ -31,14 +36,33 @@ static inline void clear_scratch(struct frame *f)
     f->scratch_bytes = f->scratch.total_bytes;
 }
 
-static int test(struct frame *f, const struct pl_sql *condition, bool *holds, struct err *err)
+static int test_slowly(struct frame *f, const struct pl_sql *condition, bool *holds,
+                       struct err *err)
 {
-    struct datum value;
-    if (quick_test(f, condition, holds))
-        return 0;
-    int rc = evaluate_as(f, condition, TYPE_BOOL, &value, err);
-    *holds = !rc && !value.null && value.u.b;
+    const struct site *site = &f->sites[condition->number];
+    struct datum own;
+    const struct datum *value = &own;
+    int rc;
+    clear_scratch(f);
+    f->steps += QUICK_STEPS;
+    if (site_is_ready(f, site) && site->formula->type == TYPE_BOOL) {
+        value = site->formula->result;
+        rc = formula_run(f, site->formula, err);
+    } else {
+        rc = evaluate_as(f, condition, TYPE_BOOL, &own, err);
+    }
+    *holds = !rc && !value->null && value->u.b;
     return rc;
+}
+
+static inline int test(struct frame *f, const struct pl_sql *condition, bool *holds,
+                       struct err *err)
+{
+    int64_t word;
+    if (!evaluate_word(f, condition, TYPE_BOOL, &word))
+        return test_slowly(f, condition, holds, err);
+    *holds = word;
+    return 0;
 }
 
 static int put_text(struct frame *f, uint32_t var, const char *text, struct err *err)
@@ -53,14 +77,14 @@ static int initialise(struct frame *f, uint32_t number, struct err *err)
 {
     const struct pl_var *var = &f->routine->pl.vars[number];
     struct slot *slot = &f->slots[number];
-    struct value value;
     slot_clear(f, slot);
     if (var->cursor)
         return put_text(f, number, var->name, err);
     if (!var->initial)
         return slot->domain ? slot_assign(f, slot, &slot->value, err) : 0;
-    int rc = evaluate(f, var->initial, &value, err);
-    return rc ? rc : target_assign(f, &(struct pl_target){.var = number}, &value, err);
+    return store_word(f, var->initial)
+               ? 0
+               : store_slowly(f, &(struct pl_target){.var = number}, var->initial, err);
 }
 
 static bool may_catch(const struct frame *f)
@@ -123,16 +147,23 @@ static int run_block(struct frame *f, const struct pl_stmt *block, struct err *e
 
 /* ---- branches ---- */
 
-static int run_branch(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+static int keep_case_value(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
-    if (stmt->value) {
-        struct slot *slot = &f->slots[stmt->var];
-        struct value value;
-        if (evaluate(f, stmt->value, &value, err) ||
-            slot_declare(f, slot, value.type, value.typmod, err) ||
-            slot_assign(f, slot, &value, err))
-            return err->code;
-    }
+    struct slot *slot = &f->slots[stmt->var];
+    struct value value;
+    if (evaluate(f, stmt->value, &value, err))
+        return err->code;
+    bool is_declared = !slot->is_row && !slot->domain && slot->value.type == value.type &&
+                       slot->value.typmod == value.typmod;
+    if (!is_declared && slot_declare(f, slot, value.type, value.typmod, err))
+        return err->code;
+    return slot_assign(f, slot, &value, err);
+}
+
+static inline int run_branch(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    if (stmt->value && keep_case_value(f, stmt, err))
+        return err->code;
     for (const struct pl_arm *arm = stmt->arms; arm; arm = arm->next) {
         bool holds = true;
         if (arm->test && test(f, arm->test, &holds, err))
@@ -151,10 +182,9 @@ static int run_branch(struct frame *f, const struct pl_stmt *stmt, struct err *e
 /* One turn; *more false: the loop is left, perhaps with others around it. */
 static inline int run_turn(struct frame *f, const struct pl_stmt *loop, bool *more, struct err *err)
 {
-    int rc = count_step(f, err);
-    const struct pl_stmt *rest = rc ? NULL : quick_run(f, loop->body);
-    if (rest)
-        rc = run_statements(f, rest, err);
+    int rc = count_steps(f, 1, err);
+    if (!rc)
+        rc = run_statements(f, loop->body, err);
     *more = false;
     if (rc)
         return rc;
@@ -170,7 +200,6 @@ static int run_loop(struct frame *f, const struct pl_stmt *loop, struct err *err
 {
     int rc = 0;
     for (bool more = true; more;) {
-        clear_scratch(f);
         if (loop->value)
             rc = test(f, loop->value, &more, err);
         if (more)
@@ -206,8 +235,7 @@ static int run_for_numbers(struct frame *f, const struct pl_stmt *loop, struct e
     for (bool more = true; more && (loop->reverse ? at >= last : at <= last);
          at += loop->reverse ? -step : step) {
         found = true;
-        f->slots[loop->var].value.datum =
-            (struct datum){.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)at};
+        word_put(at, PHYS_INT32, &f->slots[loop->var].value.datum);
         rc = run_turn(f, loop, &more, err);
     }
     frame_set_found(f, found);
@@ -220,7 +248,7 @@ static int run_row(struct frame *f, struct sink *sink, const struct row *row, st
     int rc = targets_assign(f, sink->stmt->into, row, err);
     if (!rc)
         rc = run_turn(f, sink->stmt, &more, err);
-    arena_reset(&f->scratch);
+    clear_scratch(f);
     sink->stop = !more;
     return rc;
 }
@@ -335,7 +363,7 @@ static int run_foreach(struct frame *f, const struct pl_stmt *loop, struct err *
     for (bool more = !rc; more && !rc;) {
         struct value part = {.type = loop->slice ? array.type : array_element_type(array.type),
                              .typmod = array.typmod};
-        arena_reset(&f->scratch);
+        clear_scratch(f);
         if (!next_part(f, &elements, loop->slice, &part.datum))
             break;
         found = true;
@@ -348,7 +376,7 @@ static int run_foreach(struct frame *f, const struct pl_stmt *loop, struct err *
     return rc;
 }
 
-static int run_exit(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+static inline int run_exit(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
     bool leaves = true;
     int rc = stmt->value ? test(f, stmt->value, &leaves, err) : 0;
@@ -411,9 +439,7 @@ static int run_end(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 
 static int run_assignment(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
-    struct value value;
-    int rc = evaluate(f, stmt->value, &value, err);
-    return rc ? rc : target_assign(f, stmt->into, &value, err);
+    return store_slowly(f, stmt->into, stmt->value, err);
 }
 
 static int run_open(struct frame *f, const struct pl_stmt *stmt, struct err *err)
@@ -427,15 +453,12 @@ static int run_open(struct frame *f, const struct pl_stmt *stmt, struct err *err
 static int (*const runners[])(struct frame *f, const struct pl_stmt *stmt, struct err *err) = {
     [PL_BLOCK] = run_block,
     [PL_ASSIGN] = run_assignment,
-    [PL_IF] = run_branch,
     [PL_CASE] = run_branch,
     [PL_LOOP] = run_loop,
     [PL_FOR_NUMBERS] = run_for_numbers,
     [PL_FOR_ROWS] = run_for_rows,
     [PL_FOR_CURSOR] = run_for_cursor,
     [PL_FOREACH] = run_foreach,
-    [PL_EXIT] = run_exit,
-    [PL_CONTINUE] = run_exit,
     [PL_RETURN] = run_return,
     [PL_RETURN_NEXT] = run_return,
     [PL_RETURN_QUERY] = run_return_query,
@@ -465,16 +488,30 @@ static int run_deeper(void *arg)
     return runners[d->stmt->kind](d->f, d->stmt, d->err);
 }
 
+static inline int run_statement(struct frame *f, const struct pl_stmt *stmt, struct err *err)
+{
+    if (stmt->kind == PL_IF)
+        return run_branch(f, stmt, err);
+    if (stmt->kind == PL_EXIT || stmt->kind == PL_CONTINUE)
+        return run_exit(f, stmt, err);
+    clear_scratch(f);
+    f->steps += QUICK_STEPS;
+    /* Loops over rows and handlers take much stack for each level. */
+    return stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,
+                                         &(struct deeper){f, stmt, err}, err)
+                      : runners[stmt->kind](f, stmt, err);
+}
+
 static int run_statements(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
-    for (; stmt && f->flow == FLOW_NEXT && (stmt = quick_run(f, stmt)); stmt = stmt->next) {
+    for (; stmt; stmt = stmt->next) {
+        if (stmt->kind == PL_ASSIGN && store_word(f, stmt->value)) {
+            f->steps++;
+            continue;
+        }
         f->stmt = stmt;
-        clear_scratch(f);
-        /* Loops over rows and handlers take much stack for each level. */
-        int rc = stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,
-                                               &(struct deeper){f, stmt, err}, err)
-                            : runners[stmt->kind](f, stmt, err);
-        if (rc || (rc = count_step(f, err)))
+        int rc = run_statement(f, stmt, err);
+        if (rc || (rc = count_steps(f, 1, err)) || f->flow != FLOW_NEXT)
             return rc;
     }
     return 0;

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/stack.h"
 #include "planner/catalog/routine_def.h"
-#include "server/sql/routine/routine_int.h"
+#include "server/sql/routine/site.h"
 #include "server/sql/session/session_role.h"
 
 enum {
@@ -296,6 +296,7 @@ static struct frame *take_frame(struct session *s, struct routine *r)
     arena_init(&f->scratch, &s->routines->account);
     f->routine = r;
     f->s = s;
+    f->epoch = 1;
     f->slots = arena_array(&f->arena, struct slot, r->pl.n_vars);
     f->sites = arena_array(&f->arena, struct site, r->pl.n_sql + 1);
     return f;

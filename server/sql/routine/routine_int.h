@@ -14,7 +14,8 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/variable.h"
 #include "server/sql/routine/routine.h"
-#include "types/type/array.h"
+#include "types/expr/scalar.h"
+#include "types/expr/word.h"
 
 struct value {
     struct datum datum;
@@ -27,6 +28,7 @@ struct row {
     uint32_t n;
     const struct routine_column *columns;
     const struct datum *values; /* NULL: all are null */
+    const struct shape *shape;  /* that of the columns, as a record; NULL: not looked up */
 };
 
 /* The fields of a record variable. A frame has one for equal ones, so pointers compare. */
@@ -45,6 +47,8 @@ struct slot {
     bool keeps_shape; /* it was declared with one; else it takes that of what it is given */
     uint8_t *bytes;   /* its own copy of a long value */
     size_t capacity;
+    /* Of a variable that is an array; NULL: none. Its value is whole only after slot_settle. */
+    struct array_table *table;
     const struct shape *shape; /* NULL: a record that is not assigned yet */
     struct slot *fields;
     uint32_t n_fields; /* that there is room for */
@@ -105,7 +109,7 @@ struct frame {
     struct session_host host;
     uint64_t stamp, key; /* session.view_stamp and session_view_key it was last brought up to */
     uint64_t typed_key;  /* the key that the slots' types are of; 0: it has changed since */
-    uint64_t n_declared; /* times that a variable was given a type */
+    uint64_t epoch;      /* goes up when the key changes, or a variable's type */
     /* Of the run. */
     uint32_t read_seq; /* kv_read.read_seq that its statements share; 0: each has its own */
     bool may_commit;
@@ -159,8 +163,10 @@ void slot_release(struct frame *f, struct slot *slot, bool all);
 /* A value of the slot's very type, which is no row. */
 int slot_put(struct frame *f, struct slot *slot, const struct datum *value,
              struct err *err) MUST_CHECK;
-int slot_get(struct frame *f, const struct slot *slot, struct value *out,
-             struct err *err) MUST_CHECK;
+/* More behind the long or short value that it has, which these bytes may be a part of. */
+int slot_append(struct frame *f, struct slot *slot, const void *head, uint32_t head_len,
+                const void *bytes, uint32_t len, struct err *err) MUST_CHECK;
+int slot_get(struct frame *f, struct slot *slot, struct value *out, struct err *err) MUST_CHECK;
 const struct shape *shape_of(struct frame *f, uint32_t type, const struct routine_column *columns,
                              uint32_t n);
 const struct shape *shape_of_table(struct frame *f, const struct cat_object *table);
@@ -175,6 +181,23 @@ int record_to_row(struct frame *f, const struct datum *record, struct row *out,
                   struct err *err) MUST_CHECK;
 int row_to_record(struct frame *f, const struct row *row, struct datum *out,
                   struct err *err) MUST_CHECK;
+
+/* ---- elements.c: arrays in variables, changed where they lie ---- */
+
+/* Makes the slot's value what its table has. */
+int slot_settle(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
+/* The subscripts from *step on, which is moved behind them. */
+int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
+                    uint32_t *n, struct err *err) MUST_CHECK;
+/* Do the steps lead to one element of an array that no domain watches? */
+bool slot_has_element(const struct slot *slot, const struct pl_step *steps);
+/* The value is of the elements' very type. */
+int slot_put_element(struct frame *f, struct slot *slot, const struct pl_step *steps,
+                     const struct datum *value, struct err *err) MUST_CHECK;
+/* It has one dimension, and room for an element behind the last. */
+bool slot_is_list(const struct slot *slot);
+int slot_add_element(struct frame *f, struct slot *slot, const struct datum *value,
+                     struct err *err) MUST_CHECK;
 
 /* ---- outdated.c: needed only while frame.typed_key is 0 ---- */
 
@@ -209,13 +232,22 @@ static inline void frame_set_found(struct frame *f, bool found)
 
 /* ---- formula.c: expressions without a plan ---- */
 
-struct formula;
-/* Its parameters are the inputs. It lives in the arena, and reads by the frame's host. */
-int formula_create(struct frame *f, struct expr *e, uint32_t n_inputs, struct arena *arena,
+struct formula {
+    struct expr_scalar *scalar;
+    const struct word_code *word; /* the same again, to be tried first; NULL: it cannot be */
+    const struct datum *result;   /* where formula_run leaves it */
+    uint8_t kind;                 /* enum phys_kind of a word */
+    uint32_t type;
+    int32_t typmod;
+};
+
+/* It lives in the arena, and reads by the frame's host. */
+int formula_create(struct frame *f, struct expr *e, struct expr_input *inputs, struct arena *arena,
                    struct formula **out, struct err *err) MUST_CHECK;
 void formula_destroy(struct formula *formula); /* NULL is fine */
-int formula_run(struct frame *f, struct formula *formula, const struct datum *inputs,
-                struct value *out, struct err *err) MUST_CHECK;
+int formula_run(struct frame *f, const struct formula *formula, struct err *err) MUST_CHECK;
+int formula_value(struct frame *f, const struct formula *formula, struct value *out,
+                  struct err *err) MUST_CHECK;
 /* As an assignment does it; `to` may be a domain. */
 int cast_scalar(struct frame *f, struct value *value, uint32_t to, int32_t typmod,
                 struct err *err) MUST_CHECK;
@@ -235,47 +267,6 @@ static inline int frame_sync(struct frame *f, struct err *err)
 {
     return frame_is_in_sync(f) ? 0 : frame_refresh(f, err);
 }
-
-/* ---- site.c: a piece of SQL with the variables it names ---- */
-
-struct site_param {
-    const struct slot *slot; /* NULL: a number that nothing uses */
-    int32_t field;           /* -1: all of it */
-    uint32_t var;
-    uint32_t type;             /* the variable's when the site was made, */
-    const struct shape *shape; /* and its shape */
-};
-
-struct site {
-    struct prepared *prepared; /* NULL: not made; all the rest lies in its arena */
-    uint64_t key;
-    struct site_param *params;
-    struct datum *values;
-    struct formula *formula;      /* NULL: it is a statement */
-    const char *name;             /* of the formula's column */
-    const struct word_code *word; /* the formula again, over frame.slots; NULL: it cannot be */
-    uint32_t word_type;
-    uint8_t word_kind;
-    uint64_t n_declared; /* the frame's, when the variables' types were last compared */
-};
-
-/* The site, good for what its variables and names mean now, with their values. */
-int site_get(struct frame *f, const struct pl_sql *sql, struct site **out,
-             struct err *err) MUST_CHECK;
-/* Makes the frame's transition tables the next parameters, for which there is room. */
-void site_add_tables(const struct frame *f, struct prepared *pr,
-                     struct planner_variables *variables);
-void site_drop(struct site *site);
-
-/* ---- quick.c: shortcuts; false: not taken ---- */
-
-void quick_compile(struct frame *f, struct site *site, const struct expr *e);
-bool quick_evaluate(struct frame *f, const struct pl_sql *sql, struct value *out);
-bool quick_test(struct frame *f, const struct pl_sql *sql, bool *holds);
-/* Runs statements of the list as long as it can; gives the first that is left to do, or NULL. */
-const struct pl_stmt *quick_run(struct frame *f, const struct pl_stmt *stmt);
-bool quick_put_element(struct frame *f, struct slot *slot, const struct pl_sql *subscript,
-                       const struct value *value);
 
 /* ---- run_query.c: running SQL ---- */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
-#include "server/sql/routine/routine_int.h"
+#include "server/sql/routine/site.h"
 
 /* ---- rows ---- */
 
@@ -13,6 +13,7 @@ struct delivery {
     struct portal *portal;
     struct row_target target;
     struct routine_column *columns; /* of the batch that is handed on */
+    const struct shape *shape;      /* of the columns, where a loop takes them as a record */
     bool sink_failed;
 };
 
@@ -34,7 +35,7 @@ static int hand_on(struct delivery *d, struct datum *values, struct err *err)
     if (sink->row) {
         const char *running = f->running;
         f->running = NULL;
-        int rc = sink->row(f, sink, &(struct row){shape->n, d->columns, values}, err);
+        int rc = sink->row(f, sink, &(struct row){shape->n, d->columns, values, d->shape}, err);
         f->running = running;
         return rc;
     }
@@ -57,6 +58,8 @@ static int take_batch(void *ctx, struct batch *batch, struct err *err)
     }
     if (!d->columns)
         d->columns = columns_of(&d->portal->shape, batch->arena);
+    if (!d->shape && sink->stmt && d->f->slots[sink->stmt->into->var].is_row)
+        d->shape = shape_of(d->f, TYPE_RECORD, d->columns, n_columns);
     struct datum *values = arena_array(batch->arena, struct datum, n_columns + 1);
     for (uint32_t c = 0; c < n_columns; c++)
         if (batch->cols[c].form == VEC_ENCODED)
@@ -218,7 +221,7 @@ static int run_formula(struct frame *f, const struct site *site, struct sink *si
 {
     struct value value;
     f->running = site->prepared->whole;
-    int rc = formula_run(f, site->formula, site->values, &value, err);
+    int rc = formula_value(f, site->formula, &value, err);
     f->running = NULL;
     if (rc && !f->routine->in_sql)
         context_add(err, "SQL statement \"%s\"", site->prepared->whole);
@@ -344,15 +347,18 @@ static int evaluate_query(struct frame *f, struct site *site, struct value *out,
     return 0;
 }
 
+int evaluate_site(struct frame *f, struct site *site, struct value *out, struct err *err)
+{
+    return site->formula ? formula_value(f, site->formula, out, err)
+                         : evaluate_query(f, site, out, err);
+}
+
 int evaluate(struct frame *f, const struct pl_sql *sql, struct value *out, struct err *err)
 {
-    struct site *site;
-    if (quick_evaluate(f, sql, out))
-        return 0;
-    if (site_get(f, sql, &site, err))
+    struct site *site = &f->sites[sql->number];
+    if (!site_is_ready(f, site) && site_get(f, sql, &site, err))
         return err->code;
-    return site->formula ? formula_run(f, site->formula, site->values, out, err)
-                         : evaluate_query(f, site, out, err);
+    return evaluate_site(f, site, out, err);
 }
 
 static int open_prepared(struct frame *f, struct prepared *pr, const struct datum *values,

@@ -1,9 +1,10 @@
 /* site.c: a piece of a routine's SQL as a frame keeps it: parsed, its variables made parameters,
  * and compiled if it needs no plan. The routine's own parameters keep their numbers, for $n. */
+#include "server/sql/routine/site.h"
+
 #include <string.h>
 
 #include "base/compute.h"
-#include "server/sql/routine/routine_int.h"
 
 struct finding {
     struct frame *f;
@@ -17,6 +18,7 @@ struct finding {
 
 void site_drop(struct site *site)
 {
+    store_drop(site);
     formula_destroy(site->formula);
     if (site->prepared)
         prepared_unref(site->prepared);
@@ -49,7 +51,7 @@ static void add_variable(struct finding *finding, const struct ast_list *names, 
                          const char *field_name, bool needs_shape)
 {
     struct prepared *pr = finding->site->prepared;
-    const struct slot *slot = &finding->f->slots[var];
+    struct slot *slot = &finding->f->slots[var];
     int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
     uint32_t param = field < 0 && var < finding->highest ? var : finding->highest;
     const struct site_param *params = finding->site->params;
@@ -60,7 +62,7 @@ static void add_variable(struct finding *finding, const struct ast_list *names, 
     const struct value *value = field < 0 ? &slot->value : &slot->fields[field].value;
     pr->types[param] = value->type;
     finding->site->params[param] =
-        (struct site_param){slot, field, var, slot->value.type, slot->shape};
+        (struct site_param){slot, field, var, slot->value.type, slot->shape, slot->fields};
     struct planner_variable *v = &finding->variables->items[finding->variables->n++];
     *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
     if (field < 0 && slot->shape) {
@@ -159,21 +161,34 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
 
 /* ---- making and using ---- */
 
+/* A variable or a field is read where it lies; a whole record is put together by site_get. */
+static void bind_inputs(struct site *site)
+{
+    struct prepared *pr = site->prepared;
+    site->inputs = arena_array(&pr->arena, struct expr_input, pr->n_types + 1);
+    for (uint32_t i = 0; i < pr->n_types; i++) {
+        const struct site_param *p = &site->params[i];
+        const struct slot *slot = p->slot && p->field >= 0 ? &p->slot->fields[p->field] : p->slot;
+        site->inputs[i] = slot && !slot->is_row
+                              ? (struct expr_input){&slot->value.datum, slot->table}
+                              : (struct expr_input){&site->values[i]};
+    }
+}
+
 static int compile(struct frame *f, struct site *site, struct err *err)
 {
     struct prepared *pr = site->prepared;
     struct planner_options options;
-    struct expr *e;
     frame_planner_options(f, &options);
     options.n_param_types = pr->n_types;
     options.param_types = pr->types;
     options.variables = pr->variables;
     bool computes = compute_open(f->task);
-    int rc = plan_expression(pr->node, &options, &pr->arena, &e, &site->name, err);
-    if (!rc && e)
-        rc = formula_create(f, e, pr->n_types, &pr->arena, &site->formula, err);
-    if (!rc && e)
-        quick_compile(f, site, e);
+    int rc = plan_expression(pr->node, &options, &pr->arena, &site->expr, &site->name, err);
+    if (!rc && site->expr) {
+        bind_inputs(site);
+        rc = formula_create(f, site->expr, site->inputs, &pr->arena, &site->formula, err);
+    }
     compute_close(f->task, computes);
     return rc;
 }
@@ -210,9 +225,27 @@ static bool site_holds(const struct frame *f, const struct site *site)
     if (!site->prepared || site->key != f->key)
         return false;
     for (const struct site_param *p = site->params; p < site->params + site->prepared->n_types; p++)
-        if (p->slot && (p->slot->value.type != p->type || p->slot->shape != p->shape))
+        if (p->slot && (p->slot->value.type != p->type || p->slot->shape != p->shape ||
+                        p->slot->fields != p->fields))
             return false;
     return true;
+}
+
+/* *in_place: a formula needs none of this for the parameter. */
+static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *in_place,
+                          struct err *err)
+{
+    const struct site_param *p = &site->params[i];
+    struct slot *slot = p->field >= 0 ? &p->slot->fields[p->field] : p->slot;
+    uint32_t type = site->prepared->types[i], element = array_element_type(type);
+    bool whole = slot->is_row || (slot->table && (!site->formula || site->inputs[i].is_read_whole));
+    bool doubted = !f->typed_key && type_is_record(element ? element : type);
+    struct value value = slot->value;
+    if ((whole || doubted) && slot_get(f, slot, &value, err))
+        return err->code;
+    site->values[i] = value.datum;
+    *in_place &= !whole && !doubted;
+    return f->typed_key ? 0 : outdated_refuse(f, type, &value.datum, err);
 }
 
 int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struct err *err)
@@ -222,21 +255,11 @@ int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struc
         return err->code;
     /* The view may have been made anew meanwhile, and mean the same. */
     site->prepared->plan_stamp = f->stamp;
-    for (uint32_t i = 0; i < site->prepared->n_types; i++) {
-        const struct site_param *p = &site->params[i];
-        struct value whole;
-        if (p->field >= 0 && p->slot)
-            site->values[i] = p->slot->fields[p->field].value.datum;
-        else if (p->slot && !p->slot->is_row)
-            site->values[i] = p->slot->value.datum;
-        else if (p->slot && slot_get(f, p->slot, &whole, err))
+    bool in_place = site->formula != NULL;
+    for (uint32_t i = 0; i < site->prepared->n_types; i++)
+        if (site->params[i].slot && read_parameter(f, site, i, &in_place, err))
             return err->code;
-        else if (p->slot)
-            site->values[i] = whole.datum;
-        if (!f->typed_key && p->slot &&
-            outdated_refuse(f, site->prepared->types[i], &site->values[i], err))
-            return err->code;
-    }
+    site->epoch = in_place ? f->epoch : 0;
     const struct planner_variables *variables = site->prepared->variables;
     for (int i = 0; f->routine->is_trigger && variables && i < 2; i++)
         if (variables->tables[i].name)

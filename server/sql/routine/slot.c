@@ -106,17 +106,9 @@ static void release_bytes(struct frame *f, struct slot *slot)
     slot->capacity = 0;
 }
 
-int slot_put(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
+static int put_long(struct frame *f, struct slot *slot, const uint8_t *bytes, uint32_t len,
+                    struct err *err)
 {
-    if (value->null) {
-        slot->value.datum = null_of(slot->value.type);
-        return 0;
-    }
-    uint32_t len = value->kind == PHYS_BYTES ? value->u.bytes.len : 0;
-    if (len <= VIEW_INLINE) {
-        slot->value.datum = *value;
-        return 0;
-    }
     if (len > slot->capacity) { /* so the value is no part of what the slot has */
         size_t capacity = (size_t)len + len / 4;
         if (!mem_charge(&f->s->routines->account, capacity))
@@ -124,14 +116,59 @@ int slot_put(struct frame *f, struct slot *slot, const struct datum *value, stru
         release_bytes(f, slot);
         slot->bytes = mem_alloc(capacity);
         slot->capacity = capacity;
-        task_copy(f->task, slot->bytes, value->u.bytes.ptr, len);
-    } else if (value->u.bytes.ptr >= slot->bytes &&
-               value->u.bytes.ptr < slot->bytes + slot->capacity) {
-        memmove(slot->bytes, value->u.bytes.ptr, len);
+        task_copy(f->task, slot->bytes, bytes, len);
+    } else if (len <= KEPT_BYTES_MAX ||
+               (bytes >= slot->bytes && bytes < slot->bytes + slot->capacity)) {
+        memmove(slot->bytes, bytes, len);
     } else {
-        task_copy(f->task, slot->bytes, value->u.bytes.ptr, len);
+        task_copy(f->task, slot->bytes, bytes, len);
     }
     slot->value.datum = datum_bytes(slot->bytes, len);
+    return 0;
+}
+
+int slot_put(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
+{
+    if (value->null)
+        slot->value.datum = null_of(slot->value.type);
+    else if (value->kind != PHYS_BYTES || value->u.bytes.len <= VIEW_INLINE)
+        slot->value.datum = *value;
+    else if (put_long(f, slot, value->u.bytes.ptr, value->u.bytes.len, err))
+        return err->code;
+    if (slot->table)
+        array_table_forget(slot->table);
+    return 0;
+}
+
+int slot_append(struct frame *f, struct slot *slot, const void *head, uint32_t head_len,
+                const void *bytes, uint32_t len, struct err *err)
+{
+    const struct bytes_view *had = &slot->value.datum.u.bytes;
+    size_t all = (size_t)had->len + head_len + len, capacity = slot->capacity;
+    uint8_t *room = slot->bytes;
+    if (type_check_size(all, err))
+        return err->code;
+    if (all > capacity || !room) {
+        capacity = all + (all < KEPT_BYTES_MAX / 4 ? all + 64 : all / 4);
+        if (!mem_charge(&f->s->routines->account, capacity))
+            return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for a variable of %zu bytes",
+                           all);
+        room = mem_alloc(capacity);
+    }
+    if (room != view_data(had))
+        task_copy(f->task, room, view_data(had), had->len);
+    if (head_len)
+        memcpy(room + had->len, head, head_len);
+    if (len > KEPT_BYTES_MAX)
+        task_copy(f->task, room + had->len + head_len, bytes, len);
+    else if (len)
+        memcpy(room + had->len + head_len, bytes, len);
+    if (room != slot->bytes) {
+        release_bytes(f, slot);
+        slot->bytes = room;
+        slot->capacity = capacity;
+    }
+    slot->value.datum = datum_bytes(room, (uint32_t)all);
     return 0;
 }
 
@@ -140,11 +177,14 @@ void slot_clear(struct frame *f, struct slot *slot)
     if (!slot->value.datum.null)
         slot->value.datum = (struct datum){
             .kind = slot->value.datum.kind, .null = true, .dec_scale = slot->value.datum.dec_scale};
+    if (slot->table)
+        array_table_forget(slot->table);
     if (!slot->is_row)
         return;
     for (uint32_t i = 0; slot->shape && i < slot->shape->n; i++)
         slot_clear(f, &slot->fields[i]);
     if (!slot->keeps_shape) {
+        f->epoch += slot->shape != NULL;
         slot->shape = NULL;
         slot->value.type = TYPE_RECORD;
     }
@@ -202,8 +242,10 @@ int row_to_record(struct frame *f, const struct row *row, struct datum *out, str
     return rc;
 }
 
-int slot_get(struct frame *f, const struct slot *slot, struct value *out, struct err *err)
+int slot_get(struct frame *f, struct slot *slot, struct value *out, struct err *err)
 {
+    if (slot->table && slot_settle(f, slot, err))
+        return err->code;
     *out = slot->value;
     if (!slot->is_row || slot->value.datum.null)
         return 0;
@@ -227,7 +269,7 @@ static void set_type(struct slot *slot, uint32_t type, int32_t typmod, uint32_t 
 /* The fields keep their memory: what they held may be what they are about to be given. */
 void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *shape)
 {
-    f->n_declared++;
+    f->epoch++;
     if (shape->n > slot->n_fields) {
         struct slot *fields = arena_array(&f->arena, struct slot, shape->n);
         if (slot->n_fields)
@@ -246,9 +288,15 @@ void slot_declare_row(struct frame *f, struct slot *slot, const struct shape *sh
 int slot_declare(struct frame *f, struct slot *slot, uint32_t declared, int32_t typmod,
                  struct err *err)
 {
-    f->n_declared++;
+    f->epoch++;
     uint32_t type = catalog_type_base(&f->s->view, declared, &typmod);
     set_type(slot, type, typmod, type == declared ? 0 : declared);
+    if (slot->table) {
+        array_table_forget(slot->table);
+    } else if (array_element_type(type)) {
+        slot->table = arena_new(&f->arena, struct array_table);
+        array_table_init(slot->table, &f->s->routines->account);
+    }
     slot->is_row = type_is_record(type);
     if (!slot->is_row || type == TYPE_RECORD)
         return 0;

@@ -1,0 +1,160 @@
+/* elements.c: an element into an array that a variable holds, at the price of the element.
+ *
+ * A dense array (types/type/array_table.h) is changed where it lies, any other in its table; both
+ * grow at their end. What changes the dimensions in another way makes the whole array anew. */
+#include <string.h>
+
+#include "base/compute.h"
+#include "server/sql/routine/site.h"
+#include "types/type/array_assign.h"
+
+enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 }; /* of the first dimension */
+
+int slot_settle(struct frame *f, struct slot *slot, struct err *err)
+{
+    struct array_table *table = slot->table;
+    struct datum flat;
+    if (!table || !table->is_ahead)
+        return 0;
+    bool computes = compute_open(f->task);
+    bool made = array_table_flatten(table, &slot->value.datum.u.bytes, &f->scratch, &flat);
+    compute_close(f->task, computes);
+    if (!made)
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for an array of %u elements",
+                       table->n);
+    slot->table = NULL; /* it stays good, and somebody may have borrowed from it */
+    int rc = slot_put(f, slot, &flat, err);
+    slot->table = table;
+    table->is_ahead = rc != 0;
+    return rc;
+}
+
+int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
+                    uint32_t *n, struct err *err)
+{
+    for (*n = 0; *step && (*step)->subscript; *step = (*step)->next) {
+        struct datum subscript = {0};
+        if (*n == ARRAY_DIMS_MAX)
+            return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                           "number of array dimensions (%u) exceeds the maximum allowed (%d)",
+                           *n + 1, ARRAY_DIMS_MAX);
+        if (!evaluate_word(f, (*step)->subscript, TYPE_INT4, &subscript.u.i64) &&
+            evaluate_as(f, (*step)->subscript, TYPE_INT4, &subscript, err))
+            return err->code;
+        if (subscript.null)
+            return err_set(err, ERR_NULL_VALUE_NOT_ALLOWED,
+                           "array subscript in assignment must not be null");
+        at[(*n)++] = subscript.u.i32;
+    }
+    return 0;
+}
+
+bool slot_has_element(const struct slot *slot, const struct pl_step *steps)
+{
+    const struct pl_step *step = steps;
+    while (step && step->subscript)
+        step = step->next;
+    uint32_t element = array_element_type(slot->value.type);
+    return steps && !step && !slot->domain && element && array_type_of(element) == slot->value.type;
+}
+
+static int64_t subscript_behind(const struct slot *slot)
+{
+    return (int64_t)(int32_t)load_le32(slot->bytes + LOWER_AT) + load_le32(slot->bytes + LENGTH_AT);
+}
+
+bool slot_is_list(const struct slot *slot)
+{
+    const struct datum *array = &slot->value.datum;
+    return !array->null && array->u.bytes.len > ARRAY_HEAD_BYTES + ARRAY_DIM_BYTES &&
+           load_le32(slot->bytes + 4) == 1 &&
+           load_le32(slot->bytes + LENGTH_AT) < ARRAY_ELEMENTS_MAX &&
+           subscript_behind(slot) < INT32_MAX;
+}
+
+int slot_add_element(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
+{
+    struct datum own = *value;
+    struct array_cell cell = array_cell_of(load_le32(slot->bytes), &own, &f->scratch);
+    uint8_t head[ARRAY_LENGTH_BYTES];
+    store_le32(head, (uint32_t)cell.len);
+    struct array_table *table = slot->table && slot->table->cells ? slot->table : NULL;
+    if (table && !array_table_add(table, cell))
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for an array of %u elements",
+                       table->n);
+    int rc = slot_append(f, slot, head, sizeof head, cell.bytes,
+                         cell.len < 0 ? 0 : (uint32_t)cell.len, err);
+    if (!rc)
+        store_le32(slot->bytes + LENGTH_AT, load_le32(slot->bytes + LENGTH_AT) + 1);
+    else if (table)
+        array_table_drop_last(table);
+    return rc;
+}
+
+/* False: it is for array_assign. */
+static bool replace(struct frame *f, struct slot *slot, const struct array_place *place,
+                    const struct datum *value)
+{
+    const struct bytes_view *array = &slot->value.datum.u.bytes;
+    uint32_t type = load_le32(slot->bytes);
+    const struct type_info *info = type_info(type);
+    bool is_fixed = info && info->phys != PHYS_BYTES;
+    size_t dense = is_fixed ? array_dense_offset(array, place, phys_width[info->phys]) : 0;
+    if (dense && !value->null) {
+        uint8_t *to = slot->bytes + dense;
+        if (value->kind == PHYS_INT32)
+            memcpy(to, &value->u, sizeof(int32_t));
+        else if (value->kind == PHYS_BOOL)
+            *to = value->u.b;
+        else
+            memcpy(to, &value->u, phys_width[value->kind]);
+        if (slot->table && slot->table->cells) /* it had nulls once */
+            array_table_forget(slot->table);
+        return true;
+    }
+    if (dense || !slot->table)
+        return false;
+    struct datum own = *value;
+    bool computes = compute_open(f->task);
+    bool done =
+        array_table_set(slot->table, array, place->number, array_cell_of(type, &own, &f->scratch));
+    compute_close(f->task, computes);
+    return done;
+}
+
+static int make_anew(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
+                     const struct datum *value, struct err *err)
+{
+    struct datum whole;
+    if (slot_settle(f, slot, err))
+        return err->code;
+    bool computes = compute_open(f->task);
+    int rc = array_assign(&slot->value.datum, array_element_type(slot->value.type), at, n, value,
+                          &f->scratch, &whole, err);
+    if (!rc)
+        rc = compute_check(0, err);
+    compute_close(f->task, computes);
+    return rc ? rc : slot_put(f, slot, &whole, err);
+}
+
+int slot_put_element(struct frame *f, struct slot *slot, const struct pl_step *steps,
+                     const struct datum *value, struct err *err)
+{
+    int32_t at[ARRAY_DIMS_MAX] = {0};
+    uint32_t n;
+    struct array_place place;
+    if (read_subscripts(f, &steps, at, &n, err))
+        return err->code;
+    if (slot->value.datum.null || !array_place(&slot->value.datum.u.bytes, at, n, &place))
+        return n == 1 && slot_is_list(slot) && at[0] == subscript_behind(slot)
+                   ? slot_add_element(f, slot, value, err)
+                   : make_anew(f, slot, at, n, value, err);
+    if (!replace(f, slot, &place, value))
+        return make_anew(f, slot, at, n, value, err);
+    if (!slot->table || !slot->table->is_ahead || !array_table_is_wasteful(slot->table))
+        return 0;
+    int rc = slot_settle(f, slot, err);
+    if (!rc)
+        array_table_forget(slot->table);
+    return rc;
+}

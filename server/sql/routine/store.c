@@ -1,0 +1,166 @@
+/* store.c: assignments whose target is known before they run.
+ *
+ * The cast to the target's type becomes a part of the expression, and the value goes straight into
+ * the slot. `s := s || x` and `a := a || x` compute only what is added. All else, and a target that
+ * changes its type, goes by assign.c. */
+#include "base/compute.h"
+#include "server/sql/routine/site.h"
+
+enum way { UNCHOSEN, GENERAL, PUT, PUT_ELEMENT, ADD_TEXT, ADD_ELEMENT };
+
+void store_drop(struct site *site)
+{
+    if (site->store.formula != site->formula)
+        formula_destroy(site->store.formula);
+}
+
+/* ---- choosing the way ---- */
+
+/* NULL: it is not plain. */
+static struct slot *find_slot(struct frame *f, const struct pl_target *target, struct store *store)
+{
+    struct slot *slot = &f->slots[target->var];
+    const struct pl_step *step = target->steps;
+    store->row = NULL;
+    if (step && step->field) {
+        int32_t field = slot->is_row && f->typed_key ? shape_field(slot->shape, step->field) : -1;
+        if (field < 0)
+            return NULL;
+        store->row = slot;
+        slot = &slot->fields[field];
+        step = step->next;
+    }
+    store->subscripts = step;
+    return slot->is_row || slot->domain || (step && !slot_has_element(slot, step)) ? NULL : slot;
+}
+
+/* The site's expression as one of this type; NULL: that takes more than a chain of casts. */
+static struct expr *add_cast(struct frame *f, struct site *site, uint32_t type, int32_t typmod)
+{
+    struct expr *e = site->expr, *cast, **place = &cast;
+    struct planner_options options;
+    struct err later; /* it is for the assignment to say */
+    uint32_t element = array_element_type(type);
+    if (e->type == type && (typmod < 0 || typmod == e->typmod))
+        return e;
+    frame_planner_options(f, &options);
+    if (e->type == TYPE_UNKNOWN || type_is_record(element ? element : type) ||
+        plan_cast(e->type, type, typmod, &options, &site->prepared->arena, &cast, &later))
+        return NULL;
+    for (; (*place)->op != EXPR_PARAM; place = &(*place)->args[0]) {
+        const struct func_info *info = (*place)->op == EXPR_FUNC ? func_info((*place)->func) : NULL;
+        if ((*place)->n_args != 1 ||
+            ((*place)->op == EXPR_FUNC && (!info || !(info->flags & FUNC_STRICT))))
+            return NULL;
+    }
+    *place = e;
+    return cast;
+}
+
+static enum way choose_way(struct frame *f, struct site *site, struct expr **e)
+{
+    const struct store *store = &site->store;
+    const struct value *to = &store->slot->value;
+    uint32_t param = 0;
+    if (store->subscripts)
+        return (*e = add_cast(f, site, array_element_type(to->type), to->typmod)) ? PUT_ELEMENT
+                                                                                  : GENERAL;
+    *e = to->typmod < 0 ? expr_appended(site->expr, &site->prepared->arena, &param) : NULL;
+    if (*e && site->inputs[param].value == &to->datum) {
+        if (!array_element_type(to->type))
+            return ADD_TEXT;
+        if (site->expr->type == to->type && (*e)->type == array_element_type(to->type))
+            return ADD_ELEMENT;
+    }
+    return (*e = add_cast(f, site, to->type, to->typmod)) ? PUT : GENERAL;
+}
+
+/* What the site's formula reads whole the store's may not: then it needs no site_get. */
+static int make_formula(struct frame *f, struct site *site, struct expr *e, struct err *err)
+{
+    struct prepared *pr = site->prepared;
+    struct store *store = &site->store;
+    struct expr_input *inputs =
+        arena_memdup(&pr->arena, site->inputs, (pr->n_types + 1) * sizeof *inputs);
+    for (uint32_t i = 0; i < pr->n_types; i++)
+        inputs[i].is_read_whole = false;
+    int rc = formula_create(f, e, inputs, &pr->arena, &store->formula, err);
+    store->reads_in_place = true;
+    for (uint32_t i = 0; i < pr->n_types; i++) {
+        store->reads_in_place &=
+            inputs[i].value != &site->values[i] && !(inputs[i].table && inputs[i].is_read_whole);
+        site->inputs[i].is_read_whole |= inputs[i].is_read_whole;
+    }
+    return rc;
+}
+
+static int prepare(struct frame *f, const struct pl_target *target, const struct pl_sql *sql,
+                   struct err *err)
+{
+    struct site *site;
+    if (site_get(f, sql, &site, err))
+        return err->code;
+    struct store *store = &site->store;
+    struct slot *slot = site->formula ? find_slot(f, target, store) : NULL;
+    struct expr *e = NULL;
+    if (slot && store->way == UNCHOSEN) {
+        store->slot = slot;
+        store->type = slot->value.type;
+        store->typmod = slot->value.typmod;
+        bool computes = compute_open(f->task);
+        enum way way = choose_way(f, site, &e);
+        int rc = way == GENERAL || e == site->expr ? 0 : make_formula(f, site, e, err);
+        compute_close(f->task, computes);
+        if (rc || (store->formula && site_get(f, sql, &site, err)))
+            return err->code;
+        store->formula = store->formula ? store->formula : site->formula;
+        store->way = (uint8_t)way;
+    }
+    bool holds = slot && slot == store->slot && slot->value.type == store->type &&
+                 slot->value.typmod == store->typmod;
+    store->way_now = holds ? store->way : GENERAL;
+    store->word = store->way_now == PUT ? store->formula->word : NULL;
+    store->epoch = store->way_now == ADD_ELEMENT && store->reads_in_place && f->typed_key
+                       ? f->epoch
+                       : site->epoch;
+    return 0;
+}
+
+/* ---- running ---- */
+
+static int put(struct frame *f, const struct pl_target *target, const struct store *store,
+               const struct datum *value, struct err *err)
+{
+    struct slot *slot = store->slot;
+    if (store->row)
+        store->row->value.datum.null = false;
+    if (store->way == PUT_ELEMENT)
+        return slot_put_element(f, slot, store->subscripts, value, err);
+    if (store->way == ADD_ELEMENT)
+        return slot_add_element(f, slot, value, err);
+    if (value->null || (store->way == ADD_TEXT && slot->value.datum.null)) /* it may be NOT NULL */
+        return target_assign(f, target, &(struct value){null_of(store->type), store->type, -1},
+                             err);
+    if (store->way == PUT)
+        return slot_put(f, slot, value, err);
+    return slot_append(f, slot, NULL, 0, view_data(&value->u.bytes), value->u.bytes.len, err);
+}
+
+int store_slowly(struct frame *f, const struct pl_target *target, const struct pl_sql *sql,
+                 struct err *err)
+{
+    struct site *site = &f->sites[sql->number];
+    const struct store *store = &site->store;
+    struct value value;
+    bool is_ready = store->epoch == f->epoch && frame_is_in_sync(f) &&
+                    (store->way_now != ADD_ELEMENT || slot_is_list(store->slot));
+    if (!is_ready && prepare(f, target, sql, err))
+        return err->code;
+    if (store->way_now == GENERAL || (store->way == ADD_ELEMENT && !slot_is_list(store->slot))) {
+        int rc = evaluate_site(f, site, &value, err);
+        return rc ? rc : target_assign(f, target, &value, err);
+    }
+    const struct formula *formula = store->formula;
+    int rc = formula->word ? formula_value(f, formula, &value, err) : formula_run(f, formula, err);
+    return rc ? rc : put(f, target, store, formula->word ? &value.datum : formula->result, err);
+}
