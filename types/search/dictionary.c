@@ -3,7 +3,6 @@
 #include <libstemmer.h>
 
 #include "types/search/stop_words.h" /* generated */
-#include "types/type/extension.h"
 #include "types/type/text.h"
 
 enum { STEMMED_BYTES_MAX = 1000 }; /* what is longer is no word of any language */
@@ -30,7 +29,12 @@ struct known_word {
 
 struct dictionary {
     struct func_state state;
-    const struct language *language;
+    uint32_t oid;                    /* of the row's configuration or dictionary */
+    const struct language *language; /* NULL: a user's, or unaccent */
+    struct chain *chains;            /* [TOKEN_COUNT] of chains_of; NULL until one is needed */
+    uint32_t chains_of;
+    struct chain built_in; /* dictionary_chain's answer */
+    struct kern_row *row;
     struct sb_stemmer *stemmers[LANGUAGE_COUNT]; /* made when first needed */
     struct buf word;
     struct arena *keep;
@@ -73,19 +77,39 @@ int dictionary_of_row(struct kern_row *r, struct dictionary **out, struct err *e
     }
     *out = (struct dictionary *)*r->call->state;
     (*out)->keep = r->call->keep;
-    (*out)->language = language_of((uint32_t)oid.u.i64);
-    if (oid.u.i64 == OID_UNACCENT_DICTIONARY)
-        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                       "unaccent as a dictionary of text search is not supported");
-    if (!(*out)->language)
-        return err_set(err, ERR_UNDEFINED_OBJECT, "text search configuration %u does not exist",
-                       (uint32_t)oid.u.i64);
-    return 0;
+    struct dictionary *d = *out;
+    d->row = r;
+    d->oid = (uint32_t)oid.u.i64;
+    d->language = language_of(d->oid);
+    if (d->language || (d->chains_of && d->chains_of == d->oid))
+        return 0;
+    if (!d->chains)
+        d->chains = arena_array(r->call->keep, struct chain, TOKEN_COUNT);
+    rc = chain_load(r, d->oid, d->chains, err);
+    d->chains_of = rc ? 0 : d->oid;
+    return rc;
 }
 
-const struct language *dictionary_language(const struct dictionary *d)
+uint32_t dictionary_oid(const struct dictionary *d)
 {
-    return d->language;
+    return d->oid;
+}
+
+const struct chain *dictionary_chain(struct dictionary *d, enum token_kind kind)
+{
+    if (!d->language)
+        return &d->chains[kind];
+    const struct language *l = kind ? dictionary_for(d->language, kind) : d->language;
+    d->built_in.n = l != NULL;
+    if (l)
+        d->built_in.steps[0] = (struct chain_step){
+            .dictionary = l->dictionary, .stemmer = (uint8_t)l->id, .stop_words = (uint8_t)l->id};
+    return &d->built_in;
+}
+
+bool dictionary_has_stop_words(const struct language *language)
+{
+    return stop_words[language->id].n > 0;
 }
 
 const struct language *dictionary_for(const struct language *language, enum token_kind kind)
@@ -118,12 +142,13 @@ static bool is_stop_word(enum language_id id, const char *word)
 }
 
 /* The lexeme is good until the next one. */
-static int find_lexeme(struct dictionary *d, const struct language *language, const uint8_t *word,
+static int find_lexeme(struct dictionary *d, const struct chain_step *step, const uint8_t *word,
                        size_t len, struct ts_lexeme *out, struct err *err)
 {
+    const struct language *language = &languages[step->stemmer];
     buf_reset(&d->word);
     text_lower(word, len, &d->word);
-    bool is_stop = is_stop_word(language->id, buf_text(&d->word));
+    bool is_stop = is_stop_word(step->stop_words, buf_text(&d->word));
     *out = (struct ts_lexeme){d->word.data, is_stop ? 0 : (uint32_t)d->word.len};
     if (out->len && language->id != LANGUAGE_simple && len <= STEMMED_BYTES_MAX) {
         struct sb_stemmer **stemmer = &d->stemmers[language->id];
@@ -139,7 +164,7 @@ static int find_lexeme(struct dictionary *d, const struct language *language, co
 }
 
 /* Where the word would be remembered, and *key as what. NULL: nowhere. */
-static struct known_word *find_known(struct dictionary *d, const struct language *language,
+static struct known_word *find_known(struct dictionary *d, const struct chain_step *step,
                                      const uint8_t *word, size_t len, uint64_t key[2])
 {
     if (d->n_missed > d->n_known / 2 + KNOWN_FIRST / 4 && d->n_known < KNOWN_MAX) {
@@ -147,21 +172,21 @@ static struct known_word *find_known(struct dictionary *d, const struct language
         d->known = arena_array(d->keep, struct known_word, d->n_known);
         d->n_missed = 0;
     }
-    if (!d->known || len >= KNOWN_BYTES)
+    if (!d->known || len >= KNOWN_BYTES || step->stemmer != step->stop_words)
         return NULL;
     key[0] = 0;
-    key[1] = (uint64_t)(language->id + 1) << 56;
+    key[1] = (uint64_t)(step->stemmer + 1) << 56;
     for (size_t i = 0; i < len; i++)
         key[i / 8] |= (uint64_t)word[i] << i % 8 * 8;
     uint64_t hash = (key[0] * UINT64_C(0x9e3779b97f4a7c15) + key[1]) * UINT64_C(0xff51afd7ed558ccd);
     return &d->known[(hash >> 48) & (d->n_known - 1)];
 }
 
-int dictionary_lexize(struct dictionary *d, const struct language *language, const uint8_t *word,
-                      size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
+static int lexize(struct dictionary *d, const struct chain_step *step, const uint8_t *word,
+                  size_t len, struct arena *arena, struct ts_lexeme *out, struct err *err)
 {
     uint64_t key[2] = {0};
-    struct known_word *known = find_known(d, language, word, len, key);
+    struct known_word *known = find_known(d, step, word, len, key);
     if (known && known->word[0] == key[0] && known->word[1] == key[1]) {
         *out = (struct ts_lexeme){NULL, known->len};
         if (known->len)
@@ -169,7 +194,7 @@ int dictionary_lexize(struct dictionary *d, const struct language *language, con
                 memcpy(arena_alloc(arena, KNOWN_BYTES), known->lexeme, sizeof known->lexeme);
         return 0;
     }
-    int rc = find_lexeme(d, language, word, len, out, err);
+    int rc = find_lexeme(d, step, word, len, out, err);
     d->n_missed++;
     if (!rc && known && out->len <= sizeof known->lexeme) {
         *known = (struct known_word){{key[0], key[1]}, .len = (uint8_t)out->len};
@@ -177,6 +202,22 @@ int dictionary_lexize(struct dictionary *d, const struct language *language, con
             memcpy(known->lexeme, out->text, out->len);
     }
     out->text = out->len ? arena_memdup(arena, out->text, out->len) : NULL;
+    return rc;
+}
+
+int dictionary_ask(struct dictionary *d, const struct chain_step *step, struct ts_lexeme word,
+                   struct arena *arena, struct ts_lexeme *out, bool *knows, struct err *err)
+{
+    if (step->manner != CHAIN_UNACCENTS) {
+        int rc = lexize(d, step, word.text, word.len, arena, out, err);
+        *knows = step->manner == CHAIN_ACCEPTS || !out->len;
+        return rc;
+    }
+    struct bytes_view given = view_of(word.text, word.len), plain = given;
+    int rc = chain_unaccent(d->row, &plain, err);
+    *knows = !view_equal(&given, &plain);
+    if (*knows)
+        *out = (struct ts_lexeme){arena_memdup(arena, view_data(&plain), plain.len), plain.len};
     return rc;
 }
 
@@ -194,13 +235,22 @@ int lexeme_reader_next(struct lexeme_reader *r, struct err *err)
         r->token.kind = TOKEN_NONE;
         return compute_check(1, err);
     }
-    const struct language *language = dictionary_for(r->dictionary->language, r->token.kind);
-    if (!language || r->token.len > TS_LEXEME_BYTES_MAX)
+    if (r->token.len > TS_LEXEME_BYTES_MAX)
         return 0;
-    r->position += r->position < TS_POSITION_MAX;
-    int rc = dictionary_lexize(r->dictionary, language, r->token.text, r->token.len, r->arena,
-                               &r->lexeme, err);
-    if (r->lexeme.len > TS_LEXEME_BYTES_MAX) /* some letters take more bytes in lower case */
-        r->lexeme.len = 0;
-    return rc;
+    const struct chain *chain = dictionary_chain(r->dictionary, r->token.kind);
+    struct ts_lexeme word = {r->token.text, r->token.len}, made;
+    for (const struct chain_step *step = chain->steps; step < chain->steps + chain->n; step++) {
+        bool knows;
+        if (dictionary_ask(r->dictionary, step, word, r->arena, &made, &knows, err))
+            return err->code;
+        if (knows && step->manner == CHAIN_UNACCENTS) {
+            word = made;
+        } else if (knows) {
+            r->position += r->position < TS_POSITION_MAX;
+            if (made.len <= TS_LEXEME_BYTES_MAX) /* some letters take more bytes in lower case */
+                r->lexeme = made;
+            break;
+        }
+    }
+    return 0;
 }

@@ -273,23 +273,43 @@ ROW_KERNEL(get_current_ts_config)
 {
     struct dictionary *d;
     int rc = dictionary_of_row(r, &d, err);
-    return rc ? rc : give_i64(r, dictionary_language(d)->config);
+    return rc ? rc : give_i64(r, dictionary_oid(d));
+}
+
+/* What the first of the chain's dictionaries that knows the word makes of it, and which that is;
+ * both null if none does. */
+static int ask_chain(struct dictionary *d, const struct chain *chain, struct ts_lexeme word,
+                     struct arena *arena, struct datum *dictionary, struct datum *lexemes,
+                     struct err *err)
+{
+    struct ts_lexeme made;
+    bool knows = false;
+    uint32_t i = 0;
+    *dictionary = datum_null(PHYS_INT64);
+    *lexemes = datum_null(PHYS_BYTES);
+    while (!knows && i < chain->n)
+        if (dictionary_ask(d, &chain->steps[i++], word, arena, &made, &knows, err))
+            return err->code;
+    if (!knows)
+        return 0;
+    struct array_builder texts;
+    struct datum text = datum_bytes(made.text, made.len);
+    array_begin(&texts, TYPE_TEXT);
+    if (made.len)
+        array_add(&texts, &text);
+    *dictionary = datum_i64(chain->steps[i - 1].dictionary);
+    *lexemes = array_end(&texts, arena);
+    return 0;
 }
 
 ROW_KERNEL(ts_lexize)
 {
     struct dictionary *d;
-    struct ts_lexeme lexeme;
-    int rc = dictionary_of_row(r, &d, err);
-    if (rc || (rc = dictionary_lexize(d, dictionary_language(d), row_data(r, 0), row_len(r, 0),
-                                      r->arena, &lexeme, err)))
-        return rc;
-    struct array_builder texts;
-    struct datum text = datum_bytes(lexeme.text, lexeme.len);
-    array_begin(&texts, TYPE_TEXT);
-    if (lexeme.len)
-        array_add(&texts, &text);
-    return give_array(r, &texts, 0);
+    struct datum which;
+    if (dictionary_of_row(r, &d, err))
+        return err->code;
+    struct ts_lexeme word = {row_data(r, 0), row_len(r, 0)};
+    return ask_chain(d, dictionary_chain(d, TOKEN_NONE), word, r->arena, &which, &r->out, err);
 }
 
 static int check_parser(const struct kern_row *r, struct err *err)
@@ -336,12 +356,14 @@ ROW_KERNEL(ts_parse)
     return give_array(r, &rows, rc);
 }
 
-static struct datum list_one(uint32_t type, struct datum value, bool present, struct arena *arena)
+static struct datum list_dictionaries(const struct chain *chain, struct arena *arena)
 {
     struct array_builder list;
-    array_begin(&list, type);
-    if (present)
-        array_add(&list, &value);
+    array_begin(&list, TYPE_REGDICTIONARY);
+    for (uint32_t i = 0; i < chain->n; i++) {
+        struct datum oid = datum_i64(chain->steps[i].dictionary);
+        array_add(&list, &oid);
+    }
     return array_end(&list, arena);
 }
 
@@ -351,23 +373,21 @@ ROW_KERNEL(ts_debug)
     int rc = dictionary_of_row(r, &d, err);
     if (rc)
         return rc;
-    struct lexeme_reader words = lexeme_reader_open(d, row_data(r, 0), row_len(r, 0), r->arena);
+    struct tokenizer tokens = tokenizer_open(row_data(r, 0), row_len(r, 0));
     struct array_builder rows;
     array_begin(&rows, TYPE_RECORD);
-    while (!rc && !(rc = lexeme_reader_next(&words, err)) && words.token.kind) {
-        const struct token_info *t = &token_infos[words.token.kind];
-        const struct language *l = dictionary_for(dictionary_language(d), words.token.kind);
-        struct datum dictionary = l ? datum_i64(l->dictionary) : datum_null(PHYS_INT64);
-        struct datum lexeme = datum_bytes(words.lexeme.text, words.lexeme.len);
-        const struct datum values[] = {
-            datum_bytes(t->alias, (uint32_t)strlen(t->alias)),
-            datum_bytes(t->description, (uint32_t)strlen(t->description)),
-            datum_bytes(words.token.text, words.token.len),
-            list_one(TYPE_REGDICTIONARY, dictionary, l, r->arena),
-            dictionary,
-            l ? list_one(TYPE_TEXT, lexeme, words.lexeme.len, r->arena) : datum_null(PHYS_BYTES)};
+    for (struct token token; !rc && tokenizer_next(&tokens, &token);) {
+        const struct token_info *t = &token_infos[token.kind];
+        const struct chain *chain = dictionary_chain(d, token.kind);
+        struct datum values[6] = {datum_bytes(t->alias, (uint32_t)strlen(t->alias)),
+                                  datum_bytes(t->description, (uint32_t)strlen(t->description)),
+                                  datum_bytes(token.text, token.len),
+                                  list_dictionaries(chain, r->arena)};
+        struct ts_lexeme word = {token.text, token.len};
+        rc = ask_chain(d, chain, word, r->arena, &values[4], &values[5], err);
         kern_row_add_record(r, &rows, values);
-        rc = form_room(r->arena, rows.bytes.len, err);
+        if (!rc)
+            rc = form_room(r->arena, rows.bytes.len, err);
     }
     return give_array(r, &rows, rc);
 }

@@ -10,19 +10,28 @@
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_rule.h"
+#include "server/sql/ddl/ddl_search.h"
 #include "server/sql/ddl/ddl_type.h"
 
 static const struct {
     enum ast_object_kind kind;
     const struct ddl_class *class;
 } classes[] = {
-    {AST_OBJ_POLICY, &ddl_class_policy},      {AST_OBJ_TYPE, &ddl_class_type},
-    {AST_OBJ_DOMAIN, &ddl_class_type},        {AST_OBJ_EXTENSION, &ddl_class_extension},
-    {AST_OBJ_FUNCTION, &ddl_class_function},  {AST_OBJ_PROCEDURE, &ddl_class_function},
-    {AST_OBJ_ROUTINE, &ddl_class_function},   {AST_OBJ_TRIGGER, &ddl_class_trigger},
-    {AST_OBJ_AGGREGATE, &ddl_class_function}, {AST_OBJ_OPERATOR, &ddl_class_function},
-    {AST_OBJ_RULE, &ddl_class_rule},          {AST_OBJ_COLLATION, &ddl_class_collation},
+    {AST_OBJ_POLICY, &ddl_class_policy},
+    {AST_OBJ_TYPE, &ddl_class_type},
+    {AST_OBJ_DOMAIN, &ddl_class_type},
+    {AST_OBJ_EXTENSION, &ddl_class_extension},
+    {AST_OBJ_FUNCTION, &ddl_class_function},
+    {AST_OBJ_PROCEDURE, &ddl_class_function},
+    {AST_OBJ_ROUTINE, &ddl_class_function},
+    {AST_OBJ_TRIGGER, &ddl_class_trigger},
+    {AST_OBJ_AGGREGATE, &ddl_class_function},
+    {AST_OBJ_OPERATOR, &ddl_class_function},
+    {AST_OBJ_RULE, &ddl_class_rule},
+    {AST_OBJ_COLLATION, &ddl_class_collation},
     {AST_OBJ_CAST, &ddl_class_cast},
+    {AST_OBJ_TS_CONFIGURATION, &ddl_class_search_config},
+    {AST_OBJ_TS_DICTIONARY, &ddl_class_search_dictionary},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

@@ -45,6 +45,15 @@ const char *ddl_attribute_text(struct ddl *d, const struct ast_def_elem *e, cons
     return ast_is(string, e->arg) ? ast_to(string, e->arg)->text : ast_print(d->arena, e->arg);
 }
 
+int ddl_read_truth(const char *name, const char *text, bool *out, struct err *err)
+{
+    *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "on") == 0 || strcmp(text, "1") == 0;
+    if (*out || strcasecmp(text, "false") == 0 || strcasecmp(text, "off") == 0 ||
+        strcmp(text, "0") == 0)
+        return 0;
+    return err_set(err, ERR_SYNTAX_ERROR, "%s requires a Boolean value", name);
+}
+
 /* ---- the class ---- */
 
 static int find_collation(struct ddl *d, enum ast_object_kind kind, const struct ast_node *node,
@@ -136,15 +145,6 @@ static int read_libc(struct ddl *d, const struct ast_def_elem *const *said, stru
                          "nondeterministic collations not supported with this provider");
 }
 
-static int read_truth(const char *text, bool *out, struct err *err)
-{
-    *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "on") == 0 || strcmp(text, "1") == 0;
-    if (*out || strcasecmp(text, "false") == 0 || strcasecmp(text, "off") == 0 ||
-        strcmp(text, "0") == 0)
-        return 0;
-    return err_set(err, ERR_SYNTAX_ERROR, "deterministic requires a Boolean value");
-}
-
 static int read_definition(struct ddl *d, const struct ast_list *options, struct definition *out,
                            struct err *err)
 {
@@ -162,7 +162,8 @@ static int read_definition(struct ddl *d, const struct ast_list *options, struct
     *out =
         (struct definition){.is_icu = strcasecmp(provider, "icu") == 0, .is_deterministic = true};
     if (said[DETERMINISTIC] &&
-        read_truth(ddl_attribute_text(d, said[DETERMINISTIC], NULL), &out->is_deterministic, err))
+        ddl_read_truth("deterministic", ddl_attribute_text(d, said[DETERMINISTIC], NULL),
+                       &out->is_deterministic, err))
         return err->code;
     if (!out->is_icu && strcasecmp(provider, "libc") != 0)
         return err_set(err, ERR_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %s",

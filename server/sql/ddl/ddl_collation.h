@@ -24,5 +24,7 @@ int ddl_read_attributes(struct ddl *d, const struct ast_list *list, const char *
                         struct err *err) MUST_CHECK;
 /* A value as a name and its schema, which may be NULL. Without a value "true". */
 const char *ddl_attribute_text(struct ddl *d, const struct ast_def_elem *e, const char **schema);
+/* Of the attribute `name`. */
+int ddl_read_truth(const char *name, const char *text, bool *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -9,6 +9,7 @@
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_rule.h"
+#include "server/sql/ddl/ddl_search.h"
 #include "server/sql/ddl/ddl_table_option.h"
 #include "server/sql/ddl/ddl_type.h"
 
@@ -58,6 +59,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_create_range_stmt:
     case AST_create_cast_stmt:
     case AST_define_stmt:
+    case AST_alter_mapping_stmt:
     case AST_create_function_stmt:
     case AST_create_trigger_stmt:
     case AST_rule_stmt:
@@ -115,7 +117,11 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
     case AST_alter_role_set_stmt:
         return ddl_set_for_role(d, ast_to(alter_role_set_stmt, stmt), err);
     case AST_define_stmt:
-        return ddl_define_collation(d, ast_to(define_stmt, stmt), err);
+        return ast_to(define_stmt, stmt)->kind == AST_OBJ_COLLATION
+                   ? ddl_define_collation(d, ast_to(define_stmt, stmt), err)
+                   : ddl_define_search(d, ast_to(define_stmt, stmt), err);
+    case AST_alter_mapping_stmt:
+        return ddl_alter_mapping(d, ast_to(alter_mapping_stmt, stmt), err);
     case AST_create_range_stmt:
         return ddl_create_range(d, ast_to(create_range_stmt, stmt), err);
     case AST_create_cast_stmt:
