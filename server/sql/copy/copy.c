@@ -2,6 +2,7 @@
 #include "server/sql/copy/copy.h"
 
 #include "server/sql/copy/copy_int.h"
+#include "server/sql/session/session_role.h"
 
 int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stmt *stmt,
              struct err *err)
@@ -12,5 +13,8 @@ int copy_run(struct task *task, struct utility_run *u, const struct ast_copy_stm
         return err_hint(
             err, "COPY ... STDIN and STDOUT move data through the client; see also psql's \\copy.");
     }
+    /* Its plan is made of a table, not of names that planning would look through. */
+    if (stmt->is_from && session_need_schemas(u->s, &stmt->node, NULL, err))
+        return err->code;
     return stmt->is_from ? copy_from(task, u, stmt, err) : copy_to(task, u, stmt, err);
 }

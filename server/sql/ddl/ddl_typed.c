@@ -21,7 +21,7 @@ static int find_type(struct ddl *d, const struct ast_type_name *name, const stru
                        ast_string_at(name->names, ast_count(name->names) - 1));
     if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "make a typed table", err))
         return err->code;
-    return ddl_find(d, ddl_partition_name(d, *out), "c", KV_SHARE, false, out, err);
+    return ddl_find_for(d, ddl_partition_name(d, *out), "c", KV_SHARE, false, ACL_USAGE, out, err);
 }
 
 static int put_type(struct ddl *d, const struct cat_object *table, uint32_t type, struct err *err)
@@ -42,8 +42,7 @@ static int create_table(struct ddl *d, ddl_command *command, ddl_partition_runne
         return err->code;
     if (ddl_name_taken(d, ns, stmt->relation->name))
         return command(d, &plain.node, err); /* which says so */
-    if (ddl_need(d, type, ACL_USAGE, err) ||
-        ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
+    if (ddl_like_all(d, ddl_partition_name(d, type), false, &plain.elements, err) ||
         ddl_partition_add_own(d, &plain.elements, stmt->elements, err) ||
         run(d, command, &plain.node, err))
         return err->code;
