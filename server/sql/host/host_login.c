@@ -14,12 +14,23 @@ static void add_unless_empty(struct system_rows *rows, const char *column, const
     system_row_text(rows, column, *text ? text : NULL);
 }
 
+/* The column takes the long form alone, whatever the number's size. */
+static void add_serial(struct system_rows *rows, const char *text, struct arena *arena)
+{
+    struct datum serial;
+    struct numeric number;
+    struct err malformed;
+    if (!*text || numeric_in(text, strlen(text), -1, arena, &serial, &malformed))
+        return;
+    numeric_open(&serial, arena, &number);
+    serial = numeric_close_num(&number, arena);
+    system_row_datum(rows, "client_serial", &serial);
+}
+
 static void add_session(struct system_rows *rows, const struct session_info *info,
                         struct arena *arena)
 {
     const struct session_tls *tls = &info->tls;
-    struct datum serial;
-    struct err malformed;
     system_row_begin(rows);
     system_row_int(rows, "pid", info->pid);
     system_row_int(rows, "ssl", tls->bits != 0);
@@ -28,9 +39,7 @@ static void add_session(struct system_rows *rows, const struct session_info *inf
     if (tls->bits)
         system_row_int(rows, "bits", tls->bits);
     add_unless_empty(rows, "client_dn", tls->client_dn);
-    if (*tls->client_serial &&
-        !numeric_in(tls->client_serial, strlen(tls->client_serial), -1, arena, &serial, &malformed))
-        system_row_datum(rows, "client_serial", &serial);
+    add_serial(rows, tls->client_serial, arena);
     add_unless_empty(rows, "issuer_dn", tls->issuer_dn);
 }
 
