@@ -1,16 +1,20 @@
 #!/bin/bash
 # security.sh [BUILD_DIR]: what TLS and strangers cost. Starts a secure and an insecure cluster of three nodes and measures
 # them in turns: the start, TPC-B, point SELECT, connections a second, and point SELECT beside 5,000 connections that
-# never log in. Clients of the secure one verify its certificate and log in by SCRAM with channel binding. Under three minutes.
+# never log in. Clients of the secure one verify its certificate and log in by SCRAM with channel binding. The same goes to one
+# PostgreSQL, with and without TLS and SCRAM. CPU time a transaction tells the servers' cost from the client's. Four minutes.
 #
-#   PORT (7700; also + 10, + 100, + 200)   SCALE (4)   TIME (seconds a run: 5)   ROUNDS (3)   CLIENTS (8)   STRANGERS (5000)
+#   PORT (7700; also + 10, + 20, + 100, + 200)   SCALE (4)   TIME (seconds a run: 5)   ROUNDS (3)   CLIENTS (8)   STRANGERS (5000)
+#   PEER (1; 0: no PostgreSQL)
 set -eu
 BUILD=${1:-build}
-: "${PORT:=7700}" "${TIME:=5}" "${ROUNDS:=3}" "${CLIENTS:=8}" "${STRANGERS:=5000}" "${SCALE:=4}"
+: "${PORT:=7700}" "${TIME:=5}" "${ROUNDS:=3}" "${CLIENTS:=8}" "${STRANGERS:=5000}" "${SCALE:=4}" "${PEER:=1}"
+HERE=$(dirname "$0")
+BINDING='&channel_binding=require&hostaddr=127.0.0.1'
 DIR=$(mktemp -d)
-declare -A url
+declare -A url pids
 demos=()
-trap 'kill "${demos[@]}"; wait; rm -rf "$DIR"' EXIT
+trap 'kill "${demos[@]}"; wait; [ ! -d "$DIR/pg/primary" ] || "$HERE/pg_peer.sh" stop; rm -rf "$DIR"' EXIT
 ulimit -n "$(ulimit -Hn)"
 
 record() { echo "FIG bench=security target=$2 metric=$1 value=$3 unit=$4 rep=${round:-1}" | tee -a "$DIR/figures"; }
@@ -28,9 +32,37 @@ start() { # NAME PORT OPTION...
     demos+=($!)
     until grep -qs '^ready' "$DIR/$name.out"; do kill -0 $! && sleep 0.01; done
     record start_ms "$name" $(((${EPOCHREALTIME/[.,]/} - began) / 1000)) ms
+    pids[$name]=$(sed -n 's/.* pid=\([0-9]*\).*/\1/p' "$DIR/$name.out")
 }
-run() { # METRIC TARGET URL PGBENCH_OPTION...
-    record "$1" "$2" "$(pgbench -n -M prepared -c "$CLIENTS" -T "$TIME" "${@:4}" "$3" | sed -n 's/^tps = \([0-9]*\).*/\1/p')" 1/s
+start_peer() { # PORT
+    "$BUILD/cairnctl" cert create-ca --certs "$DIR/authority" >/dev/null
+    "$BUILD/cairnctl" cert create-node localhost --certs "$DIR/authority" --out "$DIR/pg" >/dev/null
+    chmod 755 "$DIR"
+    chown -R postgres "$DIR/pg"
+    export PEER_DIR=$DIR/pg PEER_PORT=$1 PEER_CONF="ssl = on
+ssl_cert_file = '$DIR/pg/node.crt'
+ssl_key_file = '$DIR/pg/node.key'"
+    "$HERE/pg_peer.sh" start
+    sed -i '1i hostssl all all all scram-sha-256' "$PEER_DIR/primary/pg_hba.conf"
+    url[pg_plain]="postgresql://postgres@127.0.0.1:$1/postgres?sslmode=disable"
+    url[pg_tls]="postgresql://postgres:bench@localhost:$1/postgres?sslmode=verify-full&sslrootcert=$DIR/pg/ca.crt$BINDING"
+    psql -Xq "${url[pg_plain]}" -c "ALTER ROLE postgres PASSWORD 'bench'" -c 'SELECT pg_reload_conf()' >/dev/null
+    pids[pg_plain]=$("$HERE/pg_peer.sh" pid)
+    pids[pg_tls]=${pids[pg_plain]}
+}
+ticks() { # TARGET: of its processes, and of their children that have ended
+    for pid in ${pids[$1]}; do cat "/proc/$pid/stat"; done | awk '{ n += $14 + $15 + $16 + $17 } END { print n }'
+}
+run() { # METRIC TARGET PGBENCH_OPTION...
+    local before count user system TIMEFORMAT='%3U %3S'
+    before=$(ticks "$2")
+    { time pgbench -n -M prepared -c "$CLIENTS" -T "$TIME" "${@:3}" "${url[$2]}" >"$DIR/run" 2>&3; } 3>&2 2>"$DIR/time"
+    sleep 0.1 # PostgreSQL's backends end
+    count=$(sed -n 's/.*actually processed: \([0-9]*\).*/\1/p' "$DIR/run")
+    read -r user system <"$DIR/time"
+    record "$1" "$2" "$(sed -n 's/^tps = \([0-9]*\).*/\1/p' "$DIR/run")" 1/s
+    record "$1_server_ns" "$2" $((($(ticks "$2") - before) * (1000000000 / $(getconf CLK_TCK)) / count)) ns
+    record "$1_client_ns" "$2" $(((10#${user/[.,]/} + 10#${system/[.,]/}) * 1000000 / count)) ns
 }
 crowd() { # holds them until it is ended
     # shellcheck disable=SC2034 # the descriptor is only kept
@@ -42,8 +74,13 @@ crowd() { # holds them until it is ended
 start insecure $((PORT + 10)) --insecure
 start secure "$PORT"
 url[insecure]="postgresql://cairn@127.0.0.1:$((PORT + 10))/cairn?sslmode=disable"
-url[secure]="$("$BUILD/cairnctl" user add bench --url "127.0.0.1:$((PORT + 200))" --out "$DIR" 2>/dev/null)&channel_binding=require&hostaddr=127.0.0.1"
-for target in insecure secure; do pgbench -i -q -I dtGp -s "$SCALE" "${url[$target]}" 2>/dev/null; done
+url[secure]="$("$BUILD/cairnctl" user add bench --url "127.0.0.1:$((PORT + 200))" --out "$DIR" 2>/dev/null)$BINDING"
+targets=(insecure secure)
+if [ "$PEER" = 1 ]; then
+    start_peer $((PORT + 20))
+    targets+=(pg_plain pg_tls)
+fi
+for target in "${targets[@]:0:3}"; do pgbench -i -q -I dtGp -s "$SCALE" "${url[$target]}" 2>/dev/null; done
 # Both at the node that leads the tables: a hop more would cost as much as all the rest.
 leader_port() { # FIRST_PORT
     echo $(($1 - 1 + $("$BUILD/cairnctl" tablet ls pgbench_accounts --plain --url "127.0.0.1:$(($1 + 200))" | head -n 1 | cut -f 5)))
@@ -51,17 +88,23 @@ leader_port() { # FIRST_PORT
 url[insecure]=${url[insecure]/:$((PORT + 10))/:$(leader_port $((PORT + 10)))}
 url[secure]=${url[secure]/:$PORT/:$(leader_port "$PORT")}
 PORT=$(leader_port "$PORT")
+url[beside_strangers]=${url[secure]}
+pids[beside_strangers]=${pids[secure]}
 
 for ((round = 1; round <= ROUNDS; round++)); do
-    for target in insecure secure; do run tpcb $target "${url[$target]}"; done
-    for target in insecure secure; do run select $target "${url[$target]}" -S; done
+    for target in "${targets[@]}"; do run tpcb "$target"; done
+    for target in "${targets[@]}"; do run select "$target" -S; done
     rm -f "$DIR/crowd"
     crowd &
     until [ -s "$DIR/crowd" ]; do kill -0 $! && sleep 0.05; done
-    run select beside_strangers "${url[secure]}" -S
+    run select beside_strangers -S
     kill $!
     wait $! || true
-    for target in insecure secure; do run connections $target "${url[$target]}" -S -C -M simple -j 2 -T 2; done
+    for target in "${targets[@]}"; do run connections "$target" -S -C -M simple -j 2 -T 2; done
 done
-for metric in start_ms tpcb select connections; do compare $metric secure insecure; done
+compare start_ms secure insecure
+for metric in {tpcb,select,connections}{,_server_ns,_client_ns}; do
+    compare "$metric" secure insecure
+    [ "$PEER" != 1 ] || compare "$metric" pg_tls pg_plain
+done
 compare select beside_strangers secure
