@@ -69,6 +69,15 @@ void cert_name_text(const X509_NAME *name, char *out, size_t size)
     BIO_free(text);
 }
 
+void cert_serial_text(const X509 *cert, char out[CERT_SERIAL_BYTES])
+{
+    BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(cert), NULL);
+    char *text = number ? BN_bn2dec(number) : NULL;
+    snprintf(out, CERT_SERIAL_BYTES, "%s", text && strlen(text) < CERT_SERIAL_BYTES ? text : "");
+    OPENSSL_free(text);
+    BN_free(number);
+}
+
 static int64_t seconds_of(const ASN1_TIME *when)
 {
     int days = 0, seconds = 0;
@@ -100,11 +109,43 @@ bool cert_describe(const struct buf *pem, uint32_t index, struct cert_facts *out
         return false;
     cert_name_text(X509_get_subject_name(cert), out->subject, sizeof out->subject);
     list_hosts(cert, out->hosts, sizeof out->hosts);
+    cert_serial_text(cert, out->serial);
     out->from_s = seconds_of(X509_get0_notBefore(cert));
     out->until_s = seconds_of(X509_get0_notAfter(cert));
     out->is_authority = X509_check_ca(cert) != 0;
     X509_free(cert);
     return true;
+}
+
+/* ---- lists of serial numbers ---- */
+
+static const char between_serials[] = ", \t\r\n";
+
+/* Moves *at to the next word; its length, 0 at the end. */
+static size_t find_word(const char **at)
+{
+    *at += strspn(*at, between_serials);
+    return strcspn(*at, between_serials);
+}
+
+/* A leading zero is refused: such a word would match no certificate, in silence. */
+bool cert_serials_are_valid(const char *list)
+{
+    for (size_t len; (len = find_word(&list)); list += len) {
+        size_t sign = *list == '-';
+        if (len >= CERT_SERIAL_BYTES || len == sign || (list[sign] == '0' && len > 1) ||
+            sign + strspn(list + sign, "0123456789") != len)
+            return false;
+    }
+    return true;
+}
+
+bool cert_serials_have(const char *list, const char *serial)
+{
+    for (size_t len; (len = find_word(&list)); list += len)
+        if (len == strlen(serial) && memcmp(list, serial, len) == 0)
+            return true;
+    return false;
 }
 
 /* ---- making ---- */

@@ -25,6 +25,7 @@ enum {
     CERT_NODE_DAYS = 90,
     CERT_CLIENT_DAYS = 365,
     CERT_EARLY_S = CERT_DAY_S, /* valid from so long before it was made: clocks differ */
+    CERT_SERIAL_BYTES = 52,
 };
 
 /* A private key and its certificate; further certificates may follow that one. */
@@ -47,12 +48,16 @@ MUST_CHECK int cert_issue(const struct cert_pair *authority, const struct cert_w
                           struct cert_pair *out, struct err *err);
 
 struct cert_facts {
-    char subject[200], hosts[400];
+    char subject[200], hosts[400], serial[CERT_SERIAL_BYTES];
     int64_t from_s, until_s;
     bool is_authority;
 };
 /* Of the certificate number `index` in the text; false: there are not so many. */
 bool cert_describe(const struct buf *pem, uint32_t index, struct cert_facts *out);
+
+/* A list of serial numbers has them in decimal, as pg_stat_ssl does, parted by commas or blanks. */
+bool cert_serials_are_valid(const char *list);
+bool cert_serials_have(const char *list, const char *serial);
 
 /* Sets err to "`what`: OpenSSL's reason", and empties the thread's queue of those. */
 int cert_fail(struct err *err, enum err_code code, const char *what);

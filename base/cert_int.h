@@ -11,5 +11,7 @@ EVP_PKEY *cert_read_key(const struct buf *pem);
 X509 *cert_read(const struct buf *pem, uint32_t index);
 /* As RFC 2253 writes it. */
 void cert_name_text(const X509_NAME *name, char *out, size_t size);
+/* In decimal; "" for one that is longer than RFC 5280 allows. */
+void cert_serial_text(const X509 *cert, char out[CERT_SERIAL_BYTES]);
 
 #endif

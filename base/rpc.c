@@ -34,6 +34,7 @@ struct rpc *rpc_create(struct runtime *runtime, const struct rpc_config *config)
         rc->core = runtime->cores[i];
         intmap_init(&rc->peers);
         list_init(&rc->conns);
+        list_init(&rc->strangers);
         list_init(&rc->local);
         cond_init(&rc->ended);
         uint64_t seed;

@@ -103,6 +103,15 @@ static void fail_calls(struct rpc_conn *conn, const struct err *err)
     intmap_clear(&conn->calls);
 }
 
+static void leave_strangers(struct rpc_conn *conn)
+{
+    if (!conn->is_stranger)
+        return;
+    conn->is_stranger = false;
+    list_remove(&conn->stranger_link);
+    conn->rc->stranger_count--;
+}
+
 void rpc_conn_break(struct rpc_conn *conn, const char *why)
 {
     if (conn->state == RPC_BROKEN)
@@ -119,6 +128,7 @@ void rpc_conn_break(struct rpc_conn *conn, const char *why)
         err_set(&err, ERR_CONNECTION_DOES_NOT_EXIST, "could not connect to node %u: %s",
                 conn->remote, why);
     list_remove(&conn->link);
+    leave_strangers(conn);
     struct rpc_peer *peer = conn->peer;
     if (peer) {
         uint8_t c = conn->cls;
@@ -485,6 +495,10 @@ static int serve_frames(struct task *task, struct rpc_conn *conn, struct err *er
             free(owned);
             break;
         }
+        if (conn->bearer && rpc_guard_frame(conn, &h, err)) {
+            free(owned);
+            return err->code;
+        }
         dispatch(task, conn, &h, body, owned);
         task_tick(task, 10);
     }
@@ -727,6 +741,7 @@ static void adopt_conn(struct task *task, void *arg)
     conn->remote = a->hello.self;
     conn->takes_parts = a->hello.is.level >= RPC_PART_LEVEL;
     conn->sock = a->sock;
+    conn->bearer = rpc_guard_bearer(conn);
     conn->in = mem_alloc(RPC_READ_BYTES);
     conn->fiber =
         task_spawn(rc->core, rpc_task_class(conn->cls), "rpc_accepted", run_accepted, conn);
@@ -771,6 +786,7 @@ static void run_greeter(struct task *task, void *arg)
             send_hello(conn, RPC_HELLO_REFUSED, NULL, &err);
     }
     task_deadline_set(task, TASK_FOREVER, ERR_OK, NULL);
+    leave_strangers(conn);
     if (!bad && conn->state != RPC_BROKEN) {
         rpc_version_note(rc->rpc, &a.hello);
         struct sock *sock = conn->sock;
@@ -783,6 +799,19 @@ static void run_greeter(struct task *task, void *arg)
     if (bad)
         log_event(task->env->log, LOG_WARN, "rpc_hello_failed", LOG_ERR(&err));
     end_conn_fiber(task, conn, &err);
+}
+
+/* The oldest makes room: a node that is dropped dials again, and is the youngest then. */
+static void join_strangers(struct rpc_core *rc, struct rpc_conn *conn)
+{
+    if (rc->stranger_count == RPC_STRANGERS_MAX) {
+        metric_add(rc->core->metrics, METRIC_strangers_dropped, 1);
+        rpc_conn_break(container_of(list_first(&rc->strangers), struct rpc_conn, stranger_link),
+                       "too many connections have not said hello");
+    }
+    conn->is_stranger = true;
+    list_push_back(&rc->strangers, &conn->stranger_link);
+    rc->stranger_count++;
 }
 
 void rpc_accept_loop(struct task *task, void *arg)
@@ -799,6 +828,7 @@ void rpc_accept_loop(struct task *task, void *arg)
         }
         struct rpc_conn *conn = make_conn(rc, RPC_STATEMENT, false);
         conn->sock = sock;
+        join_strangers(rc, conn);
         conn->fiber = task_spawn(rc->core, TASK_CONSENSUS, "rpc_greeter", run_greeter, conn);
     }
     rpc_fiber_ended(rc);

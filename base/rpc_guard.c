@@ -1,6 +1,7 @@
 #include "base/rpc_guard.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/rpc_int.h"
@@ -127,6 +128,9 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
     if (!tls_is_on(conn->sock))
         return judge_plain(guard, conn, err);
     tls_describe(conn->sock, &facts);
+    if (guard->is_revoked(guard->arg, facts.serial))
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "certificate %s is revoked",
+                       facts.serial);
     if (bears_out(conn, facts.peer_uri, theirs))
         return 0;
     if (theirs->self)
@@ -136,4 +140,53 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
                    "certificate \"%s\" is no node's: it has neither the URI %s nor a host of the "
                    "cluster among its names",
                    facts.peer_dn, any_node);
+}
+
+/* ---- while it is up ---- */
+
+void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes)
+{
+    atomic_store(&rpc->gone, nodes);
+}
+
+node_id rpc_guard_bearer(const struct rpc_conn *conn)
+{
+    struct tls_facts facts = {0};
+    if (!conn->rc->rpc->guard)
+        return 0;
+    if (tls_is_on(conn->sock))
+        tls_describe(conn->sock, &facts);
+    const char *number = strstr(facts.peer_uri, "/node/");
+    return number ? (node_id)strtoul(number + strlen("/node/"), NULL, 10) : conn->remote;
+}
+
+int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_header *header, struct err *err)
+{
+    const struct rpc_guard *guard = conn->rc->rpc->guard;
+    uint64_t gone = atomic_load(&conn->rc->rpc->gone);
+    bool is_gone = conn->bearer <= 64 && gone >> (conn->bearer - 1) & 1;
+    if (!is_gone || header->method == guard->for_gone[0] || header->method == guard->for_gone[1])
+        return 0;
+    return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "node %u has left the cluster",
+                   conn->bearer);
+}
+
+static void review_core(struct task *task, void *arg)
+{
+    struct rpc *rpc = arg;
+    list_each_safe(struct rpc_conn, conn, &rpc_core_of(rpc, task->core)->conns, link)
+    {
+        struct tls_facts facts;
+        if (!conn->sock || !tls_is_on(conn->sock))
+            continue;
+        tls_describe(conn->sock, &facts);
+        if (rpc->guard->is_revoked(rpc->guard->arg, facts.serial))
+            rpc_conn_break(conn, "its certificate is revoked");
+    }
+}
+
+void rpc_guard_review(struct task *task, struct rpc *rpc)
+{
+    for (uint32_t i = 0; i < rpc->runtime->core_count; i++)
+        core_call(task, rpc->runtime->cores[i], TASK_TXN, review_core, rpc);
 }

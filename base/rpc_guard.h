@@ -9,6 +9,9 @@
  *
  * So a client's certificate opens nothing here. Who comes with a token in its place is handed to
  * `admit` and never speaks rpc. Without a guard everybody is believed.
+ *
+ * A revoked certificate is refused. A node that is gone for good may call two methods alone, by
+ * which it finds that out.
  */
 #ifndef CAIRN_BASE_RPC_GUARD_H
 #define CAIRN_BASE_RPC_GUARD_H
@@ -26,11 +29,17 @@ struct rpc_guard {
     const struct env_local *local; /* for RPC_PLAIN_OWN_USER */
     const char *addresses;         /* host:port, parted by commas; may be NULL */
     void (*admit)(struct task *task, void *arg, struct sock *sock);
+    bool (*is_revoked)(void *arg, const char *serial); /* on any core */
     void *arg;
+    uint16_t for_gone[2]; /* methods */
 };
 
 /* Before rpc_listen. The guard outlives rpc_stop. */
 void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard);
+/* Node 1 is the lowest bit. Any core. */
+void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes);
+/* More certificates are revoked: ends the connections that were made with one of them. */
+void rpc_guard_review(struct task *task, struct rpc *rpc);
 
 enum { RPC_URI_BYTES = 64 };
 /* What stands in that node's certificate; id 0: it has no number yet. */

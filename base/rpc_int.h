@@ -36,6 +36,7 @@ enum {
     RPC_HOST_MAX = 128,
     RPC_PART_BYTES = 256 * 1024,
     RPC_PART_LEVEL = 3,
+    RPC_STRANGERS_MAX = 256, /* connections that have not said hello */
 };
 
 enum rpc_kind {
@@ -94,6 +95,7 @@ struct rpc_conn {
     struct rpc_core *rc;
     struct rpc_peer *peer; /* of a dialled connection in its table; else NULL */
     struct list_node link; /* in rc->conns */
+    struct list_node stranger_link;
     struct sock *sock;
     struct task *fiber;
     uint32_t refs;
@@ -101,7 +103,9 @@ struct rpc_conn {
     uint8_t state;
     bool dialled;
     bool in_handler; /* its fiber runs the handler of a one-way message */
+    bool is_stranger; /* it is in rc->strangers */
     node_id remote;
+    node_id bearer; /* of an accepted one, with a guard: by its certificate, or else its hello */
     char host[RPC_HOST_MAX];
     uint16_t port;
     struct buf out; /* frames of this turn */
@@ -156,6 +160,8 @@ struct rpc_core {
     struct core *core;
     struct intmap peers; /* node id -> struct rpc_peer */
     struct list conns;
+    struct list strangers; /* accepted, and without a hello yet; the oldest first */
+    uint32_t stranger_count;
     struct list local; /* of rpc_frame: one-way messages to ourselves */
     struct task *local_fiber;
     uint32_t fibers;   /* connections' and handlers' */
@@ -172,6 +178,7 @@ struct rpc {
     _Atomic uint32_t self;
     _Atomic uint64_t cluster_lo, cluster_hi;
     _Atomic uint32_t level_min;
+    _Atomic uint64_t gone;
     _Atomic mono_ns claimed_at;
     struct rpc_method methods[RPC_METHOD_MAX];
     struct rpc_core **cores;
@@ -242,6 +249,10 @@ MUST_CHECK int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct e
 MUST_CHECK int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *over,
                                 struct err *err);
 MUST_CHECK int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
+                               struct err *err);
+node_id rpc_guard_bearer(const struct rpc_conn *conn);
+/* Of a connection that has a bearer. */
+MUST_CHECK int rpc_guard_frame(const struct rpc_conn *conn, const struct rpc_header *header,
                                struct err *err);
 
 /* ---- rpc_read.c ---- */

@@ -220,6 +220,30 @@ static struct tls_sock *wrap(struct task *task, struct tls *tls, enum tls_use us
     return s;
 }
 
+struct greeting {
+    struct tls_sock *sock;
+    const void *early;
+    size_t early_len;
+};
+
+static void run_greeting(struct task *task, void *arg)
+{
+    const struct greeting *g = arg;
+    struct err err;
+    if (tls_sock_handshake(task, g->sock, g->early, g->early_len, &err))
+        task_group_fail(task->group, &err);
+}
+
+/* In a low class: a flood of handshakes takes a small share of a core that has work. */
+static int greet_stranger(struct task *task, struct greeting *g, struct err *err)
+{
+    struct task_group group;
+    task_group_init(&group, task->core);
+    task_group_spawn(&group, task->cls > TASK_ANALYTICS ? task->cls : TASK_ANALYTICS, "handshake",
+                     run_greeting, g);
+    return task_group_wait(task, &group, err);
+}
+
 int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void *early,
                size_t early_len, struct sock **sock, struct err *err)
 {
@@ -233,7 +257,7 @@ int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void 
     if (use == TLS_NODES && tls->find_token &&
         SSL_set_session_id_context(s->ssl, (const unsigned char *)"cairn", 5))
         SSL_set_psk_server_callback(s->ssl, look_up_token);
-    return tls_sock_handshake(task, s, early, early_len, err);
+    return greet_stranger(task, &(struct greeting){s, early, early_len}, err);
 }
 
 int tls_connect(struct task *task, struct tls *tls, const struct token *token, struct sock **sock,
@@ -304,16 +328,6 @@ static void find_uri(const X509 *cert, char *out, size_t size)
     GENERAL_NAMES_free(names);
 }
 
-static void find_serial(const X509 *cert, char *out, size_t size)
-{
-    BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(cert), NULL);
-    char *text = number ? BN_bn2dec(number) : NULL;
-    if (text)
-        copy_whole((const unsigned char *)text, (int)strlen(text), out, size);
-    OPENSSL_free(text);
-    BN_free(number);
-}
-
 void tls_describe(const struct sock *sock, struct tls_facts *out)
 {
     SSL *ssl = ssl_of(sock);
@@ -330,7 +344,7 @@ void tls_describe(const struct sock *sock, struct tls_facts *out)
         return;
     find_common_name(peer, out->peer_name, sizeof out->peer_name);
     find_uri(peer, out->peer_uri, sizeof out->peer_uri);
-    find_serial(peer, out->serial, sizeof out->serial);
+    cert_serial_text(peer, out->serial);
     cert_name_text(X509_get_subject_name(peer), out->peer_dn, sizeof out->peer_dn);
     cert_name_text(X509_get_issuer_name(peer), out->issuer_dn, sizeof out->issuer_dn);
 }

@@ -15,6 +15,8 @@
  *    port can be played against another.
  * 4. Between nodes: TLS 1.3, and a certificate on both sides or a token. Clients: TLS 1.2 and up.
  *    No resumption, renegotiation, compression or early data.
+ * 5. A stranger decides neither over memory nor over the core: what he makes OpenSSL answer is
+ *    bounded, and tls_accept computes in a class below that of sessions.
  *
  * Fails: CONNECTION_FAILURE with the reason, for handshakes and records alike.
  */
@@ -67,7 +69,7 @@ struct tls_facts {
     int bits;
     bool has_protocol; /* the client has named it */
     bool has_peer;     /* a valid certificate was shown; "" below otherwise */
-    char peer_name[64], peer_dn[128], issuer_dn[128], serial[52];
+    char peer_name[64], peer_dn[128], issuer_dn[128], serial[CERT_SERIAL_BYTES];
     char peer_uri[80]; /* the first that begins with "cairn:" */
 };
 void tls_describe(const struct sock *sock, struct tls_facts *out);

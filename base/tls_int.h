@@ -18,6 +18,8 @@ struct tls_sock {
     uint8_t *kept;   /* where `fresh` lies between two reads */
     bool has_failed; /* nothing more is said over it */
     bool has_heard;
+    uint64_t queued_bytes;  /* all that OpenSSL has written */
+    uint64_t unasked_bytes; /* of them: while it was reading, since the last write from above */
     sock_ready_fn *ready_fn;
     void *ready_arg;
     struct core_timer ready_timer;

@@ -7,6 +7,9 @@
 #include "base/tls_int.h"
 
 enum { RECORD_BYTES = 16 * 1024, RECORD_EXTRA_BYTES = 256, LONG_WRITE_BYTES = 256 * 1024 };
+enum { UNASKED_BYTES_MAX = 256 };
+/* A signature, a key exchange, or so many bytes of records that each bring a new key. */
+enum { STEP_UNITS = 2000, STEP_BYTES = 1024 };
 
 static struct tls_sock *sock_of(const struct sock *sock)
 {
@@ -36,6 +39,7 @@ static int queue_bytes(BIO *bio, const char *data, size_t len, size_t *taken)
     struct file_iov iov = {data, len};
     struct err err;
     *taken = sock_queue(s->below, &iov, 1, &err) ? 0 : len;
+    s->queued_bytes += len;
     return *taken != 0;
 }
 
@@ -111,6 +115,18 @@ static int open_records(struct tls_sock *s, uint8_t *out, size_t len, size_t *go
     return 0;
 }
 
+/* OpenSSL answers some records by itself, a wish to renegotiate for one, and no writer waits for
+ * the other side to take those answers. */
+static int check_unasked(struct tls_sock *s, uint64_t queued_before, struct err *err)
+{
+    s->unasked_bytes += s->queued_bytes - queued_before;
+    if (s->unasked_bytes <= UNASKED_BYTES_MAX)
+        return 0;
+    s->has_failed = true;
+    return err_set(err, ERR_CONNECTION_FAILURE, "%s goes on asking what TLS has refused",
+                   sock_peer(s->below));
+}
+
 /* An end without TLS's notice is an end too: each protocol above knows where its messages stop. */
 static int read_sock(struct task *task, struct sock *sock, void *out, size_t len, size_t *got,
                      struct err *err)
@@ -121,9 +137,15 @@ static int read_sock(struct task *task, struct sock *sock, void *out, size_t len
     int rc = s->has_failed ? fail(s, "could not read from", err) : 0;
     *got = 0;
     while (!rc && !ended) {
+        uint64_t queued_before = s->queued_bytes;
+        size_t fresh_before = s->fresh_len;
         rc = open_records(s, out, len, got, &ended, err);
+        if (!rc)
+            rc = check_unasked(s, queued_before, err);
         if (rc || ended || *got)
             break;
+        /* They were a part of a record, or records that bring no data. */
+        task_tick(task, fresh_before / STEP_BYTES * STEP_UNITS);
         size_t n = 0;
         rc = sock_read(task, s->below, sealed, sizeof sealed, &n, err);
         s->fresh = sealed;
@@ -174,6 +196,7 @@ static int seal(struct tls_sock *s, const void *data, size_t len, struct err *er
     forget_errors();
     if (s->has_failed || (len && !SSL_write_ex(s->ssl, data, len, &n)))
         return fail(s, "could not send data to", err);
+    s->unasked_bytes = 0;
     return 0;
 }
 
@@ -323,7 +346,6 @@ static int fail_ended(struct tls_sock *s, struct err *err)
 int tls_sock_handshake(struct task *task, struct tls_sock *s, const void *early, size_t early_len,
                        struct err *err)
 {
-    enum { STEP_UNITS = 2000 }; /* a signature or a key exchange */
     uint8_t sealed[4096];
     int rc = 0;
     s->fresh = early;

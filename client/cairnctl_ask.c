@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 enum { PATIENCE_S = 3, ORDER_PATIENCE_S = 40, NEEDS_ROLE = 401, NEEDS_TLS = 426 };
@@ -39,6 +40,15 @@ static void set_credentials(CURL *curl)
         return;
     curl_easy_setopt(curl, CURLOPT_USERNAME, user && *user ? user : "cairn");
     curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
+}
+
+/* Whoever sits in between could play an insecure node, and be given the password at "its" SQL port.
+ */
+static bool must_verify(void)
+{
+    const char *mode = getenv("PGSSLMODE"), *authority = getenv("PGSSLROOTCERT");
+    return (mode && strncmp(mode, "verify-", 7) == 0) ||
+           (authority && *authority && (getenv("PGPASSWORD") || getenv("PGSSLCERT")));
 }
 
 static size_t take_body(char *data, size_t size, size_t n, void *in)
@@ -97,10 +107,12 @@ static void send_request(const char *host, struct ctl_question *q, struct buf *i
 const char *ctl_ask(const char *address, struct ctl_question *q, struct buf *in)
 {
     const char *scheme_end = strstr(address, "://"), *host = scheme_end ? scheme_end + 3 : address;
-    q->has_tls = strncmp(address, "https://", 8) == 0;
+    bool is_https = strncasecmp(address, "https://", 8) == 0;
+    q->has_tls = is_https || (!q->stays_plain && (q->has_tls || must_verify()));
     q->status = 0;
     snprintf(q->why, sizeof q->why, "not an address like http://host:port");
-    if (!memchr(host, ':', strcspn(host, "/")))
+    if (!memchr(host, ':', strcspn(host, "/")) || memchr(host, '@', strcspn(host, "/")) ||
+        (scheme_end && !is_https && strncasecmp(address, "http://", 7) != 0))
         return NULL;
     send_request(host, q, in);
     q->is_guarded = q->status == NEEDS_ROLE || q->status == NEEDS_TLS;

@@ -3,7 +3,8 @@
  * An address without https:// is asked in the clear and without a password first: that is enough
  * for an insecure node, and for the system user of a secure one on its machine. If the node wants
  * more it is asked again over TLS, verified, with what libpq would use: PGSSLROOTCERT, PGUSER,
- * PGPASSWORD, PGSSLCERT and PGSSLKEY.
+ * PGPASSWORD, PGSSLCERT and PGSSLKEY. Who has named an authority beside a password or certificate,
+ * or has PGSSLMODE=verify-full, asks over TLS alone.
  */
 #ifndef CAIRN_CLIENT_CAIRNCTL_ASK_H
 #define CAIRN_CLIENT_CAIRNCTL_ASK_H
@@ -16,9 +17,9 @@ struct ctl_question {
     const char *path;
     bool is_order;    /* POST */
     bool stays_plain; /* no second try over TLS */
+    bool has_tls;     /* it went over TLS; if set before, it must */
     /* What came of it. */
     long status; /* 0: no answer */
-    bool has_tls;
     bool is_guarded;         /* the node wanted to know who asks */
     char why[CTL_WHY_BYTES]; /* it failed, in words for a person */
 };

@@ -26,6 +26,7 @@ static const char usage[] =
     "\n"
     "  cairnctl user add NAME            a role, its password, its database; prints the address\n"
     "  cairnctl token new                lets nodes join that cluster, for an hour\n"
+    "  cairnctl token revoke             ends all tokens that there are\n"
     "  cairnctl token first              for nodes that are to form one; asks nobody\n"
     "  cairnctl rules show               who may log in from where: lines as in pg_hba.conf\n"
     "  cairnctl rules set FILE           replaces them on all nodes; - is standard input\n"
@@ -33,6 +34,7 @@ static const char usage[] =
     "  cairnctl cert ls                  the authorities and the node's certificate\n"
     "  cairnctl cert ca                  prints what clients verify the nodes with\n"
     "  cairnctl cert create-client ROLE  writes ROLE.crt and ROLE.key\n"
+    "  cairnctl cert revoke FILE|SERIAL  that certificate lets nobody in any more\n"
     "  cairnctl cert rotate-ca STEP      a new authority: trust, sign, finish; or all three: now\n"
     "\n"
     "With an authority kept elsewhere, on its files alone\n"
@@ -129,7 +131,8 @@ static int read_in(const char *dir, const char *name, struct buf *out)
 /* The first that answers decides; later questions go to the same. */
 static int ask(struct command *c, const char *path, bool is_order, struct buf *in)
 {
-    struct ctl_question q = {.path = path, .is_order = is_order, .why = "no address"};
+    struct ctl_question q = {
+        .path = path, .is_order = is_order, .has_tls = c->cluster.has_tls, .why = "no address"};
     char urls[4096];
     snprintf(urls, sizeof urls, "%s", *c->cluster.url ? c->cluster.url : ctl_ask_urls(c->url));
     for (const char *at = urls; *at && !q.status; at += strcspn(at, ","), at += *at == ',') {
@@ -293,6 +296,14 @@ static int make_token(struct command *c)
     return print_page(c, "/token", true);
 }
 
+static int revoke_tokens(struct command *c)
+{
+    int rc = print_page(c, "/token/revoke", true);
+    if (!rc)
+        puts("no token made so far lets a node in");
+    return rc;
+}
+
 static int make_first_token(struct command *c)
 {
     struct token token;
@@ -448,6 +459,49 @@ static int create_client(struct command *c)
     return rc;
 }
 
+static int find_serial(const char *argument, char out[CERT_SERIAL_BYTES])
+{
+    struct buf pem = {0};
+    struct cert_facts facts = {0};
+    bool is_number = !argument[strspn(argument, "0123456789")];
+    int rc = is_number ? 0 : read_file(argument, &pem);
+    if (is_number && strlen(argument) < sizeof facts.serial)
+        snprintf(facts.serial, sizeof facts.serial, "%s", argument);
+    else if (!rc && (!cert_describe(&pem, 0, &facts) || facts.is_authority || !*facts.serial))
+        rc = fail(CTL_REFUSED, argument, "it is no certificate of a client or a node");
+    memcpy(out, facts.serial, sizeof facts.serial);
+    buf_done(&pem);
+    return rc;
+}
+
+/* The lock, which ends with the session, keeps two from adding to the same list. */
+static int revoke_certificate(struct command *c)
+{
+    char serial[CERT_SERIAL_BYTES];
+    struct buf list = {0}, sql = {0};
+    PGconn *conn = NULL;
+    int rc = find_serial(c->argument, serial);
+    if (!rc)
+        rc = connect_sql(c, &conn);
+    if (!rc)
+        rc = run_sql(conn, "SELECT pg_advisory_lock(hashtext('revoked_certificates'))", NULL);
+    if (!rc)
+        rc = run_sql(conn, "SHOW revoked_certificates", &list);
+    if (!rc && !cert_serials_are_valid(buf_text(&list)))
+        rc = fail(CTL_REFUSED, c->cluster.url, "its list is not one of serial numbers");
+    if (!rc && !cert_serials_have(buf_text(&list), serial)) {
+        buf_printf(&sql, "ALTER SYSTEM SET revoked_certificates = '%s%s%s'", buf_text(&list),
+                   list.len ? "," : "", serial);
+        rc = run_sql(conn, buf_text(&sql), NULL);
+    }
+    if (!rc)
+        printf("certificate %s is revoked; clients' sessions that are open stay so\n", serial);
+    PQfinish(conn);
+    buf_done(&list);
+    buf_done(&sql);
+    return rc;
+}
+
 static int rotate_authority(struct command *c)
 {
     static const char *const steps[][2] = {
@@ -480,6 +534,7 @@ static const struct verb {
 } verbs[] = {
     {"user", "add", add_user, true},
     {"token", "new", make_token},
+    {"token", "revoke", revoke_tokens},
     {"token", "first", make_first_token},
     {"rules", "show", show_rules},
     {"rules", "set", set_rules, true},
@@ -489,6 +544,7 @@ static const struct verb {
     {"cert", "create-ca", create_authority, false, FILES_ONLY},
     {"cert", "create-node", create_node, true, FILES_ONLY},
     {"cert", "create-client", create_client, true, FILES_OR_NODE},
+    {"cert", "revoke", revoke_certificate, true},
     {"cert", "rotate-ca", rotate_authority, true},
 };
 enum { VERB_COUNT = sizeof verbs / sizeof *verbs };

@@ -53,7 +53,6 @@ struct attempt {
     struct login login;
     char secret[64 + SCRAM_MESSAGE_MAX]; /* role, NUL, password */
     const char *password;
-    bool fits;
 };
 
 /* Basic authentication, or else the name in a client's certificate. */
@@ -70,12 +69,6 @@ static bool find_role(const struct http_request *r, struct attempt *t)
     t->password = colon ? colon + 1 : NULL;
     t->login.role = colon ? t->secret : t->login.facts->tls.peer_name;
     return *t->login.role;
-}
-
-static void try_password(struct task *task, void *arg)
-{
-    struct attempt *t = arg;
-    t->fits = scram_verifier_fits(&t->login.verifier, t->password);
 }
 
 static int check_right(struct sql_node *node, const char *name, enum http_right right,
@@ -97,11 +90,8 @@ static int log_in(struct task *task, const struct http_request *r, struct attemp
                   enum http_right right, struct err *err)
 {
     int rc = login_begin(task, r->node, &t->login, err);
-    if (!rc && t->login.wants_password) {
-        if (t->password)
-            job_run(task, try_password, t);
-        rc = login_conclude(task, r->node, &t->login, t->fits, err);
-    }
+    if (!rc && t->login.wants_password)
+        rc = login_try_password(task, r->node, &t->login, t->password, err);
     if (!rc)
         rc = check_right(r->node, t->login.role, right, err);
     if (!rc && right == HTTP_MAY_WATCH)

@@ -190,6 +190,7 @@ static const struct page {
     {"/ca.crt", manage_certificates, .is_of_secure_nodes = true},
     {"/node.crt", manage_certificates, .is_of_secure_nodes = true},
     {"/token", manage_token, .is_order = true, .is_of_secure_nodes = true},
+    {"/token/revoke", manage_token_end, .is_order = true, .is_of_secure_nodes = true},
     {"/cert/client", manage_client, .is_order = true, .is_of_secure_nodes = true},
     {"/cert/rotate", manage_rotation, .is_order = true, .is_of_secure_nodes = true},
 };

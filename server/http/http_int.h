@@ -34,6 +34,7 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
 void manage_status_of(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_certificates(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_token(struct task *task, const struct http_request *r, struct http_answer *a);
+void manage_token_end(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_client(struct task *task, const struct http_request *r, struct http_answer *a);
 void manage_rotation(struct task *task, const struct http_request *r, struct http_answer *a);
 

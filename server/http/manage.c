@@ -8,7 +8,11 @@
  *     sign     new, old    new          the nodes' certificates are the new one's
  *     finish   new         new          nothing that the old one has signed counts
  *
- * Each begins by telling all where this node stands, so one that was cut short is given again.
+ * Each begins by telling all where it stands, so one that was cut short is given again.
+ * The node of the lowest number takes them all, one at a time, and is the first to be told.
+ *
+ * Tokens are made of the whole text of ca.key. So all of them end with a step, and with a new line
+ * in front of its first key, which readers of PEM pass over.
  */
 #include <ctype.h>
 #include <stdlib.h>
@@ -19,8 +23,14 @@
 #include "server/sql/status/status.h"
 #include "storage/tablet/store.h"
 
-enum { METHOD_STATUS = 250, METHOD_AUTHORITY = 251, ROLE_BYTES = 64 };
+enum { METHOD_STATUS = 250, METHOD_AUTHORITY = 251, METHOD_STEP = 252 };
+enum { ROLE_BYTES = 64, STEP_BYTES = 16 };
 #define STATUS_NS UINT64_C(2000000000)
+#define STEP_NS UINT64_C(25000000000)
+
+static const char end_tokens[] = "end tokens"; /* a step that no path can name: it has a blank */
+
+static int lead_step(struct task *task, struct sql_node *node, const char *step, struct err *err);
 
 static int64_t now_of(const struct task *task)
 {
@@ -44,6 +54,13 @@ static void serve_on_first_core(struct task *task, void *arg)
         status_put(task, s->node, &s->out->payload);
         return;
     }
+    if (s->in->method == METHOD_STEP) {
+        char step[STEP_BYTES] = "";
+        if (s->in->msg_len && s->in->msg_len < sizeof step)
+            memcpy(step, s->in->msg, s->in->msg_len);
+        s->rc = lead_step(task, s->node, step, s->err);
+        return;
+    }
     struct cert_pair authority = {0};
     buf_put(&authority.cert, s->in->msg, s->in->msg_len);
     buf_put(&authority.key, s->in->payload, s->in->payload_len);
@@ -62,8 +79,10 @@ static int serve_node(struct task *task, void *node, const struct rpc_in *in, st
 void http_serve_nodes(struct sql_node *node)
 {
     rpc_handle(node->rpc, METHOD_STATUS, "status", serve_node, node);
-    if (node->login)
-        rpc_handle(node->rpc, METHOD_AUTHORITY, "authority", serve_node, node);
+    if (!node->login)
+        return;
+    rpc_handle(node->rpc, METHOD_AUTHORITY, "authority", serve_node, node);
+    rpc_handle(node->rpc, METHOD_STEP, "authority_step", serve_node, node);
 }
 
 /* ---- looking ---- */
@@ -150,9 +169,11 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
     } else if (find_authority(r, &authority, a) && cert_issue(&authority, &wish, &made, &err)) {
         http_refuse(a, 409, "%s", err.message);
     } else if (made.key.len) {
+        struct cert_facts facts = {0};
+        cert_describe(&made.cert, 0, &facts);
         buf_printf(&a->body, "%s%s", buf_text(&made.cert), buf_text(&made.key));
         log_event(r->node->log, LOG_INFO, "certificate_made", LOG_TEXT("role", role),
-                  LOG_TEXT("for", sock_peer(r->sock)));
+                  LOG_TEXT("serial", facts.serial), LOG_TEXT("for", sock_peer(r->sock)));
     }
     cert_pair_done(&authority);
     cert_pair_done(&made);
@@ -161,8 +182,9 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
 /* ---- a new authority ---- */
 
 static int tell_all(struct task *task, struct sql_node *node, const struct cert_pair *authority,
-                    struct err *err)
+                    const char *failure, struct err *err)
 {
+    struct err cause;
     struct rpc_call call = {.method = METHOD_AUTHORITY,
                             .cls = RPC_STATEMENT,
                             .msg = authority->cert.data,
@@ -171,8 +193,8 @@ static int tell_all(struct task *task, struct sql_node *node, const struct cert_
                             .payload_len = authority->key.len};
     while ((call.to = node_set_next(store_nodes(node->store), call.to))) {
         struct rpc_reply reply;
-        if (rpc_call(task, node->rpc, &call, &reply, err))
-            return err->code;
+        if (rpc_call(task, node->rpc, &call, &reply, &cause))
+            return err_set(err, ERR_CANNOT_CONNECT_NOW, "%s: %s", failure, cause.message);
         rpc_reply_done(&reply);
     }
     return 0;
@@ -229,21 +251,78 @@ static int take_step(const char *step, int64_t now_s, struct cert_pair *now, str
     return rc;
 }
 
-void manage_rotation(struct task *task, const struct http_request *r, struct http_answer *a)
+static void renew_secret(struct task *task, struct buf *key)
+{
+    struct buf renewed = {0};
+    uint64_t random;
+    const char *first = strstr(buf_text(key), "-----BEGIN");
+    env_random(task->env, &random, sizeof random);
+    buf_printf(&renewed, "Tokens: %016llx\n%s", (unsigned long long)random, first ? first : "");
+    buf_done(key);
+    *key = renewed;
+}
+
+static int lead_step(struct task *task, struct sql_node *node, const char *step, struct err *err)
+{
+    struct cert_pair authority;
+    if (!atomic_load(&node->accepting))
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the node is starting");
+    if (mutex_lock(task, &node->login->signing, err))
+        return err->code;
+    credentials_authority(node->login->credentials, &authority);
+    int rc = tell_all(task, node, &authority, "every node must be up and secure", err);
+    if (!rc && strcmp(step, end_tokens) == 0)
+        renew_secret(task, &authority.key);
+    else if (!rc)
+        rc = take_step(step, now_of(task), &authority, err);
+    if (!rc)
+        rc = tell_all(task, node, &authority, "not every node was told; give the step again", err);
+    mutex_unlock(task, &node->login->signing);
+    cert_pair_done(&authority);
+    return rc;
+}
+
+/* A program of an older level takes no steps for others. */
+static int order_step(struct task *task, struct sql_node *node, const char *step, struct err *err)
+{
+    struct rpc_call call = {.to = node_set_next(store_nodes(node->store), 0),
+                            .method = METHOD_STEP,
+                            .cls = RPC_STATEMENT,
+                            .msg = step,
+                            .msg_len = strlen(step),
+                            .timeout_ns = STEP_NS};
+    struct rpc_reply reply;
+    int rc = rpc_call(task, node->rpc, &call, &reply, err);
+    if (!rc)
+        rpc_reply_done(&reply);
+    return rc == ERR_FEATURE_NOT_SUPPORTED ? lead_step(task, node, step, err) : rc;
+}
+
+static bool answer_step(struct task *task, const struct http_request *r, const char *step,
+                        struct http_answer *a)
 {
     struct cert_pair authority = {0};
     struct err err;
     if (!atomic_load(&r->node->accepting))
         http_refuse(a, 503, "the node is starting");
-    else if (!find_authority(r, &authority, a))
+    else if (!find_authority(r, &authority, a) || !order_step(task, r->node, step, &err))
         ;
-    else if (tell_all(task, r->node, &authority, &err))
+    else if (err.code == ERR_CONNECTION_DOES_NOT_EXIST || err.code == ERR_CONNECTION_FAILURE)
         http_refuse(a, 503, "every node must be up and secure: %s", err.message);
-    else if (take_step(r->query, now_of(task), &authority, &err))
-        http_refuse(a, 409, "%s", err.message);
-    else if (tell_all(task, r->node, &authority, &err))
-        http_refuse(a, 503, "not every node was told; give the step again: %s", err.message);
     else
-        log_event(r->node->log, LOG_INFO, "authority_rotated", LOG_TEXT("step", r->query));
+        http_refuse(a, err.code == ERR_CANNOT_CONNECT_NOW ? 503 : 409, "%s", err.message);
     cert_pair_done(&authority);
+    return a->status == 200;
+}
+
+void manage_rotation(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    if (answer_step(task, r, r->query, a))
+        log_event(r->node->log, LOG_INFO, "authority_rotated", LOG_TEXT("step", r->query));
+}
+
+void manage_token_end(struct task *task, const struct http_request *r, struct http_answer *a)
+{
+    if (answer_step(task, r, end_tokens, a))
+        log_event(r->node->log, LOG_INFO, "tokens_revoked", LOG_TEXT("by", sock_peer(r->sock)));
 }

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/rpc_guard.h"
+#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 
 enum { LOOK_EVERY_S = 10, WAIT_MS_MIN = 10, WAIT_MS_MAX = 320, COMPLAIN_MS = 5000 };
@@ -131,6 +132,8 @@ int security_open(struct task *task, struct node *node, struct err *err)
     s->login.local = config->local;
     s->login.admission = &s->admission;
     s->login.guesses = guesses_create(seed);
+    mutex_init(&s->login.hashing);
+    mutex_init(&s->login.signing);
     if (config->token)
         s->admission.token = *config->token;
     else
@@ -139,6 +142,11 @@ int security_open(struct task *task, struct node *node, struct err *err)
         credentials_set_token(s->login.credentials, &s->admission.token);
     node->sql.login = config->is_secure ? &s->login : NULL;
     return 0;
+}
+
+static bool is_revoked(void *admission, const char *serial)
+{
+    return credentials_is_revoked(((struct admission *)admission)->credentials, serial);
 }
 
 void security_guard(struct node *node)
@@ -153,7 +161,9 @@ void security_guard(struct node *node)
                                   .local = node->config.local,
                                   .addresses = node->config.join,
                                   .admit = admission_answer,
-                                  .arg = &s->admission};
+                                  .is_revoked = is_revoked,
+                                  .arg = &s->admission,
+                                  .for_gone = {STORE_METHOD_LIVENESS, STORE_METHOD_PLACEMENT}};
     rpc_guard_set(node->rpc, &s->guard);
 }
 
@@ -241,12 +251,28 @@ int security_name(struct task *task, struct node *node, struct err *err)
 
 /* ---- while it serves ---- */
 
+static void follow_revoked(struct task *task, struct node *node)
+{
+    uint64_t number;
+    struct err err;
+    bool changed;
+    struct catalog *catalog = node_catalog_get(node->sql.catalog, &number);
+    if (credentials_revoke(task, node->security->login.credentials, login_revoked(catalog),
+                           &changed, &err))
+        log_event(node->sql.log, LOG_ERROR, "revocation_not_kept", LOG_ERR(&err));
+    catalog_unref(catalog);
+    if (changed)
+        rpc_guard_review(task, node->rpc);
+}
+
 void security_look(struct task *task, struct node *node, bool now)
 {
     struct node_security *s = node->security;
     struct err err;
     if (!s)
         return;
+    if (is_admitted(s) && atomic_load(&node->sql.accepting))
+        follow_revoked(task, node);
     if (!is_admitted(s) && ask_once(task, node, &err) && !task_is_cancelled(task))
         log_event(node->sql.log, LOG_ERROR, "admission_failed", LOG_ERR(&err));
     if (++s->seconds % LOOK_EVERY_S != 0 && !now)

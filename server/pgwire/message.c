@@ -311,18 +311,6 @@ const struct session_client_ops conn_client_ops = {
 
 /* ---- in ---- */
 
-static const char *take_text(struct buf_reader *r)
-{
-    const uint8_t *end = buf_reader_left(r) ? memchr(r->at, 0, buf_reader_left(r)) : NULL;
-    if (!end) {
-        r->bad = true;
-        return "";
-    }
-    const char *text = (const char *)r->at;
-    r->at = end + 1;
-    return text;
-}
-
 static int bad_message(const char *name, struct err *err)
 {
     return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format in %s message", name);

@@ -2,6 +2,8 @@
 #ifndef CAIRN_SERVER_PGWIRE_PGWIRE_INT_H
 #define CAIRN_SERVER_PGWIRE_PGWIRE_INT_H
 
+#include <string.h>
+
 #include "server/pgwire/pgwire.h"
 
 enum {
@@ -92,6 +94,18 @@ void message_ready(struct pg_conn *c);
 void message_parameter(struct session_client *client, const char *name, const char *value);
 
 /* ---- messages in ---- */
+/* Up to its NUL; without one the reader is bad. */
+static inline const char *take_text(struct buf_reader *r)
+{
+    const uint8_t *end = buf_reader_left(r) ? memchr(r->at, 0, buf_reader_left(r)) : NULL;
+    if (!end) {
+        r->bad = true;
+        return "";
+    }
+    const char *text = (const char *)r->at;
+    r->at = end + 1;
+    return text;
+}
 /* Handles one. *over: the connection ends without a word. A returned error ends it with FATAL. */
 int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_reader *body,
                    bool *over, struct err *err) MUST_CHECK;

@@ -16,18 +16,6 @@ enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 1
 
 /* ---- the packet ---- */
 
-static const char *take_text(struct buf_reader *r)
-{
-    const uint8_t *end = memchr(r->at, 0, buf_reader_left(r));
-    if (!end) {
-        r->bad = true;
-        return "";
-    }
-    const char *text = (const char *)r->at;
-    r->at = end + 1;
-    return text;
-}
-
 struct startup {
     const char *user, *database, *options;
     const char *pairs[128];
@@ -322,22 +310,11 @@ static struct tls *find_tls(const struct pg_conn *c)
 }
 
 /* What is pending is the beginning of the client's hello, or nothing. */
-static void run_handshake(struct task *task, void *arg)
-{
-    struct pg_conn *c = arg;
-    struct err err;
-    if (tls_accept(task, find_tls(c), TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock, &err))
-        task_group_fail(task->group, &err);
-}
-
-/* In a lower class: a flood of handshakes takes a small share of a core that has work. */
 static void shake_hands(struct task *task, struct pg_conn *c, bool *over)
 {
-    struct task_group group;
     struct err err;
-    task_group_init(&group, c->core);
-    task_group_spawn(&group, TASK_ANALYTICS, "handshake", run_handshake, c);
-    *over = task_group_wait(task, &group, &err) != 0;
+    *over = tls_accept(task, find_tls(c), TLS_SQL, c->in + c->in_at, conn_pending(c), &c->sock,
+                       &err) != 0;
     c->in_at = c->in_len;
     c->was_asked_ssl = c->was_asked_gss = true;
     if (!*over || c->broken)

@@ -51,9 +51,12 @@ static int fetch_answer(struct task *task, struct admission *a, struct sock **so
     int rc = tls_connect(task, credentials_tls(a->credentials), &a->token, sock, err);
     if (rc == ERR_PROTOCOL_VIOLATION)
         return err_set(err, rc, "it runs with --insecure, and has no token");
+    if (rc && !strstr(err->message, "alert"))
+        return rc;
+    if (rc && load_be32(a->token.name))
+        return err_set(err, rc, "it does not take this token: one revoked, or another cluster's");
     if (rc)
-        return strstr(err->message, "alert") ? err_set(err, rc, "it was started with another token")
-                                             : rc;
+        return err_set(err, rc, "it was started with another token");
     if (!tls_came_by_token(*sock)) {
         a->met_cluster = true;
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,

@@ -36,6 +36,7 @@ struct credentials {
     int64_t until_s;
     struct token token;
     int64_t token_until_s;
+    struct buf revoked; /* with a NUL behind it */
 };
 
 static int64_t now_of(const struct credentials *c)
@@ -168,30 +169,35 @@ static void note_in_use(struct credentials *c, struct files *files, const struct
     lock_give(&c->lock);
 }
 
-/* Afterwards *files holds what is no longer in use, or what could not be used. */
-static int use_files(struct credentials *c, struct files *files, struct err *err)
+/* Gives `tls` the certificate of the files, or else one that it makes. */
+static int try_files(struct credentials *c, const struct files *files, struct tls *tls,
+                     struct cert_pair *made, struct err *err)
 {
-    struct cert_pair made = {0};
     struct cert_wish wish = {.common_name = "Cairn node",
                              .uri = c->uri,
                              .hosts = buf_text(&c->hosts),
                              .now_s = now_of(c),
                              .days = CERT_NODE_DAYS};
-    const struct cert_pair *own = files->given.cert.len ? &files->given : &made;
-    int rc = 0;
-    if (own == &made && !files->authority.key.len)
-        rc = err_set(err, ERR_CONFIG_FILE_ERROR,
-                     "there is neither a certificate of the node nor a key to sign one");
-    else if (own == &made)
-        rc = cert_issue(&files->authority, &wish, &made, err);
-    if (!rc)
-        rc = tls_set_certificate(c->tls, own, &files->authority.cert, err);
+    const struct cert_pair *own = files->given.cert.len ? &files->given : made;
+    if (own == made && !files->authority.key.len)
+        return err_set(err, ERR_CONFIG_FILE_ERROR,
+                       "there is neither a certificate of the node nor a key to sign one");
+    if (own == made && cert_issue(&files->authority, &wish, made, err))
+        return err->code;
+    return tls_set_certificate(tls, own, &files->authority.cert, err);
+}
+
+/* Afterwards *files holds what is no longer in use, or what could not be used. */
+static int use_files(struct credentials *c, struct files *files, struct err *err)
+{
+    struct cert_pair made = {0};
+    int rc = try_files(c, files, c->tls, &made, err);
     if (rc)
         err_detail(err,
                    "Looked for ca.crt with ca.key, or with node.crt and node.key, in \"%.200s\".",
                    c->dir);
     else
-        note_in_use(c, files, own);
+        note_in_use(c, files, made.cert.len ? &made : &files->given);
     cert_pair_done(&made);
     return rc;
 }
@@ -243,24 +249,93 @@ static void take_token_until(struct credentials *c, int64_t until_s)
     lock_give(&c->lock);
 }
 
+/* The hour counts from the making of the authority, or each node that comes late would begin it
+ * anew. One that is kept elsewhere may be of any age. */
+static void begin_token_hour(struct credentials *c)
+{
+    struct cert_facts facts;
+    bool is_dated = !c->config.certs && cert_describe(&c->files.authority.cert, 0, &facts);
+    take_token_until(c, (is_dated ? facts.from_s + CERT_EARLY_S : now_of(c)) + TOKEN_LIFE_S);
+}
+
+/* Files that the node cannot use would keep it from starting again. */
+static int check_authority(struct credentials *c, const struct cert_pair *authority,
+                           struct err *err)
+{
+    struct cert_pair made = {0};
+    struct tls *trial = tls_create(NULL, NULL);
+    int rc = try_files(c, &(struct files){*authority, c->files.given}, trial, &made, err);
+    tls_destroy(trial);
+    cert_pair_done(&made);
+    return rc;
+}
+
+static int keep_authority(struct task *task, struct credentials *c,
+                          const struct cert_pair *authority, struct err *err)
+{
+    bool changed, is_first = !tls_has_certificate(c->tls);
+    if (check_authority(c, authority, err))
+        return err->code;
+    if (!is_first && !is_same(&authority->key, &c->files.authority.key))
+        take_token_until(c, 0); /* it lay beside the old key, and would fetch the new one */
+    if (mark_store(task, c, err) || write_key(task, c, &authority->key, err) ||
+        write_file(task, c, "ca.crt", &authority->cert, err) || load(task, c, &changed, err))
+        return err->code;
+    if (is_first)
+        begin_token_hour(c);
+    return 0;
+}
+
 int credentials_adopt(struct task *task, struct credentials *c, const struct cert_pair *authority,
                       struct err *err)
 {
-    bool changed, is_first = !tls_has_certificate(c->tls);
     mutex_lock_always(task, &c->changing);
-    if (!is_first && !is_same(&authority->key, &c->files.authority.key))
-        take_token_until(c, 0); /* it lay beside the old key, and would fetch the new one */
-    int rc = mark_store(task, c, err);
-    if (!rc)
-        rc = write_key(task, c, &authority->key, err);
-    if (!rc)
-        rc = write_file(task, c, "ca.crt", &authority->cert, err);
-    if (!rc)
-        rc = load(task, c, &changed, err);
+    int rc = keep_authority(task, c, authority, err);
     mutex_unlock(task, &c->changing);
-    if (!rc && is_first)
-        take_token_until(c, now_of(c) + TOKEN_LIFE_S);
     return rc;
+}
+
+/* ---- revoked certificates ---- */
+
+static void name_revoked(const struct credentials *c, char out[PATH_BYTES])
+{
+    snprintf(out, PATH_BYTES, "%s/certs/revoked", c->config.store);
+}
+
+static int read_revoked(struct task *task, struct credentials *c, struct err *err)
+{
+    char path[PATH_BYTES];
+    enum fs_result result;
+    name_revoked(c, path);
+    int rc = file_read_all(task, path, &c->revoked, &result, err);
+    buf_text(&c->revoked);
+    return rc;
+}
+
+int credentials_revoke(struct task *task, struct credentials *c, const char *serials, bool *changed,
+                       struct err *err)
+{
+    char path[PATH_BYTES];
+    *changed = strcmp(c->revoked.len ? (const char *)c->revoked.data : "", serials) != 0;
+    if (!*changed)
+        return 0;
+    struct buf old = c->revoked, list = {0};
+    buf_put_text(&list, serials);
+    buf_text(&list);
+    lock_take(&c->lock);
+    c->revoked = list;
+    lock_give(&c->lock);
+    buf_done(&old);
+    name_revoked(c, path);
+    return file_replace(task, path, list.data, list.len, err);
+}
+
+bool credentials_is_revoked(struct credentials *c, const char *serial)
+{
+    lock_take(&c->lock);
+    bool is_revoked = c->revoked.len && cert_serials_have((const char *)c->revoked.data, serial);
+    lock_give(&c->lock);
+    return is_revoked;
 }
 
 /* ---- for any core ---- */
@@ -349,6 +424,8 @@ int credentials_open(struct task *task, const struct credentials_config *config,
     if (config->token)
         credentials_set_token(c, config->token);
     int rc = load(task, c, &changed, err);
+    if (!rc)
+        rc = read_revoked(task, c, err);
     if (!rc && config->certs)
         rc = mark_store(task, c, err);
     if (rc) {
@@ -358,7 +435,7 @@ int credentials_open(struct task *task, const struct credentials_config *config,
     if (!tls_has_certificate(c->tls))
         c->token_until_s = INT64_MAX;
     else if (config->is_forming || config->is_demo)
-        take_token_until(c, now_of(c) + TOKEN_LIFE_S);
+        begin_token_hour(c);
     *out = c;
     return 0;
 }
@@ -369,6 +446,7 @@ void credentials_close(struct credentials *c)
     files_done(&c->files);
     buf_done(&c->certificate);
     buf_done(&c->hosts);
+    buf_done(&c->revoked);
     lock_done(&c->lock);
     free(c);
 }

@@ -7,6 +7,9 @@
  *                          encrypted store: "CAIRNKEY", and that text as a record of keyring.h
  *     node.crt, node.key   or tls.crt, tls.key: a certificate that somebody else has made
  *
+ * The store's certs/revoked is a copy of the catalog's list of revoked certificates: a node meets
+ * others before it can read the catalog.
+ *
  * A node without a certificate of the last kind makes its own with ca.key: at every start, when it
  * gets its number, and when two thirds of its time are over. That one is in memory alone. Nobody
  * has to be asked, so a cluster that was switched off for a year starts.
@@ -48,7 +51,7 @@ void credentials_refresh(struct task *task, struct credentials *c);
 /* The node has its number (rpc_guard_uri). */
 MUST_CHECK int credentials_name(struct task *task, struct credentials *c, const char *uri,
                                 struct err *err);
-/* Keeps and uses this authority from now on. */
+/* Keeps and uses this authority from now on. One that it cannot use changes nothing. */
 MUST_CHECK int credentials_adopt(struct task *task, struct credentials *c,
                                  const struct cert_pair *authority, struct err *err);
 /* Copies; empty where there is none. */
@@ -56,6 +59,11 @@ void credentials_authority(struct credentials *c, struct cert_pair *out);
 void credentials_certificate(struct credentials *c, struct buf *out);
 /* Seconds until the node's certificate, or the authority that signs it, runs out. */
 int64_t credentials_time_left(struct credentials *c);
+
+/* The whole list (cert.h); one caller at a time. It holds even if it could not be written. */
+MUST_CHECK int credentials_revoke(struct task *task, struct credentials *c, const char *serials,
+                                  bool *changed, struct err *err);
+bool credentials_is_revoked(struct credentials *c, const char *serial);
 
 /* Takes this one from nodes that are to form a cluster with us. */
 void credentials_set_token(struct credentials *c, const struct token *token);

@@ -83,3 +83,21 @@ mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now
     lock_give(&g->lock);
     return turn;
 }
+
+bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now)
+{
+    lock_take(&g->lock);
+    const struct entry *e = find_entry(g, key, now);
+    bool are_paced = e->key == key && e->wrong >= FREE_GUESSES;
+    lock_give(&g->lock);
+    return are_paced;
+}
+
+void guesses_clear(struct guesses *g, uint64_t key, mono_ns now)
+{
+    lock_take(&g->lock);
+    struct entry *e = find_entry(g, key, now);
+    if (e->key == key)
+        e->wrong = 0;
+    lock_give(&g->lock);
+}

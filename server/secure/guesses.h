@@ -22,5 +22,9 @@ void guesses_destroy(struct guesses *g);
 uint64_t guesses_key(const struct guesses *g, const char *role, const uint8_t address[16]);
 /* Counts an attempt and says when it may be answered; TASK_FOREVER: too many wait already. */
 mono_ns guesses_note(struct guesses *g, uint64_t key, bool is_right, mono_ns now);
+/* For who must not learn whether a password is right before its turn, because that is dear: where
+ * attempts take turns he notes it as wrong, and clears the count if it was not. */
+bool guesses_are_paced(struct guesses *g, uint64_t key, mono_ns now);
+void guesses_clear(struct guesses *g, uint64_t key, mono_ns now);
 
 #endif

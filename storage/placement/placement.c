@@ -11,7 +11,7 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/rpc.h"
+#include "base/rpc_guard.h"
 #include "storage/placement/bootstrap.h"
 #include "storage/placement/roster_msg.h"
 #include "storage/tablet/place.h"
@@ -552,6 +552,7 @@ static int tell_rpc(struct placement *p, struct err *err)
         if (strcmp(id->nodes[i].rpc, id->nodes[id->node_id - 1].rpc) != 0) /* nor a predecessor */
             rpc_peer_set(p->config.rpc, id->nodes[i].id, host, port);
     }
+    rpc_guard_set_gone(p->config.rpc, id->roster.gone);
     rpc_set_level_min(p->config.rpc,
                       id->level || id->roster.version ? store_identity_level(id) : 0);
     return 0;

@@ -40,6 +40,8 @@ big() { q "SELECT count(*), md5(string_agg(id || pad, '' ORDER BY id)) FROM $1";
 q "CREATE TABLE cut AS SELECT 1 AS a; CREATE TABLE narrow AS SELECT 1 AS a, 2 AS b"
 sql "$(node_url 1)" -f "$HERE/fill.sql"
 q "CREATE TABLE big (id int PRIMARY KEY, pad text); INSERT INTO big SELECT i, repeat(md5(i::text), 5) FROM generate_series(1, 20000) i"
+q "ALTER SYSTEM SET audit = 'refusal, role'"
+q "ALTER SYSTEM SET revoked_certificates = '12'"
 make_tables
 
 ends 2 'date, time and zone' restore "$BAK" --as-of '2026-01-01 10:00:00'
@@ -116,6 +118,7 @@ ends 5 'something was created' restore "$BAK"
 new_cluster 5
 ends 5 'directory of its own' backup create "$BAK"
 ends 0 'restored as of' restore "$BAK"
+check "what is audited and revoked" "refusal, role|12" "$(q "SELECT current_setting('audit'), current_setting('revoked_certificates')")"
 check "five nodes" "$LOOK_LAST $BIG_LAST" "$(look) $(big big)"
 check_load lost,0,4,5
 round_is "every acknowledged row, through each of five nodes" $?

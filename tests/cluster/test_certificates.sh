@@ -49,6 +49,18 @@ said 3 '^ready'
 check 'with one' 6 "$(ask 3 'SELECT count(*) FROM t')"
 eventually at 1 status
 
+is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'does not take this token'; }
+# fetched TOKEN: the authority's key, if a fourth node gets it by that
+fetched() {
+    node_up 4 --join "$JOIN" --token "$1"
+    eventually is_answered
+    node_down 4
+    find "$DIR/n4" -name ca.key
+}
+leaked=$(at 3 token new)
+eventually at 2 token revoke
+check 'a revoked token' '' "$(fetched "$leaked")"
+
 # crashed N FILE SOURCE...: node N has these for FILE, as after a crash between the two files of a step
 crashed() {
     n=$1 file=$DIR/n$1/certs/$2 before=$(grep -ac event=certificate_loaded "$DIR/n$1.log")
@@ -60,7 +72,11 @@ crashed() {
 is_loaded() { [ "$(grep -ac event=certificate_loaded "$DIR/n$n.log")" -gt "$before" ]; }
 crashed 1 ca.key "$DIR/n1/certs/ca.key" "$DIR/foreign/ca.key"
 has 'a step too early' 'the next step is "trust"' "$(at 1 cert rotate-ca sign)"
-eventually at 1 cert rotate-ca trust
+at 2 cert rotate-ca trust >/dev/null &
+eventually at 3 cert rotate-ca trust
+wait $!
+check 'two at once make one authority' '2 1' \
+    "$(grep -c BEGIN "$DIR/n1/certs/ca.crt") $(for n in 1 2 3; do cksum <"$DIR/n$n/certs/ca.crt"; done | sort -u | wc -l)"
 at 2 cert ca >"$DIR/both.crt"
 check 'both are trusted' '1 1' "$(verified 3 "$DIR/first.crt") $(verified 3 "$DIR/both.crt")"
 at 2 cert rotate-ca sign >/dev/null
@@ -68,11 +84,8 @@ crashed 3 ca.crt "$DIR/both.crt"
 has 'the last step' 'is trusted no more' "$(at 3 cert rotate-ca finish)"
 check 'the new one signs' '1 1' "$(verified 1 "$DIR/both.crt") $(grep -c BEGIN "$DIR/n1/certs/ca.crt")"
 has 'the old one is gone' 'certificate verify failed' "$(verified 1 "$DIR/first.crt")"
-node_up 4 --join "$JOIN" --token "$token"
-is_answered() { [ -e "$DIR/n4/certs/ca.key" ] || curl -s --noproxy '*' "http://$(http_of 4)/ready" | grep -q 'does not take this token'; }
-eventually is_answered
-check 'the first token does not fetch the new one' '' "$(find "$DIR/n4" -name ca.key)"
-node_down 1 2 3 4
+check 'the first token does not fetch the new one' '' "$(fetched "$token")"
+node_down 1 2 3
 rm -r "$DIR"/n[1234]
 
 # Insecure, then two rolling restarts; these with certificates from elsewhere.
@@ -111,4 +124,16 @@ certs create-node other.example --certs "$DIR/drawer" --out "$DIR/other"
 node_down 3
 node_up 3 --join "$JOIN" --certs "$DIR/other"
 said 2 'is not that of node 3'
+
+# A revoked one ends the connections that were made with it, and is known before the catalog is.
+certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/third"
+node_down 3
+node_up 3 --join "$JOIN" --certs "$DIR/third"
+eventually at 1 status
+has "not the node's own" "this node's own" "$(at 1 cert revoke "$DIR/renewed/node.crt")"
+eventually at 1 cert revoke "$DIR/third/node.crt"
+for n in 1 2; do said $n 'certificate [0-9]* is revoked'; done
+node_down 1 2
+node_up 2 --join "$JOIN" --certs "$DIR/own"
+said 2 'certificate [0-9]* is revoked'
 end_rounds

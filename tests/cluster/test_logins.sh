@@ -59,6 +59,8 @@ check 'HTTP: a monitor looks, but gives no orders' '200 200 403' \
     "$(page /metrics -u ann:opensesame) $(page /status -u ann:opensesame) $(page /token -u ann:opensesame -X POST)"
 check 'HTTP: a wrong password; a role that is no monitor' '401 403' \
     "$(page /status -u ann:wrong) $(page /status -u dumped:pencil)"
+check 'HTTP: guesses take turns, and the right one gets its own' '401 401 401 401 401 200' \
+    "$(for word in a b c d e opensesame; do page /status -u ann:$word && echo; done | xargs)"
 ask 1 "CREATE ROLE slow LOGIN PASSWORD '$(ask 1 "SELECT replace(rolpassword, '4096:', '2000000000:') FROM pg_authid WHERE rolname = 'dumped'")'"
 check 'HTTP: a verifier of endless rounds is not tried' 401 "$(page /status -u slow:pencil --max-time 20)"
 check "HTTP: the own user, but not a foreign page in his browser" '200 401 403 403 200' \
@@ -113,7 +115,26 @@ check 'none' 28000 "$(try 'user=ann password=opensesame')"
 check "another role's" 28000 "$(try "user=dumped password=pencil sslcert=$DIR/ann.crt sslkey=$DIR/ann.key")"
 try "user=ann sslcert=$DIR/foreign/ann.crt sslkey=$DIR/foreign/ann.key" >/dev/null
 said 1 'event=handshake_failed .*unable to get local issuer'
+ask 1 "CREATE ROLE boss SUPERUSER LOGIN IN ROLE staff PASSWORD 'x' VALID UNTIL '2020-01-01'"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=boss -set_serial 7 \
+    -CA "$CA" -CAkey "$DIR/n1/certs/ca.key" -keyout "$DIR/boss.key" -out "$DIR/boss.crt" 2>/dev/null
+as_boss() { sql -w "host=127.0.0.1 port=$PORT dbname=cairn user=boss sslcert=$DIR/boss.crt sslkey=$DIR/boss.key" -c "$1" 2>&1; }
+has 'a RESET that locks its maker out' 'would keep this session out' "$(as_boss 'ALTER SYSTEM RESET login_rules')"
+check 'a short serial number' 7 "$(as_boss 'SELECT client_serial FROM pg_stat_ssl WHERE pid = pg_backend_pid()')"
+has 'or a revocation' "this session's own" "$(as_boss "ALTER SYSTEM SET revoked_certificates = '7'")"
+at 1 cert revoke "$DIR/ann.crt" >/dev/null
+check 'a revoked certificate' '28000 401 boss' "$(try "user=ann sslcert=$DIR/ann.crt sslkey=$DIR/ann.key") $(
+    page /status --cert "$DIR/ann.crt" --key "$DIR/ann.key") $(as_boss 'SELECT user')"
+at 1 cert revoke 7 >/dev/null
+has 'by its number' 'certificate 7 is revoked' "$(as_boss 'SELECT user')"
+check 'the first stays so' 28000 "$(try "user=ann sslcert=$DIR/ann.crt sslkey=$DIR/ann.key")"
+has 'no number' 'invalid value' "$(ask 1 "ALTER SYSTEM SET revoked_certificates = '4F'")"
 at 1 rules reset >/dev/null
+
+has 'cairnctl, told to verify, does not ask in the clear' PGSSLROOTCERT "$(export PGSSLMODE=verify-full && at 1 cert ca)"
+for head in htps:// ann:opensesame@; do
+    has "nor after $head" 'not an address' "$("$BUILD/cairnctl" cert ca --url "$head$(http_of 1)" 2>&1)"
+done
 
 has 'bytes before TLS' 'C08P01 Mreceived unencrypted data after SSL request' "$(raw '\0\0\0\10\4\322\26\57Q')"
 has 'a long startup packet' 'C08P01 Minvalid length' "$(raw '\0\0\47\21')"

@@ -85,6 +85,9 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
 int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct err *err) MUST_CHECK;
 int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt,
                      struct err *err) MUST_CHECK;
+/* Of a backup's settings: the audit classes, unless some are chosen here, and what is revoked. Who
+ * gets in, and what is enforced, stays as it is here. */
+int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err) MUST_CHECK;
 /* ddl_drop.c: as one DROP of them all. */
 int ddl_drop_all(struct ddl *d, const uint32_t *oids, uint32_t n, bool cascade,
                  struct err *err) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/partition.h"
+#include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_fill.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
@@ -195,8 +196,8 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
         rc = obj->oid == OID_CLUSTER ? 0 : ddl_put(d, obj, NULL, err);
     for (size_t i = 0; !rc && i < objects->entry_count; i++) {
         obj = objects->entries[i].value;
-        if (obj->oid != OID_CLUSTER) /* who gets in, and what is enforced, stays as it is here */
-            rc = put_object(r, cat_object_copy(obj), err);
+        rc = obj->oid == OID_CLUSTER ? ddl_restore_system(d, obj, err)
+                                     : put_object(r, cat_object_copy(obj), err);
     }
     add_target(r, CATALOG_COUNTER, NULL);
     add_target(r, CATALOG_SEQUENCE, NULL);

@@ -6,6 +6,7 @@
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/login/login.h"
 #include "server/sql/session/audit.h"
+#include "storage/kv_level.h"
 
 static int refuse_value(const char *name, const char *value, const char *hint, struct err *err)
 {
@@ -35,13 +36,23 @@ static int check_login_rules(struct ddl *d, const char *value, struct err *err)
     return login_check_rules(d->s, value, err);
 }
 
+static int check_revoked(struct ddl *d, const char *value, struct err *err)
+{
+    int rc = login_check_revoked(d->s, value, err);
+    return rc || !*value ? rc
+                         : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_FILES,
+                                          "revoke a certificate", err);
+}
+
 static const struct known_setting {
     const char *name;
     int (*check)(struct ddl *d, const char *value, struct err *err);
+    const char *unset; /* what holds after RESET, where that needs the check too */
 } known_settings[] = {
     {"audit", check_audit},
-    {"login_rules", check_login_rules},
+    {"login_rules", check_login_rules, RULES_DEFAULT},
     {"privileges", check_privileges},
+    {"revoked_certificates", check_revoked},
 };
 
 static const struct known_setting *find_setting(const char *name)
@@ -90,6 +101,8 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
     if (!(acl_rights(d->view, d->s->role_oid, &subject) & ACL_ALTER_SYSTEM))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",
                        known->name);
+    if (set->kind != AST_SET_VALUE && known->unset && known->check(d, known->unset, err))
+        return err->code;
     if (set->kind != AST_SET_VALUE)
         return store(d, known->name, NULL, err);
     struct buf text = {0};
@@ -99,5 +112,21 @@ int ddl_alter_system(struct ddl *d, const struct ast_alter_system_stmt *stmt, st
     if (!rc)
         rc = store(d, known->name, buf_text(&text), err);
     buf_done(&text);
+    return rc;
+}
+
+int ddl_restore_system(struct ddl *d, const struct cat_object *saved, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < saved->n_settings; i++) {
+        const char *name = saved->settings[i].name, *value = saved->settings[i].value;
+        const char *here = cluster_setting(d->view->catalog, name);
+        if (strcmp(name, "audit") == 0 && !here) {
+            rc = store(d, name, value, err);
+        } else if (strcmp(name, "revoked_certificates") == 0) {
+            value = here ? arena_printf(d->arena, "%s,%s", here, value) : value;
+            rc = check_revoked(d, value, err) ? err->code : store(d, name, value, err);
+        }
+    }
     return rc;
 }

@@ -30,6 +30,12 @@ const char *login_rules(const struct catalog *catalog)
     return text ? text : RULES_DEFAULT;
 }
 
+const char *login_revoked(const struct catalog *catalog)
+{
+    const char *text = cluster_setting(catalog, "revoked_certificates");
+    return text ? text : "";
+}
+
 struct membership {
     const struct catalog_view *view;
     const struct cat_object *role;
@@ -152,6 +158,9 @@ static int judge(struct task *task, struct sql_node *node, const struct catalog_
         login->facts->method = rule_method_name(RULE_PEER);
         return 0;
     }
+    if (cert_serials_have(login_revoked(view->catalog), login->facts->tls.serial))
+        return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "certificate %s is revoked",
+                       login->facts->tls.serial);
     bool has_password = find_verifier(node, view, login);
     int rc = find_rule(view, rules, login, &rule, err);
     return rc ? rc : apply_rule(task, node, &rule, has_password, login, err);
@@ -184,23 +193,59 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
     return err_hint(err, "If that is meant, set them through a node's Unix socket.");
 }
 
-int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
-                   bool is_right, struct err *err)
+int login_check_revoked(struct session *s, const char *serials, struct err *err)
 {
-    struct guesses *guesses = node->login->guesses;
+    struct buf certificate = {0};
+    struct cert_facts own = {0};
+    if (!cert_serials_are_valid(serials)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "invalid value for parameter \"revoked_certificates\"");
+        return err_hint(err, "It lists serial numbers in decimal, as pg_stat_ssl shows them.");
+    }
+    if (s->node->login)
+        credentials_certificate(s->node->login->credentials, &certificate);
+    cert_describe(&certificate, 0, &own);
+    buf_done(&certificate);
+    if (cert_serials_have(serials, own.serial))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this node's own",
+                       own.serial);
+    if (s->login && cert_serials_have(serials, s->login->tls.serial))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this session's own",
+                       s->login->tls.serial);
+    return 0;
+}
+
+/* ---- the verdict ---- */
+
+static uint64_t key_of(const struct sql_node *node, const struct login *login)
+{
+    return guesses_key(node->login->guesses, login->role, login->facts->address);
+}
+
+static int wait_turn(struct task *task, struct sql_node *node, const struct login *login,
+                     bool is_right, struct err *err)
+{
     mono_ns now = env_mono_ns(node->env);
-    mono_ns turn = guesses_note(guesses, guesses_key(guesses, login->role, login->facts->address),
-                                is_right, now);
+    mono_ns turn = guesses_note(node->login->guesses, key_of(node, login), is_right, now);
     if (turn == TASK_FOREVER)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
                        "too many wrong passwords for user \"%.63s\" from this address; try again "
                        "later",
                        login->role);
-    if (turn > now && task_sleep_until(task, turn, err))
-        return err->code;
-    return is_right ? 0
-                    : err_set(err, ERR_INVALID_PASSWORD,
-                              "password authentication failed for user \"%.63s\"", login->role);
+    return turn > now ? task_sleep_until(task, turn, err) : 0;
+}
+
+static int refuse_password(const struct login *login, struct err *err)
+{
+    return err_set(err, ERR_INVALID_PASSWORD, "password authentication failed for user \"%.63s\"",
+                   login->role);
+}
+
+int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
+                   bool is_right, struct err *err)
+{
+    int rc = wait_turn(task, node, login, is_right, err);
+    return rc || is_right ? rc : refuse_password(login, err);
 }
 
 /* ---- passwords ---- */
@@ -222,6 +267,31 @@ static void try_verifier(struct task *task, void *arg)
 {
     struct verifier_job *job = arg;
     job->fits = scram_verifier_fits(&job->verifier, job->password);
+}
+
+int login_try_password(struct task *task, struct sql_node *node, const struct login *login,
+                       const char *password, struct err *err)
+{
+    struct login_node *n = node->login;
+    struct verifier_job job = {.password = password, .verifier = login->verifier};
+    uint64_t key = key_of(node, login);
+    if (mutex_lock(task, &n->hashing, err))
+        return err->code;
+    bool is_paced = guesses_are_paced(n->guesses, key, env_mono_ns(node->env));
+    if (is_paced) {
+        mutex_unlock(task, &n->hashing);
+        if (wait_turn(task, node, login, false, err) || mutex_lock(task, &n->hashing, err))
+            return err->code;
+    }
+    if (password)
+        job_run(task, try_verifier, &job);
+    mutex_unlock(task, &n->hashing);
+    if (!is_paced)
+        return login_conclude(task, node, login, job.fits, err);
+    if (!job.fits)
+        return refuse_password(login, err);
+    guesses_clear(n->guesses, key, env_mono_ns(node->env));
+    return 0;
 }
 
 /* Also a verifier made of it, unless its rounds are so many that trying would hold a worker up. */

@@ -16,6 +16,7 @@
 #ifndef CAIRN_SERVER_SQL_LOGIN_LOGIN_H
 #define CAIRN_SERVER_SQL_LOGIN_LOGIN_H
 
+#include "base/sync.h"
 #include "server/secure/admission.h"
 #include "server/secure/guesses.h"
 #include "server/secure/rules.h"
@@ -28,6 +29,8 @@ struct login_node {
     struct credentials *credentials;
     const struct admission *admission; /* core 0's */
     struct guesses *guesses;
+    struct mutex hashing; /* core 0's: who tries a password that came in the clear */
+    struct mutex signing; /* core 0's: who changes the authority for all nodes */
 };
 
 /* session.login: how its client is connected. */
@@ -54,11 +57,18 @@ MUST_CHECK int login_begin(struct task *task, struct sql_node *node, struct logi
                            struct err *err);
 MUST_CHECK int login_conclude(struct task *task, struct sql_node *node, const struct login *login,
                               bool is_right, struct err *err);
+/* In its place, on core 0, where the password itself has come; NULL: none has. It is hashed when
+ * its turn has come, and one at a time. */
+MUST_CHECK int login_try_password(struct task *task, struct sql_node *node,
+                                  const struct login *login, const char *password, struct err *err);
 
 /* The text of the rules in force; lives as long as the catalog. */
 const char *login_rules(const struct catalog *catalog);
+/* The same of the serial numbers of revoked certificates (cert.h). */
+const char *login_revoked(const struct catalog *catalog);
 /* For ALTER SYSTEM: 22023 for a text with a fault, and for one that would keep this session out. */
 MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
+MUST_CHECK int login_check_revoked(struct session *s, const char *serials, struct err *err);
 /* What is stored for PASSWORD 'text', in the arena; NULL: nothing. A verifier is taken as it is. */
 MUST_CHECK int login_make_verifier(struct task *task, struct session *s, const char *text,
                                    struct arena *arena, const char **out, struct err *err);

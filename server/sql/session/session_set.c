@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/cluster_setting.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
@@ -36,6 +37,10 @@ static const char *special_value(const struct session *s, const char *name)
                    : "off";
     if (strcasecmp(name, "privileges") == 0)
         return acl_is_enforced(&s->view) ? "enforce" : "report";
+    if (strcasecmp(name, "revoked_certificates") == 0) {
+        const char *serials = cluster_setting(s->view.catalog, "revoked_certificates");
+        return serials ? serials : "";
+    }
     if (strcasecmp(name, "audit") == 0)
         return audit_setting(s->view.catalog);
     return strcasecmp(name, "seed") == 0 ? "unavailable" : NULL;

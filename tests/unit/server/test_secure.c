@@ -165,6 +165,8 @@ static void test_guessers_take_turns(void **state)
     for (int i = 0; i < 1000; i++)
         answered += guesses_note(g, key, false, now) != TASK_FOREVER;
     assert_int_equal(answered, 8);
+    assert_true(guesses_are_paced(g, key, now));
+    assert_false(guesses_are_paced(g, key_of(g, "ann", "192.0.2.1"), now));
     now += 60 * SECOND;
     assert_int_equal(guesses_note(g, key, true, now), now + 5 * SECOND);
     assert_int_equal(guesses_note(g, key, false, now), now);
@@ -192,6 +194,15 @@ static void test_tokens(void **state)
     word[20] = word[20] == '0' ? '1' : '0';
     assert_false(token_parse(word, &read));
     buf_done(&secret);
+}
+
+static void test_serials(void **state)
+{
+    assert_true(cert_serials_are_valid("") && cert_serials_are_valid("0, 12,,-3\n"));
+    assert_false(cert_serials_are_valid("012") || cert_serials_are_valid("1F") ||
+                 cert_serials_are_valid("-"));
+    assert_true(cert_serials_have("123, 45", "45"));
+    assert_false(cert_serials_have("123, 45", "12") || cert_serials_have("123,,45", ""));
 }
 
 static const struct env_ops *real_ops;
@@ -235,12 +246,103 @@ static void test_certificate_is_renewed(void **state)
     rt_test_run(live_two_months, NULL);
 }
 
+static void adopt_misfit(struct task *task, void *arg)
+{
+    struct credentials_config config = {.local = &env_uv_local, .store = ".", .hosts = ""};
+    struct credentials *c;
+    struct cert_pair first, second;
+    struct err err;
+    int64_t now_s = (int64_t)(env_wall_us(task->env) / 1000000);
+    rt_ok(cert_make_authority(now_s, &first, &err), &err);
+    rt_ok(cert_make_authority(now_s, &second, &err), &err);
+    rt_ok(credentials_open(task, &config, &c, &err), &err);
+    rt_ok(credentials_adopt(task, c, &first, &err), &err);
+    rt_check(credentials_adopt(task, c, &(struct cert_pair){first.cert, second.key}, &err));
+    credentials_close(c);
+    rt_ok(credentials_open(task, &config, &c, &err), &err);
+    credentials_close(c);
+    cert_pair_done(&first);
+    cert_pair_done(&second);
+}
+
+static void test_a_misfit_is_not_written(void **state)
+{
+    rt_test_run(adopt_misfit, NULL);
+}
+
+struct door {
+    struct credentials *credentials;
+    struct listener *listener;
+    bool took_token;
+};
+
+static void open_door(struct task *task, void *arg)
+{
+    struct door *d = arg;
+    struct sock *sock;
+    struct err err;
+    rt_ok(listener_accept(task, d->listener, &sock, &err), &err);
+    d->took_token =
+        !tls_accept(task, credentials_tls(d->credentials), TLS_NODES, NULL, 0, &sock, &err) &&
+        tls_came_by_token(sock);
+    sock_close(sock);
+}
+
+/* Of a node that gets an authority of this age. */
+static bool takes_first_token(struct task *task, const char *store, int64_t age_s)
+{
+    struct token token;
+    struct credentials_config config = {
+        .local = &env_uv_local, .store = store, .hosts = "", .token = &token, .is_forming = true};
+    struct door d;
+    struct cert_pair authority;
+    struct tls *newcomer = tls_create(NULL, NULL);
+    struct sock *sock;
+    enum fs_result made;
+    struct err err;
+    token_make_first(&token);
+    rt_ok(fs_mkdir(task, store, &made, &err), &err);
+    rt_ok(
+        cert_make_authority((int64_t)(env_wall_us(task->env) / 1000000) - age_s, &authority, &err),
+        &err);
+    rt_ok(credentials_open(task, &config, &d.credentials, &err), &err);
+    rt_ok(credentials_adopt(task, d.credentials, &authority, &err), &err);
+    rt_ok(sock_listen(task, "127.0.0.1", 0, &d.listener, &err), &err);
+    struct task *door = task_spawn_joinable(task->core, TASK_TXN, "door", open_door, &d);
+    rt_ok(sock_connect(task, "127.0.0.1", listener_port(d.listener), &sock, &err), &err);
+    rt_ok(tls_connect(task, newcomer, &token, &sock, &err), &err);
+    task_join(task, door);
+    sock_close(sock);
+    listener_close(d.listener);
+    credentials_close(d.credentials);
+    tls_destroy(newcomer);
+    cert_pair_done(&authority);
+    return d.took_token;
+}
+
+static void come_late(struct task *task, void *arg)
+{
+    rt_check(takes_first_token(task, "early", TOKEN_LIFE_S / 2));
+    rt_check(!takes_first_token(task, "late", TOKEN_LIFE_S + 1));
+}
+
+static void test_the_first_hour_is_not_begun_anew(void **state)
+{
+    rt_test_run(come_late, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scram_proof), cmocka_unit_test(test_scram_is_not_talked_down),
-        cmocka_unit_test(test_rules),       cmocka_unit_test(test_guessers_take_turns),
-        cmocka_unit_test(test_tokens),      cmocka_unit_test(test_certificate_is_renewed),
+        cmocka_unit_test(test_scram_proof),
+        cmocka_unit_test(test_scram_is_not_talked_down),
+        cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_guessers_take_turns),
+        cmocka_unit_test(test_tokens),
+        cmocka_unit_test(test_serials),
+        cmocka_unit_test(test_certificate_is_renewed),
+        cmocka_unit_test(test_a_misfit_is_not_written),
+        cmocka_unit_test(test_the_first_hour_is_not_begun_anew),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
