@@ -8,6 +8,7 @@ enum {
     KEY_ROW_BYTES = 16, /* hash, links and slot of a row in a hash table */
     CACHE_BYTES = 32768,
     DOUBLINGS_MAX = 13,
+    BLOCK_BYTES = 16384,
 };
 
 /* Waiting, in microseconds: a cloud volume of 1 GB/s; 10 Gbit/s within one data centre. */
@@ -17,20 +18,21 @@ enum {
 #define BLOCK_CACHE_BYTES 1073741824.0
 
 const struct cost_constant cost_constants[COST_COUNT] = {
-#define COST(name, value, fitted, meaning) {#name, value, fitted},
+#define COST(name, value, fitted, resource, meaning) {#name, value, fitted, PLAN_##resource},
 #include "planner/cost/cost.def"
 #undef COST
 };
 
 /* One side of an operator's work. */
 struct bill {
+    const struct plan_machine *machine;
     struct cost_time *time;
     float *amounts; /* may be NULL */
 };
 
 static void charge(struct bill *b, enum cost_item item, double amount)
 {
-    b->time->cpu += amount * cost_constants[item].us;
+    b->time->cpu += amount * cost_constant_on(b->machine, item);
     if (b->amounts)
         b->amounts[item] += (float)amount;
 }
@@ -41,83 +43,134 @@ static double at_least(double x, double least)
 }
 
 /* D of cost.def, straight between powers of two. */
-static double doublings(double rows, double width)
+static double doublings(double bytes)
 {
     int power;
-    double caches = rows * (width + KEY_ROW_BYTES) / CACHE_BYTES;
+    double caches = bytes / CACHE_BYTES;
     if (caches <= 1 || caches >= 1 << DOUBLINGS_MAX)
         return caches <= 1 ? 0 : DOUBLINGS_MAX;
     double fraction = frexp(caches, &power);
     return power + 2 * fraction - 2;
 }
 
-static void charge_terms(struct bill *b, const struct plan_work *w, double rows)
+static double table_doublings(double rows, double width)
 {
-    charge(b, COST_TERM, rows * w->terms);
-    charge(b, COST_TEXT_TERM, rows * w->text_terms);
+    return doublings(rows * (width + KEY_ROW_BYTES));
 }
 
-static void charge_keys(struct bill *b, const struct plan_work *w, double rows)
+static void charge_terms(struct bill *b, const struct plan_work *w, double rows)
 {
-    charge(b, COST_KEY, rows * w->keys);
-    charge(b, COST_TEXT_KEY, rows * w->text_keys);
+    if (!w->terms)
+        return;
+    charge(b, COST_TERM, rows * w->terms);
+    charge(b, COST_TEXT_TERM, rows * w->text_terms);
+    charge(b, COST_TEXT_BYTE, rows * w->text_bytes);
+    charge(b, COST_CODED_TERM, rows * w->coded_terms);
+    charge(b, COST_NUMERIC_TERM, rows * w->numeric_terms);
 }
 
 static void charge_joined(struct bill *b, const struct plan_work *w, double rows)
 {
     charge(b, COST_GATHER, rows * w->columns);
     charge(b, COST_GATHER_TEXT, rows * w->texts);
+    charge(b, COST_CARRY, rows * w->carried);
 }
 
 /* ---- storage ---- */
 
+/* Rows pass the tests of storage, then the key filters of joins, then the terms. A column of a
+ * file is decoded when it is first read; a row of a memtable has all its values taken at once. */
 static void cost_scan(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
 {
-    double loops = at_least(r->loops, 1);
+    double loops = at_least(r->loops, 1), fetched = r->sifted + r->asked;
+    double fresh = (double)w->storage.unflushed, filed = 1 - fresh;
     charge(run, COST_SCAN_OPEN, loops * at_least(w->tablets, 1));
     charge(run, COST_SPAN, loops * w->spans);
-    charge(run, COST_SCAN_ROW, r->scanned);
-    charge(run, COST_STORED_BYTE, r->scanned * w->stored);
-    charge(run, COST_TEST, r->scanned * w->tests);
-    charge_terms(run, w, w->tests ? (r->scanned + r->out) / 2 : r->scanned);
-    charge(run, COST_VALUE, r->out * w->columns);
-    charge(run, COST_TEXT_VALUE, r->out * w->texts);
+    charge(run, COST_SCAN_ROW, filed * r->scanned);
+    charge(run, COST_STORED_BYTE, filed * r->scanned * w->stored);
+    charge(run, COST_TEST, filed * r->scanned * w->tests);
+    charge(run, COST_TEXT_TEST, filed * r->scanned * w->text_keys);
+    charge(run, COST_PASSED, w->tests ? filed * fetched : 0);
+    charge(run, COST_VALUE, filed * r->out * w->columns);
+    charge(run, COST_TEXT_VALUE, filed * r->out * w->texts);
+    charge(run, COST_FRESH_ROW, fresh * r->scanned);
+    charge(run, COST_FRESH_TEST, fresh * r->scanned * w->tests);
+    charge(run, COST_FRESH_VALUE, fresh * fetched * w->columns);
+    charge(run, COST_SIFTED, r->sifted);
+    charge_terms(run, w, r->asked);
     run->time->storage = r->scanned * (double)w->cold * DISK_BYTE;
     if (w->flags & PLAN_WORK_REMOTE)
         run->time->network = loops * ROUND_TRIP + r->out * (double)w->width * NETWORK_BYTE;
 }
 
-/* Outer rows are looked up a batch at a time: one request a tablet, side by side. With
- * `calls`, each row that an index gives is looked up once more, in its table. */
+/* The keys of a batch are sorted, so those that lie in one block find it at hand. */
+static void charge_keys_in(struct bill *b, const struct plan_storage *s, enum cost_item item,
+                           double keys, double batches)
+{
+    double fresh = keys * (double)s->unflushed, filed = keys - fresh;
+    double blocks = batches * ceil((double)s->bytes / BLOCK_BYTES);
+    charge(b, COST_FRESH_LOOKUP, fresh);
+    charge(b, item, filed);
+    charge(b, COST_LOOKUP_MISS, filed * doublings((double)s->bytes));
+    charge(b, COST_LOOKUP_BLOCK, blocks > 0 ? filed * blocks / (filed + blocks) : 0);
+}
+
+/* Outer rows are looked up a batch at a time, each of its keys once: one request a tablet, side by
+ * side. With `calls`, each row that an index gives is looked up once more, in its table. */
 static void cost_lookup(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
 {
-    double batches = ceil(r->in[0] / BATCH_ROWS) * (1 + w->calls);
-    charge(run, COST_LOOKUP_BATCH, batches * at_least(w->tablets, 1));
-    charge(run, COST_LOOKUP, r->in[0]);
-    charge(run, COST_THROUGH, r->scanned * w->calls);
+    double batches = ceil(r->in[0] / BATCH_ROWS), requests = batches * (1 + w->calls);
+    double fresh = r->scanned * (double)(w->calls ? w->through : w->storage).unflushed;
+    double pairs = at_least(r->scanned, r->out);
+    charge(run, COST_LOOKUP_BATCH, requests * at_least(w->tablets, 1));
+    charge(run, COST_LOOKUP_ROW, r->in[0]);
+    charge_keys_in(run, &w->storage, w->flags & PLAN_WORK_UNIQUE ? COST_LOOKUP : COST_LOOKUP_RANGE,
+                   r->asked, batches);
+    if (w->calls)
+        charge_keys_in(run, &w->through, COST_THROUGH, r->scanned, ceil(r->scanned / BATCH_ROWS));
     charge(run, COST_FOUND, r->scanned);
-    charge(run, COST_FOUND_VALUE, r->scanned * w->columns);
-    charge_terms(run, w, r->scanned);
-    charge(run, COST_BYTE, r->out * (double)w->width);
+    charge(run, COST_FOUND_VALUE, (r->scanned - fresh) * w->columns);
+    charge(run, COST_FRESH_ROW, r->scanned * (double)w->storage.unflushed);
+    charge(run, COST_FRESH_VALUE, fresh * w->columns);
+    charge(run, COST_PAIR_VALUE, pairs * (w->columns + w->carried));
+    charge_terms(run, w, pairs);
     run->time->storage = r->scanned * (double)w->cold * DISK_BYTE;
     if (w->flags & PLAN_WORK_REMOTE)
-        run->time->network = batches * ROUND_TRIP + r->scanned * (double)w->width * NETWORK_BYTE;
+        run->time->network = requests * ROUND_TRIP + r->scanned * (double)w->width * NETWORK_BYTE;
+}
+
+static void cost_key_scan(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
+{
+    struct cost_rows each = {.in = {r->scanned}, .scanned = r->scanned, .asked = r->scanned};
+    cost_lookup(w, &each, run);
 }
 
 /* ---- joins ---- */
 
+/* One integer is its own hash. */
+static void charge_hashing(struct bill *b, const struct plan_work *w, double rows)
+{
+    if (w->flags & PLAN_WORK_INTEGER)
+        return;
+    charge(b, COST_KEY, rows * w->keys);
+    charge(b, COST_TEXT_KEY, rows * (w->text_keys + w->coded_keys));
+}
+
 static void cost_hash_join(const struct plan_work *w, const struct cost_rows *r, struct bill *run,
                            struct bill *build)
 {
-    double table = doublings(r->in[1], r->in_width[1]);
+    double table = table_doublings(r->in[1], r->in_width[1]);
+    double chained = w->flags & PLAN_WORK_UNIQUE ? 0 : r->out;
     charge(build, COST_JOIN_START, 1);
     charge(build, COST_HASH_PUT, r->in[1]);
     charge(build, COST_PUT_MISS, r->in[1] * table);
     charge(build, COST_BYTE, r->in[1] * r->in_width[1]);
-    charge_keys(build, w, r->in[1]);
+    charge_hashing(build, w, r->in[1]);
     charge(run, COST_HASH_FIND, r->in[0]);
-    charge(run, COST_FIND_MISS, r->in[0] * doublings(r->in[1], 0));
-    charge_keys(run, w, r->in[0]);
+    charge(run, COST_FIND_MISS, r->in[0] * table_doublings(r->in[1], 0));
+    charge_hashing(run, w, r->in[0]);
+    charge(run, COST_MATCH, chained);
+    charge(run, COST_CHAIN_MISS, chained * table);
     charge(run, COST_MATCH_MISS, r->out * table);
     charge_terms(run, w, r->out);
     charge_joined(run, w, r->out);
@@ -134,23 +187,35 @@ static void cost_nested_join(const struct plan_work *w, const struct cost_rows *
 
 /* ---- breakers with one child ---- */
 
+/* The first batch is made before anything else sees a row, so it is part of building. */
+static void charge_out(struct bill *run, struct bill *build, enum cost_item item, double rows,
+                       double each)
+{
+    charge(build, item, fmin(rows, BATCH_ROWS) * each);
+    charge(run, item, at_least(rows - BATCH_ROWS, 0) * each);
+}
+
 static void cost_sort(const struct plan_work *w, const struct cost_rows *r, struct bill *run,
                       struct bill *build)
 {
     double kept = w->flags & PLAN_WORK_TOP_N && r->out < r->in[0] ? r->out : r->in[0];
     charge(build, COST_COMPARE, r->in[0] * log2(kept + 2));
+    charge(build, COST_TOP_ROW, w->flags & PLAN_WORK_TOP_N ? r->in[0] : 0);
     charge(build, COST_SORT_KEY, r->in[0] * w->keys);
-    charge(build, COST_SORT_TEXT, r->in[0] * w->text_keys);
+    charge(build, COST_SORT_TEXT, r->in[0] * (w->text_keys + w->coded_keys));
+    charge(build, COST_SORT_NUMERIC, r->in[0] * w->numeric_keys);
     charge(build, COST_BYTE, kept * r->in_width[0]);
-    charge(run, COST_SORTED_VALUE, r->out * w->columns);
-    charge(run, COST_SORTED_MISS, r->out * w->columns * doublings(kept, r->in_width[0]));
+    charge_out(run, build, COST_SORTED_VALUE, r->out, w->columns);
+    charge_out(run, build, COST_SORTED_MISS, r->out,
+               w->columns * table_doublings(kept, r->in_width[0]));
 }
 
 static void charge_groups(struct bill *b, const struct plan_work *w, double rows, double groups)
 {
     charge(b, COST_GROUP_KEY, rows * w->keys);
-    charge(b, COST_GROUP_TEXT, rows * w->text_keys);
-    charge(b, COST_GROUP_MISS, rows * doublings(groups, (double)w->width));
+    charge(b, COST_GROUP_TEXT, rows * (w->text_keys + w->numeric_keys));
+    charge(b, COST_GROUP_CODED, rows * w->coded_keys);
+    charge(b, COST_GROUP_MISS, rows * table_doublings(groups, (double)w->width));
     charge(b, COST_GROUP_VALUE, groups * w->columns);
 }
 
@@ -159,22 +224,28 @@ static void cost_aggregate(const struct plan_work *w, const struct cost_rows *r,
 {
     charge(build, COST_GROUP_START, 1);
     charge_groups(build, w, r->in[0], r->out);
-    charge(build, COST_CALL, r->in[0] * w->calls);
+    charge(build, COST_CALL, r->in[0] * (w->calls - w->bare_calls));
+    charge(build, COST_GROUP_CALL, w->keys ? r->in[0] * w->calls : 0);
+    charge(build, COST_TEXT_CALL, r->in[0] * w->text_calls);
+    charge(build, COST_NUMERIC_CALL, r->in[0] * w->numeric_calls);
     charge(build, COST_DISTINCT_CALL, r->in[0] * w->distinct_calls);
+    charge(build, COST_DISTINCT_GROUP, w->keys ? r->in[0] * w->distinct_calls : 0);
     charge_terms(build, w, r->in[0]);
-    charge_joined(run, w, r->out);
-}
-
-static void cost_window(const struct plan_work *w, const struct cost_rows *r, struct bill *run,
-                        struct bill *build)
-{
-    charge_keys(build, w, r->in[0]);
-    charge(build, COST_BYTE, r->in[0] * r->in_width[0]);
-    charge(run, COST_WINDOW_ROW, r->out * w->calls);
-    charge(run, COST_WINDOW_VALUE, r->out * w->columns);
+    charge_out(run, build, COST_GROUP_OUT, r->out, w->columns);
+    charge_out(run, build, COST_GROUP_NUMERIC, r->out, w->numeric_calls);
 }
 
 /* ---- the rest ---- */
+
+/* Its rows come sorted, and leave a partition at a time. */
+static void cost_window(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
+{
+    charge(run, COST_PARTITION, r->asked);
+    charge(run, COST_WINDOW_KEY, r->in[0] * w->keys);
+    charge(run, COST_BYTE, r->in[0] * r->in_width[0]);
+    charge(run, COST_WINDOW_ROW, r->out * w->calls);
+    charge(run, COST_WINDOW_VALUE, r->out * w->columns);
+}
 
 static void cost_exchange(const struct plan_work *w, const struct cost_rows *r, struct bill *run)
 {
@@ -231,7 +302,7 @@ static void fill_bills(uint16_t kind, const struct plan_work *w, const struct co
         cost_scan(w, r, run);
         break;
     case PLAN_OP_KEY_SCAN:
-        cost_lookup(w, &(struct cost_rows){.in = {r->scanned}, .scanned = r->scanned}, run);
+        cost_key_scan(w, r, run);
         break;
     case PLAN_OP_LOOKUP_JOIN:
         cost_lookup(w, r, run);
@@ -249,7 +320,7 @@ static void fill_bills(uint16_t kind, const struct plan_work *w, const struct co
         cost_aggregate(w, r, run, build);
         break;
     case PLAN_OP_WINDOW:
-        cost_window(w, r, run, build);
+        cost_window(w, r, run);
         break;
     case PLAN_OP_EXCHANGE:
         cost_exchange(w, r, run);
@@ -264,17 +335,19 @@ static void fill_bills(uint16_t kind, const struct plan_work *w, const struct co
     }
 }
 
-void cost_op(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
-             struct cost_time *run, struct cost_time *build)
+void cost_op(const struct plan_machine *machine, uint16_t kind, const struct plan_work *work,
+             const struct cost_rows *rows, struct cost_time *run, struct cost_time *build)
 {
-    fill_bills(kind, work, rows, &(struct bill){.time = run}, &(struct bill){.time = build});
+    fill_bills(kind, work, rows, &(struct bill){.machine = machine, .time = run},
+               &(struct bill){.machine = machine, .time = build});
 }
 
 void cost_op_amounts(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
                      bool of_build, float amounts[COST_COUNT])
 {
     struct cost_time ignored;
-    struct bill wanted = {.time = &ignored}, other = {.time = &ignored};
+    struct plan_machine any = {0};
+    struct bill wanted = {.machine = &any, .time = &ignored}, other = wanted;
     wanted.amounts = amounts;
     fill_bills(kind, work, rows, of_build ? &other : &wanted, of_build ? &wanted : &other);
 }
@@ -290,7 +363,6 @@ bool cost_is_breaker(uint16_t kind, int child)
     switch (kind) {
     case PLAN_OP_SORT:
     case PLAN_OP_AGGREGATE:
-    case PLAN_OP_WINDOW:
     case PLAN_OP_MODIFY:
         return true;
     case PLAN_OP_HASH_JOIN:

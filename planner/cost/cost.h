@@ -5,7 +5,7 @@
  * breaker: sort, aggregation, the build side of a hash join). For each pipeline the model gives
  * three times: CPU of one core, waiting for storage, waiting for the network.
  *
- * An operator's time is a function of three things and of nothing else:
+ * On one machine an operator's time is a function of three things and of nothing else:
  *   kind   what it is;
  *   work   what it does to a row (struct plan_work: widths, columns, expression nodes, keys), known
  *          when the plan is made and carried in it;
@@ -36,7 +36,7 @@ struct cost_time {
 };
 
 enum cost_item {
-#define COST(name, value, fitted, meaning) COST_##name,
+#define COST(name, value, fitted, resource, meaning) COST_##name,
 #include "planner/cost/cost.def"
 #undef COST
     COST_COUNT
@@ -45,13 +45,21 @@ struct cost_constant {
     const char *name;
     double us;
     bool fitted;
+    uint8_t resource; /* enum plan_resource */
 };
 extern const struct cost_constant cost_constants[COST_COUNT];
+
+static inline double cost_constant_on(const struct plan_machine *machine, uint32_t item)
+{
+    const struct cost_constant *c = &cost_constants[item];
+    return c->us * (1 + (double)machine->slower[c->resource]);
+}
 
 /* Rows of one operator over all its runs. */
 struct cost_rows {
     double in[2];   /* from its children */
     double scanned; /* looked at in storage: SCAN, LOOKUP_JOIN, CATALOG_SCAN */
+    double sifted, asked; /* plan_work's */
     double out;
     double loops;       /* times it was started; 0 reads as 1 */
     double in_width[2]; /* bytes of a row of its children */
@@ -59,8 +67,8 @@ struct cost_rows {
 
 /* run: rows that pass or leave the operator, part of its own pipeline. build: taking in the rows it
  * must have first, part of the pipeline that feeds it (cost_is_breaker). */
-void cost_op(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
-             struct cost_time *run, struct cost_time *build);
+void cost_op(const struct plan_machine *machine, uint16_t kind, const struct plan_work *work,
+             const struct cost_rows *rows, struct cost_time *run, struct cost_time *build);
 /* Adds the amounts that the CPU time of one of the two is made of. */
 void cost_op_amounts(uint16_t kind, const struct plan_work *work, const struct cost_rows *rows,
                      bool of_build, float amounts[COST_COUNT]);

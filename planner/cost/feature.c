@@ -27,6 +27,7 @@ static void raise_to(struct features *f, enum cost_feature which, double x)
 static void add_build(struct features *f, const struct plan_op *op, const struct cost_rows *r)
 {
     const struct plan_work *w = &op->work;
+    raise_to(f, COST_FEATURE_KEY_BYTES, w->key_bytes);
     switch (op->kind) {
     case PLAN_OP_SORT:
         add(f, COST_FEATURE_SORT_BUILD, r->in[0]);
@@ -38,9 +39,6 @@ static void add_build(struct features *f, const struct plan_op *op, const struct
         add(f, COST_FEATURE_CALLS, r->in[0] * w->calls);
         raise_to(f, COST_FEATURE_GROUP_BYTES,
                  r->out * ((double)w->width + KEY_ROW_BYTES) / CACHE_BYTES);
-        break;
-    case PLAN_OP_WINDOW:
-        add(f, COST_FEATURE_WINDOW_BUILD, r->in[0]);
         break;
     case PLAN_OP_HASH_JOIN:
     case PLAN_OP_NESTED_JOIN:
@@ -87,6 +85,7 @@ static void add_join(struct features *f, const struct plan_op *op, const struct 
     case PLAN_OP_LOOKUP_JOIN:
         add(f, COST_FEATURE_LOOKUP_IN, r->in[0]);
         add(f, COST_FEATURE_LOOKUP_FOUND, r->scanned);
+        add(f, COST_FEATURE_LOOKUP_KEYS, r->asked);
         add_storage(f, &op->work, r);
         break;
     default:
@@ -122,9 +121,15 @@ static void add_run(struct features *f, const struct plan_op *op, const struct c
         add_join(f, op, r);
     if (op->kind == PLAN_OP_SCAN) {
         add(f, COST_FEATURE_SCAN_OUT, r->out);
+        add(f, COST_FEATURE_SIFTED, r->sifted);
+        add(f, COST_FEATURE_ASKED, r->asked);
+        f->out[COST_FEATURE_UNFLUSHED] = op->work.storage.unflushed;
+        f->out[COST_FEATURE_STORED] = op->work.stored;
         add_storage(f, &op->work, r);
         raise_to(f, COST_FEATURE_LOOPS, r->loops - 1);
     }
+    if (op->kind == PLAN_OP_WINDOW)
+        add(f, COST_FEATURE_PARTITIONS, r->asked);
     if (op->kind == PLAN_OP_EXCHANGE) {
         f->out[COST_FEATURE_REMOTE] = 1;
         add(f, COST_FEATURE_EXCHANGE_OUT, r->out);
@@ -166,5 +171,4 @@ void cost_features(const struct cost_shape *s, uint32_t pipeline, const struct c
     out[COST_FEATURE_CPU] = per_row(time.cpu, f.source);
     out[COST_FEATURE_STORAGE] = per_row(time.storage, f.source);
     out[COST_FEATURE_NETWORK] = per_row(time.network, f.source);
-    out[COST_FEATURE_VERSIONS] = out[COST_FEATURE_PARALLEL] = 1;
 }

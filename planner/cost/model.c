@@ -11,6 +11,7 @@ void cost_example_of(const struct cost_shape *s, uint32_t pipeline, const struct
                      struct cost_example *out)
 {
     cost_features(s, pipeline, rows, out->features);
+    out->machine = s->machine;
     memset(out->amounts, 0, sizeof out->amounts);
     for (uint32_t i = 0; i < s->n_order; i++) {
         const struct cost_node *n = &s->nodes[s->order[i]];
@@ -27,7 +28,7 @@ static double analytic_us(const struct cost_example *e)
 {
     double us = 0;
     for (uint32_t i = 0; i < COST_COUNT; i++)
-        us += (double)e->amounts[i] * cost_constants[i].us;
+        us += (double)e->amounts[i] * cost_constant_on(&e->machine, i);
     return us;
 }
 
@@ -40,7 +41,7 @@ double cost_inputs(const struct cost_example *e, float out[MODEL_INPUTS])
     out[COST_FEATURE_CPU] = (float)log1p(us * 1000 / fmax(rows, 1));
     for (uint32_t i = 0; i < COST_COUNT; i++)
         out[COST_FEATURE_COUNT + i] =
-            us > 0 ? (float)((double)e->amounts[i] * cost_constants[i].us / us) : 0;
+            us > 0 ? (float)((double)e->amounts[i] * cost_constant_on(&e->machine, i) / us) : 0;
     out[MODEL_INPUTS - 1] = (float)log1p(us);
     return us;
 }

@@ -36,6 +36,7 @@ struct cost_example {
     float cpu_us;      /* measured */
     float features[COST_FEATURE_COUNT];
     float amounts[COST_COUNT];
+    struct plan_machine machine; /* that they are priced for */
 };
 
 /* All but template and cpu_us. */
@@ -74,5 +75,10 @@ void cost_model_encode(const struct cost_model *m, struct buf *out);
 bool cost_model_decode(const uint8_t *data, size_t len, struct cost_model *out);
 /* The one that comes with the program. False: it was not trained anew for the constants. */
 bool cost_model_shipped(struct cost_model *out);
+
+/* A machine is at most so many times as fast or as slow as that of the constants. */
+enum { MACHINE_FACTOR_MAX = 8 };
+void cost_machine_encode(const struct plan_machine *machine, struct buf *out);
+bool cost_machine_decode(const uint8_t *data, size_t len, struct plan_machine *out);
 
 #endif

@@ -5,6 +5,10 @@
  *    17  f32 least, greatest of each input
  *        each tree: u8 splits; each split: f32 threshold, u8 input, left, right; f32 each leaf
  *        u64 hash of all before
+ *
+ * and a machine:
+ *
+ *     0  u8 version = 1   1  f32 each resource   13  u64 hash of all before
  */
 #include <math.h>
 #include <string.h>
@@ -118,4 +122,29 @@ bool cost_model_shipped(struct cost_model *out)
 #include "planner/cost/default_model.def"
     };
     return cost_model_decode(bytes, sizeof bytes, out);
+}
+
+void cost_machine_encode(const struct plan_machine *machine, struct buf *out)
+{
+    size_t start = out->len;
+    buf_put_u8(out, FORMAT);
+    for (int i = 0; i < PLAN_RESOURCES; i++)
+        put_float(out, machine->slower[i]);
+    buf_put_le64(out, hash_bytes(out->data + start, out->len - start, 0));
+}
+
+bool cost_machine_decode(const uint8_t *data, size_t len, struct plan_machine *out)
+{
+    enum { BYTES = 1 + 4 * PLAN_RESOURCES };
+    struct plan_machine machine;
+    if (len != BYTES + 8 || data[0] != FORMAT ||
+        load_le64(data + BYTES) != hash_bytes(data, BYTES, 0))
+        return false;
+    for (size_t i = 0; i < PLAN_RESOURCES; i++)
+        if (!read_float(data + 1 + 4 * i, &machine.slower[i]) ||
+            1 + machine.slower[i] > MACHINE_FACTOR_MAX ||
+            (1 + machine.slower[i]) * MACHINE_FACTOR_MAX < 1)
+            return false;
+    *out = machine;
+    return true;
 }

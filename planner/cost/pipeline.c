@@ -43,6 +43,7 @@ void cost_shape_init(const struct plan *plan, struct arena *arena, struct cost_s
     uint32_t n_ops = plan_head(plan)->n_ops;
     *out = (struct cost_shape){.n_ops = n_ops,
                                .n_pipelines = plan_head(plan)->n_pipelines,
+                               .machine = plan_head(plan)->machine,
                                .nodes = arena_array(arena, struct cost_node, n_ops + 1),
                                .order = arena_array(arena, uint16_t, n_ops + 1)};
     push(arena, &stack, &n, &cap, (struct visit){fragment_root(plan, 0), -1, 0});
@@ -94,7 +95,7 @@ static void fill_inputs(const struct cost_shape *s, struct cost_rows *rows)
         for (int c = 0; c < 2; c++) {
             const struct cost_node *child = child_of(s, n, c);
             rows[n->op->id].in[c] = child ? rows[child->op->id].out : 0;
-            rows[n->op->id].in_width[c] = child ? (double)child->op->work.width : 0;
+            rows[n->op->id].in_width[c] = child ? (double)child->op->work.live : 0;
         }
     }
 }
@@ -121,6 +122,8 @@ void cost_rows_planned(const struct cost_shape *s, struct cost_rows *rows)
         }
         *r = (struct cost_rows){.in = {share},
                                 .scanned = (double)n->op->work.scanned * loops * share,
+                                .sifted = (double)n->op->work.sifted * loops * share,
+                                .asked = (double)n->op->work.asked * loops * share,
                                 .out = (double)n->op->rows_est * loops * share,
                                 .loops = loops};
     }
@@ -132,8 +135,13 @@ void cost_rows_actual(const struct cost_shape *s, const struct plan_actual *actu
 {
     for (uint32_t i = 0; i < s->n_order; i++) {
         const struct plan_actual *a = &actual[s->order[i]];
-        rows[s->order[i]] = (struct cost_rows){
-            .scanned = (double)a->scanned, .out = (double)a->rows, .loops = (double)a->loops};
+        rows[s->order[i]] = (struct cost_rows){.scanned = (double)a->scanned,
+                                               .sifted = (double)a->key_filtered,
+                                               .asked = (double)a->asked,
+                                               .out = (double)a->rows,
+                                               .loops = (double)a->loops};
+        if (s->nodes[s->order[i]].op->kind == PLAN_OP_WINDOW) /* a batch ends with its partition */
+            rows[s->order[i]].asked = (double)a->batches;
     }
     fill_inputs(s, rows);
 }
@@ -174,12 +182,13 @@ void cost_pipeline(const struct cost_shape *s, uint32_t pipeline, const struct c
         struct cost_time run, build;
         if (n->op->pipeline != pipeline)
             continue;
-        cost_op(n->op->kind, &n->op->work, &rows[n->op->id], &run, &build);
+        cost_op(&s->machine, n->op->kind, &n->op->work, &rows[n->op->id], &run, &build);
         cost_add(out, &run);
         const struct cost_node *breaker = breaker_of(s, n);
         if (!breaker)
             continue;
-        cost_op(breaker->op->kind, &breaker->op->work, &rows[breaker->op->id], &run, &build);
+        cost_op(&s->machine, breaker->op->kind, &breaker->op->work, &rows[breaker->op->id], &run,
+                &build);
         cost_add(out, &build);
     }
 }

@@ -7,19 +7,13 @@
 #include <math.h>
 
 #include "planner/opt/join_int.h"
-#include "types/type/type.h"
+#include "planner/opt/work.h"
 
 /* Below this many rows the choice of a plan does not hang on a filter. */
 enum { SCANNED_LEAST = 10000, DEPTH_MAX = 12 };
 
 /* The scan gives up a filter that passes more. */
 #define SHARE_MAX 0.75
-
-static bool is_integer(uint32_t type)
-{
-    const struct type_info *t = type_info(type);
-    return t && (t->flags & TYPE_PHYS_ORDER) && t->phys >= PHYS_INT16 && t->phys <= PHYS_INT64;
-}
 
 static int trace_join(const struct pnode *n, int32_t *column)
 {
@@ -68,15 +62,6 @@ static bool reaches_scan(const struct pnode *n, int32_t column)
            !(n->work.flags & PLAN_WORK_REMOTE);
 }
 
-/* The formulas ask a scan's terms of all its rows; the filter comes before them. */
-static void spare_terms(struct planner *p, struct pnode *scan, double share)
-{
-    struct pnode bare = *scan;
-    bare.n_terms = 0;
-    node_price(p, &bare);
-    scan->cost = bare.cost + (scan->cost - bare.cost) * share;
-}
-
 static struct pnode *thin_out(struct planner *p, const struct pnode *before, int32_t column,
                               double share)
 {
@@ -85,11 +70,11 @@ static struct pnode *thin_out(struct planner *p, const struct pnode *before, int
         int child = trace_column(n, &column);
         n->child[child] = thin_out(p, n->child[child], column, share);
         n->scanned *= share;
+    } else {
+        n->sifted = 1 - (1 - n->sifted) * share;
     }
     n->rows = fmax(n->rows * share, 1);
     node_price(p, n);
-    if (n->kind == PLAN_OP_SCAN && n->n_terms)
-        spare_terms(p, n, share);
     return n;
 }
 
@@ -100,7 +85,7 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
     int32_t best = -1;
     for (uint32_t k = 0; k < size->n_keys && rows_joined < SHARE_MAX * probe->rows; k++) {
         int32_t column = node_find(probe, size->left_keys[k]);
-        if (!is_integer(size->left_keys[k]->type) || !reaches_scan(probe, column))
+        if (!is_integer_key(size->left_keys[k]) || !reaches_scan(probe, column))
             continue;
         struct join_size one = {.left = size->left,
                                 .right = size->right,

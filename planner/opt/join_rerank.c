@@ -44,8 +44,9 @@ static bool add_op(struct sketch *s, const struct pnode *n, int32_t parent, uint
 static double learned_score(const struct cost_model *m, struct sketch *s, const struct unit *u,
                             bool *in_range)
 {
-    double us = unit_score(u), by_formulas = 0, correction = 0;
-    s->shape = (struct cost_shape){.nodes = s->nodes, .order = s->order};
+    double us = unit_score(u), correction = 0;
+    s->shape =
+        (struct cost_shape){.machine = s->shape.machine, .nodes = s->nodes, .order = s->order};
     *in_range = add_op(s, u->node, -1, 0);
     if (!*in_range)
         return us;
@@ -54,14 +55,12 @@ static double learned_score(const struct cost_model *m, struct sketch *s, const 
         struct cost_time time;
         struct cost_example e;
         cost_pipeline(&s->shape, i, s->rows, &time);
-        by_formulas += time.cpu;
         if (time.cpu < SHARE_LEAST * u->node->cost)
             continue;
         cost_example_of(&s->shape, i, s->rows, &e);
         correction += cost_model_predict(m, &e, in_range) - time.cpu;
     }
-    /* Terms that a key filter spares are in the pipelines, but not in the cost. */
-    return us + correction * (by_formulas > u->node->cost ? u->node->cost / by_formulas : 1);
+    return us + correction;
 }
 
 static uint64_t hash_plan(const struct pnode *n)
@@ -111,6 +110,7 @@ static uint32_t judge_rivals(struct planner *p, const struct rivals *r, double *
     if (!m)
         return 0;
     struct sketch *s = arena_alloc(p->arena, sizeof *s);
+    s->shape.machine = p->opt->machine;
     uint32_t best = 0;
     bool in_range;
     double first = learned_score(m, s, r->units, &in_range);

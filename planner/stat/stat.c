@@ -128,6 +128,25 @@ static double between(uint32_t type, const struct datum *low, const struct datum
     return h > l ? clamp((v - l) / (h - l)) : 0.5;
 }
 
+/* The share of a bucket that lies before `at`, 0 .. 1. An outermost bucket that is much wider than
+ * its neighbour holds a tail: it begins half as dense as that, and thins out towards the one
+ * extreme value that has made it so wide. */
+static double below_in_bucket(const struct stat_column *c, uint32_t bucket, double at)
+{
+    const struct datum *b = c->bounds + bucket;
+    bool is_last = bucket + 2 == c->n_bounds;
+    if (c->n_bounds < 4 || (bucket && !is_last) ||
+        (b->kind == PHYS_BYTES && c->type != TYPE_NUMERIC))
+        return at;
+    double neighbour = is_last ? between(c->type, b - 1, b, b + 1)
+                               : 1 - between(c->type, b, b + 1, b + 2); /* of the two */
+    if (neighbour <= 0 || neighbour >= 1.0 / 3)
+        return at;
+    double steep = (1 - neighbour) / neighbour / 2, from_inside = is_last ? at : 1 - at;
+    double inside = steep * from_inside / (1 + (steep - 1) * from_inside);
+    return is_last ? inside : 1 - inside;
+}
+
 static double below_in_histogram(const struct stat_column *c, const struct datum *value)
 {
     uint32_t lo = 0, hi = c->n_bounds; /* first bound > value */
@@ -142,8 +161,8 @@ static double below_in_histogram(const struct stat_column *c, const struct datum
         return 0;
     if (lo == c->n_bounds)
         return 1;
-    return (lo - 1 + between(c->type, &c->bounds[lo - 1], value, &c->bounds[lo])) /
-           (c->n_bounds - 1);
+    double at = between(c->type, &c->bounds[lo - 1], value, &c->bounds[lo]);
+    return (lo - 1 + below_in_bucket(c, lo - 1, at)) / (c->n_bounds - 1);
 }
 
 double stat_less(const struct stat_column *c, const struct datum *value, bool or_equal)

@@ -16,6 +16,7 @@
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/host/host.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/statement/grow_tables.h"
@@ -699,6 +700,7 @@ static void serve(struct task *task, struct node *node)
 {
     struct err err;
     bool troubles[TROUBLE_KINDS] = {false};
+    struct idle_watch idle = {0};
     node->is_growing = true;
     node->grower = task_spawn_joinable(task_core(task), TASK_TXN, "grow_tables", run_grower, node);
     while (!task_sleep(task, 1000 * MS, &err)) {
@@ -715,6 +717,7 @@ static void serve(struct task *task, struct node *node)
         if (reloads)
             reload_settings(task, node);
         security_look(task, node, reloads);
+        calibration_look(task, &node->sql, &idle);
     }
 }
 

@@ -5,14 +5,20 @@ export NODES=1
 start_cluster "$1"
 URL=$(node_url 1)
 state() { sql "$URL" -c 'SHOW COST MODELS' | cut -d '|' -f 1-3 | grep -v ^analytic | paste -sd ' ' -; }
+machine() { sql "$URL" -c 'SHOW COST MODELS' | grep ^analytic | cut -d '|' -f 2; }
 code() { sql "$URL" -v VERBOSITY=sqlstate "$@" 2>&1 | tail -n 1; }
 
 check "nothing to learn from" "ERROR:  55000" "$(code -c 'TRAIN COST MODEL')"
 check "no candidate" "ERROR:  55000" "$(code -c 'PROMOTE COST MODEL')"
 check "nothing to take back" "ERROR:  55000" "$(code -c 'ROLLBACK COST MODEL')"
 check "no such option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (force)')"
+check "one option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (shuffle, calibrate)')"
 check "not in a block" "ERROR:  25001" "$(code -c BEGIN -c 'TRAIN COST MODEL')"
 check "not for everybody" "ERROR:  42501" "$(code -c 'CREATE ROLE guest' -c 'SET ROLE guest' -c 'SHOW COST MODELS')"
+
+sql "$URL" -c 'TRAIN COST MODEL (CALIBRATE)' >/dev/null
+calibrated=$(machine)
+check "the machine is kept" 21 "$(wc -c <"$(node_store 1)/cost_machine")"
 
 sql "$URL" -c 'CREATE TABLE t (id int PRIMARY KEY, k int, v int)' \
     -c 'INSERT INTO t SELECT g, g % 50, g % 7 FROM generate_series(1, 12000) g'
@@ -42,6 +48,8 @@ stop_node 1
 start_node 1
 wait_healthy
 check "kept over a restart" "default|in reserve|100 local|in force|150" "$(state)"
+check "and so is the machine" "$calibrated" "$(machine)"
+check "which stays under a local model" "ERROR:  55000" "$(code -c 'TRAIN COST MODEL (CALIBRATE)')"
 ends 0 "ROLLBACK COST MODEL" cost-model rollback 1
 check "taken back" "default|in force|100" "$(state)"
 

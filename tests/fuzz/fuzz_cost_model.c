@@ -1,5 +1,5 @@
-/* Fuzzes the decoder of cost models: what it accepts predicts a time, and is written as it was
- * read. */
+/* Fuzzes the decoders of cost models and machines: what they accept predicts a time, and a model is
+ * written as it was read. */
 #include <assert.h>
 #include <math.h>
 #include <string.h>
@@ -22,6 +22,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         cost_model_encode(&model, &again);
         assert(again.len == bytes.len && memcmp(again.data, bytes.data, bytes.len) == 0);
     }
+    struct plan_machine machine;
+    if (cost_machine_decode(bytes.data, bytes.len, &machine))
+        for (uint32_t i = 0; i < COST_COUNT; i++)
+            assert(cost_constant_on(&machine, i) >= 0 && isfinite(cost_constant_on(&machine, i)));
     buf_done(&bytes);
     buf_done(&again);
     return 0;
@@ -38,6 +42,9 @@ void fuzz_draw(struct prng *prng, struct buf *out)
                 .next = {(uint8_t)(i + 1 < t->n_splits ? i + 1 : FOREST_LEAF + i + 1),
                          (uint8_t)(FOREST_LEAF + i)}};
     }
-    cost_model_encode(&model, out);
+    if (prng_below(prng, 4))
+        cost_model_encode(&model, out);
+    else
+        cost_machine_encode(&(struct plan_machine){{0, (float)prng_below(prng, 9), -0.5F}}, out);
     out->len -= 8;
 }

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/cpu_clock.h"
 #include "base/env.h"
 #include "base/mem.h"
 
@@ -12,7 +13,8 @@ enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL }; /* of cost_model */
 struct cost_models {
     struct lock lock;
     struct held_model *places[MODEL_PLACES];
-    _Atomic uint64_t stamp; /* rises when the model in force changes */
+    _Atomic float slower[PLAN_RESOURCES]; /* plan_machine's */
+    _Atomic uint64_t stamp;               /* rises when the model in force changes, or they do */
     _Atomic bool is_read, is_changing;
 };
 
@@ -75,16 +77,55 @@ static struct held_model *get(struct cost_models *models, enum model_place place
     return m;
 }
 
-/* ---- the file ---- */
-
-static const char *name_file(const struct sql_node *node, struct buf *path)
+static void put_machine(struct cost_models *models, const struct plan_machine *machine)
 {
-    buf_printf(path, "%s/cost_model", node->store_path);
-    return buf_text(path);
+    for (int i = 0; i < PLAN_RESOURCES; i++)
+        models->slower[i] = machine->slower[i];
+    models->stamp++;
 }
 
-/* A model that cannot be read is no reason to refuse a statement: the shipped one plans. */
-static void read_file(struct task *task, struct sql_node *node)
+/* ---- the files ---- */
+
+static bool use_model(struct cost_models *models, const struct buf *bytes)
+{
+    struct held_model *m = held_model_create();
+    bool is_good = cost_model_decode(bytes->data, bytes->len, &m->model);
+    if (is_good)
+        put(models, MODEL_LOCAL, hold(m));
+    held_model_unref(m);
+    return is_good;
+}
+
+static bool use_machine(struct cost_models *models, const struct buf *bytes)
+{
+    struct plan_machine machine;
+    bool is_good = cost_machine_decode(bytes->data, bytes->len, &machine);
+    if (is_good)
+        put_machine(models, &machine);
+    return is_good;
+}
+
+/* What cannot be read is no reason to refuse a statement: what was shipped plans. */
+static void read_file(struct task *task, struct sql_node *node, const char *name,
+                      bool (*use)(struct cost_models *models, const struct buf *bytes))
+{
+    struct buf path = {0}, bytes = {0};
+    enum fs_result result = FS_OK;
+    struct err err;
+    buf_printf(&path, "%s/%s", node->store_path, name);
+    task_mask(task);
+    int rc = file_read_all(task, buf_text(&path), &bytes, &result, &err);
+    task_unmask(task);
+    if (rc)
+        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_ERR(&err));
+    else if (bytes.len && !use(node->models, &bytes))
+        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_TEXT("file", name),
+                  LOG_TEXT("why", "it is damaged, or of another version: train it anew"));
+    buf_done(&path);
+    buf_done(&bytes);
+}
+
+static void read_files(struct task *task, struct sql_node *node)
 {
     struct cost_models *models = node->models;
     if (!models) {
@@ -95,41 +136,33 @@ static void read_file(struct task *task, struct sql_node *node)
     }
     if (models->is_read || atomic_exchange(&models->is_changing, true))
         return;
-    struct buf path = {0}, bytes = {0};
-    enum fs_result result = FS_OK;
-    struct err err;
-    task_mask(task);
-    int rc =
-        models->is_read ? 0 : file_read_all(task, name_file(node, &path), &bytes, &result, &err);
-    task_unmask(task);
-    if (rc) {
-        log_event(node->log, LOG_WARN, "cost_model_not_read", LOG_ERR(&err));
-    } else if (bytes.len) {
-        struct held_model *m = held_model_create();
-        if (cost_model_decode(bytes.data, bytes.len, &m->model))
-            put(models, MODEL_LOCAL, hold(m));
-        else
-            log_event(node->log, LOG_WARN, "cost_model_not_read",
-                      LOG_TEXT("why", "it is damaged, or of another version: train it anew"));
-        held_model_unref(m);
-    }
+    if (!models->is_read && env_thread_cpu_ns(node->env)) /* calibration.h, invariant 3 */
+        read_file(task, node, "cost_machine", use_machine);
+    if (!models->is_read)
+        read_file(task, node, "cost_model", use_model);
     models->is_read = true;
     models->is_changing = false;
+}
+
+static int write_file(struct task *task, struct sql_node *node, const char *name,
+                      struct buf *take_bytes, struct err *err)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/%s", node->store_path, name);
+    int rc = file_replace(task, buf_text(&path), buf_text(take_bytes), take_bytes->len, err);
     buf_done(&path);
-    buf_done(&bytes);
+    buf_done(take_bytes);
+    return rc;
 }
 
 /* No model is an empty file. */
-static int write_file(struct task *task, struct sql_node *node, const struct held_model *m,
-                      struct err *err)
+static int write_model(struct task *task, struct sql_node *node, const struct held_model *m,
+                       struct err *err)
 {
-    struct buf path = {0}, bytes = {0};
+    struct buf bytes = {0};
     if (m)
         cost_model_encode(&m->model, &bytes);
-    int rc = file_replace(task, name_file(node, &path), buf_text(&bytes), bytes.len, err);
-    buf_done(&path);
-    buf_done(&bytes);
-    return rc;
+    return write_file(task, node, "cost_model", &bytes, err);
 }
 
 /* ---- changing ---- */
@@ -137,7 +170,7 @@ static int write_file(struct task *task, struct sql_node *node, const struct hel
 struct held_model *cost_models_get(struct task *task, struct sql_node *node, enum model_place place,
                                    uint32_t *kept, uint32_t *pinned)
 {
-    read_file(task, node);
+    read_files(task, node);
     struct held_model *m = get(node->models, place);
     lock_take(&node->models->lock);
     *kept = m ? m->memory.n_kept : 0;
@@ -153,7 +186,7 @@ void cost_models_propose(struct sql_node *node, struct held_model *take_candidat
 
 static int begin_change(struct task *task, struct sql_node *node, struct err *err)
 {
-    read_file(task, node);
+    read_files(task, node);
     if (!atomic_exchange(&node->models->is_changing, true))
         return 0;
     return err_set(err, ERR_OBJECT_IN_USE, "another session is changing the cost model");
@@ -165,7 +198,7 @@ int cost_models_promote(struct task *task, struct sql_node *node, struct held_mo
     struct cost_models *models = node->models;
     if (begin_change(task, node, err))
         return err->code;
-    int rc = write_file(task, node, candidate, err);
+    int rc = write_model(task, node, candidate, err);
     if (!rc) {
         put(models, MODEL_FORMER, get(models, MODEL_LOCAL));
         put(models, MODEL_LOCAL, hold(candidate));
@@ -184,7 +217,7 @@ int cost_models_roll_back(struct task *task, struct sql_node *node, const char *
     if (begin_change(task, node, err))
         return err->code;
     struct held_model *local = get(models, MODEL_LOCAL), *former = get(models, MODEL_FORMER);
-    int rc = local ? write_file(task, node, former, err)
+    int rc = local ? write_model(task, node, former, err)
                    : err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                              "this node has no local cost model");
     if (!rc) {
@@ -195,6 +228,38 @@ int cost_models_roll_back(struct task *task, struct sql_node *node, const char *
     models->is_changing = false;
     held_model_unref(local);
     held_model_unref(former);
+    return rc;
+}
+
+struct plan_machine cost_models_machine(struct task *task, struct sql_node *node)
+{
+    struct plan_machine machine;
+    read_files(task, node);
+    for (int i = 0; i < PLAN_RESOURCES; i++)
+        machine.slower[i] = node->models->slower[i];
+    return machine;
+}
+
+int cost_models_set_machine(struct task *task, struct sql_node *node,
+                            const struct plan_machine *machine, struct err *err)
+{
+    if (begin_change(task, node, err))
+        return err->code;
+    struct held_model *local = get(node->models, MODEL_LOCAL);
+    struct buf bytes = {0};
+    int rc = 0;
+    if (local) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the local cost model was trained with the present calibration");
+        rc = err_hint(err, "ROLLBACK COST MODEL takes it back.");
+    } else {
+        cost_machine_encode(machine, &bytes);
+        rc = write_file(task, node, "cost_machine", &bytes, err);
+    }
+    if (!rc)
+        put_machine(node->models, machine);
+    node->models->is_changing = false;
+    held_model_unref(local);
     return rc;
 }
 
@@ -229,7 +294,7 @@ static bool wants_learned(struct cost_judge *judge, uint64_t dispute)
 void session_judge_open(struct task *task, struct session *s, struct session_judge *j,
                         struct planner_options *options)
 {
-    read_file(task, s->node);
+    options->machine = cost_models_machine(task, s->node);
     *j = (struct session_judge){.judge = {give_model, wants_learned}, .session = s};
     options->judge = &j->judge;
     options->seed = (uint32_t)s->settings->s.plan_seed;

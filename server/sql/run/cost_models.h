@@ -3,7 +3,7 @@
  * A node has the shipped model, perhaps a local one that is in force in its place, the local one
  * before that, and a candidate that chooses no plan. They are the node's own, as its machine is.
  * The one in force is kept in the store, in the file `cost_model`, read when a model is first
- * needed.
+ * needed. So is what the node has found out about its machine (calibration.h), in `cost_machine`.
  *
  * Invariants
  * 1. Any core may call. A model is counted, and immutable but for its memory, which the lock
@@ -37,6 +37,11 @@ int cost_models_promote(struct task *task, struct sql_node *node, struct held_mo
 /* The former local model comes back, or the shipped one. */
 int cost_models_roll_back(struct task *task, struct sql_node *node, const char *why,
                           struct err *err) MUST_CHECK;
+
+struct plan_machine cost_models_machine(struct task *task, struct sql_node *node);
+/* 55000 while a local model is in force. */
+int cost_models_set_machine(struct task *task, struct sql_node *node,
+                            const struct plan_machine *machine, struct err *err) MUST_CHECK;
 
 /* ---- planning and running ---- */
 

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "executor/remote.h"
+#include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
 
 enum {
@@ -21,6 +22,7 @@ enum {
 
 struct study {
     struct sql_node *node;
+    struct plan_machine machine;
     struct buf examples[2]; /* struct cost_example: to learn from, held out */
     struct held_model *models[MODEL_PLACES];
     uint32_t kept[MODEL_PLACES], pinned[MODEL_PLACES];
@@ -42,9 +44,11 @@ static void take_example(void *ctx, uint64_t shape, const char *operators, uint6
                          const struct cost_actual *row)
 {
     struct study *st = ctx;
-    bool held_out = row->example.template % HELD_OUT_ONE_IN == 0;
-    if (cost_example_counts(&row->example) && count_examples(st, held_out) < EXAMPLES_MAX)
-        buf_put(&st->examples[held_out], &row->example, sizeof row->example);
+    struct cost_example e = row->example;
+    bool held_out = e.template % HELD_OUT_ONE_IN == 0;
+    e.machine = st->machine; /* it may have been recorded before the calibration */
+    if (cost_example_counts(&e) && count_examples(st, held_out) < EXAMPLES_MAX)
+        buf_put(&st->examples[held_out], &e, sizeof e);
 }
 
 static void take_examples(struct task *task, void *arg)
@@ -58,7 +62,7 @@ static void take_examples(struct task *task, void *arg)
 
 static void study_init(struct task *task, struct sql_node *node, struct study *st)
 {
-    *st = (struct study){.node = node};
+    *st = (struct study){.node = node, .machine = cost_models_machine(task, node)};
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
         core_call(task, node->runtime->cores[i], TASK_BACKGROUND, take_examples, st);
     for (int i = 0; i < MODEL_PLACES; i++)
@@ -152,11 +156,15 @@ static int send_models(struct task *task, struct utility_run *u, const struct st
                        struct err *err)
 {
     static const char *const names[MODEL_PLACES] = {"default", "local", "former", "candidate"};
-    const char *cells[(1 + MODEL_PLACES) * COLUMNS] = {"analytic", "searches", "0"};
+    const char *cells[(1 + MODEL_PLACES) * COLUMNS] = {"analytic", NULL, "0"};
+    const float *slower = st->machine.slower;
     struct arena arena;
     struct result_shape shape;
     uint32_t n = 1;
     arena_init(&arena, &u->s->account);
+    cells[1] = arena_printf(&arena, "searches; loops take %.2f times, branches %.2f, memory %.2f",
+                            1 + (double)slower[PLAN_LOOPS], 1 + (double)slower[PLAN_BRANCHES],
+                            1 + (double)slower[PLAN_MEMORY]);
     fill_grade(&arena, &st->analytic, cells);
     for (int i = 0; i < MODEL_PLACES; i++) {
         if (!st->models[i])
@@ -210,19 +218,26 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
     return err_hint(err, "SHOW COST MODELS compares it with the others.");
 }
 
-/* Each statement knows one option at most, a word. */
-static int read_option(const struct ast_cost_model_stmt *stmt, bool *given, struct err *err)
+enum option { OPTION_NONE, OPTION_SHUFFLE, OPTION_CALIBRATE, OPTION_FORCE };
+
+/* A statement has one option at most, a word. */
+static int read_option(const struct ast_cost_model_stmt *stmt, enum option *out, struct err *err)
 {
-    const char *known = stmt->action == AST_COST_MODEL_TRAIN ? "shuffle" : "force";
+    static const char *const names[] = {NULL, "shuffle", "calibrate", "force"};
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
         const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
-        if (strcmp(e->name, known) != 0)
+        enum option option = OPTION_FORCE;
+        while (option && strcmp(e->name, names[option]) != 0)
+            option--;
+        if (!option || (option == OPTION_FORCE) == (stmt->action == AST_COST_MODEL_TRAIN))
             return err_set(err, ERR_SYNTAX_ERROR, "unrecognized %s option \"%s\"",
                            cost_model_tag(stmt), e->name);
         if (e->arg)
             return err_set(err, ERR_SYNTAX_ERROR, "option \"%s\" takes no value", e->name);
+        if (*out && *out != option)
+            return err_set(err, ERR_SYNTAX_ERROR, "conflicting or redundant options");
+        *out = option;
     }
-    *given = ast_count(stmt->options) > 0;
     return 0;
 }
 
@@ -230,7 +245,7 @@ int cost_model_run(struct task *task, struct utility_run *u, struct err *err)
 {
     const struct ast_cost_model_stmt *stmt = ast_to(cost_model_stmt, u->node);
     const struct cat_object *role = catalog_view_object(&u->s->view, u->s->role_oid);
-    bool option = false;
+    enum option option = OPTION_NONE;
     snprintf(u->tag, sizeof u->tag, "%s", cost_model_tag(stmt));
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to manage cost models");
@@ -239,13 +254,15 @@ int cost_model_run(struct task *task, struct utility_run *u, struct err *err)
         return err->code;
     if (stmt->action == AST_COST_MODEL_ROLLBACK)
         return cost_models_roll_back(task, u->s->node, "ROLLBACK COST MODEL", err);
+    if (option == OPTION_CALIBRATE && calibration_run(task, u->s->node, err))
+        return err->code;
     struct study st;
     int rc = 0;
     study_init(task, u->s->node, &st);
-    st.shuffles = option && stmt->action == AST_COST_MODEL_TRAIN;
+    st.shuffles = option == OPTION_SHUFFLE;
     if (stmt->action == AST_COST_MODEL_PROMOTE)
-        rc = promote(task, &st, option, err);
-    else if (stmt->action == AST_COST_MODEL_TRAIN)
+        rc = promote(task, &st, option == OPTION_FORCE, err);
+    else if (stmt->action == AST_COST_MODEL_TRAIN && option != OPTION_CALIBRATE)
         rc = train(task, &st, err);
     else
         job_run(task, run_study, &st);

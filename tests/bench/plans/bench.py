@@ -3,6 +3,7 @@
 import argparse
 import gzip
 import re
+import shutil
 import sys
 import tempfile
 import time
@@ -14,6 +15,7 @@ from pathlib import Path
 import psycopg2
 
 import data
+import peer_duckdb
 import report
 from server import Node, Session
 from statements import random_statements
@@ -29,6 +31,7 @@ class Statement:
     sql: str
     times: dict[str, float] = field(default_factory=dict)  # microseconds by plan
     chosen: dict[str, str] = field(default_factory=dict)  # plan by cost model
+    settings: dict[str, str] = field(default_factory=dict)  # that give a plan
     rows: str = ""  # that it gives, whatever its plan
     limit_ms: int = 5000
 
@@ -63,27 +66,41 @@ class Recorder:
         return "".join(f"{k[0]} {k[1]} {us:.0f} {k[2]}\n" for k, us in sorted(self.pipelines.items()))
 
 
-def try_plan(s: Session, q: Statement, settings: str) -> str | None:
+def run_once(s: Session, q: Statement, plan: str, planning_us: float) -> bool:
+    """False: it took too long."""
+    started = time.time()
+    ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
+    if not ran:
+        q.times.setdefault(plan, 1000.0 * q.limit_ms)
+        return False
+    rows = re.findall(r"rows=(\d+)", ran[1][0][0])[0]
+    if q.rows not in ("", rows):
+        raise SystemExit(f"{rows} rows after `{q.settings[plan]}`, {q.rows} otherwise: {q.sql}")
+    q.rows, q.limit_ms = rows, min(q.limit_ms, int(8000 * (time.time() - started)) + 100)
+    q.times[plan] = min(max(ran[0] - planning_us, 50.0), q.times.get(plan, 1e12))
+    return True
+
+
+def try_plan(s: Session, q: Statement, settings: str, again: bool = False) -> str | None:
     """Times the plan that the settings give, if it is new, without its planning. None: it took too long."""
     s.ask(f"{settings}; SET statement_timeout = {q.limit_ms}")
     planned = s.time(f"EXPLAIN (COSTS OFF) {q.sql}")
     if not planned:
         return None
     plan = str(planned[1])
-    for _ in range(0 if plan in q.times else 2):
-        started = time.time()
-        ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
-        if not ran:
-            q.times[plan] = 1000.0 * q.limit_ms
+    q.settings.setdefault(plan, settings)
+    for _ in range(1 if again else 0 if plan in q.times else 2):
+        if not run_once(s, q, plan, planned[0]):
             return None
-        rows = re.findall(r"rows=(\d+)", ran[1][0][0])[0]
-        if q.rows not in ("", rows):
-            raise SystemExit(f"{rows} rows after `{settings}`, {q.rows} otherwise: {q.sql}")
-        q.rows, q.limit_ms = rows, min(q.limit_ms, int(8000 * (time.time() - started)) + 300)
-        q.times[plan] = min(max(ran[0] - planned[0], 50.0), q.times.get(plan, 1e12))
-        if q.times[plan] > 4 * min(q.times.values()):
+        if q.times[plan] > 3 * min(q.times.values()):
             break
     return plan
+
+
+def run_off(s: Session, q: Statement, plan: str, rival: str) -> None:
+    """Two plans twice more, in turns: the least of many noisy times is too low, and a first run finds nothing in the caches."""
+    for each in (plan, rival) * 2 if q.times[plan] > 1.05 * q.times[rival] else ():
+        try_plan(s, q, q.settings[each], again=True)
 
 
 def is_bearable(s: Session, sql: str) -> bool:
@@ -103,16 +120,28 @@ def explore(s: Session, name: str, a: argparse.Namespace, recorder: Recorder) ->
         q.chosen["analytic"] = plan
         for seed in range(1, a.seeds + 1):
             try_plan(s, q, f"SET plan_seed = {seed}")
+        run_off(s, q, plan, min(q.times, key=q.times.__getitem__))
         done.append(q)
     recorder.read(s)
     return done
 
 
-def choose(sessions: dict[str, Session], statements: list[Statement], model: str) -> None:
+def choose(sessions: dict[str, Session], statements: list[Statement], model: str, name: str) -> None:
     for q in statements:
         s = sessions[q.data_set]
         try_plan(s, q, f"SET plan_seed = 0; SET cost_model = {model}")
-        q.chosen[model] = str(s.ask(f"EXPLAIN (COSTS OFF) {q.sql}"))
+        q.chosen[name] = str(s.ask(f"EXPLAIN (COSTS OFF) {q.sql}"))
+        run_off(s, q, q.chosen[name], q.chosen["analytic"])
+
+
+def settle(sessions: dict[str, Session], statements: list[Statement], model: str) -> None:
+    """Plan memory gets the six runs that it needs for each dispute."""
+    for q in statements:
+        s = sessions[q.data_set]
+        s.ask(f"SET plan_seed = 0; SET cost_model = {model}; SET statement_timeout = 5000")
+        for _ in range(6 if q.chosen[model] != q.chosen["analytic"] else 0):
+            s.time(q.sql)
+    choose(sessions, statements, model, f"{model}, settled")
 
 
 def planning_us(s: Session, sql: str, model: str) -> float:
@@ -154,54 +183,103 @@ def drill(sessions: dict[str, Session], statements: list[Statement]) -> None:
     s.ask("ROLLBACK COST MODEL")
 
 
-def open_set(first: Session, url: str, pid: int | None, name: str, a: argparse.Namespace) -> Session:
+def open_set(first: Session, url: str, name: str, a: argparse.Namespace) -> Session:
     """Its database is made and loaded unless it is there."""
     database = a.prefix + name
     is_new = not first.ask(f"SELECT 1 FROM pg_database WHERE datname = '{database}'")
     if is_new:
         first.ask(f"CREATE DATABASE {database}")
-    s = Session(f"{url} dbname={database}", pid)
+    s = Session(f"{url} dbname={database}")
     if is_new:
         data.load(s, name, a.build / "tests/bench/tpch_gen", a.scale, a.dir / "tpch")
     return s
 
 
+def start_loaded(a: argparse.Namespace, scratch: Path) -> tuple[Node, dict[str, Session]]:
+    """A node that has stopped has all its rows in files, so no flush comes between two measurements. Some are written afterwards."""
+    node = Node(a.build / "cairnd", a.dir, a.port)
+    try:
+        for name in a.sets:
+            open_set(node.session("cairn"), node.url, name, a)
+    finally:
+        node.stop()
+    shutil.copytree(a.dir / "store", scratch / "copy/store")
+    node = Node(a.build / "cairnd", scratch / "copy", a.port)
+    return node, {name: node.session(a.prefix + name) for name in a.sets}
+
+
 def time_postgres(a: argparse.Namespace, statements: list[Statement]) -> list[float]:
     first = Session(f"{a.postgres} dbname=postgres")
-    sessions = {name: open_set(first, a.postgres, None, name, a) for name in a.sets}
-    for s in sessions.values():
+    sessions = {name: open_set(first, a.postgres, name, a) for name in a.sets}
+    for name, s in sessions.items():
+        data.write_latest(s, name)
         s.ask("VACUUM")
         s.ask("SET max_parallel_workers_per_gather = 0; SET jit = off; SET work_mem = '64MB'; SET statement_timeout = 3000")
-    return [min((sessions[q.data_set].time(q.sql) or (3e6,))[0] for _ in range(2)) for q in statements]
+    return [sessions[q.data_set].time_warm(q.sql) for q in statements]
 
 
-def run(node: Node, a: argparse.Namespace) -> None:
-    sessions = {name: open_set(node.session("cairn"), node.url, node.process.pid, name, a) for name in a.sets}
-    recorder, statements = Recorder(), []
-    for name, s in sessions.items():
-        statements += explore(s, name, a, recorder)
-        print(f"{name}: {len(statements)} statements, {len(recorder.pipelines)} pipelines so far", file=sys.stderr)
-        if a.record:
-            a.record.write_bytes(gzip.compress(recorder.text().encode(), mtime=0))
-    if a.record:
+def print_peers(sessions: dict[str, Session], statements: list[Statement], a: argparse.Namespace) -> None:
+    if not a.postgres and not a.duckdb:
         return
-    statements = [q for q in statements if len(q.times) > 1 and q.times[q.chosen["analytic"]] >= 1000]
-    choose(sessions, statements, "default")
-    drill(sessions, statements)
-    if promote(sessions[a.sets[0]], ""):
-        choose(sessions, statements, "local")
-        sessions[a.sets[0]].ask("ROLLBACK COST MODEL")
+    for s in sessions.values():
+        s.ask("SET plan_seed = 0; SET cost_model = default; SET statement_timeout = 3000")
+    times = {"Cairn": [sessions[q.data_set].time_warm(q.sql) for q in statements]}
+    if a.postgres:
+        times["PostgreSQL"] = time_postgres(a, statements)
+    if a.duckdb:
+        times["DuckDB"] = [us for name, s in sessions.items()
+                           for us in peer_duckdb.time_all(a.duckdb, s, a.dir, [q.sql for q in statements if q.data_set == name])]
+    report.print_totals(times)
+
+
+def print_planning(sessions: dict[str, Session], statements: list[Statement]) -> None:
     added = sorted(planning_us(sessions[q.data_set], q.sql, "default") - planning_us(sessions[q.data_set], q.sql, "analytic")
                    for q in statements)
-    print(f"planning with the trained model takes longer by {added[len(added) // 2]:.0f} us in the middle, "
-          f"{added[len(added) * 99 // 100]:.0f} at p99")
+    print(f"\nplanning with the trained model takes longer by {added[len(added) // 2]:.0f} us in the middle, "
+          f"{added[len(added) * 99 // 100]:.0f} at p99, {added[-1]:.0f} at most")
+    plans = [str(sessions[q.data_set].ask(f"EXPLAIN (COST MODEL) {q.sql}")) for q in statements]
+    judged = [float(us) for plan in plans for us in re.findall(r"Joins: .*? ([\d.]+) ms", plan)]
+    print(f"a second opinion was asked for {len(judged)} of {len(plans)} statements, the cheapest of them with joins of {min(judged):.2f} ms")
+
+
+def print_worst(sessions: dict[str, Session], statements: list[Statement], n: int) -> None:
+    for q in sorted(statements, key=lambda q: min(q.times.values()) / q.times[q.chosen["analytic"]])[:n]:
+        print(f"\n== {q.template}: {q.sql}")
+        for plan in (q.chosen["analytic"], min(q.times, key=q.times.__getitem__)):
+            sessions[q.data_set].ask(f"{q.settings[plan]}; SET statement_timeout = 0")
+            print(f"-- {q.times[plan] / 1e3:.2f} ms after {q.settings[plan]}")
+            print("\n".join(row[0] for row in sessions[q.data_set].ask(f"EXPLAIN ANALYZE {q.sql}")))
+
+
+def run(sessions: dict[str, Session], a: argparse.Namespace) -> None:
+    first, recorder = sessions[a.sets[0]], Recorder()
+    everything: list[Statement] = []
+    if not a.record:
+        print("analytic model:", first.ask("TRAIN COST MODEL (CALIBRATE)")[0][1])
+    for name, s in sessions.items():
+        data.write_latest(s, name)
+        everything += explore(s, name, a, recorder)
+        print(f"{name}: {len(everything)} statements, {len(recorder.pipelines)} pipelines so far", file=sys.stderr)
+    if a.record:
+        a.record.write_bytes(gzip.compress(recorder.text().encode(), mtime=0))
+        return
+    print(f"the analytic model alone has planned {len(everything)} statements, and all their plans gave as many rows")
+    statements = [q for q in everything if len(q.times) > 1 and q.times[q.chosen["analytic"]] >= 1000]
+    choose(sessions, statements, "default", "default")
+    settle(sessions, statements, "default")
+    drill(sessions, statements)
+    if promote(first, ""):
+        choose(sessions, statements, "local", "local")
+        settle(sessions, statements, "local")
+        if any(row[0] == "local" for row in first.ask("SHOW COST MODELS")):
+            first.ask("ROLLBACK COST MODEL")
+    print_planning(sessions, everything)
     times = {model: [q.times[q.chosen[model]] for q in statements] for model in statements[0].chosen}
-    best = [min(q.times.values()) for q in statements]
-    regrets = report.print_regrets([q.template for q in statements], times, best)
-    if a.postgres:
-        print(f"PostgreSQL, one process: {sum(time_postgres(a, statements)) / 1e3:.0f} ms in all")
+    regrets = report.print_regrets([q.template for q in statements], times, [min(q.times.values()) for q in statements])
+    print_peers(sessions, statements, a)
     errors = report.print_errors(a.build / "tests/bench/plans/train", recorder.text())
-    a.svg.write_text(report.draw(regrets, errors))
+    a.svg.write_text(report.draw({model: curve for model, curve in regrets.items() if "," not in model}, errors))
+    print_worst(sessions, statements, a.worst)
 
 
 def main() -> None:
@@ -216,14 +294,16 @@ def main() -> None:
     arg.add_argument("--draws", type=int, default=1, help="statements a template")
     arg.add_argument("--seeds", type=int, default=8, help="tries for other plans, a statement")
     arg.add_argument("--postgres", metavar="'host=H port=P user=U'", help="a peer on this machine")
+    arg.add_argument("--duckdb", type=Path, metavar="DIR", help="another: where `npm install @duckdb/node-api` was run")
+    arg.add_argument("--worst", type=int, default=0, help="prints so many statements with the chosen and the best plan")
     arg.add_argument("--record", type=Path, help="only writes the pipelines to this file")
     arg.add_argument("--svg", type=Path, default=Path("build/plans.svg"))
     a = arg.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
         a.dir = a.dir or Path(scratch)
-        node = Node(a.build / "cairnd", a.dir, a.port)
+        node, sessions = start_loaded(a, Path(scratch))
         try:
-            run(node, a)
+            run(sessions, a)
         finally:
             node.stop()
 

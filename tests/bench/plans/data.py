@@ -81,6 +81,11 @@ def load(s: Session, name: str, generator: Path, scale: float, folder: Path) -> 
         load_tpch(s, generator, scale / 2 if name == "skew" else scale, folder, name == "skew")
 
 
+def write_latest(s: Session, name: str) -> None:
+    if name == "shop" and not s.ask("SELECT 1 FROM item LIMIT 1"):
+        run_file(s, HERE / "shop_today.sql")
+
+
 def written_statements(name: str) -> list[tuple[str, str]]:
     """(template, statement) of those that people wrote for the data set."""
     if name == "archive":

@@ -10,16 +10,24 @@ COLOURS = ("#888888", "#1f77b4", "#2ca02c", "#d62728")
 
 def print_regrets(names: list[str], times: dict[str, list[float]], best: list[float]) -> Curves:
     print(f"\nregret over {len(best)} statements that have other plans; the best plans found take {sum(best) / 1e3:.0f} ms in all")
-    print(f"{'model':10} {'mean':>6} {'> 1.2':>6} {'> 2':>5} {'total ms':>9}  {'against analytic: faster, slower by 1.2':40} worst")
+    print(f"{'model':17} {'mean':>6} {'> 1.2':>6} {'> 2':>5} {'total ms':>9}  {'against analytic: faster, slower by 1.2; slowest':48} worst")
     curves = {}
     for model, us in times.items():
         ranked = sorted(zip((t / b for t, b in zip(us, best)), names))
         regrets = curves[model] = [r for r, _ in ranked]
         against = [t / a for t, a in zip(us, times["analytic"])]
-        changed = f"{sum(x < 1 / 1.2 for x in against)}, {sum(x > 1.2 for x in against)}"
-        print(f"{model:10} {geometric_mean(regrets):6.3f} {sum(r > 1.2 for r in regrets):6} {sum(r > 2 for r in regrets):5} "
-              f"{sum(us) / 1e3:9.0f}  {changed:40} {', '.join(f'{name} {r:.1f}' for r, name in ranked[:-7:-1])}")
+        changed = f"{sum(x < 1 / 1.2 for x in against)}, {sum(x > 1.2 for x in against)}; {max(against):.2f}"
+        print(f"{model:17} {geometric_mean(regrets):6.3f} {sum(r > 1.2 for r in regrets):6} {sum(r > 2 for r in regrets):5} "
+              f"{sum(us) / 1e3:9.0f}  {changed:48} {', '.join(f'{name} {r:.1f}' for r, name in ranked[:-7:-1])}")
     return curves
+
+
+def print_totals(times: dict[str, list[float]]) -> None:
+    """NaN: that engine refused the statement."""
+    common = [i for i, row in enumerate(zip(*times.values())) if not any(map(math.isnan, row))]
+    print(f"\n{len(common)} of these statements run everywhere: on one core, warm, with planning and rows")
+    for engine, us in times.items():
+        print(f"{engine:17} {sum(us[i] for i in common) / 1e3:7.0f} ms in all, {geometric_mean(us[i] for i in common) / 1e3:6.2f} in the geometric mean")
 
 
 def run_train(train: Path, verb: str, pipelines: str) -> list[list[str]]:

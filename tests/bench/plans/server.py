@@ -35,6 +35,12 @@ class Session:
         time.sleep(0.0003)  # a thread's time is booked when it goes to sleep
         return self.cpu_us() - before, rows
 
+    def time_warm(self, sql: str) -> float:
+        """The less of two runs; of one, if statement_timeout ends that."""
+        before = self.cpu_us()
+        first = self.time(sql)
+        return min(first[0], (self.time(sql) or first)[0]) if first else self.cpu_us() - before
+
 
 class Node:
     """One node with one core, so that a statement's CPU time is its work."""

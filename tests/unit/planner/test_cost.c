@@ -19,7 +19,7 @@
 static double price(uint16_t kind, const struct plan_work *w, const struct cost_rows *r)
 {
     struct cost_time run, build;
-    cost_op(kind, w, r, &run, &build);
+    cost_op(&(struct plan_machine){0}, kind, w, r, &run, &build);
     assert_true(run.cpu >= 0 && run.storage >= 0 && run.network >= 0);
     assert_true(build.cpu >= 0 && build.storage >= 0 && build.network >= 0);
     assert_true(isfinite(cost_sum(&run)) && isfinite(cost_sum(&build)));
@@ -37,7 +37,9 @@ static struct plan_work some_work(struct prng *p)
                               .tests = (uint16_t)prng_below(p, 3),
                               .spans = (uint16_t)prng_below(p, 100),
                               .tablets = (uint16_t)(1 + prng_below(p, 16)),
-                              .flags = (uint16_t)prng_below(p, 4)};
+                              .storage = {(float)prng_below(p, 1 << 24),
+                                          (float)prng_below(p, 3) / 2},
+                              .flags = (uint16_t)prng_below(p, 16)};
 }
 
 static void test_more_never_costs_less(void **state)
@@ -51,13 +53,16 @@ static void test_more_never_costs_less(void **state)
         struct cost_rows r = {.in = {scale * (double)prng_below(&p, 9), scale},
                               .in_width = {8, 40},
                               .scanned = scale * 3,
+                              .sifted = scale,
+                              .asked = scale,
                               .out = scale * (double)prng_below(&p, 3),
                               .loops = 1};
         struct cost_rows more = r;
         double *const rows[] = {&more.in[0], &more.in[1],       &more.scanned,    &more.out,
-                                &more.loops, &more.in_width[0], &more.in_width[1]};
+                                &more.loops, &more.in_width[0], &more.in_width[1],
+                                &more.sifted, &more.asked};
         double before = price(kind, &w, &r);
-        *rows[prng_below(&p, 7)] *= 1 + (double)prng_below(&p, 100) / 10;
+        *rows[prng_below(&p, 9)] *= 1 + (double)prng_below(&p, 100) / 10;
         assert_true(price(kind, &w, &more) >= before * (1 - 1e-12));
         wider.width *= 2;
         wider.terms++;
@@ -72,7 +77,9 @@ static void test_choices(void **state)
     struct plan_work w = {.width = 40, .keys = 1, .columns = 4, .tablets = 1}, top = w;
     struct cost_rows few = {.in = {100, 1e6}, .in_width = {40, 40}, .scanned = 100, .out = 100};
     struct cost_rows many = {.in = {1e6, 1e6}, .in_width = {40, 40}, .scanned = 1e6, .out = 1e6};
-    struct cost_rows scan = {.scanned = 1e6, .out = 1e6, .loops = 1};
+    struct cost_rows scan = {.scanned = 1e6, .asked = 1e6, .out = 1e6, .loops = 1};
+    few.asked = few.in[0];
+    many.asked = many.in[0];
     double whole = price(PLAN_OP_SCAN, &w, &scan);
     assert_true(price(PLAN_OP_LOOKUP_JOIN, &w, &few) < price(PLAN_OP_HASH_JOIN, &w, &few) + whole);
     assert_true(price(PLAN_OP_LOOKUP_JOIN, &w, &many) >
@@ -80,6 +87,18 @@ static void test_choices(void **state)
     struct cost_rows ten = {.in = {1e6}, .in_width = {40}, .out = 10};
     top.flags = PLAN_WORK_TOP_N;
     assert_true(price(PLAN_OP_SORT, &top, &ten) < price(PLAN_OP_SORT, &w, &many) / 2);
+}
+
+static void test_memtables_and_machines(void **state)
+{
+    struct plan_work filed = {.columns = 2, .stored = 20}, fresh = filed;
+    struct cost_rows scan = {.scanned = 1e5, .asked = 1e5, .out = 1e5};
+    struct cost_time run, build;
+    fresh.storage.unflushed = 1;
+    double us = price(PLAN_OP_SCAN, &filed, &scan);
+    assert_true(price(PLAN_OP_SCAN, &fresh, &scan) > 3 * us);
+    cost_op(&(struct plan_machine){{1, 1, 1}}, PLAN_OP_SCAN, &filed, &scan, &run, &build);
+    assert_true(fabs(run.cpu - 2 * us) < 1e-6);
 }
 
 /* ---- statistics ---- */
@@ -190,6 +209,24 @@ static void test_clustered_column(void **state)
     }
 }
 
+/* Sizes: one in ten is ten times as large, at either end. */
+static void test_long_tail(void **state)
+{
+    for (int sign = -1; sign <= 1; sign += 2) {
+        struct arena arena;
+        struct stat_column c;
+        struct datum values[SAMPLE], far = int4(sign * 500000);
+        arena_init(&arena, NULL);
+        for (int i = 0; i < SAMPLE; i++)
+            values[i] = int4(sign * 1000 * SAMPLE / (i + 1));
+        stat_build(&(struct stat_sample){.type = TYPE_INT4, .n = SAMPLE, .values = values}, ROWS,
+                   &arena, &c);
+        double beyond = sign < 0 ? stat_less(&c, &far, false) : 1 - stat_less(&c, &far, false);
+        assert_true(beyond > 0.001 && beyond < 0.004);
+        arena_done(&arena);
+    }
+}
+
 static void test_empty_and_constant(void **state)
 {
     struct arena arena;
@@ -235,6 +272,7 @@ int main(void)
         cmocka_unit_test(test_more_never_costs_less), cmocka_unit_test(test_choices),
         cmocka_unit_test(test_skewed_column),         cmocka_unit_test(test_unique_column),
         cmocka_unit_test(test_empty_and_constant),    cmocka_unit_test(test_stored_form),
-        cmocka_unit_test(test_clustered_column)};
+        cmocka_unit_test(test_clustered_column),
+        cmocka_unit_test(test_memtables_and_machines), cmocka_unit_test(test_long_tail)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -346,6 +346,8 @@ static void round_estimates(const struct cost_shape *s)
         struct plan_op *op = (struct plan_op *)s->nodes[s->order[i]].op;
         op->rows_est = roundf(op->rows_est);
         op->work.scanned = roundf(op->work.scanned);
+        op->work.sifted = roundf(op->work.sifted);
+        op->work.asked = roundf(op->work.asked);
     }
 }
 
@@ -358,6 +360,8 @@ static void count_as_planned(const struct cost_shape *s, const struct cost_rows 
         actual[s->order[i]] = (struct plan_actual){.executed = true,
                                                    .rows = (uint64_t)r->out,
                                                    .scanned = (uint64_t)r->scanned,
+                                                   .key_filtered = (uint64_t)r->sifted,
+                                                   .asked = (uint64_t)r->asked,
                                                    .loops = (uint64_t)r->loops};
     }
 }
