@@ -202,6 +202,9 @@ struct pnode *node_sort(struct planner *p, struct pnode *child, const struct exp
     s->n_sort = n;
     s->order = s->sort;
     s->n_order = n;
+    if ((limit ? expr_traits(limit) : 0) & EXPR_HAS_VOLATILE ||
+        (offset ? expr_traits(offset) : 0) & EXPR_HAS_VOLATILE)
+        limit = offset = NULL; /* the LIMIT above would get other numbers */
     s->limit = limit;
     s->offset = offset;
     double kept = limit_value(limit, offset);
