@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
+#include "executor/near_keys.h"
 #include "executor/row_store.h"
 #include "types/type/type.h"
 
@@ -129,7 +130,11 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
 {
     struct exec *x = l->op.x;
     struct kv_scan *scan;
-    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, &scan, err);
+    struct near_keys near;
+    /* Under SERIALIZABLE the rows between would count as read. */
+    bool by_runs = x->read.isolation != KV_SERIALIZABLE && near_keys_init(&near, spec, &l->arena);
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, by_runs ? &near.spec : spec,
+                          &scan, err);
     if (rc)
         return rc;
     for (;;) {
@@ -137,7 +142,9 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
         rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err);
         if (rc || !b)
             break;
-        rc = batch_list_add(x, out, b, "a lookup join", err);
+        if (by_runs)
+            near_keys_pick(&near, b);
+        rc = batch_count(b) ? batch_list_add(x, out, b, "a lookup join", err) : 0;
         batch_destroy(b);
         if (rc)
             break;

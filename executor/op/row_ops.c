@@ -265,6 +265,10 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
     uint16_t kind = op->plan->kind;
     op->rows_expected = rows;
     op->rows_suffice = suffice;
+    if (kind == PLAN_OP_KEPT && op->child[1])
+        expect_rows(op->child[1], rows, suffice, depth + 1);
+    if (kind == PLAN_OP_APPLY && depth < DEPTH_MAX)
+        expect_rows(op->child[0], rows, false, depth + 1);
     if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
         (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))
         suffice = false;
@@ -290,7 +294,8 @@ static int learn_limit(struct limit_op *l, struct err *err)
     bool few = !null && l->left < BATCH_ROWS && l->skip < BATCH_ROWS;
     expect_rows(l->op.child[0], few ? (uint32_t)(l->left + l->skip) : 0, !l->plan->with_ties, 0);
     l->known = true;
-    l->in_ties = false;
+    l->in_ties = l->plan->by_runs && !l->endless;
+    buf_reset(&l->last_key);
     return rc;
 }
 
@@ -305,25 +310,37 @@ static void put_tie_key(struct limit_op *l, struct batch *b, uint32_t live_row, 
     }
 }
 
-/* After the limit: rows equal to the last one by the sort keys. */
+/* Of the rows that come, those of the last key and of l->left more. */
+static void keep_runs(struct limit_op *l, struct batch *b)
+{
+    struct buf key = {0};
+    uint32_t live = batch_count(b), n = 0;
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
+    for (; n < live; n++) {
+        buf_reset(&key);
+        put_tie_key(l, b, n, &key);
+        if (key.len == l->last_key.len && memcmp(key.data, l->last_key.data, key.len) == 0)
+            continue;
+        if (l->left == 0)
+            break;
+        l->left--;
+        buf_reset(&l->last_key);
+        buf_put(&l->last_key, key.data, key.len);
+    }
+    buf_done(&key);
+    batch_cut(b, n);
+    l->op.ended = n < live;
+    compute_tick(n);
+}
+
 static int next_ties(struct limit_op *l, struct batch **out, struct err *err)
 {
-    struct batch *b;
-    int rc = op_next(l->op.child[0], 1, &b, err);
-    if (rc || !b)
-        return rc;
-    struct buf key;
-    buf_init(&key);
-    put_tie_key(l, b, 0, &key);
-    bool same = key.len == l->last_key.len && memcmp(key.data, l->last_key.data, key.len) == 0;
-    buf_done(&key);
-    if (!same) {
-        batch_destroy(b);
-        l->op.ended = true;
-        return 0;
-    }
-    *out = b;
-    return 0;
+    struct op *child = l->op.child[0];
+    int rc = op_next(child, op_want(child, l->plan->by_runs ? BATCH_ROWS : 1), out, err);
+    if (!rc && *out)
+        keep_runs(l, *out);
+    return rc;
 }
 
 static int next_limit(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)

@@ -7,6 +7,7 @@
  */
 #include "planner/opt/access_int.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "planner/bind/collate.h"
@@ -140,31 +141,42 @@ static bool covers(const struct planner *p, const struct rel *rel, const struct 
 static bool may_have_nulls(const struct search *s, const struct access *a, uint32_t k)
 {
     const struct cat_column *c = cat_column_at(s->rel->object->relation, a->parts[k].attnum);
-    return !(c && c->not_null) && !(k == a->n_eq && (a->low || a->high));
+    return !(c && c->not_null) && k >= a->n_eq && !(k == a->n_eq && (a->low || a->high));
+}
+
+static bool has_one_value(const struct access *a, uint32_t k)
+{
+    return k < a->n_eq && (a->spans <= 1 || (a->eq[k]->n_values <= 1 && !a->eq[k]->each));
+}
+
+static bool is_fixed(const struct search *s, const struct access *a, const struct expr *e)
+{
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        if (has_one_value(a, k) && orders_part(s->rel, a, k, e))
+            return true;
+    return false;
 }
 
 /* Does the storage's key order give the wanted order (forwards or, all flipped, backwards)? Parts
- * fixed by equality are free. An opaque expression has no value in the index by which the rows of
- * several nodes could be merged. */
+ * fixed to one value are free; spans are read in the order of their keys. An opaque expression has
+ * no value in the index by which the rows of several nodes could be merged. */
 static bool gives_order(const struct search *s, const struct access *a, bool *reverse)
 {
-    uint32_t k = a->n_eq;
+    uint32_t k = 0, n_used = 0;
     for (uint32_t i = 0; i < s->n_order; i++) {
         const struct expr_order *order = &s->order[i];
-        uint32_t at = 0;
-        while (at < a->n_eq && !orders_part(s->rel, a, at, order->expr))
-            at++;
-        at = at < a->n_eq ? at : k;
-        if (!orders_part(s->rel, a, at, order->expr))
-            return false;
-        if (at < a->n_eq)
+        if (is_fixed(s, a, order->expr))
             continue;
+        while (has_one_value(a, k))
+            k++;
+        if (!orders_part(s->rel, a, k, order->expr))
+            return false;
         bool flipped = a->parts[k].desc != order->desc;
         /* Read backwards, nulls change ends too. */
         if ((a->parts[k].nulls_first != order->nulls_first) != flipped &&
             may_have_nulls(s, a, k))
             return false;
-        if (k > a->n_eq && flipped != *reverse)
+        if (n_used++ && flipped != *reverse)
             return false;
         *reverse = flipped;
         k++;
@@ -180,7 +192,7 @@ static void learn_order(const struct search *s, struct access *a)
     for (uint32_t k = 0; k < a->n_eq; k++)
         unique &= a->eq[k]->value || a->eq[k]->values;
     a->unique = unique && a->n_eq >= unique_parts;
-    a->ordered = a->spans <= 1 && gives_order(s, a, &reverse);
+    a->ordered = gives_order(s, a, &reverse);
     a->reverse = a->ordered && reverse;
 }
 
@@ -548,6 +560,7 @@ struct choice {
     double cost;
     uint32_t n_offered;
     double row_cost; /* of terms that inverted indexes answer, for who asks them of each row */
+    struct pnode *unsure; /* the best way by an index whose bounds only the execution knows */
 };
 
 static bool offer(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
@@ -566,6 +579,18 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
     return true;
 }
 
+static bool has_unknown_bound(const struct access *a)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    uint32_t traits = 0;
+    for (uint32_t i = list_bounds(a, bounds); i-- > 0;) {
+        traits |= bounds[i]->value ? expr_traits(bounds[i]->value) : 0;
+        for (uint32_t k = 0; k < bounds[i]->n_values; k++)
+            traits |= expr_traits(bounds[i]->values[k]);
+    }
+    return traits & (EXPR_HAS_PARAM | EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY);
+}
+
 static bool try_access(struct planner *p, const struct search *s, const struct cat_index *index,
                        struct choice *choice)
 {
@@ -574,8 +599,37 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
     match_parts(s, &a);
     a.covers = !index || index->primary || covers(p, s->rel, index);
     learn_order(s, &a);
-    return offer(p, s, make_scan(p, s, &a), choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0,
-                 choice);
+    struct pnode *n = make_scan(p, s, &a);
+    if (!a.covers && has_unknown_bound(&a) && (!choice->unsure || n->cost < choice->unsure->cost))
+        choice->unsure = n;
+    return offer(p, s, n, choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0, choice);
+}
+
+/* Where reading all of the table has won by a guess, the execution decides. Each way has its own
+ * copy of the terms' subqueries. */
+static struct pnode *try_either(struct planner *p, const struct choice *choice)
+{
+    enum { TABLE_LEAST_US = 100, QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
+    struct pnode *table = choice->best, *index = choice->unsure;
+    uint32_t traits = 0;
+    if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
+        table->cost < TABLE_LEAST_US || p->opt->has_older_nodes)
+        return table;
+    for (uint32_t i = 0; i < table->n_terms; i++)
+        traits |= expr_traits(table->terms[i]);
+    if ((traits & EXPR_HAS_SUBQUERY) && p->b->n_queries > QUERIES_MAX)
+        return table;
+    struct pnode columns = {0};
+    choose_table_columns(p, &columns, table->rel);
+    struct pnode *n =
+        node_new(p, PLAN_OP_EITHER, node_project(p, index, columns.outs, columns.n_outs),
+                 node_project(p, table, columns.outs, columns.n_outs));
+    n->entries_max = (uint32_t)fmin(table->cost / index->cost * rows_covered(index), ENTRIES_MAX);
+    n->n_order = 0;
+    node_price(p, n);
+    n->cost = table->cost / 2;
+    n->startup = table->startup;
+    return n;
 }
 
 /* The best of the partial indexes that parameters decide about, if it beats what is sure. */
@@ -655,6 +709,8 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
     for (uint32_t i = 0; i < by_keys.n; i++)
         offer(p, &s, by_keys.nodes[i], 0, &choice);
     *out = try_guarded(p, &s, choice);
+    if (*out == choice.best)
+        *out = try_either(p, &choice);
     return 0;
 }
 

@@ -201,6 +201,40 @@ static uint32_t read_near(const struct reader *r, const struct expr *term, struc
     return n;
 }
 
+/* ---- OR ---- */
+
+/* Does the arm keep the subject of `side` on that side of its value, or at it? */
+static bool stays_within(const struct reader *r, struct expr *arm, const struct bound *side)
+{
+    struct expr **terms = arm->op == EXPR_AND ? arm->args : &arm;
+    for (uint32_t i = 0; i < (arm->op == EXPR_AND ? arm->n_args : 1); i++) {
+        struct bound b;
+        if (terms[i]->op == EXPR_FUNC && read_bound(r, terms[i], &b) &&
+            (b.op == STRATEGY_EQ || (b.op < STRATEGY_EQ) == (side->op < STRATEGY_EQ)) &&
+            b.collation == side->collation && expr_equal(b.subject, side->subject) &&
+            expr_equal(b.value, side->value))
+            return true;
+    }
+    return false;
+}
+
+/* a < x OR (a = x AND b > y), a next page by keys of mixed directions, is within a <= x. */
+static bool read_either(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    uint32_t n = term->op == EXPR_OR && term->n_args <= ROW_PARTS_MAX ? term->n_args : 0;
+    for (uint32_t i = 0; i < n; i++) {
+        bool all = term->args[i]->op == EXPR_FUNC && read_bound(r, term->args[i], out) &&
+                   out->op != STRATEGY_EQ;
+        for (uint32_t k = 0; all && k < n; k++)
+            all = stays_within(r, term->args[k], out);
+        if (!all)
+            continue;
+        out->op = out->op < STRATEGY_EQ ? STRATEGY_LE : STRATEGY_GE;
+        return out->loose = true;
+    }
+    return false;
+}
+
 /* ---- beginnings of texts ---- */
 
 /* What every text that matches begins with. */
@@ -262,7 +296,8 @@ static void read_terms(struct planner *p, struct search *s, const struct relset 
     s->bounds = arena_array(p->arena, struct bound, 2 * s->n_terms + 1);
     for (uint32_t t = 0; t < s->n_terms; t++) {
         struct bound *b = &s->bounds[s->n_bounds];
-        uint32_t n = read_bound(&r, s->terms[t], b) ? 1 : read_beginning(&r, s->terms[t], b);
+        bool is_one = read_bound(&r, s->terms[t], b) || read_either(&r, s->terms[t], b);
+        uint32_t n = is_one ? 1 : read_beginning(&r, s->terms[t], b);
         if (n == 0 && !left)
             n = read_near(&r, s->terms[t], b);
         if (left && (b->op != STRATEGY_EQ || b->values || b->each))

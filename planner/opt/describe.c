@@ -420,6 +420,10 @@ static const char *plain_title(const struct pnode *n)
         return "Append";
     case PLAN_OP_SETOP:
         return n->setop <= PLAN_INTERSECT_ALL ? "HashSetOp Intersect" : "HashSetOp Except";
+    case PLAN_OP_EITHER:
+        return "Index or Table";
+    case PLAN_OP_KEPT:
+        return "Keep by Key";
     case PLAN_OP_WITH:
         return "With";
     case PLAN_OP_CTE_SCAN:
@@ -491,6 +495,12 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         return;
     if (n->kind == PLAN_OP_SORT)
         add_order(p, details, "Sort Key", n->sort, n->n_sort);
+    if (n->kind == PLAN_OP_LIMIT && n->with_ties)
+        add_order(p, details, n->by_runs ? "Values Counted" : "With Ties", n->sort, n->n_sort);
+    if (n->kind == PLAN_OP_EITHER)
+        buf_printf(details, "Index: up to %u entries", n->entries_max);
+    if (n->kind == PLAN_OP_KEPT)
+        add_line(p, details, "Key", n->left_keys, n->n_keys, ", ");
     if (n->kind == PLAN_OP_AGGREGATE)
         add_line(p, details, "Group Key", n->group, n->n_group, ", ");
     add_line(p, details, "Filter", n->terms, n->n_terms, " AND ");

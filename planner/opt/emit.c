@@ -357,7 +357,7 @@ static int emit_sort(struct planner *p, struct pnode *n, const plan_off *kids, p
 static int emit_limit(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                       struct err *err)
 {
-    struct plan_limit l = {.with_ties = n->with_ties};
+    struct plan_limit l = {.with_ties = n->with_ties, .by_runs = n->by_runs};
     emit_base(p, n, kids, &l.op);
     int rc = emit_one(p, NULL, n->limit, &l.limit, err);
     if (rc == 0)
@@ -582,6 +582,23 @@ static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, 
     return rc;
 }
 
+static int emit_kept(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
+                     struct err *err)
+{
+    struct plan_kept k = {{0}};
+    uint32_t *keys = arena_array(p->arena, uint32_t, n->n_keys);
+    emit_base(p, n, kids, &k.op);
+    int rc = emit_columns(p, n->child[0], n->left_keys, n->n_keys, &k.columns, err);
+    for (uint32_t i = 0; rc == 0 && i < n->n_keys; i++)
+        rc = emit_one(p, NULL, n->right_keys[i], &keys[i], err);
+    k.keys = plan_put_list(&p->pb, keys, n->n_keys);
+    if (rc == 0)
+        rc = emit_filter_terms(p, n->child[1], NULL, n, &k.filter, err);
+    if (rc == 0)
+        *out = plan_put(&p->pb, &k, sizeof k);
+    return rc;
+}
+
 static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out)
 {
     struct plan_recursive r = {.slot = (uint16_t)n->slot, .distinct = n->distinct};
@@ -594,6 +611,17 @@ static int emit_slot_op(struct planner *p, struct pnode *n, const plan_off *kids
            : n->kind == PLAN_OP_WITH    ? plan_put(&p->pb, &w, sizeof w)
                                         : plan_put(&p->pb, &c, sizeof c);
     return 0;
+}
+
+static plan_off emit_without_programs(struct planner *p, struct pnode *n, const plan_off *kids)
+{
+    struct plan_append a = {{0}};
+    emit_base(p, n, kids, &a.op);
+    struct plan_setop s = {.op = a.op, .setop = n->setop};
+    struct plan_either e = {.op = a.op, .entries_max = n->entries_max};
+    return n->kind == PLAN_OP_SETOP    ? plan_put(&p->pb, &s, sizeof s)
+           : n->kind == PLAN_OP_EITHER ? plan_put(&p->pb, &e, sizeof e)
+                                       : plan_put(&p->pb, &a, sizeof a);
 }
 
 /* ---- fragments ---- */
@@ -757,23 +785,18 @@ static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct 
         return emit_lookup_join(p, n, kids, out, err);
     case PLAN_OP_APPLY:
         return emit_apply(p, n, kids, out, err);
+    case PLAN_OP_KEPT:
+        return emit_kept(p, n, kids, out, err);
     case PLAN_OP_WITH:
     case PLAN_OP_CTE_SCAN:
     case PLAN_OP_RECURSIVE:
         return emit_slot_op(p, n, kids, out);
     case PLAN_OP_APPEND:
-    case PLAN_OP_SOURCE: {
-        struct plan_append a = {{0}};
-        emit_base(p, n, kids, &a.op);
-        *out = plan_put(&p->pb, &a, sizeof a);
+    case PLAN_OP_SOURCE:
+    case PLAN_OP_EITHER:
+    case PLAN_OP_SETOP:
+        *out = emit_without_programs(p, n, kids);
         return 0;
-    }
-    case PLAN_OP_SETOP: {
-        struct plan_setop s = {.setop = n->setop};
-        emit_base(p, n, kids, &s.op);
-        *out = plan_put(&p->pb, &s, sizeof s);
-        return 0;
-    }
     default:
         return emit_dml(p, n, kids[0], out, err);
     }

@@ -12,6 +12,7 @@
 #include "planner/bind/leak.h"
 #include "planner/catalog/policy.h"
 #include "planner/opt/access_int.h"
+#include "types/type/array.h"
 
 enum { ROWS_UNKNOWN = 1000 };
 
@@ -344,16 +345,28 @@ static double in_share(struct planner *p, const struct expr *e)
 
 static double any_share(struct planner *p, struct expr *e)
 {
-    double share = probe_share(p, e), n = count_items(e->args[1]);
-    if (share >= 0 || e->sub || !e->oper || oper_strategy(e->oper) != STRATEGY_EQ)
-        return share < 0 ? 0.5 : share;
+    enum { ITEMS_ASKED_MAX = 200 };
     const struct rel *rel;
     const struct rel_column *c = base_column(p, e->args[0], &rel);
-    if (!c || rel->object->relation->system)
-        return STAT_DEFAULT_EQUAL * n;
+    bool is_equal = !e->sub && e->oper && oper_strategy(e->oper) == STRATEGY_EQ;
+    double share = 0, n = count_items(e->args[1]);
+    if (!is_equal || !c || rel->object->relation->system) {
+        share = probe_share(p, e);
+        return share >= 0 ? share : is_equal ? STAT_DEFAULT_EQUAL * n : 0.5;
+    }
     struct stat_column room;
     const struct stat_column *s = column_stats(p, rel, c, &room);
-    return n * stat_equal(s, rel_known(p, rel)->rows, NULL);
+    const struct expr *array = e->args[1];
+    double rows = rel_known(p, rel)->rows;
+    struct array items;
+    struct datum item;
+    if (array->op != EXPR_CONST || array->value.null || n > ITEMS_ASKED_MAX ||
+        !array_open(&array->value.u.bytes, &items))
+        return n * stat_equal(s, rows, NULL);
+    while (array_next(&items, &item))
+        share += stat_equal(s, rows,
+                            known_value(p, expr_const(p->arena, items.elem, -1, &item), c->type));
+    return share;
 }
 
 static double null_share(struct planner *p, const struct expr *e)

@@ -38,7 +38,7 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
     out->rel = rel->object->relation->system ? NULL : rel;
     out->risk = rc ? 0 : price_marks(p, rows_covered(out->node));
-    out->leads = !rc && p->limit && out->node->n_order;
+    out->leads = !rc && p->limit && (out->node->n_order || !n_order);
     out->terms = terms;
     out->n_terms = n_terms;
     return rc;
@@ -181,7 +181,7 @@ static int plan_side(struct planner *p, struct join_node *j, struct expr **terms
     struct expr *limit = p->limit;
     struct relset rels = {0};
     relset_add_join(&rels, j);
-    if (!limit || !n_order || !reads_only(order->expr, &rels)) {
+    if (!limit || (n_order && !reads_only(order->expr, &rels))) {
         p->limit = NULL;
         n_order = 0;
     }
@@ -204,7 +204,11 @@ static int plan_right(struct planner *p, struct join_node *j, struct join_ask *a
         j->type == PLAN_JOIN_FULL || j->null_aware ? 0 : take_terms(p, &on, &rels, &own);
     *ask = (struct join_ask){
         .terms = on.terms, .n_terms = on.n_terms, .type = j->type, .null_aware = j->null_aware};
-    return plan_side(p, j->right, own, n_own, NULL, 0, out, err);
+    struct expr *limit = p->limit;
+    p->limit = NULL;
+    int rc = plan_tree(p, j->right, own, n_own, NULL, 0, out, err);
+    p->limit = limit;
+    return rc;
 }
 
 static bool find_correlated(const struct expr *e, void *found, bool *stop)
@@ -364,6 +368,11 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
                      uint32_t n_terms, const struct expr_order *order, uint32_t n_order,
                      struct unit *out, struct err *err)
 {
+    if (from == p->planned.join) {
+        out->node = p->planned.rows;
+        relset_add_join(&out->rels, from);
+        return 0;
+    }
     if (from->is_leaf)
         return plan_leaf(p, p->b->rels[from->rel], terms, n_terms, order, n_order, out, err);
     if (from->type != PLAN_JOIN_INNER && !is_movable(p, from))
@@ -377,7 +386,7 @@ bool has_tables_only(const struct planner *p, const struct join_node *j, uint32_
         return false;
     if (j->is_leaf)
         return p->b->rels[j->rel]->kind == REL_TABLE;
-    return has_tables_only(p, j->left, n) && has_tables_only(p, j->right, n);
+    return has_tables_only(p, j->left, n) && (!j->right || has_tables_only(p, j->right, n));
 }
 
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,
@@ -398,16 +407,17 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
         p->limit = p->offset = NULL; /* a join may need any share of its inputs */
     int rc = plan_top(p, from, terms, n_terms, order, n_order, &all, err);
     *out = all.node;
-    if (rc || from->is_leaf || !n_order || limit_value(limit, offset) <= 0 ||
+    if (rc || from->is_leaf || limit_value(limit, offset) <= 0 ||
         !has_tables_only(p, from, &n_tables))
         return rc;
     /* Or few of them: one table is read in the order wanted, and the others are looked up. */
     p->limit = limit;
     p->offset = offset;
     rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
+    double taken = limit_value(limit, offset);
     if (!rc && first.leads &&
-        cost_of_part(first.node, limit_value(limit, offset)) <
-            node_sort(p, all.node, order, n_order, limit, offset)->cost)
+        cost_of_part(first.node, taken) <
+            cost_of_part(node_sort(p, all.node, order, n_order, limit, offset), taken))
         *out = first.node;
     return rc;
 }

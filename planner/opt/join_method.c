@@ -361,9 +361,22 @@ static bool is_indexed(const struct rel *rel, const struct expr *e)
     return false;
 }
 
+struct indexed_search {
+    const struct rel *rel;
+    bool found;
+};
+
+static bool find_indexed(const struct expr *e, void *arg, bool *stop)
+{
+    struct indexed_search *s = arg;
+    s->found |= *stop = is_indexed(s->rel, e);
+    return true;
+}
+
 /* Is some term no equality, and about a column of an index? */
 static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
 {
+    struct indexed_search within = {.rel = rel};
     bool any = false;
     for (uint32_t i = 0; i < ask->n_terms; i++) {
         const struct expr *e = ask->terms[i];
@@ -373,8 +386,10 @@ static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
             (e->op == EXPR_FUNC && e->oper && e->n_args == 2 &&
              oper_strategy(e->oper) != STRATEGY_NONE && oper_strategy(e->oper) != STRATEGY_EQ))
             any |= is_indexed(rel, e->args[0]) || is_indexed(rel, e->args[1]);
+        if (e->op == EXPR_OR || e->op == EXPR_IN || e->op == EXPR_ROW_COMPARE)
+            expr_walk(e, find_indexed, &within);
     }
-    return any;
+    return any || within.found;
 }
 
 /* The table is planned as if the values of the left row were parameters. */

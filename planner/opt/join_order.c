@@ -2,8 +2,8 @@
  *
  * By dynamic programming over subsets (Selinger) up to DP_MAX units: bushy where the pairs to look
  * at are few, which is counted beforehand, else one unit at a time. Greedily up to SEARCH_MAX, as
- * written above; within a group with lateral units the written order is kept. No search takes more
- * than some milliseconds. */
+ * written above. Lateral units keep their order, after a search among the others. No search takes
+ * more than some milliseconds. */
 #include <string.h>
 
 #include "planner/opt/join_int.h"
@@ -208,13 +208,70 @@ static int order_as_written(struct planner *p, struct group *g, bool may_skip, s
     return 0;
 }
 
+/* ---- around lateral units ---- */
+
+static bool may_come_early(struct planner *p, const struct group *g, const struct unit *early,
+                           const struct unit *u)
+{
+    struct expr **terms;
+    if (is_lateral(u))
+        return false;
+    return u->tests ? may_join(early, u) : terms_between(p, g, early, u, &terms) > 0;
+}
+
+/* The first n_early units in the best order, and with `widely` all that connects to them; then the
+ * others as written. */
+static int order_early(struct planner *p, const struct group *g, uint32_t n_early, bool widely,
+                       struct unit *out, struct err *err)
+{
+    struct group early = {.units = arena_array(p->arena, struct unit, g->n_units),
+                          .terms = arena_array(p->arena, struct expr *, g->n_terms + 1),
+                          .reads = arena_array(p->arena, struct relset, g->n_terms + 1)};
+    struct group late = *g;
+    struct unit all = {0};
+    late.units = arena_array(p->arena, struct unit, g->n_units + 1);
+    late.n_units = 1;
+    for (const struct unit *u = g->units; u < g->units + g->n_units; u++) {
+        if (u >= g->units + n_early && !(widely && may_come_early(p, g, &all, u))) {
+            late.units[late.n_units++] = *u;
+            continue;
+        }
+        early.units[early.n_units++] = *u;
+        if (!u->tests)
+            relset_join(&all.rels, &u->rels);
+    }
+    for (uint32_t i = 0; i < g->n_terms; i++) {
+        if (!relset_subset(&g->reads[i], &all.rels))
+            continue;
+        early.reads[early.n_terms] = g->reads[i];
+        early.terms[early.n_terms++] = g->terms[i];
+    }
+    int rc = order_group(p, &early, late.units, err);
+    return rc ? rc : order_as_written(p, &late, false, out, err);
+}
+
+static int order_around(struct planner *p, const struct group *g, uint32_t first_lateral,
+                        struct unit *out, struct err *err)
+{
+    struct unit other;
+    int rc = order_early(p, g, first_lateral, false, out, err);
+    if (rc || first_lateral + 1 == g->n_units)
+        return rc;
+    rc = order_early(p, g, first_lateral, true, &other, err);
+    if (!rc && unit_score(&other) < unit_score(out))
+        *out = other;
+    return rc;
+}
+
 int order_group(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
-    bool lateral = false;
-    for (uint32_t i = 0; i < g->n_units; i++)
-        lateral |= is_lateral(&g->units[i]);
-    if (lateral || g->n_units == 1 || g->n_units > SEARCH_MAX)
-        return order_as_written(p, g, !lateral, out, err);
+    uint32_t plain = 0;
+    while (plain < g->n_units && !is_lateral(&g->units[plain]))
+        plain++;
+    if (!plain || g->n_units == 1 || g->n_units > SEARCH_MAX)
+        return order_as_written(p, g, plain == g->n_units, out, err);
+    if (plain < g->n_units)
+        return order_around(p, g, plain, out, err);
     for (uint32_t i = 0; i < g->n_units; i++)
         g->units[i].members = (uint64_t)1 << i;
     g->graph = graph_build(p, g);

@@ -68,6 +68,7 @@ struct pnode {
     uint8_t lock, wait;
     bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
+    uint32_t entries_max;   /* EITHER */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
     struct expr **rows_exprs;
@@ -86,7 +87,7 @@ struct pnode {
     uint32_t n_sort;
     struct expr_order *sort;
     struct expr *limit, *offset;
-    bool with_ties;
+    bool with_ties, by_runs;
     uint32_t n_group;
     struct expr **group;
     uint32_t n_calls;
@@ -128,6 +129,12 @@ struct known {
     struct known_storage *storages; /* those that were priced so far */
 };
 
+/* A part of FROM that has its plan before the rest has (limited.c). */
+struct planned_join {
+    const struct join_node *join;
+    struct pnode *rows;
+};
+
 struct planner {
     struct binder *b;
     const struct planner_options *opt;
@@ -135,6 +142,7 @@ struct planner {
     uint64_t **used;             /* per relation: bitmap of columns read anywhere */
     struct known *known;         /* per relation */
     struct expr *limit, *offset; /* of the query being planned, while they bound a scan */
+    struct planned_join planned;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
     struct {
         const struct expr *term;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/index_kind.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/limited.h"
 
 /* ---- collecting sub-expressions ---- */
 
@@ -829,20 +829,15 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
 
 static int plan_body(struct planner *p, struct query *q, struct pnode **out, struct err *err)
 {
-    if (q->set)
+    if (q->set) {
+        limit_arms(p, q, sort_keys(p, q));
         return plan_set(p, q, out, err);
+    }
     struct expr **terms = NULL;
     uint32_t n_terms = 0, cap = 0;
     lower_having(p, q);
     split_terms(p->arena, q->where, &terms, &n_terms, &cap);
-    bool plain = !q->has_agg && !q->has_window && !q->distinct && !q->has_srf;
-    struct expr *limit = p->limit, *offset = p->offset; /* of the query around */
-    p->limit = plain && !q->with_ties ? q->limit : NULL;
-    p->offset = p->limit ? q->offset : NULL;
-    int rc = plan_from(p, q->from, terms, n_terms, plain ? sort_keys(p, q) : NULL,
-                       plain ? q->n_sort : 0, out, err);
-    p->limit = limit;
-    p->offset = offset;
+    int rc = plan_rows_needed(p, q, terms, n_terms, sort_keys(p, q), out, err);
     if (rc == 0 && q->has_agg && q->has_srf)
         *out = plan_srf(p, q->group, q->n_group, *out);
     if (rc == 0 && q->has_agg)

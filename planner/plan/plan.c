@@ -254,6 +254,13 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
         return has_columns(c, j->left_keys, left) && has_columns(c, j->right_keys, right) &&
                j->left_keys.n == j->right_keys.n && has_program(c, j->residual);
     }
+    case PLAN_OP_EITHER:
+        return op->n_children == 2 && left == op->n_cols && right == op->n_cols;
+    case PLAN_OP_KEPT: {
+        const struct plan_kept *k = (const struct plan_kept *)op;
+        return op->n_children == 2 && op->n_cols <= left && has_columns(c, k->columns, left) &&
+               has_programs(c, k->keys) && k->keys.n == k->columns.n && has_program(c, k->filter);
+    }
     case PLAN_OP_EXCHANGE: {
         const struct plan_exchange *x = (const struct plan_exchange *)op;
         return x->fragment < c->head->fragments.n && has_sort_keys(c, x->merge, op->n_cols);

@@ -70,6 +70,13 @@ struct plan_scan {
     uint32_t index_oid; /* 0 = the table itself */
 };
 
+/* The same rows in two ways. children[0] looks up what an index's entries lead to, and runs if
+ * these are few enough; children[1] reads the table. */
+struct plan_either {
+    struct plan_op op;
+    uint32_t entries_max;
+};
+
 /* Rows of a system table: compiled in + stored + the transaction's own. Evaluated by the catalog
  * (executor/host). */
 struct plan_catalog_scan {
@@ -143,6 +150,7 @@ struct plan_limit {
     plan_off limit; /* programs giving int8; 0 = none; null = none */
     plan_off offset;
     bool with_ties;
+    bool by_runs;          /* with_ties, without an offset: rows with equal keys count as one */
     struct plan_list ties; /* sort keys when with_ties */
 };
 
@@ -262,6 +270,16 @@ struct plan_apply {
     struct plan_list outer;      /* $outer slots set ... */
     struct plan_list outer_from; /* ... from these columns of children[0] */
     plan_off condition;          /* over left ++ right */
+};
+
+/* The rows of children[1], which is started for one $outer value after another. children[0] reads
+ * none and gives the rows for all of them: the same columns first, in the same order where the keys
+ * are equal. Whether it runs, once, is the executor's choice. */
+struct plan_kept {
+    struct plan_op op;
+    struct plan_list columns; /* of children[0]: the keys */
+    struct plan_list keys;    /* programs without column inputs: what they are to equal */
+    plan_off filter;          /* what else children[1] asks of its rows */
 };
 
 /* ---- sets, CTEs ------------------------------------------------------------------------------ */

@@ -8,6 +8,8 @@
 
 #include "planner/bind/write_view.h"
 #include "planner/opt/opt.h"
+#include "planner/rewrite/carry.h"
+#include "planner/rewrite/left_last.h"
 
 /* ---- terms ---- */
 
@@ -492,6 +494,17 @@ static int substitute_params(struct planner *p, struct query *sub, struct err *e
     return c.rc;
 }
 
+/* Whether there is a row does not depend on a LIMIT that lets one through. */
+static int rewrite_link(struct planner *p, const struct sub_link *link, struct err *err)
+{
+    struct query *q = link->query;
+    int rc = rewrite_query(p, q, err);
+    if (!rc && link->kind == PLAN_SUB_EXISTS && q->limit && q->limit->op == EXPR_CONST &&
+        !q->limit->value.null && q->limit->value.u.i64 > 0 && !q->offset && !q->locks)
+        q->limit = NULL;
+    return rc;
+}
+
 static int unnest_term(struct planner *p, struct query *q, struct expr *term, bool *done,
                        struct err *err)
 {
@@ -505,7 +518,7 @@ static int unnest_term(struct planner *p, struct query *q, struct expr *term, bo
     if (!exists && !(link->kind == PLAN_SUB_ANY && link->is_in))
         return 0;
     struct query *sub = link->query;
-    int rc = rewrite_query(p, sub, err);
+    int rc = rewrite_link(p, link, err);
     if (rc || !can_unnest(p, sub))
         return rc;
     if (exists && !(sub->n_params)) /* not correlated: asked once, cheap as it is */
@@ -702,7 +715,7 @@ static bool rewrite_subqueries(const struct expr *e, void *arg, bool *stop)
 {
     struct change_all *c = arg;
     if (e->op == EXPR_SUBQUERY && c->rc == 0) {
-        c->rc = rewrite_query(c->p, ((struct sub_link *)e->extra)->query, c->err);
+        c->rc = rewrite_link(c->p, e->extra, c->err);
         *stop = c->rc != 0;
     }
     return true;
@@ -748,6 +761,8 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
         struct relset needed = {0};
         add_needed(p, q->where, &needed);
         reduce_outer(p, q->from, &needed);
+        carry_values(p, q);
+        put_left_joins_last(p, q);
     }
     return rc || !q->locks ? rc : check_locked(p, q->from, err);
 }

@@ -1,0 +1,23 @@
+/* limited.h: what a LIMIT spares the parts of its query that stand below the sort.
+ *
+ *     ORDER BY a, b LIMIT n, an index on a      the first n rows by a, and those equal to the last
+ *     GROUP BY a, DISTINCT a ORDER BY a         the rows of the first n values of a
+ *     a window that goes by the same order      the first n rows, and their peers or partition
+ *     t LEFT JOIN ... ORDER BY t.a              the first n rows of t: each gives one at least
+ *     a subquery, UNION ALL                     the first n of each
+ *
+ * The query's own sort and LIMIT stay where they are, and get few rows.
+ */
+#ifndef CAIRN_PLANNER_OPT_LIMITED_H
+#define CAIRN_PLANNER_OPT_LIMITED_H
+
+#include "planner/opt/opt.h"
+
+/* plan_from for q, whose ORDER BY is `order`: at least the rows that its result is made of. */
+int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
+                     const struct expr_order *order, struct pnode **out,
+                     struct err *err) MUST_CHECK;
+/* Of a set operation, before its arms are planned. */
+void limit_arms(struct planner *p, struct query *q, const struct expr_order *order);
+
+#endif
