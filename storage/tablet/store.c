@@ -11,6 +11,7 @@
 #include "storage/tablet/place.h"
 
 enum { PINS_MAX = 32, TURN_NS = 1000000 };
+enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
 
 /* ---- port ---- */
 
@@ -154,14 +155,43 @@ static void checkpoint_long(struct task *task, void *arg)
     group_checkpoint_start(arg, 0);
 }
 
+/* What the log had taken in all. */
+struct log_watch {
+    uint64_t last_turn, last_shrink;
+    uint32_t quiet_turns;
+};
+
+static bool are_all_alive(const struct store *store)
+{
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (!store_node_alive(store, node))
+            return false;
+    return true;
+}
+
+/* After a load, once it is quiet. A node that is away may still want the entries. */
+static void shrink_quiet_log(struct store *store, struct log_watch *watch)
+{
+    struct wal_stats stats;
+    wal_stats_get(store->wal, &stats);
+    uint64_t bytes = stats.appended_bytes, much = store->config.log_bytes_max;
+    watch->quiet_turns = bytes - watch->last_turn > much / QUIET_SHARE ? 0 : watch->quiet_turns + 1;
+    watch->last_turn = bytes;
+    if (watch->quiet_turns >= QUIET_TURNS && bytes - watch->last_shrink >= much &&
+        are_all_alive(store) && wal_shrink(store->wal))
+        watch->last_shrink = bytes;
+}
+
 /* Keeps the log short: groups that hold old segments are checkpointed, and those that recovery
  * would read much of. */
 static void run_upkeep(struct task *task, void *arg)
 {
     struct store *store = arg;
+    struct log_watch watch = {0};
     struct err err;
     while (!task_sleep(task, STORE_UPKEEP_MS * UINT64_C(1000000), &err)) {
         mend_tablets(task, store);
+        shrink_quiet_log(store, &watch);
         struct wal_pin pins[PINS_MAX];
         size_t n = 0;
         int rc = wal_maintain(task, store->wal, pins, PINS_MAX, &n, &err);

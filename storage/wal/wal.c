@@ -89,7 +89,7 @@ static wal_pos encode_here(struct wal *wal, struct wal_rec *rec, struct wal_grou
 }
 
 /* Seals the tail segment and goes on in the next, whose file the lane will make of a spare. */
-static void move_on(struct wal *wal, uint64_t need)
+static void move_on(struct wal *wal, uint64_t size, uint64_t need)
 {
     struct wal_rec seal = {.type = WAL_REC_SEAL};
     encode_here(wal, &seal, NULL);
@@ -98,7 +98,6 @@ static void move_on(struct wal *wal, uint64_t need)
     old->end_offset = wal->tail_offset;
     wal->tail_segment++;
     wal->tail_offset = WAL_HEADER_BYTES;
-    uint64_t size = wal->config.segment_bytes;
     if (size < WAL_HEADER_BYTES + need + WAL_REC_BYTES)
         size = WAL_HEADER_BYTES + need + WAL_REC_BYTES;
     wal->tail_limit = size;
@@ -115,7 +114,7 @@ wal_pos wal_encode(struct wal *wal, struct wal_rec *rec, struct wal_group *g)
 {
     uint64_t size = wal_rec_size(rec->body_bytes);
     if (wal->tail_offset + size + WAL_REC_BYTES > wal->tail_limit)
-        move_on(wal, size);
+        move_on(wal, wal->config.segment_bytes, size);
     return encode_here(wal, rec, g);
 }
 
@@ -139,15 +138,38 @@ static bool has_room(struct wal *wal, uint64_t bytes)
     if (wal->spares_ready >= wal->spares_taken + need)
         return true;
     wal->spares_wanted = (uint32_t)need;
+    wal->small_segment = 0;
     return false;
 }
 
-bool wal_begin_segment(struct wal *wal)
+bool wal_begin_segment(struct wal *wal, uint64_t size_bytes)
 {
     if (wal->stopped || !has_room(wal, wal->tail_limit - wal->tail_offset))
         return false;
-    move_on(wal, 0);
+    move_on(wal, size_bytes, 0);
     return true;
+}
+
+static bool is_spare_due(const struct wal *wal)
+{
+    return wal->disk_full || wal->tail_offset > wal->tail_limit / 4;
+}
+
+bool wal_is_shrinking(const struct wal *wal)
+{
+    return wal->small_segment == wal->tail_segment && !is_spare_due(wal);
+}
+
+bool wal_shrink(struct wal *wal)
+{
+    lock_take(&wal->lock);
+    bool begun = !wal->disk_full && !wal->renew_below &&
+                 wal_begin_segment(wal, wal->config.segment_bytes / WAL_SMALL_SHARE);
+    if (begun)
+        wal->small_segment = wal->tail_segment;
+    wal_start_lane_job(wal);
+    lock_give(&wal->lock);
+    return begun;
 }
 
 bool wal_is_short_now(const struct wal *wal)
@@ -341,6 +363,8 @@ static int make_segment_file(struct task *task, struct wal *wal, struct wal_segm
         return err_set(err, ERR_IO_ERROR, "log segment \"%s\" disappeared", to);
     if (seg->size_bytes > wal->config.segment_bytes)
         code = file_allocate(task, file, seg->size_bytes, err);
+    else if (seg->size_bytes < wal->config.segment_bytes)
+        code = file_truncate(task, file, seg->size_bytes, err);
     if (code == 0)
         code = fs_sync_dir(task, wal->dir, err);
     if (code) {
@@ -484,17 +508,38 @@ static int recycle_segments(struct task *task, struct wal *wal, struct err *err)
     return 0;
 }
 
+/* The last one first: their numbers stay without a gap. */
+static int drop_spares(struct task *task, struct wal *wal, struct err *err)
+{
+    for (;;) {
+        char path[PATH_BYTES];
+        enum fs_result result;
+        lock_take(&wal->lock);
+        bool drops = wal_is_shrinking(wal) && wal->spares_ready > wal->spares_taken;
+        wal->spares_ready -= drops;
+        uint64_t number = wal->spare_first + wal->spares_ready;
+        lock_give(&wal->lock);
+        if (!drops)
+            return 0;
+        wal_spare_path(wal, number, path, sizeof path);
+        if (fs_unlink(task, path, &result, err))
+            return err->code;
+    }
+}
+
 /* Housekeeping between batches: spares ahead of need, old segments recycled. A full disk is no
  * failure yet. */
 static int keep_house(struct task *task, struct wal *wal, struct err *err)
 {
     int code = recycle_segments(task, wal, err);
     if (!code)
+        code = drop_spares(task, wal, err);
+    if (!code)
         code = wal_wipe_spares(task, wal, err);
     if (code)
         return code;
     lock_take(&wal->lock);
-    uint32_t want = wal->disk_full || wal->tail_offset > wal->tail_limit / 4;
+    uint32_t want = is_spare_due(wal);
     want = wal->spares_wanted > want ? wal->spares_wanted : want;
     wal->spares_wanted = 0;
     lock_give(&wal->lock);

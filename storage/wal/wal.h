@@ -176,6 +176,12 @@ int wal_maintain(struct task *task, struct wal *wal, struct wal_pin *pins, size_
 int wal_renew(struct task *task, struct wal *wal, struct err *err) MUST_CHECK;
 bool wal_is_renewed(struct wal *wal);
 
+/* Gives back the room that a time of many writes has taken: goes on in a small segment. Until a
+ * quarter of that is used, wal_maintain empties those before it and no spares are kept. Does not
+ * wait. False: not now, ask again. */
+enum { WAL_SMALL_SHARE = 4 }; /* of segment_bytes */
+bool wal_shrink(struct wal *wal);
+
 /* The disk is full and what is left of the log is kept for raft's own entries, so that leaders stay
  * and reads go on: take no commands. */
 bool wal_is_short(struct wal *wal);

@@ -108,6 +108,7 @@ struct wal {
     struct buf sealed;    /* the body of the entry that is being appended */
     uint64_t renew_below; /* segments before it are to go, and not to be used again */
     bool wipes_spares;    /* the lane is asked to */
+    uint64_t small_segment; /* the one that wal_shrink began; 0 = none */
     struct wal_stats stats;
     struct wal_recovery recovery;
 };
@@ -167,7 +168,9 @@ void wal_spare_path(const struct wal *wal, uint64_t n, char *out, size_t size);
 int wal_make_spares(struct task *task, struct wal *wal, uint32_t want, struct err *err) MUST_CHECK;
 
 /* Under the lock. False: there is no spare yet. */
-bool wal_begin_segment(struct wal *wal);
+bool wal_begin_segment(struct wal *wal, uint64_t size_bytes);
+/* Under the lock. Nothing much was appended since wal_shrink. */
+bool wal_is_shrinking(const struct wal *wal);
 
 /* ---- wal_seal.c ---- */
 /* Under the lock. The record's body is good until the next call. */

@@ -335,12 +335,16 @@ bool wal_is_long(struct wal *wal)
     return is_long;
 }
 
+static bool must_shorten(const struct wal *wal)
+{
+    return count_bytes(wal) > wal->config.log_bytes_max || wal->renew_below;
+}
+
 static struct wal_segment *pin_oldest(struct wal *wal)
 {
-    uint64_t bytes = count_bytes(wal);
     struct list_node *node = list_first(&wal->segments);
     struct wal_segment *oldest = node ? container_of(node, struct wal_segment, link) : NULL;
-    if (!oldest || (bytes <= wal->config.log_bytes_max && !wal->renew_below) || wal->stopped ||
+    if (!oldest || (!must_shorten(wal) && !wal_is_shrinking(wal)) || wal->stopped ||
         wal_pos_of(oldest->id + 1, 0) > wal->durable) /* a part of it is yet to be written */
         return NULL;
     oldest->readers++;
@@ -369,10 +373,11 @@ int wal_maintain(struct task *task, struct wal *wal, struct wal_pin *pins, size_
     struct pinned *list = NULL;
     size_t count = seg ? list_pinned(wal, seg, &list) : 0;
     uint64_t budget = seg ? copy_budget(wal, list, count) : 0;
+    /* The most that is copied for one group. A small segment is to stay nearly empty. */
+    uint64_t one = wal->config.segment_bytes / (wal_is_shrinking(wal) ? 256 : 32);
     lock_give(&wal->lock);
     if (!seg)
         return 0;
-    uint64_t one = wal->config.segment_bytes / 32;
     int code = 0;
     for (size_t i = count; i-- > 0;) {
         if (list[i].bytes > one || list[i].bytes > budget)

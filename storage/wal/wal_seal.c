@@ -103,7 +103,7 @@ int wal_renew(struct task *task, struct wal *wal, struct err *err)
     lock_take(&wal->lock);
     wal->renew_below = UINT64_MAX; /* no segment becomes a spare meanwhile */
     wal->wipes_spares = true;
-    while (!code && (wal->wipes_spares || !wal_begin_segment(wal))) {
+    while (!code && (wal->wipes_spares || !wal_begin_segment(wal, wal->config.segment_bytes))) {
         if (wal->stopped)
             code = err_set(err, ERR_IO_ERROR, "the log has stopped after a failed write");
         else if (wal->disk_full)

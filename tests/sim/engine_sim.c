@@ -647,6 +647,8 @@ static void node_main(struct task *task, void *arg)
     for (uint64_t i = 0;; i++) {
         if (i % 16 == 0)
             wal_idle_tick(w->wal);
+        if (i % 512 == 300)
+            (void)wal_shrink(w->wal);
         if (w->in_flight < FLIGHTS && !w->quiet)
             append_some(w, task, 1 + (uint32_t)prng_below(&w->prng, GROUPS));
         if (w->dead)

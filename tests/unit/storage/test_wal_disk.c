@@ -556,12 +556,67 @@ static void test_sector(void **state)
     rt_test_run(body_sector, NULL);
 }
 
+/* ---- the room that a load took is given back ---- */
+
+static uint64_t measure_log(struct task *task)
+{
+    struct err err;
+    enum fs_result result;
+    struct fs_entry *entries;
+    size_t n;
+    uint64_t bytes = 0;
+    rt_ok(fs_list(task, "log", &result, &entries, &n, &err), &err);
+    for (size_t i = 0; i < n; i++)
+        bytes += entries[i].size_bytes;
+    free(entries);
+    return bytes;
+}
+
+static void body_shrink(struct task *task, void *arg)
+{
+    enum { LOADED = 300, SMALL = (32 + 64 / WAL_SMALL_SHARE) << 10 };
+    struct err err;
+    struct wal *wal;
+    struct wal_pin pin;
+    struct wal_group_info info;
+    open_log(task, "log", &wal);
+    for (uint64_t i = 1; i <= LOADED; i++)
+        put(task, wal, 1, i, true);
+    while (!wal_shrink(wal))
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+    put(task, wal, 2, 1, true);
+    rt_check(measure_log(task) > (uint64_t)LOADED * ENTRY_BYTES);
+    for (int turns = 0; measure_log(task) > SMALL; turns++) {
+        size_t n;
+        rt_ok(wal_maintain(task, wal, &pin, 1, &n, &err), &err);
+        struct wal_write cut = {.group = 1, .op = WAL_TRUNCATE, .index = LOADED, .term = 1};
+        if (n)
+            rt_ok(wal_append_wait(task, wal, &cut, &err), &err);
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+        rt_check(turns < 60000);
+    }
+    for (uint64_t i = 2; i <= 100; i++)
+        put(task, wal, 2, i, true);
+    wal_close(task, wal);
+    open_log(task, "log", &wal);
+    rt_check(wal_group_info(wal, 1, &info) && !info.quarantine && info.last == LOADED);
+    rt_check(wal_group_info(wal, 2, &info) && !info.quarantine && info.last == 100);
+    check_readable(task, wal, 2, 100);
+    wal_close(task, wal);
+}
+
+static void test_shrink(void **state)
+{
+    rt_test_run(body_shrink, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recycle),  cmocka_unit_test(test_copy),
         cmocka_unit_test(test_busy),     cmocka_unit_test(test_full),
         cmocka_unit_test(test_full_cut), cmocka_unit_test(test_sector),
+        cmocka_unit_test(test_shrink),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
