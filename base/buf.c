@@ -122,7 +122,7 @@ void buf_end_sized(struct buf *buf, size_t begun)
     buf->len -= SIZE_ROOM - head;
 }
 
-uint64_t buf_take_varint(struct buf_reader *r)
+static uint64_t take_long_varint(struct buf_reader *r)
 {
     uint64_t v = 0;
     for (unsigned shift = 0; shift < 64; shift += 7) {
@@ -141,9 +141,19 @@ uint64_t buf_take_varint(struct buf_reader *r)
     return 0;
 }
 
+static inline uint64_t take_varint(struct buf_reader *r)
+{
+    return r->at < r->end && *r->at < 0x80 ? *r->at++ : take_long_varint(r);
+}
+
+uint64_t buf_take_varint(struct buf_reader *r)
+{
+    return take_varint(r);
+}
+
 const uint8_t *buf_take_sized(struct buf_reader *r, size_t *len)
 {
-    uint64_t n = buf_take_varint(r);
+    uint64_t n = take_varint(r);
     *len = 0;
     if (r->bad || n > buf_reader_left(r)) {
         r->bad = true;

@@ -2,6 +2,7 @@
 
 enum { MARK_NULL_FIRST = 1, MARK_VALUE = 2, MARK_NULL_LAST = 3 };
 enum { ESCAPE_ZERO = 0xff, ESCAPE_END = 0x01 };
+enum { SHORT_BYTES = 24 }; /* not worth a search for zeros */
 
 static uint64_t flip_float64(double x)
 {
@@ -54,6 +55,17 @@ static void append_int128(struct buf *out, int128 v)
 
 static void append_bytes(struct buf *out, const uint8_t *data, size_t len)
 {
+    if (len <= SHORT_BYTES) {
+        buf_reserve(out, 2 * len + 2);
+        uint8_t *to = out->data + out->len;
+        for (size_t i = 0; i < len; i++) {
+            to[0] = data[i];
+            to[1] = ESCAPE_ZERO;
+            to += 1 + !data[i];
+        }
+        out->len = (size_t)(to - out->data);
+        len = 0;
+    }
     while (len) {
         const uint8_t *zero = memchr(data, 0, len);
         size_t run = zero ? (size_t)(zero - data) : len;
@@ -146,13 +158,14 @@ static bool decode_bytes(const uint8_t **at, const uint8_t *end, uint8_t flip, s
         return false;
     const uint8_t *from = *at;
     *at += taken;
-    uint8_t small[VIEW_INLINE];
-    uint8_t *to = len <= VIEW_INLINE ? small : arena_alloc(arena, len);
+    out->u.bytes = (struct bytes_view){.len = (uint32_t)len};
+    uint8_t *to = len <= VIEW_INLINE ? out->u.bytes.inl : arena_alloc(arena, len);
     for (size_t i = 0; i < len; i++) {
         to[i] = (uint8_t)(*from ^ flip);
         from += to[i] == 0 ? 2 : 1;
     }
-    out->u.bytes = view_of(to, (uint32_t)len);
+    if (len > VIEW_INLINE)
+        out->u.bytes = view_of(to, (uint32_t)len);
     return true;
 }
 
@@ -197,23 +210,23 @@ bool key_decode(const uint8_t **at, const uint8_t *end, const struct key_part *p
     const uint8_t *p = *at;
     if (p >= end)
         return false;
-    struct datum d = {.kind = part->kind, .dec_scale = part->dec_scale};
+    /* Made in its place: what was just written in parts is slow to copy as a whole. */
+    *out = (struct datum){.kind = part->kind, .dec_scale = part->dec_scale};
     uint8_t mark = *p++;
     if (mark != MARK_VALUE) {
         if (mark != (part->nulls_first ? MARK_NULL_FIRST : MARK_NULL_LAST))
             return false;
-        d.null = true;
+        out->null = true;
     } else if (part->kind == PHYS_BYTES) {
-        if (!decode_bytes(&p, end, part->desc ? 0xff : 0, &d, arena))
+        if (!decode_bytes(&p, end, part->desc ? 0xff : 0, out, arena))
             return false;
     } else {
         size_t width = phys_width[part->kind];
-        if ((size_t)(end - p) < width || !decode_fixed(p, part->desc ? UINT64_MAX : 0, &d))
+        if ((size_t)(end - p) < width || !decode_fixed(p, part->desc ? UINT64_MAX : 0, out))
             return false;
         p += width;
     }
     *at = p;
-    *out = d;
     return true;
 }
 

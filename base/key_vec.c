@@ -15,10 +15,11 @@ void key_vec_store(const struct vec *v, bool desc, const uint16_t *rows, uint32_
 {
     const uint64_t flip = desc ? UINT64_MAX >> 1 : UINT64_C(1) << 63;
     for (uint32_t i = 0; i < n; i++, to += stride) {
+        uint32_t row = rows ? rows[i] : i;
         to[0] = MARK_VALUE;
         if (v->kind == PHYS_INT64)
-            store_be64(to + 1, ((const uint64_t *)v->data)[rows[i]] ^ flip);
+            store_be64(to + 1, ((const uint64_t *)v->data)[row] ^ flip);
         else
-            store_be32(to + 1, ((const uint32_t *)v->data)[rows[i]] ^ (uint32_t)(flip >> 32));
+            store_be32(to + 1, ((const uint32_t *)v->data)[row] ^ (uint32_t)(flip >> 32));
     }
 }

@@ -6,7 +6,7 @@
 
 /* Bytes that each value takes in a key; 0: the vector is no such one. */
 uint32_t key_vec_width(const struct vec *v);
-/* The value of rows[i] goes to `to` + i * stride. */
+/* The value of rows[i] (NULL: of row i) goes to `to` + i * stride. */
 void key_vec_store(const struct vec *v, bool desc, const uint16_t *rows, uint32_t n, uint8_t *to,
                    size_t stride);
 

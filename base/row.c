@@ -1,19 +1,16 @@
 #include "base/row.h"
 
+#include "base/sort.h"
+#include "base/varint.h"
+
 enum { ROW_VERSION = 1, TAG_KIND = 0x0f, TAG_NULL = 0x10, TAG_DEC = 0x20 };
 enum { COLUMN_BYTES_MAX = 32 }; /* id, tag, scale, and a value that is no long one */
+
+#define FLATTENED __attribute__((flatten)) /* called for each row, or for each value */
 
 void row_begin(struct buf *out)
 {
     buf_put_u8(out, ROW_VERSION);
-}
-
-static inline uint8_t *store_varint(uint8_t *at, uint64_t v)
-{
-    for (; v >= 0x80; v >>= 7)
-        *at++ = (uint8_t)(v | 0x80);
-    *at = (uint8_t)v;
-    return at + 1;
 }
 
 /* value: as it lies in a vector or a datum. Of bytes only the length. */
@@ -27,11 +24,11 @@ static inline uint8_t *store_value(uint8_t *at, uint8_t kind, const void *value)
         *at = *(const bool *)value ? 1 : 0;
         return at + 1;
     case PHYS_INT16:
-        return store_varint(at, zigzag(*(const int16_t *)value));
+        return varint_put(at, zigzag(*(const int16_t *)value));
     case PHYS_INT32:
-        return store_varint(at, zigzag(*(const int32_t *)value));
+        return varint_put(at, zigzag(*(const int32_t *)value));
     case PHYS_INT64:
-        return store_varint(at, zigzag(*(const int64_t *)value));
+        return varint_put(at, zigzag(*(const int64_t *)value));
     case PHYS_INT128:
         memcpy(&wide, value, sizeof wide);
         store_le64(at, (uint64_t)wide);
@@ -46,7 +43,7 @@ static inline uint8_t *store_value(uint8_t *at, uint8_t kind, const void *value)
         store_le64(at, bits);
         return at + 8;
     case PHYS_BYTES:
-        return store_varint(at, ((const struct bytes_view *)value)->len);
+        return varint_put(at, ((const struct bytes_view *)value)->len);
     case PHYS_KIND_COUNT:
         break;
     }
@@ -58,7 +55,7 @@ static inline void append_column(struct buf *out, uint32_t column_id, uint8_t ki
                                  int16_t dec_scale, const void *value)
 {
     buf_reserve(out, COLUMN_BYTES_MAX);
-    uint8_t *at = store_varint(out->data + out->len, column_id);
+    uint8_t *at = varint_put(out->data + out->len, column_id);
     *at++ = (uint8_t)((kind & TAG_KIND) | (value ? 0 : TAG_NULL) | (dec_scale >= 0 ? TAG_DEC : 0));
     if (dec_scale >= 0)
         *at++ = (uint8_t)dec_scale;
@@ -79,16 +76,32 @@ void row_append(struct buf *out, uint32_t column_id, const struct datum *value)
     append_column(out, column_id, value->kind, value->dec_scale, value->null ? NULL : &value->u);
 }
 
-void row_append_vec(struct buf *out, uint32_t column_id, const struct vec *v, uint32_t row)
+static int compare_ids(const void *a, const void *b, void *ctx)
 {
-    if (v->form != VEC_FLAT) {
-        struct datum value = vec_datum(v, row);
-        row_append(out, column_id, &value);
-        return;
+    const struct row_column *x = a, *y = b;
+    return (x->id > y->id) - (x->id < y->id);
+}
+
+void row_columns_sort(struct row_columns *columns)
+{
+    sort_stable(columns->items, columns->n, sizeof *columns->items, compare_ids, NULL, NULL);
+}
+
+FLATTENED void row_encode(const struct row_columns *columns, uint32_t at, struct buf *out)
+{
+    row_begin(out);
+    for (const struct row_column *c = columns->items; c < columns->items + columns->n; c++) {
+        const struct vec *v = c->from;
+        if (v->form != VEC_FLAT || vec_is_null(v, at)) {
+            struct datum value = vec_datum(v, at);
+            row_append(out, c->id, &value);
+        } else if (v->kind == PHYS_INT32) {
+            append_column(out, c->id, PHYS_INT32, v->dec_scale, (const int32_t *)v->data + at);
+        } else {
+            append_column(out, c->id, v->kind, v->dec_scale,
+                          (const char *)v->data + (size_t)at * phys_width[v->kind]);
+        }
     }
-    append_column(out, column_id, v->kind, v->dec_scale,
-                  vec_is_null(v, row) ? NULL
-                                      : (const char *)v->data + (size_t)row * phys_width[v->kind]);
 }
 
 bool row_reader_init(struct row_reader *r, const void *row, size_t len)
@@ -100,26 +113,9 @@ bool row_reader_init(struct row_reader *r, const void *row, size_t len)
     return true;
 }
 
-/* Up to 28 bits need no call. */
-static inline uint64_t take_varint(struct buf_reader *in)
-{
-    uint64_t v = 0;
-    for (size_t i = 0; i < 4 && i < buf_reader_left(in); i++) {
-        v |= (uint64_t)(in->at[i] & 0x7f) << 7 * i;
-        if (in->at[i] < 0x80) {
-            in->at += i + 1;
-            return v;
-        }
-    }
-    struct buf_reader rest = *in; /* so that `in` may stay in registers */
-    v = buf_take_varint(&rest);
-    *in = rest;
-    return v;
-}
-
 static inline bool take_integer(struct buf_reader *in, int64_t lo, int64_t hi, int64_t *out)
 {
-    *out = unzigzag(take_varint(in));
+    *out = unzigzag(varint_take(in));
     return *out >= lo && *out <= hi;
 }
 
@@ -155,7 +151,7 @@ static inline bool take_value(struct buf_reader *in, struct datum *d)
         d->u.i32 = (int32_t)x;
         break;
     case PHYS_INT64:
-        d->u.i64 = unzigzag(take_varint(in));
+        d->u.i64 = unzigzag(varint_take(in));
         break;
     case PHYS_INT128: {
         uint64_t lo = buf_take_le64(in), hi = buf_take_le64(in);
@@ -173,7 +169,7 @@ static inline bool take_value(struct buf_reader *in, struct datum *d)
         break;
     }
     case PHYS_BYTES: {
-        uint64_t len = take_varint(in);
+        uint64_t len = varint_take(in);
         const uint8_t *data = buf_take(in, len);
         ok = len <= UINT32_MAX;
         if (ok && !in->bad)
@@ -186,12 +182,12 @@ static inline bool take_value(struct buf_reader *in, struct datum *d)
     return ok && !in->bad;
 }
 
-int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value)
+static inline int take_column(struct row_reader *r, uint32_t *column_id, struct datum *value)
 {
     if (r->at == r->end)
         return 0;
     struct buf_reader in = {.at = r->at, .end = r->end};
-    uint64_t id = take_varint(&in);
+    uint64_t id = varint_take(&in);
     uint8_t tag = buf_take_u8(&in);
     uint8_t kind = tag & TAG_KIND;
     if (in.bad || id > UINT32_MAX || kind < PHYS_BOOL || kind >= PHYS_KIND_COUNT ||
@@ -207,30 +203,60 @@ int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value)
     return 1;
 }
 
-int row_find_from(const void *row, size_t len, struct row_place *place, uint32_t column_id,
-                  struct datum *value)
+FLATTENED int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value)
 {
-    struct row_reader r;
-    if (!row_reader_init(&r, row, len))
-        return -1;
-    if (place->offset && column_id >= place->id_min)
-        r.at = (const uint8_t *)row + place->offset;
-    for (;;) {
-        uint32_t id = 0;
-        struct datum other;
-        struct buf_reader ahead = {.at = r.at, .end = r.end};
-        int got = row_next(&r, &id, take_varint(&ahead) == column_id ? value : &other);
-        if (got <= 0)
-            return got;
-        if (id > column_id)
-            return 0;
-        *place = (struct row_place){(uint32_t)(r.at - (const uint8_t *)row), id + 1};
-        if (id == column_id)
-            return 1;
-    }
+    return take_column(r, column_id, value);
 }
 
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value)
 {
-    return row_find_from(row, len, &(struct row_place){0}, column_id, value);
+    struct row_reader r;
+    if (!row_reader_init(&r, row, len))
+        return -1;
+    for (;;) {
+        uint32_t id = 0;
+        struct datum other;
+        struct buf_reader ahead = {.at = r.at, .end = r.end};
+        int got = row_next(&r, &id, varint_take(&ahead) == column_id ? value : &other);
+        if (got <= 0 || id >= column_id)
+            return got < 0 ? got : got && id == column_id;
+    }
+}
+
+static inline bool store_datum(struct vec *v, uint32_t at, const struct datum *d,
+                               struct arena *arena)
+{
+    if (d->kind != v->kind)
+        return false;
+    if (d->null)
+        vec_set_null(v, at, arena);
+    else if (d->kind == PHYS_INT32)
+        ((int32_t *)v->data)[at] = d->u.i32;
+    else if (d->kind == PHYS_INT64)
+        ((int64_t *)v->data)[at] = d->u.i64;
+    else if (d->kind == PHYS_BYTES)
+        ((struct bytes_view *)v->data)[at] = d->u.bytes;
+    else
+        memcpy((char *)v->data + (size_t)at * phys_width[v->kind], &d->u, phys_width[v->kind]);
+    return true;
+}
+
+FLATTENED bool row_decode(const struct row_columns *columns, uint32_t at, const void *row,
+                          size_t len, struct arena *arena)
+{
+    const struct row_column *c = columns->items, *end = c + columns->n;
+    struct row_reader r;
+    bool ok = row_reader_init(&r, row, len);
+    while (ok && c < end) {
+        uint32_t id = 0;
+        struct datum value;
+        int got = take_column(&r, &id, &value);
+        if (got < 0)
+            return false;
+        for (; ok && c < end && (!got || c->id < id); c++)
+            ok = store_datum(c->to, at, c->absent, arena);
+        for (; ok && c < end && c->id == id; c++)
+            ok = store_datum(c->to, at, &value, arena);
+    }
+    return ok;
 }

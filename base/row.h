@@ -17,8 +17,6 @@
 
 void row_begin(struct buf *out);
 void row_append(struct buf *out, uint32_t column_id, const struct datum *value);
-/* The same of a vector's row. */
-void row_append_vec(struct buf *out, uint32_t column_id, const struct vec *v, uint32_t row);
 
 struct row_reader {
     const uint8_t *at;
@@ -31,12 +29,26 @@ bool row_reader_init(struct row_reader *r, const void *row, size_t len);
 int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value);
 /* Finds one column: 1 found, 0 absent, -1 malformed. */
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value);
-/* The same from where the last search in this row ended, so that columns asked for in their order
- * cost one pass together. Zero at first. */
-struct row_place {
-    uint32_t offset, id_min; /* all columns from this id on lie behind the offset */
+
+/* ---- between rows and vectors ---- */
+
+struct row_column {
+    uint32_t id;
+    const struct vec *from;     /* row_encode */
+    struct vec *to;             /* row_decode: flat */
+    const struct datum *absent; /* row_decode: where the row does not have it */
 };
-int row_find_from(const void *row, size_t len, struct row_place *place, uint32_t column_id,
-                  struct datum *value);
+struct row_columns {
+    struct row_column *items;
+    uint32_t n;
+};
+/* By id, as the two below want them. */
+void row_columns_sort(struct row_columns *columns);
+/* Appends the row that the vectors have at `at`. */
+void row_encode(const struct row_columns *columns, uint32_t at, struct buf *out);
+/* Into the vectors at `at`; long bytes stay in the row. An id may come twice. False: malformed, or
+ * of another kind than its vector. */
+bool row_decode(const struct row_columns *columns, uint32_t at, const void *row, size_t len,
+                struct arena *arena);
 
 #endif

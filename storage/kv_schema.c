@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/hash.h"
-#include "base/row.h"
+#include "storage/kv_row.h"
 
 enum { SCHEMA_FORMAT = 1, COLUMN_NULL = 1, COLUMN_DEC = 2, PART_DESC = 1, PART_NULLS_FIRST = 2 };
 
@@ -144,44 +144,25 @@ struct kv_schema *kv_schema_copy(const struct kv_schema *schema, struct arena *a
     return copy;
 }
 
+struct row_columns kv_row_columns(const struct kv_schema *schema, const struct vec *columns,
+                                  struct arena *arena)
+{
+    struct row_columns out = {arena_alloc(arena, schema->n_columns * sizeof *out.items), 0};
+    for (uint32_t c = 0; columns && c < schema->n_columns; c++)
+        if (!kv_schema_is_key(schema, c))
+            out.items[out.n++] = (struct row_column){schema->columns[c].id, columns++};
+    row_columns_sort(&out);
+    return out;
+}
+
 void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *columns, uint32_t row,
                           struct buf *out)
 {
-    /* row.h wants ascending column ids; schemas list columns so, apart from rare reorderings. */
-    uint32_t n = 0, below = 0; /* ids already written are < below */
-    bool sorted = true;
-    row_begin(out);
-    size_t begun = out->len;
-    for (uint32_t c = 0; sorted && c < schema->n_columns; c++) {
-        if (kv_schema_is_key(schema, c)) /* a hidden row number stands first, with a high id */
-            continue;
-        sorted = schema->columns[c].id >= below;
-        below = schema->columns[c].id + 1;
-        row_append_vec(out, schema->columns[c].id, &columns[n++], row);
-    }
-    if (!sorted) {
-        out->len = begun;
-        below = 0;
-    }
-    while (!sorted) {
-        int best = -1;
-        uint32_t best_n = 0;
-        n = 0;
-        for (uint32_t c = 0; c < schema->n_columns; c++) {
-            if (kv_schema_is_key(schema, c))
-                continue;
-            uint32_t id = schema->columns[c].id;
-            if (id >= below && (best < 0 || id < schema->columns[best].id)) {
-                best = (int)c;
-                best_n = n;
-            }
-            n++;
-        }
-        if (best < 0)
-            break;
-        row_append_vec(out, schema->columns[best].id, &columns[best_n], row);
-        below = schema->columns[best].id + 1;
-    }
+    struct arena arena;
+    arena_init(&arena, NULL);
+    struct row_columns sorted = kv_row_columns(schema, columns, &arena);
+    row_encode(&sorted, row, out);
+    arena_done(&arena);
 }
 
 bool kv_schema_row_decode(const struct kv_schema *schema, const uint8_t *key, uint32_t key_len,

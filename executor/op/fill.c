@@ -109,6 +109,24 @@ static void gather_values(const struct entries *e, uint32_t column, const struct
     }
 }
 
+/* Each lies two misses of the CPU's cache away. Asked for ahead and copied, they lie together. */
+static void gather_keys(const struct entries *e, const struct key_ref *refs, uint32_t n,
+                        struct bytes_view *keys, struct arena *arena)
+{
+    enum { AHEAD = 16, COPIED_BYTES = 64 };
+    for (uint32_t i = 0; i < n; i++) {
+        if (i + AHEAD < n)
+            __builtin_prefetch(&e->keys[refs[i + AHEAD].batch][refs[i + AHEAD].row]);
+        keys[i] = e->keys[refs[i].batch][refs[i].row];
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (i + AHEAD < n)
+            __builtin_prefetch(view_data(&keys[i + AHEAD]));
+        if (keys[i].len > VIEW_INLINE && keys[i].len <= COPIED_BYTES)
+            keys[i].ptr = arena_memdup(arena, keys[i].ptr, keys[i].len);
+    }
+}
+
 static int write_sorted(struct fill_op *f, uint32_t index, const struct entries *e,
                         const struct key_ref *refs, uint32_t n, struct arena *arena,
                         struct err *err)
@@ -118,10 +136,7 @@ static int write_sorted(struct fill_op *f, uint32_t index, const struct entries 
     struct bytes_view *keys = arena_array(arena, struct bytes_view, n);
     struct vec *columns = arena_array(arena, struct vec, storage->plan->values.n + 1);
     uint8_t *results = arena_array(arena, uint8_t, n);
-    for (uint32_t i = 0; i < n; i++)
-        keys[i] = e->keys[refs[i].batch][refs[i].row];
-    for (uint32_t i = 0; i < n; i++)
-        __builtin_prefetch(view_data(&keys[i]));
+    gather_keys(e, refs, n, keys, arena);
     for (uint32_t c = 0; c < storage->plan->values.n; c++) {
         vec_alloc(&columns[c], (enum phys_kind)e->values[0][c].kind, n, arena);
         columns[c].dec_scale = e->values[0][c].dec_scale;

@@ -225,6 +225,7 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     uint64_t run = pick->into_last ? 0 : job.version->runs[pick->first_run].id;
     bool large = !run || job.bytes_in >= lsm->node->config.memtable_bytes_one;
     lsm_out_init(&job.out, lsm->node, job.schema->schema, large, run);
+    job.out.is_compared = true;
     int code = run_job(task, &job, err);
     if (code || !job.ended || atomic_load(&lsm->dropped)) {
         job_run(task, run_abort, &job);

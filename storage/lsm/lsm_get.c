@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/row.h"
+#include "storage/kv_schema.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_bloom.h"
 
@@ -133,10 +134,8 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
      * table. */
     for (uint16_t i = 0; code == 0 && i < f->block->n_cols; i++) {
         const struct enc_chunk *c = &f->block->cols[i];
-        bool wanted = false;
-        for (uint16_t k = 0; k < schema->n_columns; k++)
-            wanted |= schema->columns[k].id == c->column_id && !sst_schema_in_key(schema, k);
-        if (!wanted)
+        int at = kv_schema_column(schema, c->column_id);
+        if (at < 0 || sst_schema_in_key(schema, (uint16_t)at))
             continue;
         struct datum d = enc_get(c, f->row);
         if (enc_is_blob(c, f->row)) {

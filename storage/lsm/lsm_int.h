@@ -189,7 +189,7 @@ struct lsm_out {
     struct manifest_file *files;
     size_t n_files, cap_files;
     uint64_t rows, hash; /* as read back */
-    struct buf last_key;
+    bool is_compared;    /* else there is no hash */
 };
 void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_schema *schema,
                   bool large, uint64_t run);

@@ -17,7 +17,6 @@ void lsm_out_init(struct lsm_out *out, struct lsm_node *node, const struct kv_sc
 void lsm_out_done(struct lsm_out *out)
 {
     arena_done(&out->arena);
-    buf_done(&out->last_key);
     free(out->files);
 }
 
@@ -41,6 +40,14 @@ static uint32_t choose_block_bytes(const struct lsm_out *out)
            (times < TIMES_MAX ? times : TIMES_MAX);
 }
 
+/* An index whose entries are all key is as a rule not unique, so nobody asks whether one of its old
+ * entries is there. A filter would be a quarter of its size. */
+static bool is_read_by_ranges(const struct lsm_out *out)
+{
+    const struct kv_schema *s = out->schema;
+    return out->run == 0 && s->home && s->home != s->id && s->n_columns == s->n_key;
+}
+
 static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
 {
     char path[PATH_BYTES];
@@ -51,7 +58,9 @@ static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
                                         .uid = out->uid,
                                         .block_bytes = choose_block_bytes(out),
                                         .for_scans = out->large,
-                                        .codec = choose_codec(out)};
+                                        .codec = choose_codec(out),
+                                        .without_filter = is_read_by_ranges(out),
+                                        .without_hash = !out->is_compared};
     return sst_builder_open(task, path, &config, &out->builder, err);
 }
 
@@ -95,7 +104,7 @@ int lsm_out_cut(struct task *task, struct lsm_out *out, struct err *err)
 int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *row, struct err *err)
 {
     if (out->builder && sst_builder_bytes(out->builder) >= out->node->config.file_bytes_max &&
-        key_compare(out->last_key.data, out->last_key.len, row->key, row->key_len) != 0) {
+        !sst_builder_has_key(out->builder, row)) {
         int code = end_file(task, out, err);
         if (code)
             return code;
@@ -105,8 +114,6 @@ int lsm_out_add(struct task *task, struct lsm_out *out, const struct sst_row *ro
         if (code)
             return code;
     }
-    buf_reset(&out->last_key);
-    buf_put(&out->last_key, row->key, row->key_len);
     return sst_builder_add(task, out->builder, row, err);
 }
 

@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "storage/kv_schema.h"
 
+enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
+
 /* ---- opening ---- */
 
 static struct scan_column describe_column(const struct kv_schema *schema, uint32_t id)
@@ -164,9 +166,9 @@ static int look_at_source(struct task *task, struct lsm_scan *scan, struct scan_
                           struct scan_row *best, hlc_time *best_ts, struct err *err)
 {
     if (s->mem) {
-        const struct mem_node *n = s->node;
-        for (; n && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len) == 0;
-             n = mem_node_next(n)) {
+        for (const struct mem_node *n = s->node; n; n = mem_node_next(n)) {
+            if (n != s->node && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len))
+                break;
             note_version(scan, n->ts);
             if (n->ts > scan->spec.ts)
                 continue;
@@ -183,7 +185,7 @@ static int look_at_source(struct task *task, struct lsm_scan *scan, struct scan_
         return code;
     uint32_t end = sst_block_key_end(s->block, s->row);
     for (uint32_t row = s->row; row < end; row++) {
-        hlc_time ts = sst_block_ts(s->block, row);
+        hlc_time ts = sst_keys_ts(&s->keys, s->block, row);
         note_version(scan, ts);
         if (ts > scan->spec.ts)
             continue;
@@ -197,30 +199,22 @@ static int look_at_source(struct task *task, struct lsm_scan *scan, struct scan_
     return 0;
 }
 
-/* All sources that stand on the key: shows its visible version, and moves them past it. */
-static int merge_key(struct task *task, struct lsm_scan *scan, const uint8_t *key, uint32_t key_len,
-                     struct err *err)
+/* All sources that stand first: shows their key's visible version, and moves them past it. */
+static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
 {
     struct scan_row best = {0};
     hlc_time best_ts = 0;
-    struct buf copy = {0};
-    buf_put(&copy, key, key_len);
     int code = 0;
-    for (size_t i = 0; i < scan->n_sources && code == 0; i++) {
-        struct scan_source *s = &scan->sources[i];
-        if (!s->ended && key_compare(s->key, s->key_len, copy.data, copy.len) == 0)
-            code = look_at_source(task, scan, s, &best, &best_ts, err);
-    }
+    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
+        if (scan->sources[i].is_first)
+            code = look_at_source(task, scan, &scan->sources[i], &best, &best_ts, err);
     bool deleted =
         best.node ? best.node->deleted : best.block && sst_block_is_deleted(best.block, best.row);
     if (code == 0 && (best.node || best.block) && !deleted)
         code = test_and_append(task, scan, &best, err);
-    for (size_t i = 0; i < scan->n_sources && code == 0; i++) {
-        struct scan_source *s = &scan->sources[i];
-        if (!s->ended && key_compare(s->key, s->key_len, copy.data, copy.len) == 0)
-            code = scan_source_next(task, scan, s, err);
-    }
-    buf_done(&copy);
+    for (size_t i = 0; i < scan->n_sources && code == 0; i++)
+        if (scan->sources[i].is_first)
+            code = scan_source_next(task, scan, &scan->sources[i], err);
     return code;
 }
 
@@ -471,22 +465,35 @@ static int compare_in_order(const struct lsm_scan *scan, const struct scan_sourc
     return scan->spec.reverse ? -cmp : cmp;
 }
 
+/* Marks those that stand first and returns one of them; *second: one that stands next, or with it.
+ */
+static struct scan_source *mark_first(struct lsm_scan *scan, struct scan_source **second)
+{
+    struct scan_source *first = NULL;
+    *second = NULL;
+    for (struct scan_source *s = scan->sources; s < scan->sources + scan->n_sources; s++) {
+        int cmp = s->ended ? 1 : first ? compare_in_order(scan, s, first) : -1;
+        s->is_first = cmp <= 0;
+        if (cmp < 0) {
+            for (struct scan_source *behind = first; behind && behind < s; behind++)
+                behind->is_first = false;
+            *second = first;
+            first = s;
+            continue;
+        }
+        if (s->ended || (cmp && *second && (*second)->is_first))
+            continue;
+        if (!cmp || !*second || compare_in_order(scan, s, *second) < 0)
+            *second = s;
+    }
+    return first;
+}
+
 /* The source that stands first and how far it may go alone. NULL: the span is done. */
 static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *limit)
 {
     const struct kv_span *span = &scan->span;
-    struct scan_source *first = NULL, *second = NULL;
-    for (size_t i = 0; i < scan->n_sources; i++) {
-        struct scan_source *s = &scan->sources[i];
-        if (s->ended)
-            continue;
-        if (!first || compare_in_order(scan, s, first) < 0) {
-            second = first;
-            first = s;
-        } else if (!second || compare_in_order(scan, s, second) < 0) {
-            second = s;
-        }
-    }
+    struct scan_source *second, *first = mark_first(scan, &second);
     if (!first)
         return NULL;
     bool open_end = scan->spec.reverse ? span->start_len == 0 : !span->end && !span->end_len;
@@ -501,7 +508,7 @@ static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *li
         limit->none = false;
         limit->key = second->key;
         limit->len = second->key_len;
-        limit->tie = compare_in_order(scan, first, second) == 0;
+        limit->tie = second->is_first;
     }
     return first;
 }
@@ -548,15 +555,21 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
         if (code)
             return code;
     }
-    struct limit limit;
-    struct scan_source *s = choose_source(scan, &limit);
-    if (!s) {
-        *ended = !next_span(scan);
-        return 0;
+    int code = 0;
+    for (uint32_t keys = 0; !code && keys < STEP_KEYS && scan->n_pending < rows_max; keys++) {
+        struct limit limit;
+        struct scan_source *s = choose_source(scan, &limit);
+        if (!s) {
+            *ended = !next_span(scan);
+            return 0;
+        }
+        if (!s->mem && !limit.tie)
+            return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
+        code = merge_key(task, scan, err);
+        if (task->core)
+            task_tick(task, 2);
     }
-    if (s->mem || limit.tie)
-        return merge_key(task, scan, s->key, s->key_len, err);
-    return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
+    return code;
 }
 
 static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, struct err *err)

@@ -203,15 +203,14 @@ static int set_slice_column(struct task *task, struct lsm_scan *scan, struct sca
 }
 
 static void set_keys(struct scan_source *s, uint32_t first, uint32_t n, const uint64_t *live,
-                     struct vec *v, struct arena *arena, struct buf *scratch)
+                     struct vec *v, struct arena *arena)
 {
     vec_alloc(v, PHYS_BYTES, n, arena);
     for (uint32_t k = 0; k < n; k++) {
         if (live && !bit_get(live, k))
             continue;
-        buf_reset(scratch);
-        sst_block_key(s->block, first + k, scratch);
-        ((struct bytes_view *)v->data)[k] = view_copy(arena, scratch->data, (uint32_t)scratch->len);
+        const uint8_t *key = sst_keys_get(&s->keys, s->block, first + k);
+        ((struct bytes_view *)v->data)[k] = view_copy(arena, key, s->keys.width);
     }
 }
 
@@ -256,7 +255,7 @@ int scan_emit_slice(struct task *task, struct lsm_scan *scan, struct scan_source
     }
     uint32_t at = scan->spec.n_columns;
     if (scan->spec.with_key)
-        set_keys(s, first, n, live, &b->cols[at++], b->arena, &scan->bytes);
+        set_keys(s, first, n, live, &b->cols[at++], b->arena);
     if (scan->spec.with_span)
         set_span(scan, &b->cols[at++], n, b->arena);
     if (scan->spec.with_ts)
@@ -314,15 +313,17 @@ static bool key_value(struct lsm_scan *scan, const struct mem_node *n, int32_t p
     return true;
 }
 
-static int value_of_node(struct task *task, struct lsm_scan *scan, const struct mem_node *node,
-                         struct row_place *place, const struct scan_column *col,
-                         struct arena *arena, struct datum *out, struct err *err)
+int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
+               const struct scan_column *col, struct arena *arena, struct datum *out,
+               struct err *err)
 {
+    const struct mem_node *node = row->node;
+    if (row->block)
+        return value_of_block(task, scan, row, col, arena, out, err);
     if (col->key_part >= 0)
         return key_value(scan, node, col->key_part, arena, out) ? 0 : malformed(scan, err);
-    uint32_t passed = col->id >= place->id_min ? col->id - place->id_min : col->id;
-    task_tick(task, (passed < node->row_len ? passed : node->row_len) / 8);
-    int got = row_find_from(mem_node_row(node), node->row_len, place, col->id, out);
+    task_tick(task, (col->id < node->row_len ? col->id : node->row_len) / 8);
+    int got = row_find(mem_node_row(node), node->row_len, col->id, out);
     if (got < 0 || (got > 0 && out->kind != col->kind))
         return malformed(scan, err);
     if (got == 0)
@@ -330,20 +331,11 @@ static int value_of_node(struct task *task, struct lsm_scan *scan, const struct 
     return 0;
 }
 
-int scan_value(struct task *task, struct lsm_scan *scan, const struct scan_row *row,
-               const struct scan_column *col, struct arena *arena, struct datum *out,
-               struct err *err)
-{
-    if (row->block)
-        return value_of_block(task, scan, row, col, arena, out, err);
-    return value_of_node(task, scan, row->node, &(struct row_place){0}, col, arena, out, err);
-}
-
-/* How many pending rows from `at` on lie in one block; 1 for a row in memory. */
+/* How many pending rows from `at` on lie in one block, or in memory. */
 static uint32_t stretch_from(const struct scan_row *rows, uint32_t at, uint32_t n)
 {
     uint32_t k = at + 1;
-    while (k < n && rows[at].block && rows[k].block == rows[at].block)
+    while (k < n && rows[k].block == rows[at].block)
         k++;
     return k - at;
 }
@@ -388,35 +380,76 @@ static const struct enc_chunk *find_chunk(const struct sst_block *block, uint32_
     return c;
 }
 
+/* Of the rows that lie in blocks. */
 static int gather_column(struct task *task, struct lsm_scan *scan, uint32_t column,
-                         const uint32_t *rows, struct row_place *places, struct batch *b,
-                         struct err *err)
+                         const uint32_t *rows, struct batch *b, struct err *err)
 {
     const struct scan_column *col = &scan->columns[column];
     struct vec *v = &b->cols[column];
-    vec_alloc(v, (enum phys_kind)col->kind, b->n_rows, b->arena);
-    v->dec_scale = col->dec_scale;
     for (uint32_t k = 0, end = 0, place = 0; k < b->n_rows;) {
         const struct scan_row *row = &scan->pending[k];
         if (k == end) {
             end += stretch_from(scan->pending, k, b->n_rows);
             const struct enc_chunk *c = row->block ? find_chunk(row->block, col->id, &place) : NULL;
             prefetch_rows(scan, k, place);
-            if (gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
+            if (!row->block || gather_stretch(c, rows + k, end - k, col, v, k, b->arena)) {
                 k = end;
                 continue;
             }
         }
         struct datum d;
-        int code = row->block
-                       ? value_of_block(task, scan, row, col, b->arena, &d, err)
-                       : value_of_node(task, scan, row->node, &places[k], col, b->arena, &d, err);
+        int code = value_of_block(task, scan, row, col, b->arena, &d, err);
         if (code)
             return code;
         store_value(v, k, &d, b->arena);
         k++;
     }
-    count_decoded(scan->counters, column, b->n_rows);
+    return 0;
+}
+
+/* key_columns: with the number of their part for an id. */
+static bool decode_key(struct lsm_scan *scan, const struct row_columns *key_columns, uint32_t at,
+                       struct arena *arena)
+{
+    const struct sst_key_schema *keys = scan->snapshot->schema->keys;
+    const struct mem_node *node = scan->pending[at].node;
+    const uint8_t *key = mem_node_key(node), *end = key + node->key_len;
+    for (uint32_t part = 0, i = 0; i < key_columns->n; part++) {
+        struct datum d;
+        if (!key_decode(&key, end, &keys->parts[part].part, &d, arena))
+            return false;
+        for (; i < key_columns->n && key_columns->items[i].id == part; i++)
+            vec_put(key_columns->items[i].to, at, &d, arena);
+    }
+    return true;
+}
+
+/* The rows that lie in memory, each read once for all columns. */
+static int gather_nodes(struct task *task, struct lsm_scan *scan, struct batch *b, struct err *err)
+{
+    uint32_t n = scan->spec.n_columns;
+    struct row_columns values = {arena_alloc(b->arena, n * sizeof *values.items), 0};
+    struct row_columns keys = {arena_alloc(b->arena, n * sizeof *keys.items), 0};
+    for (uint32_t i = 0; i < n; i++) {
+        const struct scan_column *col = &scan->columns[i];
+        struct row_columns *list = col->key_part < 0 ? &values : &keys;
+        list->items[list->n++] =
+            (struct row_column){.id = col->key_part < 0 ? col->id : (uint32_t)col->key_part,
+                                .to = &b->cols[i],
+                                .absent = &col->absent};
+    }
+    row_columns_sort(&values);
+    row_columns_sort(&keys);
+    uint32_t units = 1 + (values.n ? scan->spec.schema->n_columns / 8u : 0);
+    for (uint32_t k = 0; n && k < b->n_rows; k++) {
+        const struct mem_node *node = scan->pending[k].node;
+        if (!node)
+            continue;
+        if (!decode_key(scan, &keys, k, b->arena) ||
+            (values.n && !row_decode(&values, k, mem_node_row(node), node->row_len, b->arena)))
+            return malformed(scan, err);
+        task_tick(task, units);
+    }
     return 0;
 }
 
@@ -424,16 +457,21 @@ static void gather_key(struct lsm_scan *scan, struct vec *v, struct batch *b)
 {
     vec_alloc(v, PHYS_BYTES, b->n_rows, b->arena);
     struct bytes_view *data = v->data;
+    const struct sst_block *block = NULL;
+    struct sst_keys keys = {0};
     for (uint32_t k = 0; k < b->n_rows; k++) {
         const struct scan_row *r = &scan->pending[k];
         if (r->node) {
             data[k] = view_of(mem_node_key(r->node), r->node->key_len);
             continue;
         }
-        buf_reset(&scan->bytes);
-        sst_block_key(r->block, r->row, &scan->bytes);
-        data[k] = view_copy(b->arena, scan->bytes.data, (uint32_t)scan->bytes.len);
+        if (r->block != block)
+            sst_keys_forget(&keys);
+        block = r->block;
+        const uint8_t *key = sst_keys_get(&keys, block, r->row);
+        data[k] = view_copy(b->arena, key, keys.width);
     }
+    sst_keys_done(&keys);
 }
 
 static void gather_extras(struct lsm_scan *scan, struct batch *b)
@@ -463,14 +501,20 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
 {
     struct batch *b = begin_batch(scan, scan->n_pending, account);
     int code = 0;
-    struct row_place *places = arena_zalloc(b->arena, (b->n_rows + 1) * sizeof *places);
-    uint32_t *rows = arena_alloc(b->arena, b->n_rows * sizeof *rows);
-    for (uint32_t k = 0; k < b->n_rows; k++)
+    uint32_t *rows = arena_alloc(b->arena, b->n_rows * sizeof *rows), in_blocks = 0;
+    for (uint32_t k = 0; k < b->n_rows; k++) {
         rows[k] = scan->pending[k].row;
+        in_blocks += scan->pending[k].block != NULL;
+    }
     for (uint32_t i = 0; i < scan->spec.n_columns && code == 0; i++) {
-        code = gather_column(task, scan, i, rows, places, b, err);
+        vec_alloc(&b->cols[i], (enum phys_kind)scan->columns[i].kind, b->n_rows, b->arena);
+        b->cols[i].dec_scale = scan->columns[i].dec_scale;
+        code = in_blocks ? gather_column(task, scan, i, rows, b, err) : 0;
+        count_decoded(scan->counters, i, b->n_rows);
         task_tick(task, 1 + b->n_rows / 8);
     }
+    if (code == 0 && in_blocks < b->n_rows)
+        code = gather_nodes(task, scan, b, err);
     if (code) {
         batch_destroy(b);
         return code;

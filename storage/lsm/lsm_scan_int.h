@@ -13,6 +13,7 @@
 #define CAIRN_STORAGE_LSM_LSM_SCAN_INT_H
 
 #include "storage/lsm/lsm_read.h"
+#include "storage/sst/sst_keys.h"
 
 enum {
     SLICE_ROWS_MIN = 128, /* shorter stretches are gathered row by row */
@@ -39,7 +40,8 @@ struct scan_source {
     size_t mask_words;
     const uint8_t *key; /* current */
     uint32_t key_len;
-    struct buf key_buf;
+    struct sst_keys keys; /* of the block */
+    bool is_first;        /* of all sources it stands on the next key, alone or with others */
 };
 
 /* One row of the batch being gathered. */

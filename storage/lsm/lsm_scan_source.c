@@ -8,6 +8,7 @@ static void drop_block(struct scan_source *s)
     if (s->block)
         sst_cached_unref(&s->block->cached);
     s->block = NULL;
+    sst_keys_forget(&s->keys);
     s->mask_ready = false;
 }
 
@@ -25,7 +26,7 @@ static void drop_file(struct scan_source *s)
 void scan_source_done(struct scan_source *s)
 {
     drop_file(s);
-    buf_done(&s->key_buf);
+    sst_keys_done(&s->keys);
     free(s->mask);
 }
 
@@ -40,10 +41,8 @@ static void set_mem_key(struct scan_source *s)
 
 static void set_row_key(struct scan_source *s)
 {
-    buf_reset(&s->key_buf);
-    sst_block_key(s->block, s->row, &s->key_buf);
-    s->key = s->key_buf.data;
-    s->key_len = (uint32_t)s->key_buf.len;
+    s->key = sst_keys_get(&s->keys, s->block, s->row);
+    s->key_len = s->keys.width;
 }
 
 static int open_file_index(struct task *task, struct lsm_scan *scan, struct scan_source *s,
@@ -268,7 +267,7 @@ int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_sourc
         if (s->node)
             s->node = memtable_seek(s->mem, mem_node_key(s->node), s->node->key_len, HLC_MAX);
     } else {
-        const struct mem_node *n = s->node;
+        const struct mem_node *n = mem_node_next(s->node);
         while (n && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len) == 0)
             n = mem_node_next(n);
         s->node = n;

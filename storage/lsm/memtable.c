@@ -50,14 +50,16 @@ void memtable_unref(struct memtable *m)
  * part (1..3), then come the bytes that differ. */
 static uint64_t abbreviate(const uint8_t *key, uint32_t len)
 {
-    uint8_t head[8] = {0};
+    uint64_t head = 0;
     if (len == 0)
         return 0;
     if (key[0] > 3)
         return UINT64_MAX; /* no key, but a bound behind all of them */
-    if (len > 1)
-        memcpy(head, key + 1, len - 1 < 8 ? len - 1 : 8);
-    return (uint64_t)key[0] << 62 | load_be64(head) >> 2;
+    if (len > 8)
+        head = load_be64(key + 1);
+    for (uint32_t i = 1; len <= 8 && i < len; i++)
+        head |= (uint64_t)key[i] << (64 - 8 * i);
+    return (uint64_t)key[0] << 62 | head >> 2;
 }
 
 static struct mem_node *next_at(const struct mem_node *n, int level)

@@ -69,13 +69,8 @@ static void note_validity(struct enc_build *b, bool valid)
     b->null_count += !valid;
 }
 
-void enc_build_put(struct enc_build *b, const struct datum *d)
+void enc_build_put_any(struct enc_build *b, const struct datum *d)
 {
-    if (!d->null && !b->null_count && (b->kind == PHYS_INT64 || b->kind == PHYS_INT32)) {
-        b->n++;
-        buf_put_le64(&b->values, (uint64_t)(b->kind == PHYS_INT64 ? d->u.i64 : d->u.i32));
-        return;
-    }
     if (d->null || b->null_count)
         note_validity(b, !d->null);
     b->n++;

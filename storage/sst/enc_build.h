@@ -31,8 +31,21 @@ struct enc_build {
 void enc_build_init(struct enc_build *b, uint32_t column_id, uint8_t kind, int16_t dec_scale);
 void enc_build_done(struct enc_build *b);
 void enc_build_reset(struct enc_build *b); /* for the next block */
+/* Into a column of INT32 or INT64 that has no null yet. */
+static inline void enc_build_put_integer(struct enc_build *b, int64_t value)
+{
+    b->n++;
+    buf_put_le64(&b->values, (uint64_t)value);
+}
+void enc_build_put_any(struct enc_build *b, const struct datum *d);
 /* The datum is null or of the column's kind. */
-void enc_build_put(struct enc_build *b, const struct datum *d);
+static inline void enc_build_put(struct enc_build *b, const struct datum *d)
+{
+    if (!d->null && !b->null_count && (b->kind == PHYS_INT64 || b->kind == PHYS_INT32))
+        enc_build_put_integer(b, b->kind == PHYS_INT64 ? d->u.i64 : d->u.i32);
+    else
+        enc_build_put_any(b, d);
+}
 /* A reference that stands for a long value. */
 void enc_build_put_blob(struct enc_build *b, const void *reference, uint32_t len);
 /* Bytes collected, unencoded. */

@@ -13,6 +13,7 @@
 #include "storage/sst/enc_build.h"
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_bloom.h"
+#include "storage/sst/sst_keys.h"
 
 enum { WRITE_BYTES = 1 << 20, BLOCK_STRETCH = 4 };
 
@@ -308,7 +309,7 @@ static void add_column_hashes(const struct enc_chunk *c, uint64_t *sums, struct 
 static uint64_t hash_block(const struct sst_builder *b, const struct sst_block *block)
 {
     struct arena arena;
-    struct buf key = {0};
+    struct sst_keys keys = {0};
     arena_init(&arena, NULL);
     uint64_t *sums = arena_zalloc(&arena, block->n_rows * sizeof *sums), total = 0;
     for (uint16_t i = 0; i < b->config.schema->n_columns; i++)
@@ -319,14 +320,13 @@ static uint64_t hash_block(const struct sst_builder *b, const struct sst_block *
         struct datum moved = datum_null(PHYS_BYTES);
         if (deleted && block->moved)
             moved = enc_get(block->moved, row);
-        buf_reset(&key);
-        sst_block_key(block, row, &key);
-        total += bind_row(hash_head(key.data, key.len, sst_block_ts(block, row), deleted,
+        const uint8_t *key = sst_keys_get(&keys, block, row);
+        total += bind_row(hash_head(key, keys.width, sst_keys_ts(&keys, block, row), deleted,
                                     moved.null ? NULL : view_data(&moved.u.bytes),
                                     moved.null ? 0 : moved.u.bytes.len),
                           sums[row]);
     }
-    buf_done(&key);
+    sst_keys_done(&keys);
     arena_done(&arena);
     return total;
 }
@@ -347,7 +347,8 @@ static int verify_block(struct sst_builder *b, size_t at, struct err *err)
         free(copy);
     if (!block)
         return err_set(err, ERR_DATA_CORRUPTED, "an sst block cannot be read back after encoding");
-    b->hash += hash_block(b, block);
+    if (!b->config.without_hash)
+        b->hash += hash_block(b, block);
     block->cached.destroy(&block->cached);
     return 0;
 }
@@ -502,14 +503,6 @@ static int finish_block(struct task *task, struct sst_builder *b, struct err *er
 
 /* ---- rows ---- */
 
-static void put_absent(const struct kv_schema *schema, uint32_t i, struct datum *values)
-{
-    if (sst_schema_in_key(schema, (uint16_t)i))
-        values[i] = datum_null((enum phys_kind)schema->columns[i].kind);
-    else
-        values[i] = schema->columns[i].absent;
-}
-
 int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
                    struct datum *values, struct err *err)
 {
@@ -519,6 +512,8 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
     if (!row_reader_init(&r, row, len))
         return err_set(err, ERR_DATA_CORRUPTED, "a row of storage %llu has an unknown version",
                        (unsigned long long)schema->id);
+    while (next < schema->n_key && schema->key[next].column == next)
+        values[next++].null = true;
     for (;;) {
         uint32_t id = 0;
         struct datum *d = next < schema->n_columns ? &values[next] : &spare;
@@ -540,10 +535,10 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
         values[i].dec_scale = schema->columns[i].dec_scale;
         for (; next <= (uint32_t)i; next++)
             if (next < (uint32_t)i)
-                put_absent(schema, next, values);
+                values[next] = schema->columns[next].absent;
     }
     for (; next < schema->n_columns; next++)
-        put_absent(schema, next, values);
+        values[next] = schema->columns[next].absent;
     return 0;
 }
 
@@ -626,10 +621,33 @@ static void note_row(struct sst_builder *b, const struct sst_row *row, bool repe
     b->info.max_ts = row->ts > b->info.max_ts ? row->ts : b->info.max_ts;
     if (!repeat) {
         b->info.key_count++;
-        buf_put_le64(&b->hashes, sst_bloom_hash(row->key, row->key_len));
+        if (!b->config.without_filter)
+            buf_put_le64(&b->hashes, sst_bloom_hash(row->key, row->key_len));
         buf_reset(&b->last_key);
         buf_put(&b->last_key, row->key, row->key_len);
     }
+}
+
+/* The column begins with the first key that has moved. */
+static void put_moved(struct sst_builder *b, const struct sst_row *row)
+{
+    bool has_moved = row->deleted && row->moved_to;
+    if (!has_moved && !b->any_moved)
+        return;
+    struct enc_build *col = &b->cols[b->config.schema->n_columns];
+    struct datum moved = datum_null(PHYS_BYTES);
+    while (col->n < b->first_bits.len)
+        enc_build_put(col, &moved);
+    if (has_moved)
+        moved = datum_bytes(row->moved_to, row->moved_len);
+    enc_build_put(col, &moved);
+    b->any_moved = true;
+}
+
+bool sst_builder_has_key(const struct sst_builder *b, const struct sst_row *row)
+{
+    return b->info.row_count &&
+           key_compare(b->last_key.data, b->last_key.len, row->key, row->key_len) == 0;
 }
 
 static bool is_block_full(const struct sst_builder *b)
@@ -655,9 +673,10 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
         if (code)
             return code;
     }
-    const struct datum none = datum_null(PHYS_BOOL); /* of no matter which kind */
+    static const struct datum none = {.kind = PHYS_BOOL, .null = true}; /* of any kind */
     size_t before = b->block_bytes;
-    arena_reset(&b->scratch);
+    if (b->scratch.total_bytes)
+        arena_reset(&b->scratch);
     int code = put_key_columns(b, row, err);
     for (uint16_t i = 0; code == 0 && i < s->n_columns; i++) {
         uint16_t from = b->source[i];
@@ -668,13 +687,8 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
     }
     if (code)
         return code;
-    struct datum moved = datum_null(PHYS_BYTES), ts = datum_i64((int64_t)row->ts);
-    if (row->deleted && row->moved_to) {
-        moved = datum_bytes(row->moved_to, row->moved_len);
-        b->any_moved = true;
-    }
-    enc_build_put(&b->cols[s->n_columns], &moved);
-    enc_build_put(&b->cols[s->n_columns + 1], &ts);
+    put_moved(b, row);
+    enc_build_put_integer(&b->cols[s->n_columns + 1], (int64_t)row->ts);
     b->block_bytes += 8;
     b->info.raw_bytes += b->block_bytes - before;
     note_row(b, row, repeat);
@@ -708,7 +722,8 @@ static struct sst_extent seal_block(struct sst_builder *b, size_t at, uint8_t ty
 static void write_filter(struct sst_builder *b, struct sst_footer *f)
 {
     size_t at = sst_block_begin(&b->out);
-    sst_bloom_write((const uint64_t *)(const void *)b->hashes.data, b->hashes.len / 8, &b->out);
+    if (!b->config.without_filter)
+        sst_bloom_write((const uint64_t *)(const void *)b->hashes.data, b->hashes.len / 8, &b->out);
     f->filter = seal_block(b, at, SST_BLOCK_FILTER);
 }
 

@@ -27,6 +27,8 @@ struct sst_builder_config {
     uint32_t block_bytes; /* of unencoded values, about */
     bool for_scans;       /* blocks grow up to fourfold where that makes whole batches of rows */
     enum sst_codec codec; /* of text and long values */
+    bool without_filter;  /* every key may be in it */
+    bool without_hash;    /* nobody compares it */
 };
 
 struct sst_row {
@@ -58,6 +60,8 @@ int sst_builder_add(struct task *task, struct sst_builder *b, const struct sst_r
 /* Encoded bytes so far and an estimate of what is collected: when to cut the file (only between
  * keys). */
 uint64_t sst_builder_bytes(const struct sst_builder *b);
+/* The row is another version of the last one's key. */
+bool sst_builder_has_key(const struct sst_builder *b, const struct sst_row *row);
 uint64_t sst_builder_rows(const struct sst_builder *b);
 /* Order-independent hash of the rows as they can be read back from the blocks written; complete
  * after finish. */

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "base/varint.h"
+
 enum { COMMAND_FORMAT = 1 };
 
 static void put_txn(struct buf *out, const struct kv_txn_id *txn)
@@ -105,11 +107,12 @@ static void put_place(struct buf *out, const struct txn_item *item)
 {
     assert(item->op <= LOCK_OP_PARKED);
     assert(!is_change(item->op) || (!item->key_len && item->data_len)); /* a schema, no row */
-    buf_put_varint(out, item->storage);
-    buf_put_varint(out, item->shard);
-    buf_put_u8(out, item->mode);
-    buf_put_u8(out, item->op);
-    buf_put_sized(out, item->key, item->key_len);
+    buf_reserve(out, 3 * VARINT_BYTES_MAX + 2);
+    uint8_t *at = varint_put(varint_put(out->data + out->len, item->storage), item->shard);
+    at[0] = item->mode;
+    at[1] = item->op;
+    out->len = (size_t)(varint_put(at + 2, item->key_len) - out->data);
+    buf_put(out, item->key, item->key_len);
 }
 
 void txn_item_put(struct buf *out, const struct txn_item *item)
@@ -127,8 +130,8 @@ size_t txn_item_begin(struct buf *out, const struct txn_item *item)
 bool txn_item_take(struct buf_reader *in, struct txn_item *item)
 {
     size_t len;
-    item->storage = buf_take_varint(in);
-    item->shard = (uint16_t)buf_take_varint(in);
+    item->storage = varint_take(in);
+    item->shard = (uint16_t)varint_take(in);
     item->mode = buf_take_u8(in);
     item->op = buf_take_u8(in);
     item->key = buf_take_sized(in, &len);

@@ -10,6 +10,7 @@
 
 enum { SIDE_STORAGE = 1, SIDE_SHARD, SIDE_KEY, SIDE_WHAT, SIDE_DATA, SIDE_SINCE };
 enum { SCAN_COLUMNS = SIDE_DATA };
+enum { PLACE_BYTES = 1 + 8 + 1 + 4 }; /* of a key: storage and shard */
 
 /* ---- forms ---------------------------------------------------------------------------------- */
 
@@ -50,6 +51,14 @@ void txn_spill_key(struct buf *out, uint64_t storage, uint16_t shard, const void
     assert(storage); /* 0 stands for all of them */
     put_place(out, storage, shard);
     key_append(out, &(struct key_part){.kind = PHYS_BYTES, .dec_scale = -1}, &bytes);
+}
+
+void txn_spill_key_anew(struct buf *side_key, const void *key, uint32_t key_len)
+{
+    struct datum bytes = datum_bytes(key, key_len);
+    assert(side_key->len > PLACE_BYTES);
+    side_key->len = PLACE_BYTES;
+    key_append(side_key, &(struct key_part){.kind = PHYS_BYTES, .dec_scale = -1}, &bytes);
 }
 
 void txn_spill_row(struct buf *out, uint32_t seq, uint32_t since, uint8_t mode, uint8_t op,

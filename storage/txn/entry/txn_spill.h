@@ -48,6 +48,8 @@ const struct kv_schema *txn_spill_schema(struct txn_spill_schema *mem, uint64_t 
 
 void txn_spill_key(struct buf *out, uint64_t storage, uint16_t shard, const void *key,
                    uint32_t key_len);
+/* Another key of the same storage and shard, in its place. */
+void txn_spill_key_anew(struct buf *side_key, const void *key, uint32_t key_len);
 void txn_spill_row(struct buf *out, uint32_t seq, uint32_t since, uint8_t mode, uint8_t op,
                    const void *data, uint32_t len);
 uint32_t txn_spill_row_since(const void *row, size_t len);

@@ -1,6 +1,7 @@
 /* Bulk rows of a private storage, and the storage ids. */
 #include <assert.h>
 
+#include "storage/kv_row.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 enum { BULK_BYTES = 768 * 1024 };
@@ -71,13 +72,13 @@ static struct kv_bulk *find_bulk(struct kv_bulk *bulks, uint32_t *n, uint32_t gr
     return &bulks[i];
 }
 
-static void put_bulk_row(const struct kv_write *write, uint32_t i, uint32_t shard,
-                         struct kv_bulk *bulk)
+static void put_bulk_row(const struct kv_write *write, const struct row_columns *values, uint32_t i,
+                         uint32_t shard, struct kv_bulk *bulk)
 {
     buf_put_varint(&bulk->body, shard);
     buf_put_sized(&bulk->body, view_data(&write->keys[i]), write->keys[i].len);
     size_t begun = buf_begin_sized(&bulk->body);
-    kv_schema_row_encode(write->schema, write->columns, i, &bulk->body);
+    row_encode(values, i, &bulk->body);
     buf_end_sized(&bulk->body, begun);
     bulk->rows[bulk->n++] = i;
 }
@@ -101,13 +102,14 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
     arena_init(&arena, NULL);
     struct kv_bulk *bulks = arena_array(&arena, struct kv_bulk, schema->n_shards);
+    struct row_columns values = kv_row_columns(schema, write->columns, &arena);
     for (uint32_t i = 0; i < write->n_rows && !code; i++) {
         uint32_t shard = kv_schema_shard_of(schema, view_data(&write->keys[i]), write->keys[i].len);
         struct kv_bulk *bulk =
             find_bulk(bulks, &n, kv_group_of(txn->kv, schema, shard), write->n_rows, &arena);
         bulk->body.task = task;
         size_t before = bulk->body.len;
-        put_bulk_row(write, i, shard, bulk);
+        put_bulk_row(write, &values, i, shard, bulk);
         code = kv_check_row_size(bulk->body.len - before, err);
         if (!code && bulk->body.len >= BULK_BYTES)
             code = kv_bulk_send(task, txn, TXN_OP_BULK, p, bulk, results, err);

@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "storage/kv_level.h"
+#include "storage/kv_row.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -29,6 +30,13 @@ static int split_rows(struct kv_txn *txn, const struct kv_schema *schema,
     uint16_t *shard_of = arena_array(arena, uint16_t, n_rows);
     out->list = arena_array(arena, struct share, max);
     out->n = 0;
+    if (schema->n_shards == 1) {
+        for (uint32_t i = 0; i < n_rows; i++)
+            group_of[i] = i;
+        out->list[out->n++] =
+            (struct share){kv_group_of(txn->kv, schema, 0), n_rows, group_of, shard_of};
+        return 0;
+    }
     for (uint32_t i = 0; i < n_rows; i++) {
         uint32_t shard = kv_schema_shard_of(schema, view_data(&keys[i]), keys[i].len);
         assert(shard < schema->n_shards);
@@ -59,7 +67,8 @@ struct share_work {
     struct kv_txn *txn;
     const struct kv_write *write; /* or */
     const struct kv_lock_request *request;
-    uint8_t flags; /* in the write's op */
+    uint8_t flags;             /* in the write's op */
+    struct row_columns values; /* of the write */
     uint8_t *results;
     struct batch **changed;
 };
@@ -113,13 +122,19 @@ static int do_shares(struct task *task, const struct share_work *work, const str
     return code ? code : child_code;
 }
 
-static void put_row(const struct kv_write *write, uint32_t i, uint16_t shard, struct buf *body)
+static bool has_values(const struct kv_write *write)
 {
+    return write->op == KV_INSERT || write->op == KV_PUT;
+}
+
+static void put_row(const struct share_work *work, uint32_t i, uint16_t shard, struct buf *body)
+{
+    const struct kv_write *write = work->write;
     buf_put_varint(body, shard);
     buf_put_sized(body, view_data(&write->keys[i]), write->keys[i].len);
-    if (write->op == KV_INSERT || write->op == KV_PUT) {
+    if (has_values(write)) {
         size_t begun = buf_begin_sized(body);
-        kv_schema_row_encode(write->schema, write->columns, i, body);
+        row_encode(&work->values, i, body);
         buf_end_sized(body, begun);
     } else if (write->moved_to) {
         buf_put_sized(body, view_data(&write->moved_to[i]), write->moved_to[i].len);
@@ -146,7 +161,7 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     int code = 0;
     for (uint32_t i = 0; i < share->n && !code; i++) {
         size_t before = body.len;
-        put_row(write, share->rows[i], share->shards[i], &body);
+        put_row(work, share->rows[i], share->shards[i], &body);
         if (body.len - before < WIDE_ROW)
             continue;
         task_tick(task, TASK_BYTES(body.len - before));
@@ -166,19 +181,18 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     return code;
 }
 
-/* Of its values that have no fixed size; all others together are small beside a request. */
-static uint64_t weigh_row(const struct kv_write *write, uint32_t row)
+/* Of their values that have no fixed size; all others together are small beside a request. */
+static uint64_t weigh_rows(const struct share_work *work, const uint32_t *rows, uint32_t n)
 {
-    uint64_t bytes = write->keys[row].len;
-    bool has_values = write->op == KV_INSERT || write->op == KV_PUT;
-    for (uint32_t c = 0, n = 0; has_values && c < write->schema->n_columns; c++) {
-        if (kv_schema_is_key(write->schema, c))
-            continue;
-        const struct vec *column = &write->columns[n++];
-        if (column->kind != PHYS_BYTES)
-            continue;
-        struct datum value = vec_datum(column, row);
-        bytes += value.null ? 0 : value.u.bytes.len;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < n; i++)
+        bytes += work->write->keys[rows[i]].len;
+    for (uint32_t c = 0; c < work->values.n; c++) {
+        const struct vec *v = work->values.items[c].from;
+        for (uint32_t i = 0; v->kind == PHYS_BYTES && i < n; i++)
+            if (!vec_is_null(v, rows[i]))
+                bytes += v->form == VEC_FLAT ? ((const struct bytes_view *)v->data)[rows[i]].len
+                                             : vec_datum(v, rows[i]).u.bytes.len;
     }
     return bytes;
 }
@@ -190,8 +204,10 @@ static int write_share(struct task *task, const struct share_work *work, const s
     enum { SLICE_BYTES = 8 << 20 };
     struct share slice = {.group = share->group, .rows = share->rows, .shards = share->shards};
     uint64_t bytes = 0;
+    if (weigh_rows(work, share->rows, share->n) <= SLICE_BYTES)
+        return write_slice(task, work, share, err);
     for (uint32_t i = 0; i < share->n; i++) {
-        uint64_t more = weigh_row(work->write, share->rows[i]);
+        uint64_t more = weigh_rows(work, share->rows + i, 1);
         int code = kv_check_row_size(more, err);
         if (!code && slice.n && bytes + more > SLICE_BYTES) {
             code = write_slice(task, work, &slice, err);
@@ -229,6 +245,7 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     arena_init(&arena, NULL);
     code = split_rows(txn, write->schema, write->keys, write->n_rows, &arena, &shares);
     struct share_work work = {.txn = txn, .write = write, .flags = flags, .results = results};
+    work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
     if (!code)
         code = do_shares(task, &work, &shares, err);
     arena_done(&arena);

@@ -184,21 +184,35 @@ static struct lock_txn *find_txn(const struct txn_claim *c)
     return txn && txn->incarnation == c->incarnation ? txn : NULL;
 }
 
+/* Its version says no more than its op. */
+static bool is_bare(const struct txn_claim_row *row)
+{
+    return !row->own.held && !row->data_len;
+}
+
 static uint32_t put_rows(const struct txn_claim *c, uint64_t side, struct buf *command)
 {
     struct buf key = {0}, version = {0};
+    const struct txn_claim_row *last = NULL;
     uint32_t n = 0;
     for (uint32_t i = 0; i < c->n; i++) {
         const struct txn_claim_row *row = c->sorted[i];
         const struct txn_spill_lock *own = &row->own;
         if (!row->kept || (row->op == LOCK_OP_NONE && own->held && own->mode >= c->mode))
             continue;
-        buf_reset(&key);
-        buf_reset(&version);
-        txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
-        txn_spill_row(&version, c->call->seq, own->held ? own->since : c->call->seq,
-                      own->held && own->mode > c->mode ? own->mode : c->mode, row->op, row->data,
-                      row->op == LOCK_OP_NONE ? 0 : row->data_len);
+        if (last && last->shard == row->shard) {
+            txn_spill_key_anew(&key, row->key, row->key_len);
+        } else {
+            buf_reset(&key);
+            txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
+        }
+        if (!last || !is_bare(last) || !is_bare(row) || last->op != row->op) {
+            buf_reset(&version);
+            txn_spill_row(&version, c->call->seq, own->held ? own->since : c->call->seq,
+                          own->held && own->mode > c->mode ? own->mode : c->mode, row->op,
+                          row->data, row->op == LOCK_OP_NONE ? 0 : row->data_len);
+        }
+        last = row;
         txn_item_put(command, &(struct txn_item){.storage = side,
                                                  .op = LOCK_OP_PUT,
                                                  .key = key.data,

@@ -301,6 +301,11 @@ static uint8_t choose_mode(uint8_t op)
     return op == KV_PUT ? KV_LOCK_NO_KEY_UPDATE : KV_LOCK_UPDATE;
 }
 
+static enum lock_op choose_lock_op(uint8_t op)
+{
+    return op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE;
+}
+
 /* It is not as its writer read it. One that is still there stays locked for him. */
 static void leave_changed(struct serving *s, struct lock_row *row, bool fresh, bool is_gone)
 {
@@ -308,6 +313,16 @@ static void leave_changed(struct serving *s, struct lock_row *row, bool fresh, b
         s->claimed->kept = !is_gone;
     else if (is_gone && fresh)
         lock_release(&s->g->locks, s->txn, row);
+}
+
+/* Since its writer read it, where he minds that. Old files need not be asked. */
+static bool may_have_changed(const struct serving *s, const uint8_t *key, uint32_t key_len)
+{
+    if (!s->only_unchanged && s->call->isolation == KV_READ_COMMITTED)
+        return false;
+    if (s->claimed && !s->claim.may_be_committed)
+        return false;
+    return s->lsm && lsm_may_hold(s->lsm, key, key_len, key, key_len, s->call->read_ts);
 }
 
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
@@ -337,8 +352,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     *answer = KV_ROW_SKIPPED;
     if (!row && !s->claimed)
         return 0;
-    if (!own &&
-        (op == KV_INSERT || s->only_unchanged || s->call->isolation != KV_READ_COMMITTED)) {
+    if (!own && (op == KV_INSERT || may_have_changed(s, key, key_len))) {
         code = find_newest(s, key, key_len, &info, NULL, err);
         if (code || s->result->status != TXN_OK)
             return code;
@@ -361,8 +375,7 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     code = mark_row(s, key, key_len, 0, err);
     if (code)
         return code;
-    put_value(s, row, op == KV_INSERT || op == KV_PUT ? LOCK_OP_PUT : LOCK_OP_DELETE, data,
-              data_len);
+    put_value(s, row, choose_lock_op(op), data, data_len);
     *answer = KV_ROW_OK;
     return check_memory(s, err);
 }
@@ -403,6 +416,25 @@ static bool copy_ahead(struct serving *s, const uint8_t *data, size_t len)
     return s->result->status == TXN_OK;
 }
 
+/* A new claim whose rows have no past that a write minds: write_row would take each as it is. */
+static bool is_claim_plain(const struct serving *s)
+{
+    return s->claimed && s->claimed == s->claim.rows && !s->claim.may_be_own &&
+           !s->claim.may_be_committed && s->call->isolation != KV_SERIALIZABLE;
+}
+
+/* `in` goes on behind its rows. */
+static void write_claim(struct serving *s, uint8_t op, struct buf_reader *in)
+{
+    struct txn_claim *c = &s->claim;
+    for (uint32_t i = 0; i < c->n; i++) {
+        s->claimed = &c->rows[i];
+        put_value(s, NULL, choose_lock_op(op), NULL, 0);
+    }
+    memset(buf_extend(&s->result->body, c->n), KV_ROW_OK, c->n);
+    in->at = s->claimed->data + s->claimed->data_len;
+}
+
 /* A request that is sent away comes again. Where its locks stand it would meet the rows it has done
  * (L6), so the statement has to start over. */
 static int forbid_repeat(struct serving *s, struct err *err)
@@ -434,6 +466,11 @@ int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call
     for (uint64_t i = 0; i < n && !code && !in.bad && result->status == TXN_OK; i++) {
         if ((code = claim_next(&s, in, n - i, err)) || result->status != TXN_OK)
             break;
+        if (is_claim_plain(&s)) {
+            write_claim(&s, op, &in);
+            i += s.claim.n - 1;
+            continue;
+        }
         size_t key_len, data_len;
         uint8_t answer = KV_ROW_OK;
         uint16_t shard = (uint16_t)buf_take_varint(&in);

@@ -636,13 +636,12 @@ static struct batch *make_output(const struct txn_scan *scan, uint32_t rows)
 /* Where the own row stands against the tablet's: <0 before, 0 the same key, >0 behind. */
 static int compare_rows(const struct txn_scan *scan, const struct own_row *own, uint32_t row)
 {
-    struct datum key = vec_datum(&scan->pending->cols[scan->spec.n_columns], row);
-    struct datum span = vec_datum(&scan->pending->cols[scan->spec.n_columns + 1u], row);
-    if (own->span != (uint32_t)span.u.i32) {
-        bool before = own->span < (uint32_t)span.u.i32;
-        return before != (scan->spec.reverse && !scan->all_points) ? -1 : 1;
-    }
-    int cmp = key_compare(own->key, own->key_len, view_data(&key.u.bytes), key.u.bytes.len);
+    const struct vec *extras = scan->pending->cols + scan->spec.n_columns;
+    const struct bytes_view *key = (const struct bytes_view *)extras[0].data + row;
+    uint32_t span = ((const uint32_t *)extras[1].data)[row];
+    if (own->span != span)
+        return (own->span < span) != (scan->spec.reverse && !scan->all_points) ? -1 : 1;
+    int cmp = key_compare(own->key, own->key_len, view_data(key), key->len);
     return scan->spec.reverse ? -cmp : cmp;
 }
 
