@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/buf.h"
 #include "base/task.h"
 
 const uint8_t phys_width[PHYS_KIND_COUNT] = {
@@ -10,8 +11,23 @@ const uint8_t phys_width[PHYS_KIND_COUNT] = {
     [PHYS_INT128] = 16, [PHYS_FLOAT32] = 4, [PHYS_FLOAT64] = 8, [PHYS_BYTES] = 16,
 };
 
+/* Of 4 to 12 bytes, in two words: what was written in small parts is slow to read as a whole. */
+static struct bytes_view view_of_short(const uint8_t *data, uint32_t len)
+{
+    uint64_t words[2] = {len | (uint64_t)load_le32(data) << 32, 0};
+    struct bytes_view v;
+    if (len >= 8)
+        words[1] = load_le64(data + len - 8) >> 8 * (VIEW_INLINE - len);
+    else
+        words[1] = (uint64_t)load_le32(data + len - 4) >> 8 * (8 - len);
+    memcpy(&v, words, sizeof v);
+    return v;
+}
+
 struct bytes_view view_copy(struct arena *arena, const void *data, uint32_t len)
 {
+    if (__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ && len >= 4 && len <= VIEW_INLINE)
+        return view_of_short(data, len);
     if (len <= VIEW_INLINE)
         return view_of(data, len);
     return view_of(arena_memdup(arena, data, len), len);

@@ -226,10 +226,10 @@ int row_find(const void *row, size_t len, uint32_t column_id, struct datum *valu
 static inline bool store_datum(struct vec *v, uint32_t at, const struct datum *d,
                                struct arena *arena)
 {
-    if (d->kind != v->kind)
-        return false;
-    if (d->null)
+    if (d->null || !d->kind)
         vec_set_null(v, at, arena);
+    else if (d->kind != v->kind)
+        return false;
     else if (d->kind == PHYS_INT32)
         ((int32_t *)v->data)[at] = d->u.i32;
     else if (d->kind == PHYS_INT64)

@@ -63,10 +63,17 @@ static void join_core(struct env *env, struct core *core)
 {
 }
 
+/* A fiber does for a worker: the modelled tablets wait as the real ones do. */
+static void post_job(struct env *env, job_fn *fn, void *arg)
+{
+    task_spawn(core_running(), TASK_BACKGROUND, "job", fn, arg);
+}
+
 static const struct env_ops sim_ops = {
     .mono_ns = read_mono,
     .boot_ns = read_mono,
     .wall_us = read_wall,
+    .job_post = post_job,
     .random = fill_random,
     .cpu_count = count_cpus,
     .log_write = write_log,

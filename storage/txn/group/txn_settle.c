@@ -4,6 +4,8 @@
  * in entries of bounded size between which everybody else's go; the last one drops the side tablet
  * and ends the locks. Until then readers read the rows where they are (txn_scan.c) and writers of
  * these very rows wait. A new leader starts over: the same version written twice is one.
+ *
+ * The reading is a job, so the group's core is left to the statements that follow.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -39,7 +41,6 @@ static int put_rows(struct task *task, struct txn_spill_scan *scan, struct buf *
                                                  .data_len = row->data_len});
         txn_spill_scan_next(scan);
         ++*n;
-        task_tick(task, 10);
     }
     *last = !code && !row;
     return code;
@@ -63,34 +64,68 @@ static void run_entry(struct task *task, void *arg)
         e->status = TXN_FAILED;
 }
 
-/* The next rows as entries that may be applied in any order; *last: there are no more. False: some
- * did not get there. */
-static bool settle_some(struct task *task, struct settling *s, struct txn_spill_scan *scan,
-                        bool *last, int *code, struct err *err)
+/* Entries that may be applied in any order. */
+struct settle_round {
+    struct settling *s;
+    struct txn_spill_scan *scan;
+    struct settle_entry entries[SETTLE_AT_ONCE];
+    uint32_t n;
+    bool last; /* there are no more rows */
+    int code;
+    struct err *err;
+};
+
+static void read_round(struct task *task, void *arg)
 {
-    struct settle_entry entries[SETTLE_AT_ONCE] = {0};
+    struct settle_round *r = arg;
+    struct txn_command head = {.kind = TXN_SETTLE, .txn = r->s->txn};
+    for (r->n = 0; r->n < SETTLE_AT_ONCE && !r->last && !r->code; r->n++) {
+        struct settle_entry *e = &r->entries[r->n];
+        uint32_t rows;
+        e->s = r->s;
+        buf_reset(&e->command);
+        txn_command_begin(&e->command, &head, NULL);
+        r->code = put_rows(task, r->scan, &e->command, &rows, &r->last, r->err);
+        txn_command_set_items(&e->command, rows);
+    }
+}
+
+/* Proposes one round, and reads the next meanwhile. False: some entries did not get there. */
+static bool propose_round(struct task *task, struct settle_round *r, struct settle_round *next)
+{
     struct task_group children;
     struct err lost;
-    uint32_t n = 0;
     bool all = true;
     task_group_init(&children, task_core(task));
-    while (n < SETTLE_AT_ONCE && !*last && !*code) {
-        struct settle_entry *e = &entries[n++];
-        uint32_t rows;
-        e->s = s;
-        e->command.task = task;
-        txn_command_begin(&e->command, &(struct txn_command){.kind = TXN_SETTLE, .txn = s->txn},
-                          NULL);
-        *code = put_rows(task, scan, &e->command, &rows, last, err);
-        txn_command_set_items(&e->command, rows);
-        task_group_spawn(&children, TASK_TXN, "kv_settle_entry", run_entry, e);
-    }
+    for (uint32_t i = 0; i < r->n; i++)
+        task_group_spawn(&children, TASK_TXN, "kv_settle_entry", run_entry, &r->entries[i]);
+    if (!r->last)
+        job_run(task, read_round, next);
     (void)!task_group_wait(task, &children, &lost); /* each says how it went */
-    for (uint32_t i = 0; i < n; i++) {
-        all &= entries[i].status == TXN_OK;
-        buf_done(&entries[i].command);
+    for (uint32_t i = 0; i < r->n; i++)
+        all &= r->entries[i].status == TXN_OK;
+    return all;
+}
+
+/* *all: they are home. */
+static int settle_rows(struct task *task, struct settling *s, struct txn_spill_scan *scan,
+                       bool *all, struct err *err)
+{
+    struct settle_round rounds[2] = {{.s = s, .scan = scan, .err = err}};
+    struct settle_round *r = rounds;
+    rounds[1] = rounds[0];
+    *all = false;
+    job_run(task, read_round, r);
+    while (!r->code && !*all && !atomic_load(&s->g->kv->stopping)) {
+        struct settle_round *next = &rounds[r == rounds];
+        if (!propose_round(task, r, next))
+            break;
+        *all = r->last;
+        r = next;
     }
-    return all && !*code;
+    for (uint32_t i = 0; i < 2 * SETTLE_AT_ONCE; i++)
+        buf_done(&rounds[i % 2].entries[i / 2].command);
+    return r->code;
 }
 
 /* *done: nothing is left to do here. */
@@ -99,15 +134,15 @@ static int settle(struct task *task, struct settling *s, const struct txn_held *
 {
     struct lsm *lsm = group_tablet(s->g->group, held->storage, 0);
     struct txn_spill_scan *scan = NULL;
-    bool last = !lsm, all = true;
+    bool all = !lsm;
     int code = lsm ? txn_spill_scan_open(task, lsm_snapshot_take(lsm), held->storage, 0, 0, NULL, 0,
                                          false, read, &scan, err)
                    : 0;
-    while (!code && !last && all && !atomic_load(&s->g->kv->stopping))
-        all = settle_some(task, s, scan, &last, &code, err);
-    if (scan)
+    if (scan) {
+        code = settle_rows(task, s, scan, &all, err);
         txn_spill_scan_close(scan);
-    if (code || !last || !all)
+    }
+    if (code || !all)
         return code;
     struct settle_entry end = {.s = s};
     struct txn_command head = {.kind = TXN_SETTLE, .flags = TXN_LAST, .txn = s->txn};

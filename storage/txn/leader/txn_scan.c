@@ -42,6 +42,9 @@ struct txn_scan {
     struct arena row_arena;
     struct datum *values;
     int *columns;
+    struct row_columns decoded; /* the spec's columns that are not in the key */
+    uint32_t *key_columns;      /* the places of the others */
+    uint32_t n_key_columns;
     uint64_t own_rows_out;
 };
 
@@ -253,6 +256,8 @@ static void init_columns(struct txn_scan *scan)
     scan->values = arena_array(&scan->arena, struct datum, spec->schema->n_columns);
     for (uint32_t c = 0; c < spec->n_columns; c++)
         scan->columns[c] = kv_schema_column(spec->schema, spec->column_ids[c]);
+    scan->key_columns = arena_array(&scan->arena, uint32_t, spec->n_columns + 1u);
+    scan->decoded.items = arena_array(&scan->arena, struct row_column, spec->n_columns + 1u);
 }
 
 static struct txn_scan *create_scan(const struct txn_scan_spec *spec)
@@ -564,55 +569,96 @@ struct merging {
 };
 
 /* Columns of the tablet's batches: the spec's, then the key, then the span. */
-static void put_row(struct merging *m, const struct datum *values, const uint8_t *key,
-                    uint32_t key_len, uint32_t span)
+static void end_row(struct merging *m, const uint8_t *key, uint32_t key_len, uint32_t span)
 {
     const struct txn_scan_spec *spec = &m->scan->spec;
-    struct arena *arena = m->out->arena;
-    uint32_t c = 0;
+    struct vec *extra = &m->out->cols[spec->n_columns];
     assert(m->n < BATCH_ROWS);
-    for (; c < spec->n_columns; c++)
-        vec_put_slowly(m->task, &m->out->cols[c], m->n, &values[c], arena);
-    struct datum key_datum = datum_bytes(key, key_len);
-    struct datum span_datum = {.kind = PHYS_INT32, .dec_scale = -1, .u.i32 = (int32_t)span};
     if (spec->with_key)
-        vec_put(&m->out->cols[c++], m->n, &key_datum, arena);
+        ((struct bytes_view *)extra++->data)[m->n] = view_copy(m->out->arena, key, key_len);
     if (spec->with_span)
-        vec_put(&m->out->cols[c++], m->n, &span_datum, arena);
+        ((uint32_t *)extra->data)[m->n] = span;
     m->n++;
+}
+
+/* Which of them row_decode fills. */
+static void aim_decoding(struct txn_scan *scan, struct batch *out)
+{
+    const struct kv_schema *schema = scan->spec.schema;
+    scan->decoded.n = scan->n_key_columns = 0;
+    for (uint32_t c = 0; c < scan->spec.n_columns; c++) {
+        const struct kv_column *column = &schema->columns[scan->columns[c]];
+        if (kv_schema_is_key(schema, (uint32_t)scan->columns[c]))
+            scan->key_columns[scan->n_key_columns++] = c;
+        else
+            scan->decoded.items[scan->decoded.n++] = (struct row_column){
+                .id = column->id, .to = &out->cols[c], .absent = &column->absent};
+    }
+    row_columns_sort(&scan->decoded);
+}
+
+static bool decode_own_row(struct merging *m, const struct own_row *own)
+{
+    struct txn_scan *scan = m->scan;
+    const struct kv_schema *schema = scan->spec.schema;
+    struct arena *arena = m->out->arena;
+    const uint8_t *key = own->key;
+    for (uint32_t i = 0; scan->n_key_columns && i < schema->n_key; i++) {
+        struct key_part part = kv_schema_key_part(schema, i);
+        if (!key_decode(&key, own->key + own->key_len, &part, &scan->values[schema->key[i].column],
+                        &scan->row_arena))
+            return false;
+    }
+    for (uint32_t i = 0; i < scan->n_key_columns; i++) {
+        uint32_t c = scan->key_columns[i];
+        vec_put(&m->out->cols[c], m->n, &scan->values[scan->columns[c]], arena);
+    }
+    if (scan->decoded.n && !row_decode(&scan->decoded, m->n, own->data, own->len, arena))
+        return false;
+    for (uint32_t i = 0; i < scan->decoded.n; i++) {
+        const struct vec *v = scan->decoded.items[i].to;
+        struct bytes_view *views = v->data;
+        if (v->kind == PHYS_BYTES && views[m->n].len > VIEW_INLINE)
+            views[m->n] = view_copy_slowly(m->task, arena, views[m->n].ptr, views[m->n].len);
+    }
+    task_tick(m->task, scan->decoded.n ? schema->n_columns / 8u : 0);
+    return true;
 }
 
 static int put_own_row(struct merging *m, const struct own_row *own, struct err *err)
 {
     struct txn_scan *scan = m->scan;
     const struct txn_scan_spec *spec = &scan->spec;
-    struct datum chosen[spec->n_columns + 1u];
     if (own->deleted)
         return 0;
-    arena_reset(&scan->row_arena);
-    if (!kv_schema_row_decode(spec->schema, own->key, own->key_len, own->data, own->len,
-                              scan->values, &scan->row_arena))
+    if (scan->row_arena.total_bytes)
+        arena_reset(&scan->row_arena);
+    bool ok = !spec->n_tests ||
+              kv_schema_row_decode(spec->schema, own->key, own->key_len, own->data, own->len,
+                                   scan->values, &scan->row_arena);
+    if (ok && spec->n_tests &&
+        !kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, scan->values))
+        return 0;
+    if (!ok || !decode_own_row(m, own))
         return err_set(err, ERR_INTERNAL_ERROR, "provisional row of storage %llu is malformed",
                        (unsigned long long)spec->schema->id);
-    if (!kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, scan->values))
-        return 0;
-    for (uint32_t c = 0; c < spec->n_columns; c++)
-        chosen[c] = scan->values[scan->columns[c]];
-    put_row(m, chosen, own->key, own->key_len, own->span);
+    end_row(m, own->key, own->key_len, own->span);
     scan->own_rows_out++;
     return 0;
 }
 
+/* Its columns are decoded when the first row of a batch is not hidden. */
 static void put_lsm_row(struct merging *m, uint32_t row)
 {
-    const struct txn_scan_spec *spec = &m->scan->spec;
-    const struct batch *from = m->scan->pending;
-    struct datum chosen[spec->n_columns + 1u];
-    for (uint32_t c = 0; c < spec->n_columns; c++)
-        chosen[c] = vec_datum(&from->cols[c], row);
-    struct datum key = vec_datum(&from->cols[spec->n_columns], row);
-    struct datum span = vec_datum(&from->cols[spec->n_columns + 1u], row);
-    put_row(m, chosen, view_data(&key.u.bytes), key.u.bytes.len, (uint32_t)span.u.i32);
+    uint32_t n = m->scan->spec.n_columns;
+    struct batch *from = m->scan->pending;
+    for (uint32_t c = 0; c < n; c++) {
+        vec_flatten(&from->cols[c], from->sel, from->n_sel, from->arena);
+        struct datum value = vec_datum(&from->cols[c], row);
+        vec_put_slowly(m->task, &m->out->cols[c], m->n, &value, m->out->arena);
+    }
+    const struct bytes_view *key = (const struct bytes_view *)from->cols[n].data + row;
+    end_row(m, view_data(key), key->len, ((const uint32_t *)from->cols[n + 1].data)[row]);
 }
 
 static struct batch *make_output(const struct txn_scan *scan, uint32_t rows)
@@ -703,7 +749,7 @@ static int fill_merged(struct task *task, struct merging *m, uint32_t rows, enum
             if (code)
                 return code;
             scan->pending_at = 0;
-            for (uint32_t c = 0; scan->pending && c < scan->pending->n_cols; c++)
+            for (uint32_t c = scan->spec.n_columns; scan->pending && c < scan->pending->n_cols; c++)
                 vec_flatten(&scan->pending->cols[c], scan->pending->sel, scan->pending->n_sel,
                             scan->pending->arena);
         }
@@ -738,6 +784,7 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
         return next_lsm_batch(task, scan, rows_max, out, retry, err);
     uint32_t rows = rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
     struct merging m = {.task = task, .scan = scan, .out = make_output(scan, rows)};
+    aim_decoding(scan, m.out);
     int code = fill_merged(task, &m, rows, retry, err);
     if (code || !m.n) {
         batch_destroy(m.out);
