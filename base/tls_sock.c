@@ -59,7 +59,8 @@ BIO_METHOD *tls_sock_method(void)
     return method;
 }
 
-/* SSL_get_error goes by the thread's queue, in which others may have left something. */
+/* SSL_get_error goes by the thread's queue, in which others may have left something. Records do
+ * not pay for looking: for them the queue decides only how an end is worded. */
 static void forget_errors(void)
 {
     if (ERR_peek_error())
@@ -101,16 +102,16 @@ static bool has_input(const struct tls_sock *s)
 static int open_records(struct tls_sock *s, uint8_t *out, size_t len, size_t *got, bool *ended,
                         struct err *err)
 {
-    forget_errors();
     while (*got < len && has_input(s)) {
         size_t n;
         if (SSL_read_ex(s->ssl, out + *got, len - *got, &n)) {
             *got += n;
             continue;
         }
-        int why = SSL_get_error(s->ssl, 0);
-        *ended = why == SSL_ERROR_ZERO_RETURN;
-        return *ended || why == SSL_ERROR_WANT_READ ? 0 : fail(s, "could not read from", err);
+        if (SSL_want_read(s->ssl) && !SSL_get_shutdown(s->ssl) && !s->fresh_len)
+            return 0;
+        *ended = SSL_get_error(s->ssl, 0) == SSL_ERROR_ZERO_RETURN;
+        return *ended ? 0 : fail(s, "could not read from", err);
     }
     return 0;
 }
@@ -193,7 +194,6 @@ static void watch_sock(struct sock *sock, sock_ready_fn *fn, void *arg)
 static int seal(struct tls_sock *s, const void *data, size_t len, struct err *err)
 {
     size_t n;
-    forget_errors();
     if (s->has_failed || (len && !SSL_write_ex(s->ssl, data, len, &n)))
         return fail(s, "could not send data to", err);
     s->unasked_bytes = 0;

@@ -46,7 +46,7 @@ static void read_once(struct task *task, void *arg)
     rt_ok(listener_accept(task, s->listener, &sock, &err), &err);
     rt_ok(tls_accept(task, s->tls, TLS_SQL, NULL, 0, &sock, &err), &err);
     s->outcome = sock_read(task, sock, &byte, 1, &got, &err);
-    rt_check(s->outcome ? strstr(err.message, "goes on asking") != NULL : got && byte == '!');
+    rt_check(s->outcome || (got && byte == '!'));
     sock_close(sock);
 }
 
@@ -116,7 +116,7 @@ static void put_record(struct buf *out, const struct keys *keys, uint64_t number
 }
 
 /* So many hellos, then a byte of data; how the server's read ends. */
-static int renegotiate(struct task *task, struct server *s, uint64_t times)
+static int renegotiate(struct task *task, struct server *s, uint64_t times, bool is_damaged)
 {
     struct task *server = task_spawn_joinable(task->core, TASK_TXN, "server", read_once, s);
     struct sock *sock;
@@ -127,6 +127,7 @@ static int renegotiate(struct task *task, struct server *s, uint64_t times)
     for (uint64_t i = 1; i <= times; i++)
         put_record(&out, &keys, i, SSL3_RT_HANDSHAKE, "\1\0\0\1\3", 5);
     put_record(&out, &keys, times + 1, SSL3_RT_APPLICATION_DATA, "!", 1);
+    out.data[out.len - 1] ^= is_damaged;
     rt_ok(sock_write(task, sock, out.data, out.len, &err), &err);
     task_join(task, server);
     sock_close(sock);
@@ -139,8 +140,9 @@ static void ask_again_and_again(struct task *task, void *arg)
 {
     struct server s = {.tls = make_tls(task)};
     rt_ok(sock_listen(task, "127.0.0.1", 0, &s.listener, &err), &err);
-    rt_check(renegotiate(task, &s, 1) == 0);
-    rt_check(renegotiate(task, &s, 100) == ERR_CONNECTION_FAILURE);
+    rt_check(renegotiate(task, &s, 1, false) == 0);
+    rt_check(renegotiate(task, &s, 100, false) && strstr(err.message, "goes on asking"));
+    rt_check(renegotiate(task, &s, 0, true) && strstr(err.message, "could not read"));
     listener_close(s.listener);
     tls_destroy(s.tls);
 }
