@@ -704,6 +704,20 @@ static void print_alter_mapping_stmt(struct printer *p, const void *node)
     }
 }
 
+static void print_create_stats_stmt(struct printer *p, const void *node)
+{
+    const struct ast_create_stats_stmt *s = node;
+    print_text(p, s->if_not_exists ? "CREATE STATISTICS IF NOT EXISTS " : "CREATE STATISTICS ");
+    print_dotted(p, s->name);
+    for (uint32_t i = 0; i < ast_count(s->kinds); i++) {
+        print_text(p, i ? ", " : " (");
+        print_name(p, ast_string_at(s->kinds, i));
+    }
+    print_text(p, s->kinds ? ") ON (" : " ON (");
+    print_list(p, s->columns, "), (");
+    print_clause(p, ") FROM ", s->relation);
+}
+
 static void print_func_option(struct printer *p, const struct ast_def_elem *o)
 {
     static const struct {
@@ -941,6 +955,7 @@ print_fn *print_stmt_fn(enum ast_tag tag)
         [AST_composite_type_stmt] = print_composite_type_stmt,
         [AST_create_range_stmt] = print_create_range_stmt,
         [AST_create_cast_stmt] = print_create_cast_stmt,
+        [AST_create_stats_stmt] = print_create_stats_stmt,
         [AST_define_stmt] = print_define_stmt,
         [AST_alter_mapping_stmt] = print_alter_mapping_stmt,
         [AST_create_function_stmt] = print_create_function_stmt,

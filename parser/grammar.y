@@ -2328,6 +2328,24 @@ alter_object_schema_stmt(A) ::= ALTER(S) COLLATION any_name(T) SET SCHEMA name(N
     A = build_set_schema(ps, S.start, AST_OBJ_COLLATION, NULL, build_name_node(ps, T), N.text, 0); }
 alter_owner_stmt(A) ::= ALTER(S) COLLATION any_name(N) OWNER TO role_spec(R). {
     A = build_owner(ps, S.start, AST_OBJ_COLLATION, build_name_node(ps, N), R); }
+stmt(A) ::= CREATE(S) STATISTICS opt_if_not_exists(X) any_name(N) opt_name_list(K) ON stats_params(C) FROM qualified_name(R). {
+    struct ast_create_stats_stmt *n = NEW(create_stats_stmt, S);
+    n->if_not_exists = X.value; n->name = N; n->kinds = K; n->columns = C; n->relation = R; A = &n->node; }
+%type stats_params {struct ast_list *}
+stats_params(A) ::= stats_param(B). { A = LIST1(B); }
+stats_params(A) ::= stats_params(B) COMMA stats_param(C). { A = ADD(B, C); }
+%type stats_param {struct ast_node *}
+stats_param(A) ::= col_id(B). { struct ast_column_ref *n = NEW(column_ref, B); n->fields = LIST1(STRING(B)); A = &n->node; }
+stats_param(A) ::= func_expr_windowless(B). { A = B; }
+stats_param(A) ::= LPAREN a_expr(B) RPAREN. { A = B; }
+stmt(A) ::= ALTER(S) STATISTICS any_name SET STATISTICS signed_iconst. { A = build_unsupported_stmt(ps, S.start, "ALTER STATISTICS ... SET STATISTICS"); }
+stmt(A) ::= ALTER(S) STATISTICS IF EXISTS any_name SET STATISTICS signed_iconst. { A = build_unsupported_stmt(ps, S.start, "ALTER STATISTICS ... SET STATISTICS"); }
+rename_stmt(A) ::= ALTER(S) STATISTICS any_name(T) RENAME TO name(N). {
+    A = build_rename(ps, S.start, AST_OBJ_STATISTICS, 0, NULL, build_name_node(ps, T), NULL, N.text, 0); }
+alter_object_schema_stmt(A) ::= ALTER(S) STATISTICS any_name(T) SET SCHEMA name(N). {
+    A = build_set_schema(ps, S.start, AST_OBJ_STATISTICS, NULL, build_name_node(ps, T), N.text, 0); }
+alter_owner_stmt(A) ::= ALTER(S) STATISTICS any_name(N) OWNER TO role_spec(R). {
+    A = build_owner(ps, S.start, AST_OBJ_STATISTICS, build_name_node(ps, N), R); }
 search_kind(A) ::= TEXT(B) SEARCH CONFIGURATION. { A = B; A.value = AST_OBJ_TS_CONFIGURATION; }
 search_kind(A) ::= TEXT(B) SEARCH DICTIONARY. { A = B; A.value = AST_OBJ_TS_DICTIONARY; }
 stmt(A) ::= CREATE(S) search_kind(K) any_name(N) definition(D). {

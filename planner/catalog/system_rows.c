@@ -227,6 +227,7 @@ static const struct {
     {3079, make_pg_extension},
     {3256, make_pg_policy},
     {3350, make_pg_partitioned_table},
+    {3381, make_pg_statistic_ext},
     {3394, make_pg_init_privs},
     {3456, make_pg_collation},
     {3501, make_pg_enum},

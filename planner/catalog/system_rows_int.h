@@ -48,7 +48,7 @@ system_rows_maker make_pg_views, make_pg_tables, make_pg_indexes, make_pg_roles,
 /* system_rows_extension.c */
 system_rows_maker make_pg_extension, make_pg_available_extensions,
     make_pg_available_extension_versions, make_pg_ts_config, make_pg_ts_config_map, make_pg_ts_dict,
-    make_pg_ts_parser, make_pg_ts_template;
+    make_pg_ts_parser, make_pg_ts_template, make_pg_statistic_ext;
 void add_extension_members(struct system_rows *rows); /* to pg_depend */
 /* system_rows_type.c */
 void make_pg_type(struct system_rows *rows);

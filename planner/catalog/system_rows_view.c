@@ -2,12 +2,14 @@
  * objects (databases, schemas, roles). */
 #include <string.h>
 
+#include "planner/catalog/column_group.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/system_rows_access.h"
 #include "planner/catalog/system_rows_int.h"
+#include "types/type/array.h"
 
 enum { VIEW_OID_FIRST = 12000, OID_TEMPLATE1 = 1 };
 
@@ -320,4 +322,28 @@ void make_pg_stat_all_indexes(struct system_rows *rows)
 void make_pg_stat_user_indexes(struct system_rows *rows)
 {
     make_pg_stat_all_indexes(rows);
+}
+
+void make_pg_statistic_ext(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next(rows->view, CLASS_COLUMN_GROUP, &at));) {
+        struct column_group group = column_group_of(obj);
+        struct array_builder kinds;
+        array_begin(&kinds, TYPE_CHAR);
+        for (const char *letter = group.kinds; *letter; letter++) {
+            struct datum kind = datum_bytes(letter, 1);
+            array_add(&kinds, &kind);
+        }
+        struct datum all = array_end(&kinds, rows->arena);
+        system_row_begin(rows);
+        system_row_int(rows, "oid", obj->oid);
+        system_row_int(rows, "stxrelid", obj->parent_oid);
+        system_row_text(rows, "stxname", obj->name);
+        system_row_int(rows, "stxnamespace", obj->namespace_oid);
+        system_row_int(rows, "stxowner", obj->owner);
+        system_row_int(rows, "stxstattarget", -1);
+        system_row_ints(rows, "stxkeys", TYPE_INT2VECTOR, group.attnums, group.n);
+        system_row_datum(rows, "stxkind", &all);
+    }
 }

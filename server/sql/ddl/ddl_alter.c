@@ -10,6 +10,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_column_group.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_inherit.h"
 #include "server/sql/ddl/ddl_policy.h"
@@ -689,6 +690,8 @@ static int cut_column(struct ddl *d, uint32_t oid, int32_t attnum, bool cascade,
         rc = ddl_free_column_of_triggers(d, table, c, true, cascade, err);
     if (!rc)
         rc = ddl_free_column_of_policies(d, table, c, true, cascade, err);
+    if (!rc)
+        rc = ddl_drop_groups_of_column(d, oid, attnum, err);
     if (!rc)
         rc = cut_generated(d, oid, attnum, what, cascade, err);
     if (!rc)

@@ -7,6 +7,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
+#include "server/sql/ddl/ddl_column_group.h"
 #include "server/sql/ddl/ddl_policy.h"
 #include "server/sql/ddl/ddl_routine.h"
 #include "server/sql/ddl/ddl_rule.h"
@@ -32,6 +33,7 @@ static const struct {
     {AST_OBJ_CAST, &ddl_class_cast},
     {AST_OBJ_TS_CONFIGURATION, &ddl_class_search_config},
     {AST_OBJ_TS_DICTIONARY, &ddl_class_search_dictionary},
+    {AST_OBJ_STATISTICS, &ddl_class_column_group},
 };
 
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind)

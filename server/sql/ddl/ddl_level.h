@@ -11,7 +11,7 @@
 /* Fails as kv_level_known does. Costs nothing once the cluster is finalised. */
 int ddl_level_check_texts(struct ddl *d, const struct cat_relation *relation,
                           struct err *err) MUST_CHECK;
-/* The same for objects of text search, and for columns of the types of snapshots and tid. */
+/* The same for objects of text search and of statistics, and columns of snapshots and tid. */
 int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err) MUST_CHECK;
 
 #endif

@@ -52,6 +52,27 @@ static const char *describe(struct ddl *d, const struct cat_object *obj)
     return obj->class_oid == CLASS_ACL_HOLDER ? "a built-in object" : ddl_describe(d, obj);
 }
 
+static void refuse_dropping(const struct cat_object *role, struct err *err)
+{
+    err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+            "role \"%s\" cannot be dropped because some objects depend on it", role->name);
+}
+
+static int check_no_large_objects(struct ddl *d, const struct cat_object *role, struct err *err)
+{
+    const struct cat_object *database;
+    for (uint64_t at = 0; (database = catalog_view_next(d->view, CLASS_DATABASE, &at));) {
+        bool owns;
+        if (d->s->above->large_owned(d->task, d->s, database->oid, role->oid, &owns, err))
+            return err->code;
+        if (owns) {
+            refuse_dropping(role, err);
+            return err_detail(err, "owner of large objects in database %s", database->name);
+        }
+    }
+    return 0;
+}
+
 int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct err *err)
 {
     const struct cat_object *obj, *database;
@@ -72,12 +93,11 @@ int ddl_check_role_unused(struct ddl *d, const struct cat_object *role, struct e
             buf_printf(&reasons, "%sobjects in database %s", n++ ? "\n" : "", database->name);
     }
     if (n) {
-        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
-                "role \"%s\" cannot be dropped because some objects depend on it", role->name);
+        refuse_dropping(role, err);
         err_detail(err, "%s", buf_text(&reasons));
     }
     buf_done(&reasons);
-    return n ? err->code : 0;
+    return n ? err->code : check_no_large_objects(d, role, err);
 }
 
 static int find_roles(struct ddl *d, const struct ast_list *specs, const char *verb,
@@ -122,6 +142,7 @@ int ddl_drop_owned_by(struct ddl *d, const struct ast_drop_owned_stmt *stmt, str
     ddl_tag(d, "DROP OWNED");
     int rc = find_roles(d, stmt->roles, "drop", &roles, err);
     for (uint32_t i = 0; !rc && i < ast_count(stmt->roles); i++) {
+        rc = d->s->above->large_pass_on(d->task, d->s, roles[i], 0, err);
         for (uint64_t at = 0; !rc && (obj = catalog_view_next(d->view, 0, &at));) {
             const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
             task_tick(d->task, 1);
@@ -158,6 +179,8 @@ int ddl_reassign_owned(struct ddl *d, const struct ast_reassign_owned_stmt *stmt
                         "permission denied to reassign objects"))
         return err->code;
     for (uint32_t i = 0; i < ast_count(stmt->roles); i++) {
+        if (d->s->above->large_pass_on(d->task, d->s, roles[i], heir, err))
+            return err->code;
         for (uint64_t at = 0; (obj = catalog_view_next(d->view, 0, &at));) {
             task_tick(d->task, 1);
             if (!is_owned_by(obj, roles[i]) || !is_given_alone(obj))

@@ -3,6 +3,7 @@
 
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
+#include "server/sql/ddl/ddl_column_group.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_matview.h"
 #include "server/sql/ddl/ddl_partition.h"
@@ -60,6 +61,7 @@ bool ddl_handles(const struct ast_node *stmt)
     case AST_create_cast_stmt:
     case AST_define_stmt:
     case AST_alter_mapping_stmt:
+    case AST_create_stats_stmt:
     case AST_create_function_stmt:
     case AST_create_trigger_stmt:
     case AST_rule_stmt:
@@ -122,6 +124,8 @@ static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err 
                    : ddl_define_search(d, ast_to(define_stmt, stmt), err);
     case AST_alter_mapping_stmt:
         return ddl_alter_mapping(d, ast_to(alter_mapping_stmt, stmt), err);
+    case AST_create_stats_stmt:
+        return ddl_create_column_group(d, ast_to(create_stats_stmt, stmt), err);
     case AST_create_range_stmt:
         return ddl_create_range(d, ast_to(create_range_stmt, stmt), err);
     case AST_create_cast_stmt:

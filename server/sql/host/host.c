@@ -190,6 +190,9 @@ static int state_call(struct host_answer *a, enum host_func func, struct err *er
         else
             answer_null(a);
         return 0;
+    case HOST_CURRENT_QUERY:
+        answer_text(a, s->query);
+        return 0;
     case HOST_SEARCH_STEPS:
         answer_search_steps(a);
         return 0;

@@ -7,6 +7,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/column_group.h"
 #include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
 #include "planner/catalog/text_search.h"
@@ -290,6 +291,20 @@ static void answer_builtin_visible(struct host_answer *a, enum host_func func)
         answer_null(a);
 }
 
+static void answer_column_group(struct host_answer *a, enum host_func func)
+{
+    const struct cat_object *obj = catalog_view_object(a->view, arg_oid(a, 0));
+    struct buf text = {0};
+    if (!obj || obj->class_oid != CLASS_COLUMN_GROUP)
+        answer_null(a);
+    else if (func == HOST_PG_STATISTICS_OBJ_IS_VISIBLE)
+        answer_bool(a, catalog_view_on_path(a->view, CLASS_COLUMN_GROUP, NULL, obj->name) == obj);
+    else if (column_group_print(a->view, obj->oid, func == HOST_PG_GET_STATISTICSOBJDEF, &text))
+        answer_buf(a, &text);
+    else
+        answer_null(a);
+}
+
 /* Relation, index, constraint or schema; a class that is named must be its own. */
 static void answer_comment(struct host_answer *a)
 {
@@ -396,12 +411,16 @@ static int definition_call(struct host_answer *a, enum host_func func, bool *han
     case HOST_PG_PARTITION_ROOT:
     case HOST_PG_PARTITION_TREE:
         return host_partition_call(a, func, err);
+    case HOST_PG_GET_STATISTICSOBJDEF:
+    case HOST_PG_GET_STATISTICSOBJDEF_COLUMNS:
+    case HOST_PG_STATISTICS_OBJ_IS_VISIBLE:
+        answer_column_group(a, func);
+        return 0;
     case HOST_PG_GET_RULEDEF:
     case HOST_PG_GET_RULEDEF_EXT:
         return answer_rule(a, err);
     case HOST_PG_GET_TRIGGERDEF:
     case HOST_PG_GET_TRIGGERDEF_EXT:
-    case HOST_PG_GET_STATISTICSOBJDEF_COLUMNS:
     case HOST_PG_GET_REPLICA_IDENTITY_INDEX:
         answer_null(a); /* there are no such objects */
         return 0;
@@ -433,7 +452,6 @@ int host_catalog_call(struct host_answer *a, enum host_func func, bool *handled,
     case HOST_PG_OPERATOR_IS_VISIBLE:
     case HOST_PG_OPCLASS_IS_VISIBLE:
     case HOST_PG_CONVERSION_IS_VISIBLE:
-    case HOST_PG_STATISTICS_OBJ_IS_VISIBLE:
     case HOST_PG_OPFAMILY_IS_VISIBLE:
     case HOST_PG_TS_PARSER_IS_VISIBLE:
     case HOST_PG_TS_DICT_IS_VISIBLE:

@@ -306,6 +306,7 @@ struct session {
     struct object_awaited awaits;
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
+    const char *query; /* all of it, as the client sent it, while it runs; else NULL */
     bool is_background; /* the node's own (own_session.h): gives way to clients */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */

@@ -26,12 +26,16 @@ struct session_above {
     int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
                         struct err *err);
     const struct routine_above *routines;
-    /* statement/large_object.h */
+    /* statement/large_object.h and large_store.h */
     int (*large_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
     int (*large_give)(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
                       struct err *err);
+    int (*large_owned)(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
+                       bool *owns, struct err *err);
+    int (*large_pass_on)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                         struct err *err);
     /* The value of a SET as one text. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);

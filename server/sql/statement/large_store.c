@@ -1,5 +1,6 @@
 #include "server/sql/statement/large_store.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "server/sql/catalog/node_catalog.h"
@@ -56,9 +57,16 @@ static int ask(const struct large_object *o, struct asking a, struct err *err)
 
 /* ---- objects ---- */
 
+static bool has_tables_in(const struct session *s, uint32_t db_oid)
+{
+    struct catalog_view inside = s->view;
+    inside.db_oid = db_oid;
+    return !catalog_view_relation(&inside, "pg_catalog", "pg_largeobject")->relation->system;
+}
+
 static bool has_tables(const struct session *s)
 {
-    return !catalog_view_relation(&s->view, "pg_catalog", "pg_largeobject")->relation->system;
+    return has_tables_in(s, s->db_oid);
 }
 
 /* In a transaction of their own: who comes second need not wait for the end of the first one's. */
@@ -154,6 +162,62 @@ int large_store_remove(const struct large_object *o, struct err *err)
 {
     struct asking a = {.sql = "DELETE FROM" OBJECTS "WHERE oid" IS "$1", .n_values = 1};
     return remove_pages(o, 0, err) ? err->code : ask(o, a, err);
+}
+
+/* ---- by owner, who stands in the object's place as $1 ---- */
+
+int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
+                      bool *owns, struct err *err)
+{
+    int64_t found = 0;
+    struct asking a = {.sql = "SELECT oid FROM" OBJECTS "WHERE lomowner" IS "$1 LIMIT 1",
+                       .n_values = 1,
+                       .take = take_number,
+                       .ctx = &found};
+    *owns = false;
+    if (!has_tables_in(s, db_oid))
+        return 0;
+    if (db_oid == s->db_oid) {
+        int rc = ask(&(struct large_object){task, s, role}, a, err);
+        *owns = found != 0;
+        return rc;
+    }
+    char sql[300];
+    struct err failure;
+    (void)snprintf(
+        sql, sizeof sql,
+        "SET search_path = ''; DO $$ BEGIN IF EXISTS (SELECT FROM" OBJECTS
+        "WHERE lomowner = '%u') THEN RAISE dependent_objects_still_exist; END IF; END $$",
+        role);
+    if (own_session_run_for(task, s->node, db_oid, sql, "0", &failure, err))
+        return err->code;
+    *owns = failure.code == ERR_DEPENDENT_OBJECTS_STILL_EXIST;
+    if (*owns || !failure.code)
+        return 0;
+    *err = failure;
+    return err->code;
+}
+
+int large_store_pass_on(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                        struct err *err)
+{
+    struct asking gives = {.sql = "UPDATE" OBJECTS "SET lomowner = $2 WHERE lomowner" IS "$1",
+                           .n_values = 2,
+                           .types = {0, TYPE_OID},
+                           .values = {[1] = datum_i64(heir)}};
+    /* Their rows are locked first: the second statement sees what their last writers left. */
+    struct asking locks = {.sql = "SELECT FROM" OBJECTS "WHERE lomowner" IS "$1 FOR UPDATE",
+                           .n_values = 1};
+    struct asking removes = {.sql = "WITH gone AS (DELETE FROM" OBJECTS "WHERE lomowner" IS
+                                    "$1 RETURNING oid) DELETE FROM" PAGES "USING gone WHERE loid" IS
+                                    "gone.oid",
+                             .n_values = 1};
+    struct large_object owner = {task, s, role};
+    if (!has_tables(s))
+        return 0;
+    return heir                      ? ask(&owner, gives, err)
+           : ask(&owner, locks, err) ? err->code
+                                     : ask(&owner, removes, err);
 }
 
 /* ---- reading ---- */

@@ -42,4 +42,11 @@ int large_store_truncate(const struct large_object *o, int64_t size, struct err 
 int large_store_give(const struct large_object *o, uint32_t owner, struct err *err) MUST_CHECK;
 int large_store_remove(const struct large_object *o, struct err *err) MUST_CHECK;
 
+/* Has the role any in that database? Of another database only committed ones are seen. */
+int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uint32_t role,
+                      bool *owns, struct err *err) MUST_CHECK;
+/* All that the role has in the session's database go to `heir`; 0: they are removed. */
+int large_store_pass_on(struct task *task, struct session *s, uint32_t role, uint32_t heir,
+                        struct err *err) MUST_CHECK;
+
 #endif

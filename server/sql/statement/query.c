@@ -150,6 +150,7 @@ void session_query(struct task *task, struct session *s, const char *text, size_
     struct err err;
     s->deadline = 0;
     session_activity_begin(task, s, text, len);
+    s->query = text;
     drop_unnamed(s);
     session_close_portal(task, s, "");
     int rc = refresh_view(task, s, text, len, &err);
@@ -174,6 +175,7 @@ void session_query(struct task *task, struct session *s, const char *text, size_
         if (rc)
             s->client->ops->error(s->client, &err, "ERROR");
     }
+    s->query = NULL;
     session_activity_end(s);
     s->task = NULL;
 }
@@ -602,8 +604,10 @@ int session_execute(struct task *task, struct session *s, const char *name, uint
     }
     txn_enter(s, false);
     session_activity_begin(task, s, p->query ? p->query : "", p->query ? strlen(p->query) : 0);
+    s->query = p->query;
     int rc = p->plan ? execute_plan(task, s, p, rows_max, last, err)
                      : execute_utility(task, s, p, rows_max, last, err);
+    s->query = NULL;
     s->txn.pipelined = s->txn.settings != NULL;
     if (!rc)
         session_activity_end(s);

@@ -12,6 +12,7 @@
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/large_object.h"
+#include "server/sql/statement/large_store.h"
 #include "server/sql/statement/statement.h"
 
 static uint64_t memory_limit(const struct sql_node *node)
@@ -163,6 +164,8 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .setting_text = utility_setting_text,
                                            .large_call = large_object_call,
                                            .large_give = large_object_give,
+                                           .large_owned = large_store_owned,
+                                           .large_pass_on = large_store_pass_on,
                                            .cursor_key = portal_key_get,
                                            .add_portals = portal_add_rows};
 
