@@ -375,24 +375,29 @@ static const int16_t *take_formats(struct pg_conn *c, struct buf_reader *r, uint
     return formats;
 }
 
-static int do_bind(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                   struct err *err)
+static void take_values(struct pg_conn *c, struct buf_reader *r, struct session_bind *b)
 {
-    arena_reset(&c->session->message_arena);
-    struct session_bind b = {.portal = take_text(r)};
-    b.statement = take_text(r);
-    b.formats = take_formats(c, r, &b.n_formats);
-    b.n_values = buf_take_be16(r);
+    b->formats = take_formats(c, r, &b->n_formats);
+    b->n_values = buf_take_be16(r);
     struct bind_value *values =
-        arena_array(&c->session->message_arena, struct bind_value, b.n_values + 1);
-    for (uint32_t i = 0; i < b.n_values && !r->bad; i++) {
+        arena_array(&c->session->message_arena, struct bind_value, b->n_values + 1);
+    for (uint32_t i = 0; i < b->n_values && !r->bad; i++) {
         uint32_t len = buf_take_be32(r);
         if (len == UINT32_MAX)
             continue;
         values[i].len = len;
         values[i].data = buf_take(r, len);
     }
-    b.values = values;
+    b->values = values;
+}
+
+static int do_bind(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
+                   struct err *err)
+{
+    arena_reset(&c->session->message_arena);
+    struct session_bind b = {.portal = take_text(r)};
+    b.statement = take_text(r);
+    take_values(c, r, &b);
     b.result_formats = take_formats(c, r, &b.n_result_formats);
     *bad = r->bad || buf_reader_left(r);
     if (*bad)
@@ -490,6 +495,25 @@ static void handle_sync(struct task *task, struct pg_conn *c)
     message_ready(c);
 }
 
+static int handle_function_call(struct task *task, struct pg_conn *c, struct buf_reader *r,
+                                struct err *err)
+{
+    struct err failure;
+    arena_reset(&c->session->message_arena);
+    uint32_t oid = buf_take_be32(r);
+    struct session_bind args = {.n_result_formats = 1};
+    take_values(c, r, &args);
+    int16_t format = (int16_t)buf_take_be16(r);
+    args.result_formats = &format;
+    if (r->bad || buf_reader_left(r))
+        return bad_message("FunctionCall", err);
+    if (fast_path_call(task, c, oid, &args, &failure))
+        fail_extended(task, c, &failure);
+    session_message_end(c->session, false);
+    handle_sync(task, c);
+    return 0;
+}
+
 static int handle_extended(struct task *task, struct pg_conn *c, char type, struct buf_reader *r,
                            struct err *err)
 {
@@ -547,14 +571,8 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
     case 'c':
     case 'f':
         return 0; /* what is left of a COPY that failed */
-    case 'F': {
-        struct err unsupported;
-        session_unsupported(&unsupported, "the function call protocol");
-        message_error(c, &unsupported, "ERROR");
-        session_fail(task, c->session);
-        message_ready(c);
-        return 0;
-    }
+    case 'F':
+        return handle_function_call(task, c, body, err);
     default:
         return err_set(err, ERR_PROTOCOL_VIOLATION, "unexpected message type 0x%02X",
                        (unsigned char)type);

@@ -114,5 +114,13 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
 void rows_describe(struct session_client *client, const struct result_shape *shape);
 int rows_send(struct task *task, struct session_client *client, const struct type_env *env,
               const struct result_shape *shape, struct batch *batch, struct err *err);
+/* The batch's one value as a FunctionCallResponse. */
+int rows_send_value(struct task *task, struct pg_conn *c, const struct type_env *env,
+                    const struct result_column *column, struct batch *batch, struct err *err);
+
+/* ---- fast_path.c ---- */
+/* Names the portal and statement of `args` itself. What remains is what follows an Execute. */
+int fast_path_call(struct task *task, struct pg_conn *c, uint32_t oid, struct session_bind *args,
+                   struct err *err) MUST_CHECK;
 
 #endif

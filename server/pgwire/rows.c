@@ -126,3 +126,20 @@ int rows_send(struct task *task, struct session_client *client, const struct typ
     compute_close(task, computes);
     return rc;
 }
+
+int rows_send_value(struct task *task, struct pg_conn *c, const struct type_env *env,
+                    const struct result_column *column, struct batch *batch, struct err *err)
+{
+    bool computes = compute_open(task);
+    size_t at = message_begin(c, 'V');
+    c->out.task = task;
+    vec_flatten(&batch->cols[0], batch->sel, batch->n_sel, batch->arena);
+    int rc = put_value(c, env, column, &batch->cols[0], batch_row(batch, 0), err);
+    if (rc || (rc = compute_check(1, err)))
+        c->out.len = at - 1;
+    else
+        message_end(c, at);
+    c->out.task = NULL;
+    compute_close(task, computes);
+    return rc;
+}

@@ -18,6 +18,7 @@
  *   D S NAME, D P NAME                Describe
  *   E PORTAL ROWS                     Execute; 0 rows: all
  *   C S NAME, C P NAME                Close
+ *   F OID [p1] [r1] | V | V           FunctionCall; answered up to its ReadyForQuery, by V:value
  *   S, H                              Sync, Flush
  *   d TEXT, c, f TEXT                 CopyData (a line), CopyDone, CopyFail
  *
@@ -73,17 +74,21 @@ static void say_value(const uint8_t *value, int32_t size, struct buf *out)
     }
 }
 
+static void say_field(struct buf_reader *r, struct buf *out)
+{
+    int32_t size = (int32_t)buf_take_be32(r);
+    if (size < 0)
+        buf_put_text(out, "~");
+    else
+        say_value(buf_take(r, (size_t)size), size, out);
+}
+
 static void say_row(struct buf_reader *r, struct buf *out)
 {
     uint16_t n = buf_take_be16(r);
     for (uint16_t i = 0; i < n; i++) {
-        int32_t size = (int32_t)buf_take_be32(r);
-        if (i)
-            buf_put_text(out, ",");
-        if (size < 0)
-            buf_put_text(out, "~");
-        else
-            say_value(buf_take(r, (size_t)size), size, out);
+        buf_put_text(out, i ? "," : "");
+        say_field(r, out);
     }
 }
 
@@ -99,12 +104,14 @@ static void say(char type, const uint8_t *body, size_t len, struct buf *out)
 {
     struct buf_reader r = buf_reader_of(body, len);
     buf_printf(out, "%c", type);
-    if (strchr("TtDCENZSdA", type))
+    if (strchr("TtDCENZSdAV", type))
         buf_put_text(out, ":");
     if (type == 'T')
         say_columns(&r, out);
     else if (type == 'D')
         say_row(&r, out);
+    else if (type == 'V')
+        say_field(&r, out);
     else if (type == 't')
         for (uint16_t n = buf_take_be16(&r), i = 0; i < n; i++)
             buf_printf(out, "%s%u", i ? "," : "", buf_take_be32(&r));
@@ -205,12 +212,13 @@ static void put_value(struct buf *out, const char *text)
     store_be32(out->data + at, (uint32_t)(out->len - at - 4));
 }
 
-static void put_bind(struct client *c, char *text)
+/* Bind or FunctionCall. */
+static void put_bind(struct client *c, char type, char *text)
 {
     struct line l;
     split(text, &l);
     int binary = 0, results = 0, both = 0;
-    for (int i = 2; i < l.n_words; i++) {
+    for (int i = type == 'B' ? 2 : 1; i < l.n_words; i++) {
         binary |= strcmp(l.words[i], "p1") == 0;
         results |= strcmp(l.words[i], "r1") == 0;
         both |= strcmp(l.words[i], "rr") == 0;
@@ -218,8 +226,12 @@ static void put_bind(struct client *c, char *text)
     struct buf values = {0};
     for (int i = 0; i < l.n_texts; i++)
         put_value(&values, l.texts[i]);
-    put_message(c, 'B', both ? "sshhhbhhh" : "sshhhbhh", word(&l, 0), word(&l, 1), 1, binary,
-                l.n_texts, values.data, (int)values.len, 1 + both, results, 1);
+    if (type == 'F')
+        put_message(c, type, "ihhhbh", (int)strtol(word(&l, 0), NULL, 10), 1, binary, l.n_texts,
+                    values.data, (int)values.len, results);
+    else
+        put_message(c, type, both ? "sshhhbhhh" : "sshhhbhh", word(&l, 0), word(&l, 1), 1, binary,
+                    l.n_texts, values.data, (int)values.len, 1 + both, results, 1);
     buf_done(&values);
 }
 
@@ -236,14 +248,14 @@ static void put_line(struct client *c, char *line, struct wait *wait)
     struct line l;
     static const char *const answers[] = {"P1E", "B2E", "C3E", "DTnE", "ECsIE"};
     wait->flush = type == 'H';
-    wait->ready += type == 'Q' || type == 'S';
+    wait->ready += type == 'Q' || type == 'S' || type == 'F';
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++)
         if (answers[i][0] == type)
             wait->answer = answers[i] + 1;
     if (type == 'P') {
         put_parse(c, text);
-    } else if (type == 'B') {
-        put_bind(c, text);
+    } else if (type == 'B' || type == 'F') {
+        put_bind(c, type, text);
     } else if (type == 'D' || type == 'C') {
         split(text, &l);
         put_message(c, type, "bs", word(&l, 0), 1, word(&l, 1));
