@@ -162,10 +162,19 @@ static struct batch *take_rows(struct op *op, struct batch *b, uint32_t rows_max
         op->pending = NULL;
         return b;
     }
+    /* The rest is not copied: a cursor may ask for a thousand rows one by one. */
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     struct batch *first = batch_slice(op->x, b, 0, rows_max);
-    struct batch *rest = batch_slice(op->x, b, rows_max, live - rows_max);
-    batch_destroy(b);
-    op->pending = rest;
+    if (!b->sel) {
+        uint16_t *all = arena_alloc(b->arena, live * sizeof *all);
+        for (uint32_t i = 0; i < live; i++)
+            all[i] = (uint16_t)i;
+        b->sel = all;
+    }
+    b->sel += rows_max;
+    b->n_sel = live - rows_max;
+    op->pending = b;
     return first;
 }
 

@@ -158,6 +158,37 @@ static int compare_keys(const void *a, const void *b, void *ctx)
     return view_compare(a, b);
 }
 
+/* view_compare for what most keys of tables are: short, and so within their views. */
+static inline int order_of(const struct bytes_view *a, const struct bytes_view *b)
+{
+    if (a->len != b->len || a->len > VIEW_INLINE)
+        return view_compare(a, b);
+    uint64_t x = load_be64(a->inl), y = load_be64(b->inl);
+    if (x == y) {
+        x = load_be32(a->inl + sizeof x);
+        y = load_be32(b->inl + sizeof y);
+    }
+    return (x > y) - (x < y);
+}
+
+/* The stream's first key from `at` on that is not below `least`: mostly one of the next. */
+static uint32_t gallop(const struct key_stream *s, const struct bytes_view *least)
+{
+    uint32_t low = s->at, high = low;
+    for (uint32_t stride = 1; high < s->n && order_of(&s->keys[high], least) < 0; stride *= 2) {
+        low = high + 1;
+        high += stride;
+    }
+    for (high = high < s->n ? high : s->n; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (order_of(&s->keys[middle], least) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static int settle(struct key_stream *s, struct err *err);
 
 /* A union stands at the least key of its parts. */
@@ -166,7 +197,7 @@ static void take_least(struct key_stream *s)
     s->n = s->at = 0;
     for (uint32_t i = 0; i < s->n_parts; i++) {
         struct key_stream *part = s->parts[i];
-        if (part->at < part->n && (!s->n || view_compare(&part->keys[part->at], s->keys) < 0)) {
+        if (part->at < part->n && (!s->n || order_of(&part->keys[part->at], s->keys) < 0)) {
             s->keys = &part->keys[part->at];
             s->n = 1;
         }
@@ -176,7 +207,7 @@ static void take_least(struct key_stream *s)
 /* To the first key that is not below `least`. */
 static int seek(struct key_stream *s, const struct bytes_view *least, struct err *err)
 {
-    if (s->at == s->n || view_compare(&s->keys[s->at], least) >= 0)
+    if (s->at == s->n || order_of(&s->keys[s->at], least) >= 0)
         return 0;
     if (s->kind == STREAM_INTERSECTION) {
         int rc = seek(s->parts[0], least, err);
@@ -190,8 +221,7 @@ static int seek(struct key_stream *s, const struct bytes_view *least, struct err
         return rc;
     }
     s->n_seeks++;
-    s->at += (uint32_t)sort_lower_bound(s->keys + s->at, s->n - s->at, sizeof *s->keys, least,
-                                        compare_keys, NULL);
+    s->at = gallop(s, least);
     return s->at < s->n || s->is_last ? 0 : read_page(s, least, false, err);
 }
 
@@ -242,7 +272,7 @@ static int settle(struct key_stream *s, struct err *err)
         int rc = seek(part, &lead->keys[lead->at], err);
         if (rc || part->at == part->n)
             return rc;
-        bool same = view_equal(&part->keys[part->at], &lead->keys[lead->at]);
+        bool same = !order_of(&part->keys[part->at], &lead->keys[lead->at]);
         i = same ? i + 1 : 1;
         rc = same ? compute_check(1, err) : seek(lead, &part->keys[part->at], err);
         if (rc)

@@ -428,6 +428,15 @@ static int run_triggers(struct insert_op *ins, struct batch **in, struct err *er
     return rc;
 }
 
+/* Bulk rows wait for the log at once, others at the commit: a loop of small statements over a new
+ * table would wait in each. */
+static bool is_worth_bulk(const struct insert_op *ins, const struct batch *first)
+{
+    enum { ROWS_FEW = 256 };
+    return ins->op.x->env.source || batch_count(first) >= ROWS_FEW ||
+           ins->op.child[0]->plan->rows_est >= ROWS_FEW;
+}
+
 /* Until all is written, or by row: until there is one to return. */
 static int run_insert(struct insert_op *ins, struct err *err)
 {
@@ -451,6 +460,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
             ins->done = true;
             break;
         }
+        ins->bulk &= x->wrote || is_worth_bulk(ins, in);
         if (ins->target.triggers)
             rc = run_triggers(ins, &in, err);
         /* DO UPDATE: the row in the way may have gone before it was locked. */
