@@ -152,10 +152,17 @@ struct seq_memory {
     uint32_t n_ahead; /* how many of those */
     uint32_t n_calls; /* how many calls their run has yet to make; more than n_ahead near an end */
     int64_t increment;
+    /* Values that no run has asked for yet (sequence.h). */
+    bool are_spare;
+    uint32_t db_oid;
+    hlc_time version;      /* of the sequence that they are of */
+    uint64_t statement_us; /* of the client's statement that may use them, */
+    uint32_t n_drawn;      /* and how many it has had */
 };
 struct session_sequences {
     struct seq_memory *first;
     uint32_t last_oid; /* of lastval; 0 = none */
+    bool may_spare;    /* some were taken to spare in this transaction */
 };
 
 static struct seq_memory *find_memory(struct session *s, uint32_t oid)
@@ -281,17 +288,6 @@ static bool is_held(const struct session *s, uint32_t oid)
     return held != NULL;
 }
 
-/* The row as the session's transaction has it from now on. */
-static void hold_row(struct sequence_row *row, struct session *s, const struct cat_object *obj)
-{
-    init_row(row, s, obj, session_kv(s));
-    if (is_held(s, obj->oid))
-        return;
-    struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
-    *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
-    s->txn.sequences = held;
-}
-
 /* Another name, owner or comment leaves the values outside of the transaction. */
 static struct kv_txn *changer_of(struct session *s, const struct catalog_view *view,
                                  const struct cat_object *obj)
@@ -318,6 +314,44 @@ static int use_sequence(struct task *task, struct session *s, const struct catal
     return rc;
 }
 
+/* Nobody has drawn since the session took what it has to spare. */
+static bool is_last_taker(const struct seq_memory *m, bool found, const struct datum *values)
+{
+    return m->are_spare && m->n_ahead && found && values[1].u.b &&
+           values[0].u.i64 == (int128)m->ahead + (int128)(m->n_ahead - 1) * m->increment;
+}
+
+/* If that fails they are a gap. */
+static void give_back(struct task *task, struct session *s, struct seq_memory *m)
+{
+    struct sequence_row row;
+    struct datum values[2];
+    struct err ignored;
+    bool found, again;
+    if (!m || !m->are_spare || !m->n_ahead)
+        return;
+    init_row(&row, s, &(struct cat_object){.oid = m->oid, .db_oid = m->db_oid}, NULL);
+    if (!row_update_begin(task, &row.update, values, &found, &ignored)) {
+        struct datum after[2] = {datum_i64(m->ahead - m->increment), called_of(true)};
+        if (is_last_taker(m, found, values))
+            (void)!row_update_end(task, &row.update, after, &again, &ignored);
+        else
+            row_update_cancel(task, &row.update);
+    }
+    m->n_ahead = 0;
+}
+
+void sequence_give_back(struct task *task, struct session *s)
+{
+    struct session_sequences *all = s->sequences;
+    for (struct seq_memory *m = all && all->may_spare ? all->first : NULL; m; m = m->next) {
+        give_back(task, s, m);
+        m->n_drawn = 0;
+    }
+    if (all)
+        all->may_spare = false;
+}
+
 /* The next n values, or as many as there are: ahead in the session's memory. */
 static int take_values(struct task *task, struct sequence_row *row, const struct cat_object *obj,
                        uint32_t n, struct seq_memory *m, struct err *err)
@@ -329,26 +363,65 @@ static int take_values(struct task *task, struct sequence_row *row, const struct
         int rc = row_update_begin(task, &row->update, values, &found, err);
         if (rc)
             return rc;
-        if (!found) {
-            m->ahead = q->start;
-        } else if (!values[1].u.b) {
-            m->ahead = values[0].u.i64;
-        } else if (!step(q, values[0].u.i64, &m->ahead)) {
+        int64_t first = q->start;
+        if (m->version == obj->version && is_last_taker(m, found, values)) {
+            first = m->ahead;
+        } else if (found && !values[1].u.b) {
+            first = values[0].u.i64;
+        } else if (found && !step(q, values[0].u.i64, &first)) {
             row_update_cancel(task, &row->update);
             return report_end(obj, err);
         }
-        uint32_t taken = count_ahead(q, m->ahead, n);
-        struct datum after[2] = {datum_i64(m->ahead + (int64_t)(taken - 1) * q->increment),
+        uint32_t taken = count_ahead(q, first, n);
+        struct datum after[2] = {datum_i64((int64_t)(first + (int128)(taken - 1) * q->increment)),
                                  called_of(true)};
         rc = row_update_end(task, &row->update, after, &again, err);
+        if (rc || !again) /* after a failure nobody knows whose they are */
+            m->n_ahead = 0;
         if (rc)
             return rc;
         if (again)
             continue;
+        m->ahead = first;
         m->n_ahead = taken;
         m->increment = q->increment;
+        m->db_oid = obj->db_oid;
+        m->version = obj->version;
         return 0;
     }
+}
+
+/* At least one value is ahead afterwards. A statement that comes for few again and again gets as
+ * many more as it has had. */
+static int draw(struct task *task, struct session *s, const struct catalog_view *view,
+                const struct cat_object *obj, uint32_t n, struct seq_memory *m, struct err *err)
+{
+    enum { FEW = 64, SINGLY_MAX = 4, SPARE_MAX = 8192 };
+    struct cat_object *now;
+    struct sequence_row row;
+    struct kv_txn *changer = changer_of(s, view, obj);
+    if (m->statement_us != s->statement_us)
+        m->n_drawn = 0;
+    m->statement_us = s->statement_us;
+    if (!m->are_spare)
+        m->n_ahead = 0;
+    int rc = use_sequence(task, s, view, obj, &now, err);
+    if (rc)
+        return rc;
+    if (!m->n_ahead || !m->n_drawn || m->version != now->version) {
+        bool spares = n < FEW && m->n_drawn >= SINGLY_MAX * n && !changer &&
+                      !now->relation->sequence->cycle;
+        init_row(&row, s, now, changer);
+        rc = take_values(task, &row, now,
+                         !spares                  ? n
+                         : m->n_drawn < SPARE_MAX ? m->n_drawn
+                                                  : SPARE_MAX,
+                         m, err);
+        m->are_spare = rc ? m->are_spare : spares;
+        ((struct session_sequences *)s->sequences)->may_spare |= spares;
+    }
+    cat_object_unref(now);
+    return rc;
 }
 
 int sequence_nextval(struct task *task, struct session *s, const struct catalog_view *view,
@@ -365,20 +438,10 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
                        "cannot execute nextval() in a read-only transaction");
     struct seq_memory *m = need_memory(s, oid);
     /* Values taken ahead are good only for the run of calls they were taken for. */
-    if (m->n_ahead == 0 || m->n_calls != n_ahead) {
-        struct cat_object *now;
-        struct sequence_row row;
-        struct kv_txn *changer = changer_of(s, view, obj);
-        m->n_ahead = 0;
-        rc = use_sequence(task, s, view, obj, &now, err);
-        if (rc)
-            return rc;
-        init_row(&row, s, now, changer);
-        rc = take_values(task, &row, now, n_ahead ? n_ahead : 1, m, err);
-        cat_object_unref(now);
-        if (rc)
-            return rc;
-    }
+    if ((m->are_spare || m->n_ahead == 0 || m->n_calls != n_ahead) &&
+        draw(task, s, view, obj, n_ahead ? n_ahead : 1, m, err))
+        return err->code;
+    m->n_drawn += m->n_drawn < UINT32_MAX;
     *value = m->last = m->ahead;
     m->n_calls = n_ahead ? n_ahead - 1 : 0;
     m->n_ahead--;
@@ -487,6 +550,7 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     struct sequence_row row;
     struct datum values[2];
     bool found;
+    give_back(task, s, find_memory(s, obj->oid));
     init_row(&row, s, obj, changer_of(s, view, obj));
     row.update.looks = !row.update.within;
     int rc = row_update_begin(task, &row.update, values, &found, err);
@@ -500,11 +564,24 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
 
 /* ---- changes that are part of the session's transaction ---- */
 
+/* The row as the session's transaction has it from now on. */
+static void hold_row(struct task *task, struct sequence_row *row, struct session *s,
+                     const struct cat_object *obj)
+{
+    give_back(task, s, find_memory(s, obj->oid));
+    init_row(row, s, obj, session_kv(s));
+    if (is_held(s, obj->oid))
+        return;
+    struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
+    *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
+    s->txn.sequences = held;
+}
+
 int sequence_lock(struct task *task, struct session *s, const struct cat_object *obj, int64_t *last,
                   bool *called, struct err *err)
 {
     struct sequence_row row;
-    hold_row(&row, s, obj);
+    hold_row(task, &row, s, obj);
     for (;;) {
         struct datum values[2];
         bool found, again = false;
@@ -529,7 +606,7 @@ int sequence_restart(struct task *task, struct session *s, const struct cat_obje
 {
     struct sequence_row row;
     struct datum after[2] = {datum_i64(next), called_of(false)};
-    hold_row(&row, s, obj);
+    hold_row(task, &row, s, obj);
     return change_row(task, &row.update, after, err);
 }
 
@@ -537,6 +614,6 @@ int sequence_remove(struct task *task, struct session *s, const struct cat_objec
                     struct err *err)
 {
     struct sequence_row row;
-    hold_row(&row, s, obj);
+    hold_row(task, &row, s, obj);
     return change_row(task, &row.update, NULL, err);
 }

@@ -7,6 +7,10 @@
  * start value. Several values may be taken at once (the rows of one INSERT); they are used up by
  * the statement that took them.
  *
+ * A client's statement that draws again and again (a loop, a trigger) takes values *to spare*, as
+ * many as it has had. No later statement uses them unless nobody else has drawn meanwhile; then
+ * they are also given back when the transaction ends. So a session alone leaves no gap.
+ *
  * Per session: what currval and lastval answer.
  */
 #ifndef CAIRN_SERVER_SQL_SEQUENCE_H
@@ -17,6 +21,8 @@
 /* n_ahead: so many values will be asked for in a row, this one included (>= 1). */
 int sequence_nextval(struct task *task, struct session *s, const struct catalog_view *view,
                      uint32_t oid, uint32_t n_ahead, int64_t *value, struct err *err) MUST_CHECK;
+/* Before the transaction lets go of its locks. */
+void sequence_give_back(struct task *task, struct session *s);
 int sequence_currval(struct session *s, const struct catalog_view *view, uint32_t oid,
                      int64_t *value, struct err *err) MUST_CHECK;
 uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */

@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/ddl/ddl.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/host/sequence.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
@@ -86,6 +87,7 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         return rc;
     }
     portal_drop_since(task, s, 0, true);
+    sequence_give_back(task, s);
     if (t->kv) {
         hlc_time commit_ts = 0;
         struct kv_txn *kv = t->kv;
@@ -118,6 +120,7 @@ static void abort_storage(struct task *task, struct session *s)
 void txn_abort(struct task *task, struct session *s)
 {
     portal_drop_since(task, s, 0, false);
+    sequence_give_back(task, s);
     abort_storage(task, s);
     notify_end(task, s, NOTIFY_ABORTED);
     end_transaction(task, s, false);
@@ -156,6 +159,7 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
 
 void txn_fail(struct task *task, struct session *s)
 {
+    sequence_give_back(task, s);
     if (s->txn.block == TXN_FAILED)
         return;
     if (s->txn.block != TXN_BLOCK) {
@@ -269,6 +273,7 @@ static int prepare_block(struct task *task, struct session *s,
         rc = ddl_before_commit(s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
+        sequence_give_back(task, s);
         rc = session_park(task, s, stmt->name, err);
     }
     if (rc)
