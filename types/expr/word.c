@@ -16,7 +16,7 @@ enum { STEPS_MAX = 96, STACK_MAX = 16 };
     X(INT_GE) X(INT_MOD) X(INT_AND) X(INT_OR) X(INT_XOR) X(INT_LEFT) X(INT_RIGHT) \
     X(REAL_ADD) X(REAL_SUB) X(REAL_MUL) X(REAL_DIV) X(REAL_EQ) X(REAL_NE) X(REAL_LT) X(REAL_LE) \
     X(REAL_GT) X(REAL_GE) X(INT_LEAST) X(INT_GREATEST) X(INT_ABS) X(ELEMENT) X(ELEMENT_2D) \
-    X(TO_REAL) X(KEEP) X(LOAD)
+    X(REAL_CALL) X(TO_REAL) X(TO_INT) X(KEEP) X(LOAD)
 #define NAME(op) op,
 enum op { OPS(NAME) IS_NULL, PUSH, JUMP, JUMP_IF, JUMP_UNLESS, END };
 #undef NAME
@@ -39,6 +39,7 @@ struct step {
     union {
         union word constant;
         const struct datum *input;
+        double (*function)(double);
     };
 };
 
@@ -118,12 +119,33 @@ static struct step *emit_behind(struct compiler *c, enum op op, const struct exp
     return step;
 }
 
-/* A cast, a sign, abs(). */
+static struct step *compile_of_real(struct compiler *c, const struct expr *e, const char *name)
+{
+    static const struct {
+        const char *name;
+        double (*function)(double);
+    } functions[] = {{"sqrt", sqrt}, {"abs", fabs}, {"floor", floor}, {"ceil", ceil},
+                     {"sin", sin},   {"cos", cos},  {"round", rint},  {"trunc", trunc},
+                     {"exp", exp},   {"ln", log}};
+    struct step *step = NULL;
+    if (e->type != TYPE_FLOAT8)
+        return strcmp(name, type_info(e->type)->name) == 0 ? emit(c, TO_INT) : NULL;
+    if (strcmp(name, "-") == 0)
+        (step = emit(c, REAL_MUL))->constant.f = -1;
+    for (size_t i = 0; !step && i < sizeof functions / sizeof *functions; i++)
+        if (strcmp(name, functions[i].name) == 0)
+            (step = emit(c, REAL_CALL))->function = functions[i].function;
+    return step;
+}
+
+/* A cast, a sign, a function of one number. */
 static struct step *compile_unary(struct compiler *c, const struct expr *e, uint32_t depth)
 {
     const char *name = e->oper ? oper_info(e->oper)->name : func_info(e->func)->name;
-    if (!is_integer(e->args[0]->type) || e->type == TYPE_BOOL || !compile(c, e->args[0], depth))
+    if (e->type == TYPE_BOOL || !compile(c, e->args[0], depth))
         return NULL;
+    if (e->args[0]->type == TYPE_FLOAT8)
+        return compile_of_real(c, e, name);
     if (strcmp(name, type_info(e->type)->name) == 0)
         return emit(c, e->type == TYPE_FLOAT8 ? TO_REAL : KEEP);
     if (strcmp(name, "-") != 0)
@@ -329,6 +351,13 @@ static inline bool take_real(union word *r, double result, bool may_be_zero)
     return isfinite(result) && (result != 0 || may_be_zero);
 }
 
+static inline bool take_integer(union word *r, double whole)
+{
+    bool fits = fabs(whole) < 0x1p62;
+    r->i = fits ? (int64_t)whole : 0;
+    return fits;
+}
+
 static inline bool take_truth(union word *r, bool truth, double a, double b)
 {
     r->i = truth;
@@ -371,6 +400,8 @@ combine(enum op op, const struct step *step, union word *r, union word s)
     case ELEMENT: return load_element(step, (int32_t[]){(int32_t)r->i}, 1, r);
     case ELEMENT_2D: return load_element(step, (int32_t[]){(int32_t)r->i, (int32_t)s.i}, 2, r);
     case LOAD: *r = s; return true;
+    case REAL_CALL: return take_real(r, step->function(r->f), step->function != exp);
+    case TO_INT: return take_integer(r, rint(r->f));
     case TO_REAL: r->f = (double)r->i; return true;
     default: return true;
     }
@@ -393,7 +424,8 @@ static inline __attribute__((always_inline)) bool take_step(enum op op, enum ope
               : operand == INPUT_INT32 ? step->input->u.i32
                                        : word_of(step->input).i;
     }
-    bool may_outgrow = op <= INT_MUL || op == INT_LEFT || op == INT_ABS || op == KEEP;
+    bool may_outgrow =
+        op <= INT_MUL || op == INT_LEFT || op == INT_ABS || op == TO_INT || op == KEEP;
     return combine(op, step, r, s) &&
            (!may_outgrow ||
             r->i == (int64_t)((uint64_t)r->i << step->spare_bits) >> step->spare_bits);

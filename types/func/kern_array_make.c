@@ -83,9 +83,15 @@ static int fill_row(struct func_call *call, uint32_t row, struct err *err)
         return rc;
     struct array_builder b;
     array_begin(&b, array_element_type(call->result_type));
-    for (uint64_t i = 0; i < n; i++) {
+    if (n)
         array_add(&b, &d);
-        if ((rc = compute_check(1, err))) {
+    for (size_t one = b.bytes.len; b.n < n;) { /* what is there is doubled, up to a megabyte */
+        size_t more = b.n < n - b.n ? b.n : n - b.n, most = (1 << 20) / one + 1;
+        more = more < most ? more : most;
+        uint8_t *to = buf_extend(&b.bytes, more * one);
+        b.n += (uint32_t)more;
+        if ((rc = compute_copy_check(to, b.bytes.data, more * one, err)) ||
+            (rc = compute_check(1, err))) {
             array_abandon(&b);
             return rc;
         }

@@ -109,8 +109,9 @@ static const struct {
 
 static enum field field_of(const struct bytes_view *v)
 {
+    int first = v->len ? *view_data(v) | 32 : 0;
     for (size_t i = 0; i < sizeof field_names / sizeof *field_names; i++)
-        if (strlen(field_names[i].name) == v->len &&
+        if (*field_names[i].name == first && strlen(field_names[i].name) == v->len &&
             strncasecmp(field_names[i].name, (const char *)view_data(v), v->len) == 0)
             return field_names[i].field;
     return F_NONE;

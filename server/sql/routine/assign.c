@@ -99,6 +99,8 @@ int slot_assign(struct frame *f, struct slot *slot, const struct value *value, s
 {
     if (slot->is_row)
         return assign_record(f, slot, *value, err);
+    if (!slot->domain && value->type == slot->value.type && slot->value.typmod < 0)
+        return slot_put(f, slot, &value->datum, err);
     struct value own = *value;
     int rc = convert(f, &own, slot->value.type, slot->value.typmod, slot->domain, err);
     return rc ? rc : slot_put(f, slot, &own.datum, err);

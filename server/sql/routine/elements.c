@@ -101,13 +101,7 @@ static bool replace(struct frame *f, struct slot *slot, const struct array_place
     bool is_fixed = info && info->phys != PHYS_BYTES;
     size_t dense = is_fixed ? array_dense_offset(array, place, phys_width[info->phys]) : 0;
     if (dense && !value->null) {
-        uint8_t *to = slot->bytes + dense;
-        if (value->kind == PHYS_INT32)
-            memcpy(to, &value->u, sizeof(int32_t));
-        else if (value->kind == PHYS_BOOL)
-            *to = value->u.b;
-        else
-            memcpy(to, &value->u, phys_width[value->kind]);
+        memcpy(slot->bytes + dense, &value->u, phys_width[info->phys]);
         if (slot->table && slot->table->cells) /* it had nulls once */
             array_table_forget(slot->table);
         return true;

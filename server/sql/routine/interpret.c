@@ -27,15 +27,6 @@ static inline int count_steps(struct frame *f, uint32_t n, struct err *err)
     return (f->steps += n) < STEPS_BETWEEN_CHECKS ? 0 : give_way(f, err);
 }
 
-static inline void clear_scratch(struct frame *f)
-{
-    if (f->scratch.at == f->scratch_start && f->scratch.total_bytes == f->scratch_bytes)
-        return;
-    arena_reset(&f->scratch);
-    f->scratch_start = f->scratch.at;
-    f->scratch_bytes = f->scratch.total_bytes;
-}
-
 static int test_slowly(struct frame *f, const struct pl_sql *condition, bool *holds,
                        struct err *err)
 {
@@ -43,7 +34,7 @@ static int test_slowly(struct frame *f, const struct pl_sql *condition, bool *ho
     struct datum own;
     const struct datum *value = &own;
     int rc;
-    clear_scratch(f);
+    frame_clear_scratch(f);
     f->steps += QUICK_STEPS;
     if (site_is_ready(f, site) && site->formula->type == TYPE_BOOL) {
         value = site->formula->result;
@@ -248,7 +239,7 @@ static int run_row(struct frame *f, struct sink *sink, const struct row *row, st
     int rc = targets_assign(f, sink->stmt->into, row, err);
     if (!rc)
         rc = run_turn(f, sink->stmt, &more, err);
-    clear_scratch(f);
+    frame_clear_scratch(f);
     sink->stop = !more;
     return rc;
 }
@@ -363,7 +354,7 @@ static int run_foreach(struct frame *f, const struct pl_stmt *loop, struct err *
     for (bool more = !rc; more && !rc;) {
         struct value part = {.type = loop->slice ? array.type : array_element_type(array.type),
                              .typmod = array.typmod};
-        clear_scratch(f);
+        frame_clear_scratch(f);
         if (!next_part(f, &elements, loop->slice, &part.datum))
             break;
         found = true;
@@ -494,7 +485,7 @@ static inline int run_statement(struct frame *f, const struct pl_stmt *stmt, str
         return run_branch(f, stmt, err);
     if (stmt->kind == PL_EXIT || stmt->kind == PL_CONTINUE)
         return run_exit(f, stmt, err);
-    clear_scratch(f);
+    frame_clear_scratch(f);
     f->steps += QUICK_STEPS;
     /* Loops over rows and handlers take much stack for each level. */
     return stmt->body ? stack_call_roomy(2 * (size_t)STACK_RESERVE, run_deeper,

@@ -28,6 +28,7 @@ static void destroy_frame(struct frame *f)
     for (uint32_t i = 0; i < f->routine->pl.n_vars; i++)
         slot_release(f, &f->slots[i], true);
     casts_drop(f);
+    buf_done(&f->record);
     arena_done(&f->scratch);
     struct arena arena = f->arena;
     arena_done(&arena);
@@ -369,7 +370,7 @@ void frame_close(struct frame *f)
     }
     for (uint32_t i = 0; i < r->pl.n_vars; i++)
         slot_release(f, &f->slots[i], false);
-    arena_reset(&f->scratch);
+    frame_clear_scratch(f);
     f->caller = r->idle;
     r->idle = f;
     r->n_idle++;

@@ -127,11 +127,21 @@ struct frame {
     const struct slot *returned; /* RETURN NEW: holds the result in place of its own slot */
     uint64_t row_count;
     uint32_t steps;
+    struct buf record; /* where rows are put together */
     struct array_builder set;
     size_t set_charged;
 };
 
 /* ---- routine.c: routines and their frames ---- */
+
+static inline void frame_clear_scratch(struct frame *f)
+{
+    if (f->scratch.at == f->scratch_start && f->scratch.total_bytes == f->scratch_bytes)
+        return;
+    arena_reset(&f->scratch);
+    f->scratch_start = f->scratch.at;
+    f->scratch_bytes = f->scratch.total_bytes;
+}
 
 /* The routine of an encoded struct routine_call, as the view has it. One reference. */
 int routine_get(struct task *task, struct session *s, const struct bytes_view *call,
@@ -161,8 +171,16 @@ void slot_clear(struct frame *f, struct slot *slot);
 /* Gives back long values; all: the slot's own memory too. */
 void slot_release(struct frame *f, struct slot *slot, bool all);
 /* A value of the slot's very type, which is no row. */
-int slot_put(struct frame *f, struct slot *slot, const struct datum *value,
-             struct err *err) MUST_CHECK;
+int slot_put_any(struct frame *f, struct slot *slot, const struct datum *value,
+                 struct err *err) MUST_CHECK;
+static inline int slot_put(struct frame *f, struct slot *slot, const struct datum *value,
+                           struct err *err)
+{
+    if (value->null || value->kind == PHYS_BYTES)
+        return slot_put_any(f, slot, value, err);
+    slot->value.datum = *value;
+    return 0;
+}
 /* More behind the long or short value that it has, which these bytes may be a part of. */
 int slot_append(struct frame *f, struct slot *slot, const void *head, uint32_t head_len,
                 const void *bytes, uint32_t len, struct err *err) MUST_CHECK;

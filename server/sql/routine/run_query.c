@@ -46,6 +46,26 @@ static int hand_on(struct delivery *d, struct datum *values, struct err *err)
     return 0;
 }
 
+/* vec_datum, of a flat vector without its detours. */
+static inline void read_value(const struct vec *v, uint32_t row, struct datum *out)
+{
+    if (v->form != VEC_FLAT || vec_is_null(v, row)) {
+        *out = vec_datum(v, row);
+        return;
+    }
+    out->kind = v->kind;
+    out->null = false;
+    out->dec_scale = v->dec_scale;
+    if (v->kind == PHYS_INT32)
+        out->u.i128 = ((const int32_t *)v->data)[row];
+    else if (v->kind == PHYS_INT64)
+        out->u.i128 = ((const int64_t *)v->data)[row];
+    else if (v->kind == PHYS_BYTES)
+        out->u.bytes = ((const struct bytes_view *)v->data)[row];
+    else
+        *out = vec_datum(v, row);
+}
+
 static int take_batch(void *ctx, struct batch *batch, struct err *err)
 {
     struct delivery *d = ctx;
@@ -69,7 +89,7 @@ static int take_batch(void *ctx, struct batch *batch, struct err *err)
         if (sink->rows++ && !sink->row)
             continue;
         for (uint32_t c = 0; c < n_columns; c++)
-            values[c] = vec_datum(&batch->cols[c], batch_row(batch, i));
+            read_value(&batch->cols[c], batch_row(batch, i), &values[c]);
         rc = hand_on(d, values, err);
     }
     d->columns = NULL;

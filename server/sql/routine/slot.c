@@ -127,7 +127,7 @@ static int put_long(struct frame *f, struct slot *slot, const uint8_t *bytes, ui
     return 0;
 }
 
-int slot_put(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
+int slot_put_any(struct frame *f, struct slot *slot, const struct datum *value, struct err *err)
 {
     if (value->null)
         slot->value.datum = null_of(slot->value.type);
@@ -192,6 +192,10 @@ void slot_clear(struct frame *f, struct slot *slot)
 
 void slot_release(struct frame *f, struct slot *slot, bool all)
 {
+    if (!slot->is_row && !slot->capacity && !slot->n_fields && !slot->table) {
+        slot->value.datum.null = true;
+        return;
+    }
     slot_clear(f, slot);
     if (slot->capacity > (all ? 0 : KEPT_BYTES_MAX))
         release_bytes(f, slot);
@@ -222,23 +226,26 @@ int record_to_row(struct frame *f, const struct datum *record, struct row *out, 
 
 int row_to_record(struct frame *f, const struct row *row, struct datum *out, struct err *err)
 {
-    struct buf bytes = {.task = f->task};
+    struct buf *bytes = &f->record;
     int rc = 0;
-    record_begin(&bytes, row->n);
+    bytes->task = f->task;
+    record_begin(bytes, row->n);
     for (uint32_t i = 0; i < row->n && !rc; i++) {
         const struct routine_column *c = &row->columns[i];
         struct datum value = row->values ? row->values[i] : null_of(c->type);
-        record_add(&bytes, c->type, c->name, (uint32_t)strlen(c->name), &value);
-        rc = type_check_size(bytes.len, err);
+        record_add(bytes, c->type, c->name, (uint32_t)strlen(c->name), &value);
+        rc = type_check_size(bytes->len, err);
     }
     if (!rc)
-        rc = record_end(&bytes, err);
+        rc = record_end(bytes, err);
     if (!rc) {
         *out = datum_null(PHYS_BYTES);
         out->null = false;
-        out->u.bytes = view_copy_slowly(f->task, &f->scratch, bytes.data, (uint32_t)bytes.len);
+        out->u.bytes = view_copy_slowly(f->task, &f->scratch, bytes->data, (uint32_t)bytes->len);
     }
-    buf_done(&bytes);
+    if (bytes->cap > KEPT_BYTES_MAX)
+        buf_done(bytes);
+    buf_reset(bytes);
     return rc;
 }
 

@@ -3,6 +3,8 @@
  * The cast to the target's type becomes a part of the expression, and the value goes straight into
  * the slot. `s := s || x` and `a := a || x` compute only what is added. All else, and a target that
  * changes its type, goes by assign.c. */
+#include <string.h>
+
 #include "base/compute.h"
 #include "server/sql/routine/site.h"
 
@@ -146,6 +148,37 @@ static int put(struct frame *f, const struct pl_target *target, const struct sto
     return slot_append(f, slot, NULL, 0, view_data(&value->u.bytes), value->u.bytes.len, err);
 }
 
+/* a[i][j] := x where all are words and the array is dense. False: nothing was done. */
+static inline bool put_dense(struct frame *f, const struct store *store)
+{
+    const struct datum *array = &store->slot->value.datum;
+    const struct formula *formula = store->formula;
+    int32_t at[ARRAY_DIMS_MAX];
+    uint32_t n = 0, width = phys_width[formula->kind];
+    int64_t word;
+    struct array_place place;
+    if (!formula->word || array->null || (store->slot->table && store->slot->table->cells))
+        return false;
+    for (const struct pl_step *step = store->subscripts; step; step = step->next) {
+        if (n == ARRAY_DIMS_MAX || !evaluate_word(f, step->subscript, TYPE_INT4, &word))
+            return false;
+        at[n++] = (int32_t)word;
+    }
+    size_t offset = array_place(&array->u.bytes, at, n, &place)
+                        ? array_dense_offset(&array->u.bytes, &place, width)
+                        : 0;
+    if (!offset || !word_run(formula->word, &word))
+        return false;
+    uint8_t *to = store->slot->bytes + offset;
+    if (width == sizeof(int32_t))
+        store_le32(to, (uint32_t)word);
+    else if (width == sizeof(bool))
+        *to = (uint8_t)word;
+    else
+        memcpy(to, &word, width);
+    return true;
+}
+
 int store_slowly(struct frame *f, const struct pl_target *target, const struct pl_sql *sql,
                  struct err *err)
 {
@@ -154,6 +187,8 @@ int store_slowly(struct frame *f, const struct pl_target *target, const struct p
     struct value value;
     bool is_ready = store->epoch == f->epoch && frame_is_in_sync(f) &&
                     (store->way_now != ADD_ELEMENT || slot_is_list(store->slot));
+    if (is_ready && store->way_now == PUT_ELEMENT && put_dense(f, store))
+        return 0;
     if (!is_ready && prepare(f, target, sql, err))
         return err->code;
     if (store->way_now == GENERAL || (store->way == ADD_ELEMENT && !slot_is_list(store->slot))) {
