@@ -79,8 +79,13 @@ other() { sql "$(node_url 1 | sed 's|/[^/]*$|/other|')" -c "$1" 2>&1; }
 new_cluster 1
 q 'CREATE DATABASE other'
 other "CREATE EXTENSION hstore; CREATE TABLE t AS SELECT 'k=>v'::hstore AS h; CREATE UNIQUE INDEX ON t ((h -> 'k'))"
+other "CREATE EXTENSION unaccent; CREATE TEXT SEARCH CONFIGURATION plain (COPY = simple);
+    ALTER TEXT SEARCH CONFIGURATION plain ALTER MAPPING FOR word WITH unaccent, simple;
+    CREATE TABLE w AS SELECT 'été' AS word, lo_from_bytea(0, 'kept') AS lo; CREATE UNIQUE INDEX ON w (to_tsvector('plain', word))"
 ends 0 'whole as of' backup create "$DIR/other"
 new_cluster 1
 ends 0 'restored as of' restore "$DIR/other"
 check 'an index with an operator of an extension' 1 "$(other "INSERT INTO t VALUES ('k=>v, l=>w')" | grep -c 'duplicate key')"
+check 'one with a configuration of text search' 1 "$(other "INSERT INTO w VALUES ('ete')" | grep -c 'duplicate key')"
+check 'a large object' kept "$(other "SELECT encode(lo_get(lo), 'escape') FROM w")"
 end_rounds

@@ -64,25 +64,65 @@ ROW_KERNEL(path_poly)
     return give_bytes(r, s.numbers, shape_points(&s) * sizeof(struct point));
 }
 
+/* These note in *lost, as float8's own operators refuse it, a result that became infinite or zero
+ * of operands that are not. */
+static double add(double a, double b, const char **lost)
+{
+    *lost = isinf(a + b) && !isinf(a) && !isinf(b) ? "overflow" : *lost;
+    return a + b;
+}
+
+static double multiply(double a, double b, const char **lost)
+{
+    *lost = isinf(a * b) && !isinf(a) && !isinf(b) ? "overflow"
+            : a * b == 0 && a != 0 && b != 0       ? "underflow"
+                                                   : *lost;
+    return a * b;
+}
+
+static double divide(double a, double b, const char **lost)
+{
+    *lost = isinf(a / b) && !isinf(a)           ? "overflow"
+            : a / b == 0 && a != 0 && !isinf(b) ? "underflow"
+                                                : *lost;
+    return a / b;
+}
+
+static struct point turn(struct point p, struct point by, const char **lost)
+{
+    return (struct point){add(multiply(p.x, by.x, lost), -multiply(p.y, by.y, lost), lost),
+                          add(multiply(p.x, by.y, lost), multiply(p.y, by.x, lost), lost)};
+}
+
+static struct point apply(struct point p, char sign, struct point by, const char **lost)
+{
+    if (sign == '+' || sign == '-')
+        return (struct point){add(p.x, sign == '+' ? by.x : -by.x, lost),
+                              add(p.y, sign == '+' ? by.y : -by.y, lost)};
+    if (sign == '*')
+        return turn(p, by, lost);
+    double square = add(multiply(by.x, by.x, lost), multiply(by.y, by.y, lost), lost);
+    p = turn(p, (struct point){by.x, -by.y}, lost);
+    return (struct point){divide(p.x, square, lost), divide(p.y, square, lost)};
+}
+
 /* Each point with the second argument, as complex numbers: moved, or turned and scaled. */
 static int transform(struct kern_row *r, char sign, struct err *err)
 {
     struct shape s = shape_at(r, 0), other = shape_at(r, 1);
     struct point by = shape_point(&other, 0);
-    double square = by.x * by.x + by.y * by.y, last = shape_last(&s);
-    if (sign == '/' && square == 0)
+    double last = shape_last(&s);
+    const char *lost = NULL;
+    if (sign == '/' && by.x == 0 && by.y == 0)
         return err_set(err, ERR_DIVISION_BY_ZERO, "division by zero");
     for (size_t i = 0; i < shape_points(&s) && !compute_byte(i); i++) {
-        struct point p = shape_point(&s, i);
-        p = sign == '+'   ? (struct point){p.x + by.x, p.y + by.y}
-            : sign == '-' ? (struct point){p.x - by.x, p.y - by.y}
-            : sign == '*' ? (struct point){p.x * by.x - p.y * by.y, p.x * by.y + p.y * by.x}
-                          : (struct point){(p.x * by.x + p.y * by.y) / square,
-                                           (p.y * by.x - p.x * by.y) / square};
+        struct point p = apply(shape_point(&s, i), sign, by, &lost);
         buf_put(r->text, &p, sizeof p);
     }
     if (s.type == TYPE_CIRCLE && (sign == '*' || sign == '/'))
-        last = sign == '*' ? last * length_of(by.x, by.y) : last / length_of(by.x, by.y);
+        last = (sign == '*' ? multiply : divide)(last, length_of(by.x, by.y), &lost);
+    if (lost)
+        return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE, "value out of range: %s", lost);
     buf_put(r->text, &last, s.n_numbers % 2 * sizeof last);
     if (s.type == TYPE_BOX) {
         s.numbers = r->text->data;

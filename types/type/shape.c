@@ -25,7 +25,7 @@ int shape_put_line(struct point a, struct point b, struct buf *out, struct err *
                        "invalid line specification: must be two distinct points");
     double slope = is_near(a.y, b.y) ? 0 : (a.y - b.y) / (a.x - b.x);
     const double upright[] = {-1, 0, a.x}, sloping[] = {slope, -1, a.y - slope * a.x + 0.0};
-    buf_put(out, is_near(a.x, b.x) ? upright : sloping, sizeof upright);
+    buf_put(out, is_near(a.x, b.x) || isinf(slope) ? upright : sloping, sizeof upright);
     return 0;
 }
 
