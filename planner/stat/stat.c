@@ -3,11 +3,22 @@
 #include <math.h>
 #include <string.h>
 
+#include "planner/stat/stat_missing.h"
 #include "types/type/numeric.h"
 #include "types/type/type.h"
 
+static const struct stat_column no_columns[1]; /* tells a stand-in */
+
+const struct stat_table *stat_missing_init(struct stat_missing *missing)
+{
+    *missing = (struct stat_missing){.table.columns = (void *)(uintptr_t)no_columns};
+    return &missing->table;
+}
+
 const struct stat_column *stat_column_of(const struct stat_table *t, int32_t attnum)
 {
+    if (t && t->columns == no_columns)
+        ((struct stat_missing *)(uintptr_t)t)->missed |= stat_missing_bit(attnum);
     for (uint32_t i = 0; t && i < t->n_columns; i++)
         if (t->columns[i].attnum == attnum)
             return &t->columns[i];

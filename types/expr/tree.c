@@ -316,11 +316,16 @@ bool expr_equal(const struct expr *a, const struct expr *b)
 {
     if (a == b)
         return true;
+    /* Lists are searched by this: most pairs differ at once. */
+    if (compute_over(1) || !same_node(a, b))
+        return false;
+    if (a->n_args && a->args[0] != b->args[0] && !same_node(a->args[0], b->args[0]))
+        return false;
     struct arena scratch;
     struct expr_stack_entry few[EXPR_STACK_FEW];
     arena_init(&scratch, NULL);
     struct expr_stack s = {.arena = &scratch, .entries = few, .cap = EXPR_STACK_FEW};
-    bool equal = !compute_over(1);
+    bool equal = true;
     expr_stack_push(&s, a, b);
     while (s.n && equal) {
         struct expr_stack_entry at = s.entries[--s.n];

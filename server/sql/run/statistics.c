@@ -3,8 +3,9 @@
  * Planning never waits, sampling a table does. So the planner asks for statistics of whatever it
  * meets (find); what this core has not got yet, or what a table has outgrown, is noted, sampled
  * when the planner has returned, and the statement is planned once more. That happens at the first
- * statement over a table and each time it has doubled or a fifth of its rows were written. What
- * ANALYZE found (stored with the table's descriptor) is preferred until one of the two happens. */
+ * statement that wants to know of a table's columns, and each time it has doubled or a fifth of its
+ * rows were written. What ANALYZE found (stored with the table's descriptor) is preferred until one
+ * of the two happens. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "base/core.h"
 #include "base/mem.h"
 #include "planner/catalog/physical.h"
+#include "planner/stat/stat_missing.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/type.h"
@@ -33,8 +35,10 @@ struct entry {
 struct planning {
     struct planning *next;
     const struct session *session;
-    uint32_t n_asked;
+    bool is_last; /* round: it makes do with what there is */
+    uint32_t n_tables, n_asked;
     const struct cat_object *asked[ASKED_MAX];
+    struct stat_missing missing[ASKED_MAX];
 };
 
 struct stat_cache {
@@ -297,6 +301,11 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
     struct session *s = session;
     struct stat_cache *c = s->sql_core->stats;
     const struct cat_relation *r = table->relation;
+    struct planning *p = c->plannings;
+    while (p && p->session != s)
+        p = p->next;
+    if (p)
+        p->n_tables++;
     if (!r->schema)
         return NULL;
     uint64_t rows, bytes;
@@ -309,12 +318,10 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
     if (e && !statistics_outgrown(e->table.rows, rows) && changes >= e->changes &&
         !statistics_stale(rows, e->changes, changes))
         return &e->table;
-    struct planning *p = c->plannings;
-    while (p && p->session != s)
-        p = p->next;
-    if (p && p->n_asked < ASKED_MAX)
-        p->asked[p->n_asked++] = table;
-    return e ? &e->table : NULL;
+    if (!p || p->is_last || p->n_asked == ASKED_MAX)
+        return e ? &e->table : NULL;
+    p->asked[p->n_asked] = table;
+    return stat_missing_init(&p->missing[p->n_asked++]);
 }
 
 /* A long statement is planned on a worker thread, which may not ask for the core's statistics. */
@@ -355,6 +362,36 @@ static int plan_here(struct task *task, struct planning *planning, struct stat_c
     return rc;
 }
 
+static bool is_plain_change(const struct ast_node *statement)
+{
+    if (statement->tag == AST_update_stmt)
+        return !ast_count(ast_to(update_stmt, statement)->from);
+    return statement->tag == AST_delete_stmt &&
+           !ast_count(ast_to(delete_stmt, statement)->using_items);
+}
+
+/* Could one of its other indexes serve a condition on these columns? */
+static bool has_index_on(const struct cat_relation *r, uint64_t columns)
+{
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++)
+        for (uint32_t k = 0; !x->primary && k < x->n_keys; k++)
+            if (x->predicate || !x->keys[k].attnum || columns & stat_missing_bit(x->keys[k].attnum))
+                return true;
+    return false;
+}
+
+/* Might statistics have made it another plan? One that changes a table by conditions of its own can
+ * only choose an index. */
+static bool has_missed(const struct planning *planning, const struct ast_node *statement)
+{
+    if (is_plain_change(statement) && planning->n_tables == 1 && planning->n_asked)
+        return has_index_on(planning->asked[0]->relation, planning->missing[0].missed);
+    bool any = planning->n_asked == ASKED_MAX; /* too many to tell */
+    for (uint32_t i = 0; i < planning->n_asked; i++)
+        any |= planning->missing[i].missed != 0;
+    return any;
+}
+
 int session_plan(struct task *task, struct session *s, const struct ast_node *statement,
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
@@ -367,10 +404,10 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         return job.rc;
     }
     for (int round = 0;; round++) {
-        struct planning planning = {.session = s};
+        struct planning planning = {.session = s, .is_last = round == ROUNDS_MAX};
         struct stat_cache *c = s->sql_core->stats;
         int rc = plan_here(task, &planning, c, statement, options, arena, out, err);
-        if (rc || planning.n_asked == 0 || round == ROUNDS_MAX)
+        if (rc || !has_missed(&planning, statement))
             return rc;
         for (uint32_t i = 0; i < planning.n_asked; i++)
             sample_into(task, s, planning.asked[i]);
