@@ -208,6 +208,17 @@ FLATTENED int row_next(struct row_reader *r, uint32_t *column_id, struct datum *
     return take_column(r, column_id, value);
 }
 
+FLATTENED int row_next_many(struct row_reader *r, uint32_t *column_ids, struct datum *values,
+                            uint32_t max)
+{
+    struct row_reader at = *r;
+    int n = 0, got = 1;
+    while (n < (int)max && (got = take_column(&at, &column_ids[n], &values[n])) > 0)
+        n++;
+    r->at = at.at;
+    return got < 0 ? -1 : n;
+}
+
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value)
 {
     struct row_reader r;

@@ -27,6 +27,8 @@ bool row_reader_init(struct row_reader *r, const void *row, size_t len);
 /* 1 = a column was read, 0 = end, -1 = malformed. A bytes value borrows from the row's memory.
  * *value may be overwritten in any case. */
 int row_next(struct row_reader *r, uint32_t *column_id, struct datum *value);
+/* Up to `max` columns; returns how many, -1 = malformed. */
+int row_next_many(struct row_reader *r, uint32_t *column_ids, struct datum *values, uint32_t max);
 /* Finds one column: 1 found, 0 absent, -1 malformed. */
 int row_find(const void *row, size_t len, uint32_t column_id, struct datum *value);
 

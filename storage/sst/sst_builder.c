@@ -503,6 +503,26 @@ static int finish_block(struct task *task, struct sst_builder *b, struct err *er
 
 /* ---- rows ---- */
 
+/* Mostly a row has all columns behind the key, in the schema's order. False: this is another. */
+static bool take_in_order(const struct kv_schema *schema, struct row_reader r, uint32_t next,
+                          struct datum *values)
+{
+    enum { AT_ONCE = 64 };
+    uint32_t ids[AT_ONCE];
+    while (next < schema->n_columns) {
+        uint32_t n = schema->n_columns - next < AT_ONCE ? schema->n_columns - next : AT_ONCE;
+        if (row_next_many(&r, ids, values + next, n) != (int)n)
+            return false;
+        for (uint32_t i = 0; i < n; i++, next++) {
+            const struct kv_column *column = &schema->columns[next];
+            if (ids[i] != column->id || values[next].kind != column->kind)
+                return false;
+            values[next].dec_scale = column->dec_scale;
+        }
+    }
+    return r.at == r.end;
+}
+
 int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
                    struct datum *values, struct err *err)
 {
@@ -514,6 +534,8 @@ int sst_row_values(const struct kv_schema *schema, const void *row, size_t len,
                        (unsigned long long)schema->id);
     while (next < schema->n_key && schema->key[next].column == next)
         values[next++].null = true;
+    if (take_in_order(schema, r, next, values))
+        return 0;
     for (;;) {
         uint32_t id = 0;
         struct datum *d = next < schema->n_columns ? &values[next] : &spare;

@@ -31,6 +31,7 @@ int kv_bulk_send(struct task *task, struct kv_txn *txn, uint8_t op, const struct
     struct txn_call call;
     assert(bulk->n && p->bulk_seq);
     kv_schema_encode(schema, &bytes);
+    buf_reserve(&body, bytes.len + bulk->body.len + (size_t)4 * VARINT_BYTES_MAX);
     buf_put_varint(&body, schema->id);
     buf_put_varint(&body, schema->version);
     buf_put_varint(&body, bulk->n);

@@ -98,6 +98,7 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
     s.all_new = call->op == TXN_OP_BULK && are_all_new(&s, in, n);
     hashmap_init(&seen);
+    buf_reserve(&command, call->body_len + call->body_len / 2);
     txn_command_begin(&command,
                       &(struct txn_command){.kind = TXN_BULK, .txn = call->txn, .epoch = call->seq},
                       NULL);

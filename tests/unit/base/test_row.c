@@ -117,11 +117,54 @@ static void test_refusals(void **state)
     }
 }
 
+/* Through vectors: some columns of a row, one twice, and one that it does not have. */
+static void test_vectors(void **state)
+{
+    enum { COLUMNS = 6, WANTED = 5 };
+    static const uint32_t ids[COLUMNS] = {300, 2, 9, 4, 20000, 5}, wanted[WANTED] = {4, 2, 2, 1, 5};
+    struct prng p;
+    prng_init(&p, 7);
+    for (int round = 0; round < 2000; round++) {
+        struct arena a;
+        struct datum values[COLUMNS];
+        struct vec from[COLUMNS], to[WANTED];
+        struct row_column in[COLUMNS], out[WANTED];
+        struct buf row = {0};
+        arena_init(&a, NULL);
+        for (uint32_t c = 0; c < COLUMNS; c++) {
+            values[c] = draw(&p, &a);
+            vec_const(&from[c], &values[c], 2, &a);
+            if (prng_below(&p, 4))
+                vec_flatten(&from[c], NULL, 2, &a);
+            in[c] = (struct row_column){.id = ids[c], .from = &from[c]};
+        }
+        for (uint32_t i = 0; i < WANTED; i++) {
+            vec_alloc(&to[i], (enum phys_kind)values[wanted[i]].kind, 2, &a);
+            out[i] = (struct row_column){
+                .id = ids[wanted[i]], .to = &to[i], .absent = &values[COLUMNS - 1]};
+        }
+        struct row_columns written = {in, COLUMNS - 1}, read = {out, WANTED};
+        row_columns_sort(&written);
+        row_columns_sort(&read);
+        row_encode(&written, 1, &row);
+        assert_true(row_decode(&read, 1, row.data, row.len, &a));
+        for (uint32_t i = 0; i < WANTED; i++) {
+            struct datum got = vec_datum(&to[i], 1);
+            assert_int_equal(got.null, values[wanted[i]].null);
+            assert_true(got.null || datum_compare(&got, &values[wanted[i]]) == 0);
+        }
+        assert_false(row_decode(&read, 0, row.data, row.len - 1, &a));
+        buf_done(&row);
+        arena_done(&a);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_back),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_vectors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
