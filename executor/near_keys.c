@@ -4,12 +4,13 @@
 #include "base/compute.h"
 #include "base/sort.h"
 
-enum { GAP_MAX = 8, RUN_MIN = 8 /* for each tablet: a range is asked of all */ };
+/* RUN_MEAN: keys of a run, for each tablet. A request holds points or ranges, so a lonely key
+ * becomes a range too, and is asked of all tablets. */
+enum { GAP_MAX = 8, RUN_MEAN = 4, KEYS_LEAST = 8 };
 
 struct near_run {
     uint64_t first;
-    int32_t *points; /* by distance from the first; -1: nobody asked. NULL: it is one point */
-    int32_t point;
+    int32_t *points; /* by distance from the first; -1: nobody asked */
 };
 
 struct point {
@@ -55,9 +56,7 @@ static void make_run(const struct kv_span *asked, const struct point *points, ui
 {
     const struct kv_span *last = &asked[points[n - 1].ordinal];
     *span = asked[points->ordinal];
-    *run = (struct near_run){.first = points->key, .point = (int32_t)points->ordinal};
-    if (n == 1)
-        return;
+    *run = (struct near_run){.first = points->key};
     uint8_t *end = arena_zalloc(arena, last->start_len + 1);
     size_t bytes = (points[n - 1].key - run->first + 1) * sizeof *run->points;
     span->end = memcpy(end, last->start, last->start_len);
@@ -86,8 +85,9 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
 {
     const struct kv_schema *schema = points->schema;
     const struct kv_column *key = &schema->columns[schema->key->column];
-    uint32_t n = points->n_spans, run_min = RUN_MIN * schema->n_shards, n_runs = 0;
-    if (n < run_min || schema->n_key != 1 || (key->kind != PHYS_INT32 && key->kind != PHYS_INT64))
+    uint32_t n = points->n_spans, n_runs = 0;
+    if (n < KEYS_LEAST || schema->n_key != 1 ||
+        (key->kind != PHYS_INT32 && key->kind != PHYS_INT64))
         return false;
     const struct point *sorted = read_points(points, phys_width[key->kind], arena);
     if (!sorted)
@@ -100,14 +100,15 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
     for (uint32_t from = 0, to; from < n; from = to, n_runs++) {
         for (to = from + 1; to < n && sorted[to].key - sorted[to - 1].key <= GAP_MAX;)
             to++;
-        to = to - from < run_min ? from + 1 : to;
         make_run(points->spans, sorted + from, to - from, &spans[n_runs], &near->runs[n_runs],
                  arena);
     }
+    near->with_span = points->with_span;
+    near->spec.with_span = true;
     near->spec.spans = spans;
     near->spec.n_spans = n_runs;
     ask_for_key(near, key->id, arena);
-    return n_runs < n;
+    return (uint64_t)n_runs * RUN_MEAN * schema->n_shards <= n;
 }
 
 void near_keys_pick(const struct near_keys *near, struct batch *b)
@@ -123,7 +124,7 @@ void near_keys_pick(const struct near_keys *near, struct batch *b)
         const struct near_run *run = &near->runs[((const int32_t *)spans->data)[row]];
         uint64_t key = keys->kind == PHYS_INT32 ? ((const uint32_t *)keys->data)[row]
                                                 : ((const uint64_t *)keys->data)[row];
-        int32_t point = run->points ? run->points[(key ^ near->flip) - run->first] : run->point;
+        int32_t point = run->points[(key ^ near->flip) - run->first];
         ((int32_t *)ordinals.data)[row] = point;
         sel[n] = (uint16_t)row;
         n += point >= 0;
@@ -131,6 +132,7 @@ void near_keys_pick(const struct near_keys *near, struct batch *b)
     *spans = ordinals;
     b->sel = sel;
     b->n_sel = n;
+    b->n_cols -= !near->with_span;
     if (near->key_column < near->n_columns)
         return;
     b->n_cols--;

@@ -11,12 +11,14 @@
 struct near_keys {
     struct kv_scan_spec spec; /* what to ask instead */
     struct near_run *runs;    /* by its spans */
-    uint32_t n_columns;       /* that were asked for */
     uint32_t key_column;      /* among the spec's */
+    uint32_t n_columns;       /* that were asked for */
+    bool with_span;           /* likewise */
     uint64_t flip;            /* a value's bits to those of its key */
 };
 
-/* points: with_span, without locks. False: they are better asked for as they are. */
+/* points: without locks, and not under SERIALIZABLE: the rows between would count as read.
+ * False: they are better asked for as they are. */
 bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, struct arena *arena);
 /* Makes an answer to near->spec one to the points. */
 void near_keys_pick(const struct near_keys *near, struct batch *b);

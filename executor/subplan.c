@@ -26,9 +26,10 @@ struct memo {
     struct arena arena;
     struct datum *answers;
     uint32_t cap;
+    uint64_t asked, known; /* since the table is full */
 };
 
-enum { MEMO_MAX = 100000 };
+enum { MEMO_MAX = 100000, MEMO_TRIAL = 4096, MEMO_KNOWN_LEAST = MEMO_TRIAL / 16 };
 
 void memo_close(struct memo *m)
 {
@@ -159,26 +160,23 @@ static struct memo *memo_of(struct exec *x, struct exec_subplan *s, uint32_t n_a
     return s->memo;
 }
 
-static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *args, uint32_t n_args,
-                    uint32_t row, struct arena *arena, struct datum *out, struct err *err)
+/* A full table that knows hardly any of the rows only costs. */
+static bool is_useless(const struct memo *m)
 {
-    struct memo *m = s->plan->memoise ? memo_of(x, s, n_args) : NULL;
+    return m && m->asked >= MEMO_TRIAL && m->known * MEMO_TRIAL < m->asked * MEMO_KNOWN_LEAST;
+}
+
+static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *args, uint32_t n_args,
+                    uint32_t row, uint64_t hash, struct arena *arena, struct datum *out,
+                    struct err *err)
+{
+    struct memo *m = s->plan->memoise && !is_useless(s->memo) ? memo_of(x, s, n_args) : NULL;
     uint32_t entry = UINT32_MAX;
     if (m) {
-        bool added;
-        uint64_t hash = 0;
-        for (uint32_t k = 0; k < n_args; k++) {
-            uint64_t one[1];
-            struct vec single = args[k];
-            struct datum d = vec_datum(&single, row);
-            struct vec v;
-            vec_const(&v, &d, 1, arena);
-            v.form = VEC_FLAT;
-            keys_hash(&v, 1, 1, one);
-            hash = hash_combine(hash, one[0]);
-        }
-        bool room = m->table.n < MEMO_MAX;
+        bool added, room = m->table.n < MEMO_MAX;
         entry = row_table_find(&m->table, args, row, hash, room, &added);
+        m->asked += !room;
+        m->known += !room && entry != UINT32_MAX;
         if (entry != UINT32_MAX && !added) {
             *out = m->answers[entry];
             return 0;
@@ -192,7 +190,11 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *ar
         values[k] = vec_datum(&args[k], row);
     }
     exec_set_slots(x, s->plan->outer, values);
-    int rc = ask(s, m ? &m->arena : arena, out, err);
+    /* The cost model learns nothing from a subplan's times, and clocks are dear here. */
+    bool timing = x->timing;
+    x->timing = x->env.timing;
+    int rc = ask(s, entry != UINT32_MAX ? &m->arena : arena, out, err);
+    x->timing = timing;
     exec_set_slots(x, s->plan->outer, before);
     if (m && entry != UINT32_MAX) {
         if (rc) {
@@ -212,6 +214,25 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *ar
         m->answers[entry] = *out;
     }
     return rc;
+}
+
+/* The memo's slots are fetched ahead. */
+static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec *args,
+                                 const uint16_t *sel, uint32_t n, struct arena *arena)
+{
+    uint32_t n_args = s->plan->outer.n, *rows = arena_array(arena, uint32_t, n + 1);
+    uint64_t *hashes = arena_array(arena, uint64_t, n + 1);
+    struct vec *dense = arena_array(arena, struct vec, n_args + 1);
+    if (!s->plan->memoise || is_useless(s->memo))
+        return hashes;
+    for (uint32_t i = 0; i < n; i++)
+        rows[i] = sel ? sel[i] : i;
+    for (uint32_t k = 0; k < n_args; k++)
+        vec_gather(&dense[k], &args[k], rows, n, false, arena);
+    keys_hash(dense, n_args, n, hashes);
+    for (uint32_t i = 0; s->memo && i < n; i++)
+        __builtin_prefetch(&s->memo->table.slots[hashes[i] & s->memo->table.mask]);
+    return hashes;
 }
 
 /* ---- x IN (subquery): a set ---- */
@@ -355,10 +376,11 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
         *failed = 0;
         return ask_set(x, s, flat, sel, n, out, arena, err);
     }
+    const uint64_t *hashes = hash_args(s, flat, sel, n, arena);
     for (uint32_t i = 0; i < n; i++) {
         struct datum d;
         uint32_t row = n_args == 0 ? 0 : sel ? sel[i] : i;
-        int rc = ask_once(x, s, flat, n_args, row, arena, &d, err);
+        int rc = ask_once(x, s, flat, n_args, row, hashes[i], arena, &d, err);
         if (rc) {
             *failed = i;
             return rc;

@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "executor/exec_int.h"
+#include "executor/row_store.h"
 
 struct apply_op {
     struct op op;
@@ -51,13 +52,13 @@ static struct batch *pair_up(struct apply_op *a, struct batch *inner)
     }
     if (!inner)
         return b;
-    struct batch *dense = batch_slice(x, inner, 0, n);
     uint32_t *idx = arena_alloc(b->arena, (n + 1) * sizeof *idx);
     for (uint32_t i = 0; i < n; i++)
-        idx[i] = i;
-    for (uint32_t c = 0; c + a->n_left < b->n_cols; c++)
-        vec_gather(&b->cols[a->n_left + c], &dense->cols[c], idx, n, true, b->arena);
-    batch_destroy(dense);
+        idx[i] = batch_row(inner, i);
+    for (uint32_t c = 0; c + a->n_left < b->n_cols; c++) {
+        vec_flatten(&inner->cols[c], inner->sel, inner->n_sel, inner->arena);
+        vec_gather(&b->cols[a->n_left + c], &inner->cols[c], idx, n, true, b->arena);
+    }
     return b;
 }
 
@@ -123,7 +124,7 @@ static int serve_row(struct apply_op *a, uint32_t rows_max, struct batch **out, 
     return 0;
 }
 
-static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct apply_op *a = (struct apply_op *)op;
     while (!*out) {
@@ -140,6 +141,33 @@ static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, stru
         if (rc)
             return rc;
     }
+    return 0;
+}
+
+/* Where all rows are wanted anyway, those of many outer rows leave together. */
+static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    enum { JOINED_BYTES_MAX = 256 << 10 };
+    struct row_store rows;
+    struct batch *b = NULL;
+    int rc = next_pairs(op, rows_max, &b, err);
+    if (rc || !b || !op->drained || op->in_turn || op->x->sees_writes ||
+        batch_count(b) >= rows_max / 4) {
+        *out = b;
+        return rc;
+    }
+    row_store_init(&rows, op->plan->n_cols, op->x->env.account);
+    while (b) {
+        row_store_add(&rows, b, NULL);
+        batch_destroy(b);
+        b = NULL;
+        if (rows.n >= rows_max / 2 || row_store_bytes(&rows) >= JOINED_BYTES_MAX)
+            break;
+        if (next_pairs(op, rows_max - rows.n, &b, err))
+            op_fail_later(op, err);
+    }
+    *out = row_store_batch(&rows, 0, rows.n, true, op->x->env.account);
+    row_store_clear(&rows);
     return 0;
 }
 

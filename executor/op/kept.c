@@ -24,11 +24,12 @@ struct kept_op {
     struct program *keys, filter;
     uint32_t *key_types, *key_places;
     struct join_table table;
+    struct op *one; /* no child once the rows are kept: it is started over only when it runs */
     bool is_tried, is_kept;
     double spent_us, patience_us; /* key by key, as estimated */
     uint32_t n_starts;
     /* Of one start. */
-    bool is_started;
+    bool is_started, is_by_one;
     uint32_t cursor; /* the next of the key's rows */
     uint32_t portion;
 };
@@ -37,8 +38,8 @@ struct kept_op {
 
 static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    const struct plan_op *one = k->op.child[ONE]->plan;
-    int rc = op_next(k->op.child[ONE], rows_max, out, err);
+    const struct plan_op *one = k->one->plan;
+    int rc = op_next(k->one, rows_max, out, err);
     double rows = *out ? batch_count(*out) : 0;
     k->portion += (uint32_t)rows;
     if (!rc && !*out && (double)one->rows_est > k->portion) /* it was looked through all the same */
@@ -83,13 +84,13 @@ static int keep_all(struct kept_op *k, struct err *err)
     int rc = join_table_link(&k->table, false, k->table.rows.n, err);
     if (rc)
         return rc;
-    op_close(k->op.child[ONE]);
     k->op.child[ONE] = NULL;
     k->op.actual.memory_bytes = join_table_bytes(&k->table);
     k->is_kept = true;
     return 0;
 }
 
+/* A key that cannot be computed is left to the plan for one: it knows whether a row asks. */
 static int find_first(struct kept_op *k, struct err *err)
 {
     struct batch *b = batch_for(k->op.x, k->plan->keys.n);
@@ -101,8 +102,11 @@ static int find_first(struct kept_op *k, struct err *err)
         if (!rc)
             vec_const(&b->cols[i], &value, 1, b->arena);
     }
-    if (!rc)
-        rc = join_table_find(&k->table, b, k->key_places, &k->cursor, err);
+    k->is_by_one = rc != 0;
+    if (k->is_by_one)
+        op_rewind(k->one);
+    rc = rc ? task_check(k->op.x->env.task, err)
+            : join_table_find(&k->table, b, k->key_places, &k->cursor, err);
     batch_destroy(b);
     return rc;
 }
@@ -135,13 +139,13 @@ static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out,
 static int start(struct kept_op *k, struct err *err)
 {
     int rc = 0;
-    k->is_started = true;
+    k->is_started = k->is_by_one = true;
     k->portion = 0;
     if (!k->is_tried && k->n_starts++ > 1 && k->spent_us >= k->patience_us)
         rc = keep_all(k, err);
     if (rc || k->is_kept)
         return rc ? rc : find_first(k, err);
-    k->spent_us += (double)k->op.child[ONE]->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
+    k->spent_us += (double)k->one->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
     return 0;
 }
 
@@ -151,7 +155,7 @@ static int next_kept(struct op *op, uint32_t rows_max, struct batch **out, struc
     int rc = k->is_started ? 0 : start(k, err);
     if (rc)
         return rc;
-    return k->is_kept ? next_of_all(k, rows_max, out, err) : next_of_one(k, rows_max, out, err);
+    return k->is_by_one ? next_of_one(k, rows_max, out, err) : next_of_all(k, rows_max, out, err);
 }
 
 static void rewind_kept(struct op *op)
@@ -161,7 +165,10 @@ static void rewind_kept(struct op *op)
 
 static void close_kept(struct op *op)
 {
-    join_table_clear(&((struct kept_op *)op)->table);
+    struct kept_op *k = (struct kept_op *)op;
+    join_table_clear(&k->table);
+    if (k->is_kept)
+        op_close(k->one);
 }
 
 static const struct op_vtable kept_vtable = {next_kept, rewind_kept, close_kept};
@@ -177,6 +184,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     const uint32_t *columns = plan_at(bytes, plan->columns.at, uint32_t);
     uint32_t n = plan->keys.n;
     k->plan = plan;
+    k->one = k->op.child[ONE];
     k->patience_us = PATIENCE * ((double)all->cost_est + (double)all->rows_est * ROW_KEPT);
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);

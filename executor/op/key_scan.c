@@ -1,6 +1,7 @@
 /* key_scan.c: KEY_SCAN: a table's rows by the keys that indexes give (executor/key_stream.h). */
 #include "base/compute.h"
 #include "executor/key_stream.h"
+#include "executor/near_keys.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
 
@@ -24,6 +25,8 @@ struct key_scan_op {
     uint32_t n_wanted;
     struct arena arena; /* of one request */
     struct kv_scan_spec spec;
+    struct near_keys near;
+    bool by_runs;
     struct kv_scan *scan;
 };
 
@@ -131,7 +134,10 @@ static int ask_for_rows(struct key_scan_op *k, struct err *err)
     int rc = k->keys ? take_keys(k, err) : 0;
     if (rc || (k->keys && k->spec.n_spans == 0))
         return rc;
-    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &k->spec, &k->scan, err);
+    k->by_runs =
+        x->read.isolation != KV_SERIALIZABLE && near_keys_init(&k->near, &k->spec, &k->arena);
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read,
+                        k->by_runs ? &k->near.spec : &k->spec, &k->scan, err);
 }
 
 static void close_request(struct key_scan_op *k)
@@ -169,8 +175,11 @@ static int next_key_scan(struct op *op, uint32_t rows_max, struct batch **out, s
     }
     if (rc || !*out)
         return rc;
+    if (k->by_runs)
+        near_keys_pick(&k->near, *out);
     *out = batch_charged(op->x, *out);
-    recheck_rows(k, *out, err);
+    if (batch_count(*out))
+        recheck_rows(k, *out, err);
     return 0;
 }
 

@@ -336,6 +336,9 @@ static int next_function(struct op *op, uint32_t rows_max, struct batch **out, s
             return rc;
     }
     uint32_t want = op->pure ? BATCH_ROWS : rows_max, n = 0;
+    /* A function that is started for each outer row mostly gives a few. */
+    if (op->actual.loops > 1 && op->actual.rows / op->actual.loops * 2 + 8 < want)
+        want = (uint32_t)(op->actual.rows / op->actual.loops * 2 + 8);
     const struct plan_col *cols = plan_at(&op->x->plan->plan, op->plan->cols, struct plan_col);
     struct batch *b = *out = batch_for(op->x, op->plan->n_cols);
     for (uint32_t c = 0; c < op->plan->n_cols; c++)
@@ -359,7 +362,7 @@ static int next_function(struct op *op, uint32_t rows_max, struct batch **out, s
     b->n_rows = n;
     for (uint32_t c = 0; c < op->plan->n_cols; c++)
         b->cols[c].n = n;
-    if (n == 0 && !op->failed)
+    if (n < want && !op->failed)
         op->ended = true;
     task_tick(op->x->env.task, n / 4);
     return 0;

@@ -1,7 +1,7 @@
 /* exists.c: an EXISTS that no join stands for (under OR, among the targets, in a FILTER) and that
  * many rows ask: where equalities are all it says of the outer row, its keys are made into a set
- * once. */
-#include "planner/opt/opt.h"
+ * once. Where it says more, a small set still spares most rows the question. */
+#include "planner/opt/exists.h"
 
 enum {
     ASKED_LEAST = 20,
@@ -20,6 +20,7 @@ struct keys {
     uint32_t n;
     struct expr **rest;
     uint32_t n_rest;
+    bool says_more; /* than the keys and the rest */
 };
 
 static bool read_key(struct planner *p, const struct query *q, struct expr *term, struct keys *k)
@@ -54,14 +55,14 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
     for (uint32_t i = 0; i < n; i++) {
         /* The set is made of rows that nobody might have asked for: none of them may fail. */
         uint32_t traits = expr_traits(terms[i]);
-        if (traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+        if (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
             return false;
-        if (!(traits & EXPR_HAS_OUTER))
+        if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
             k->rest[k->n_rest++] = terms[i];
-        else if (!read_key(p, q, terms[i], k))
-            return false;
+        else if ((traits & EXPR_FALLIBLE) || !read_key(p, q, terms[i], k))
+            k->says_more = true;
     }
-    return k->n == q->n_params;
+    return k->n && k->n <= q->n_params;
 }
 
 static bool is_plain(const struct planner *p, const struct query *q)
@@ -87,7 +88,7 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
                                  .where = k.n_rest ? expr_and(p->arena, k.rest, k.n_rest) : NULL,
                                  .n_targets = k.n,
                                  .targets = k.values,
-                                 .n_params = q->n_params,
+                                 .n_params = k.n,
                                  .params = q->params};
     /* Rows with a null key are nobody's partners; in the set they would be searched one by one. */
     for (uint32_t i = 0; i < k.n; i++) {
@@ -108,7 +109,15 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
         return NULL;
     double runs = exprs_distinct(p, k.tests, k.n, asked);
     *tests = k.tests;
+    if (k.says_more && all->rows > runs / 4)
+        return NULL;
     return all->cost + all->rows * SET_ROW < runs * (cost_of_part(each, 1) + START) ? set : NULL;
+}
+
+bool exists_says_more(struct planner *p, const struct sub_link *link)
+{
+    struct keys k;
+    return !read_keys(p, link->query, &k) || k.says_more;
 }
 
 struct expr *exists_answer(struct planner *p, struct expr *in)

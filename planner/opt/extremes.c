@@ -69,12 +69,15 @@ static struct pnode *append_row(struct planner *p, struct pnode *rows, struct pn
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
                   struct pnode **rows, struct err *err)
 {
-    struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    struct expr *values[CALLS_MAX], **where = NULL;
+    uint32_t n_where = 0, cap = 0;
+    const struct join_node *from = q->from;
+    for (; from && !from->is_leaf && !from->right; from = from->left) /* the WHERE of a view */
+        split_terms(p->arena, from->on, &where, &n_where, &cap);
+    struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
     if (!rel || rel->kind != REL_TABLE || rel->partitioned || rel->object->relation->system ||
         !rel->object->relation->n_indexes || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
         return 0;
-    struct expr *values[CALLS_MAX], **where = NULL;
-    uint32_t n_where = 0, cap = 0;
     for (uint32_t i = 0; i < n; i++) {
         if (!is_extreme(calls[i]))
             return 0;

@@ -29,7 +29,7 @@ static bool read_key(struct split *s, struct expr *term)
     int outer = expr_traits(term->args[0]) & EXPR_HAS_OUTER ? 0 : 1;
     struct expr *value = term->args[outer], *key = term->args[1 - outer];
     if ((expr_traits(key) & (EXPR_HAS_OUTER | EXPR_HAS_COLUMN)) != EXPR_HAS_COLUMN ||
-        (expr_traits(value) & EXPR_HAS_COLUMN))
+        (expr_traits(value) & (EXPR_HAS_OUTER | EXPR_HAS_COLUMN)) != EXPR_HAS_OUTER)
         return false;
     if (value->type != key->type) {
         struct expr *fitted = fit_value(s->p, value, key->type);
@@ -51,7 +51,7 @@ static bool split_term(struct split *s, struct expr *term)
     s->is_refused |= (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) != 0;
     if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
         return true;
-    if ((traits & EXPR_FALLIBLE) || !read_key(s, term))
+    if ((traits & (EXPR_WAITS | EXPR_HAS_HOST)) || !read_key(s, term))
         split_terms(s->p->arena, term, &s->late.items, &s->late.n, &s->late.cap);
     return false;
 }

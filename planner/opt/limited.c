@@ -1,12 +1,13 @@
 #include "planner/opt/limited.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "planner/opt/join_int.h"
 #include "planner/opt/kept.h"
 
 enum { PREFIX_MAX = 3, SAVED_LEAST_US = 50 };
-enum { FUNC_ROW_NUMBER = 3100, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
+enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
 
 /* Microseconds that a row takes above FROM, at least. */
 #define ROW_ABOVE 0.01
@@ -39,9 +40,9 @@ static struct expr *count_taken(struct planner *p, const struct query *q)
 {
     struct expr *sum;
     struct err ignored;
-    if (limit_value(q->limit, NULL) <= 0 || q->with_ties || q->locks || q->has_srf ||
-        q->command != PLAN_SELECT || !is_for_all(q->limit) ||
-        (q->offset && !is_for_all(q->offset)) || (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+    if (limit_value(q->limit, NULL) <= 0 || q->locks || q->has_srf || q->command != PLAN_SELECT ||
+        !is_for_all(q->limit) || (q->offset && !is_for_all(q->offset)) ||
+        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
         return NULL;
     if (!q->offset)
         return q->limit;
@@ -130,11 +131,59 @@ static int limit_subquery(struct limited *l, struct err *err)
     return rc;
 }
 
+/* n of `row_number <= n` or `rank <= n`, or < or =; NULL: the term is none such. */
+static struct expr *read_last_number(struct planner *p, const struct rel *rel,
+                                     const struct expr *term)
+{
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2)
+        return NULL;
+    const struct expr *column = term->args[0];
+    enum opclass_strategy op = oper_strategy(term->oper);
+    if (op == STRATEGY_NONE || op > STRATEGY_EQ || column->op != EXPR_COLUMN ||
+        column->rel != rel->number || column->index >= rel->query->n_targets ||
+        !is_for_all(term->args[1]) ||
+        (expr_traits(term->args[1]) & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
+        return NULL;
+    const struct expr *call = rel->query->targets[column->index].expr;
+    struct expr *e = expr_new(p->arena, EXPR_GREATEST, TYPE_INT8, -1, 2);
+    struct err ignored;
+    e->args[0] = int8_const(p, 1);
+    if (call->op != EXPR_WINDOW || (call->func != FUNC_ROW_NUMBER && call->func != FUNC_RANK) ||
+        !(e->args[1] = fit_value(p, term->args[1], TYPE_INT8)) ||
+        expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
+        return NULL;
+    return e;
+}
+
+/* Paging by such a number is ORDER BY and LIMIT WITH TIES. */
+static void limit_numbered(struct limited *l)
+{
+    const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
+    struct query *sub = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    if (!sub || sub->n_windows != 1 || sub->windows->n_partition || !sub->windows->n_order ||
+        has_own_order(sub) || sub->distinct || sub->has_srf ||
+        (query_traits(l->p->b, sub) & EXPR_HAS_VOLATILE))
+        return;
+    for (uint32_t i = 0; i < l->n_terms && !sub->limit; i++)
+        sub->limit = read_last_number(l->p, rel, l->terms[i]);
+    if (!sub->limit)
+        return;
+    const struct window_spec *w = sub->windows;
+    sub->with_ties = true;
+    struct target *targets = arena_array(l->p->arena, struct target, sub->n_targets + w->n_order);
+    sub->targets = memcpy(targets, sub->targets, sub->n_targets * sizeof *targets);
+    sub->sort = arena_array(l->p->arena, struct sort_item, w->n_order + 1);
+    for (const struct expr_order *key = w->order; key < w->order + w->n_order; key++) {
+        sub->sort[sub->n_sort++] = (struct sort_item){sub->n_targets, key->desc, key->nulls_first};
+        targets[sub->n_targets++] = (struct target){.expr = key->expr, .junk = true};
+    }
+}
+
 void limit_arms(struct planner *p, struct query *q, const struct expr_order *order)
 {
     struct limited l = {.p = p, .q = q, .order = order, .taken = count_taken(p, q)};
     uint32_t *columns = arena_array(p->arena, uint32_t, q->n_sort + 1);
-    if (!l.taken || q->set != SET_UNION_ALL || !q->n_sort ||
+    if (!l.taken || q->with_ties || q->set != SET_UNION_ALL || !q->n_sort ||
         (expr_traits(l.taken) & EXPR_HAS_OUTER))
         return;
     for (uint32_t i = 0; i < q->n_sort; i++) {
@@ -291,7 +340,7 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
 {
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
-    uint32_t n_tables = 0, most = is_plain(q) && q->n_sort ? q->n_sort - 1 : q->n_sort;
+    uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
     if ((*rows)->n_order || (*rows)->cost < SAVED_LEAST_US || q->having || q->n_sets ||
         !has_tables_only(l->p, from, &n_tables) || has_partitions(l->p, from))
         return 0;
@@ -307,9 +356,11 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
                      const struct expr_order *order, struct pnode **out, struct err *err)
 {
     struct limited l = {p, q, terms, n_terms, order, q->from ? count_taken(p, q) : NULL};
-    bool plain = is_plain(q);
-    struct join_node *from = l.taken && plain && !q->n_params ? find_deciding(&l) : q->from;
-    int rc = l.taken && plain ? limit_subquery(&l, err) : 0;
+    bool plain = is_plain(q), is_exact = l.taken && plain && !q->with_ties;
+    struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;
+    if (q->from)
+        limit_numbered(&l);
+    int rc = is_exact ? limit_subquery(&l, err) : 0;
     if (!rc)
         rc = plan_under(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
                         plain ? q->n_sort : 0, out, err);

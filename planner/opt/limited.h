@@ -3,6 +3,7 @@
  *     ORDER BY a, b LIMIT n, an index on a      the first n rows by a, and those equal to the last
  *     GROUP BY a, DISTINCT a ORDER BY a         the rows of the first n values of a
  *     a window that goes by the same order      the first n rows, and their peers or partition
+ *     a subquery WHERE its row_number() <= n    the same
  *     t LEFT JOIN ... ORDER BY t.a              the first n rows of t: each gives one at least
  *     a subquery, UNION ALL                     the first n of each
  *

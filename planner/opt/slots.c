@@ -5,7 +5,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "base/stack.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/exists.h"
 #include "types/expr/expr.h"
 
 enum { SLOT_REL = 0xfffffff0 };
@@ -116,6 +116,61 @@ static int add_subplan(struct planner *p, const struct sub_link *link, uint32_t 
     return 0;
 }
 
+/* a->e with other arguments. */
+static int map_args_of(struct map_args *a, struct expr **args, uint32_t n, struct expr **out)
+{
+    int rc = 0;
+    struct expr *copy = *out = expr_clone(a->p->arena, a->e);
+    copy->n_args = n;
+    for (uint32_t i = 0; !rc && i < n; i++)
+        rc = map_expr(a->p, a->left, a->right, args[i], &copy->args[i], a->err);
+    return rc;
+}
+
+static int map_subplan(struct map_args *a, const struct sub_link *link, struct expr **args,
+                       struct expr **out)
+{
+    uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_params : a->e->n_args;
+    int rc = map_args_of(a, args, n, out);
+    (*out)->op = EXPR_SUBPLAN;
+    return rc ? rc : add_subplan(a->p, link, &(*out)->index, a->err);
+}
+
+/* An EXISTS over joins is planned for its first row. */
+static const struct sub_link *for_one_row(struct planner *p, const struct sub_link *link)
+{
+    const struct query *q = link->query;
+    struct datum one = datum_i64(1);
+    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from || q->from->is_leaf)
+        return link;
+    struct sub_link *first = arena_memdup(p->arena, link, sizeof *link);
+    first->query = arena_memdup(p->arena, q, sizeof *q);
+    first->query->limit = expr_const(p->arena, TYPE_INT8, -1, &one);
+    return first;
+}
+
+static int map_subquery(struct map_args *a)
+{
+    const struct sub_link *link = a->e->extra;
+    struct expr **tests = NULL, *both[2];
+    struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
+    if (set)
+        return map_subplan(a, set, tests, a->out);
+    if (a->left)
+        set = exists_as_set(a->p, link, fmax(a->left->rows, a->left->scanned), &tests);
+    if (!set)
+        return map_subplan(a, for_one_row(a->p, link), a->e->args, a->out);
+    bool says_more = exists_says_more(a->p, link);
+    int rc = map_subplan(a, set, tests, &both[0]);
+    if (!rc && says_more)
+        rc = map_subplan(a, for_one_row(a->p, link), a->e->args, &both[1]);
+    if (rc)
+        return rc;
+    both[0] = exists_answer(a->p, both[0]);
+    *a->out = expr_and(a->p->arena, both, 1 + says_more);
+    return 0;
+}
+
 static int map_here(void *arg)
 {
     struct map_args *a = arg;
@@ -135,25 +190,7 @@ static int map_here(void *arg)
         *a->out = e;
         return 0;
     }
-    struct expr *copy = expr_clone(a->p->arena, e), **tests = NULL;
-    struct sub_link *link = e->op == EXPR_SUBQUERY ? e->extra : NULL,
-                    *set = link ? make_set(a->p, link, e->n_args, &tests) : NULL;
-    if (link && !set && a->left)
-        set = exists_as_set(a->p, link, fmax(a->left->rows, a->left->scanned), &tests);
-    for (uint32_t i = 0; i < e->n_args; i++) {
-        int rc =
-            map_expr(a->p, a->left, a->right, set ? tests[i] : e->args[i], &copy->args[i], a->err);
-        if (rc)
-            return rc;
-    }
-    if (link) {
-        copy->op = EXPR_SUBPLAN;
-        int rc = add_subplan(a->p, set ? set : link, &copy->index, a->err);
-        if (rc)
-            return rc;
-    }
-    *a->out = set && link->kind == PLAN_SUB_EXISTS ? exists_answer(a->p, copy) : copy;
-    return 0;
+    return e->op == EXPR_SUBQUERY ? map_subquery(a) : map_args_of(a, e->args, e->n_args, a->out);
 }
 
 int map_expr(struct planner *p, const struct pnode *left, const struct pnode *right, struct expr *e,

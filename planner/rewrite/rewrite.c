@@ -225,13 +225,20 @@ static bool targets_allow(const struct query *q, bool plain_columns)
     return true;
 }
 
+/* A function that reads the query around, or whose calls can be counted. */
 static bool reads_function(struct planner *p, const struct join_node *j)
 {
     if (!j)
         return false;
-    if (j->is_leaf)
-        return p->b->rels[j->rel]->kind == REL_FUNCTION;
-    return reads_function(p, j->left) || reads_function(p, j->right);
+    if (!j->is_leaf)
+        return reads_function(p, j->left) || reads_function(p, j->right);
+    const struct rel *rel = p->b->rels[j->rel];
+    const struct func_info *f = rel->kind == REL_FUNCTION ? func_info(rel->func) : NULL;
+    uint32_t traits = f && f->volatility != 'v' ? 0 : EXPR_HAS_VOLATILE;
+    for (uint32_t i = 0; i < rel->n_args; i++)
+        traits |= expr_traits(rel->args[i]);
+    return rel->kind == REL_FUNCTION &&
+           (traits & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_HOST));
 }
 
 /* VALUES whose rows read the query around: they have no place but a subquery of their own. */
