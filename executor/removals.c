@@ -74,13 +74,14 @@ static int write_index(const struct removals *r, struct target *t, uint32_t inde
                 refs[n++] = (struct key_ref){.batch = b, .row = i};
         compute_tick(r->n_rows[b] / 16);
     }
-    struct bytes_view *some = arena_array(arena, struct bytes_view, BATCH_ROWS);
-    uint8_t *results = arena_array(arena, uint8_t, BATCH_ROWS);
+    size_t request_rows = most < REMOVALS_REQUEST_ROWS ? most : REMOVALS_REQUEST_ROWS;
+    struct bytes_view *some = arena_array(arena, struct bytes_view, request_rows);
+    uint8_t *results = arena_array(arena, uint8_t, request_rows);
     struct kv_write write = {
         .schema = t->indexes[index].schema, .op = KV_DELETE, .wait = KV_WAIT, .keys = some};
     int rc = key_sort(refs, refs + most, n, keys, err);
     for (size_t at = 0; !rc && at < n && !(rc = compute_check(0, err)); at += write.n_rows) {
-        write.n_rows = n - at < BATCH_ROWS ? (uint32_t)(n - at) : BATCH_ROWS;
+        write.n_rows = (uint32_t)(n - at < request_rows ? n - at : request_rows);
         for (uint32_t i = 0; i < write.n_rows; i++)
             some[i] = keys[refs[at + i].batch][refs[at + i].row];
         rc = kv_write(t->x->env.task, t->x->env.txn, &write, results, err);

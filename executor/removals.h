@@ -12,6 +12,9 @@
 enum { REMOVALS_BATCHES_MAX = 512 };
 
 /* All zero at first. */
+/* Keys are short, and each request of a big transaction waits for the log. */
+enum { REMOVALS_REQUEST_ROWS = 4 * BATCH_ROWS };
+
 struct removals {
     struct arena arena;
     struct bytes_view **keys; /* [index * REMOVALS_BATCHES_MAX + batch]; NULL: none wait */

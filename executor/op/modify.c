@@ -5,7 +5,8 @@
  * other relations' columns as they were read.
  *
  * Many rows that nothing else in the statement minds are written with the request that locks them
- * (kv_write_unchanged); only those that have changed go the way above.
+ * (kv_write_unchanged); only those that have changed go the way above. A DELETE sends several
+ * batches in one such request.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct modify_op {
     struct relock lock;
     struct batch_list in, old_rows, new_rows, out;
     struct removals removals;
+    const uint8_t *deleted; /* kv_row_result of the next rows, which were sent ahead */
     struct row_table touched;
     struct arena arena;
     uint32_t at;
@@ -216,9 +218,13 @@ static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, st
     int rc = m->update && old->n_rows ? make_new_rows(m, old, &new_rows, err) : 0;
     if (rc == 0 && new_rows)
         rc = target_complete(&m->target, new_rows, err);
-    if (rc == 0)
+    if (m->deleted) {
+        memcpy(results, m->deleted, old->n_rows);
+        m->deleted += old->n_rows;
+    } else if (rc == 0) {
         rc = target_write_unchanged(&m->target, keys_of(m, old), old->n_rows, new_rows, results,
                                     err);
+    }
     for (uint32_t i = 0, k = 0; rc == 0 && i < rows->n_rows; i++) {
         if (!live[i])
             continue;
@@ -248,7 +254,7 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
          *changed = arena_array(rows->arena, bool, rows->n_rows + 1);
     drop_repeats(m, rows, live);
     claim_rows(m, rows, live, false);
-    int rc = may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
+    int rc = m->deleted || may_write_at_once(m, rows) ? write_at_once(m, rows, live, err) : 0;
     if (rc || !memchr(live, 1, rows->n_rows))
         return rc;
     rc = relock_rows(&m->lock, rows, live, changed, err);
@@ -326,12 +332,57 @@ static int finish_modify(struct modify_op *m, struct err *err)
     return rc ? rc : writers_settle(&m->foreign, m->plan->role.shares, err);
 }
 
+/* Columns of the row that a DELETE has no use for; NULL: none. A row that has changed is read anew.
+ */
+static bool *find_unused(struct modify_op *m)
+{
+    const struct target *t = &m->target;
+    if (m->update || m->returns || t->triggers || t->plan->foreign_keys.n || m->plan->role.shares ||
+        m->plan->role.leaves)
+        return NULL;
+    bool *unused = memset(arena_alloc(&m->arena, t->n_row), 1, t->n_row);
+    for (const struct target_index *x = t->indexes; x < t->indexes + t->n_indexes; x++) {
+        if (x->plan->items.n || x->exclusion)
+            return NULL;
+        for (uint32_t k = 0; k < x->plan->key.n; k++)
+            if (x->parts[k]->column < PLAN_EXPR_PART)
+                unused[x->parts[k]->column] = false;
+        for (uint32_t i = 0; i < x->plan->inputs.n; i++)
+            unused[plan_list_get(&t->x->plan->plan, x->plan->inputs, i)] = false;
+    }
+    return unused;
+}
+
+/* What is unused is neither decoded nor kept. */
+static int keep_used(struct modify_op *m, const bool *unused, struct err *err)
+{
+    struct batch *in;
+    int rc = 0;
+    while (!rc && !(rc = op_next(m->op.child[0], BATCH_ROWS, &in, err)) && in) {
+        struct batch used = *in;
+        used.cols = arena_memdup(in->arena, in->cols, in->n_cols * sizeof *in->cols);
+        for (uint32_t c = 0; c < m->target.n_row; c++) {
+            struct datum null = datum_null((enum phys_kind)in->cols[c].kind);
+            null.dec_scale = in->cols[c].dec_scale;
+            if (unused[c])
+                vec_const(&used.cols[c], &null, in->n_rows, in->arena);
+        }
+        rc = batch_list_add(m->op.x, &m->in, &used, "DELETE", err);
+        batch_destroy(in);
+    }
+    return rc;
+}
+
 static int read_input(struct modify_op *m, struct err *err)
 {
     target_watch(&m->target);
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
     m->writes_each |= m->op.x->sees_writes;
-    return rc ? rc : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
+    if (rc)
+        return rc;
+    const bool *unused = find_unused(m);
+    return unused ? keep_used(m, unused, err)
+                  : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
 }
 
 static int write_each(struct modify_op *m, const struct batch *rows, struct err *err)
@@ -347,12 +398,46 @@ static int write_each(struct modify_op *m, const struct batch *rows, struct err 
     return rc;
 }
 
+/* Batches from `first` on that are deleted by one request. */
+static uint32_t count_together(const struct modify_op *m, uint32_t first, uint32_t *rows)
+{
+    uint32_t b = first;
+    *rows = 0;
+    while (!m->update && !m->may_repeat && b < m->in.n && may_write_at_once(m, m->in.batches[b]) &&
+           *rows + m->in.batches[b]->n_rows <= REMOVALS_REQUEST_ROWS)
+        *rows += m->in.batches[b++]->n_rows;
+    return b - first;
+}
+
+static int delete_together(struct modify_op *m, struct batch **batches, uint32_t n, uint32_t rows,
+                           struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, m->op.x->env.account);
+    struct bytes_view *keys = arena_alloc(&arena, rows * sizeof *keys);
+    uint8_t *results = arena_alloc(&arena, rows);
+    for (uint32_t b = 0, at = 0; b < n; at += batches[b++]->n_rows)
+        memcpy(keys + at, keys_of(m, batches[b]), batches[b]->n_rows * sizeof *keys);
+    int rc = target_write_unchanged(&m->target, keys, rows, NULL, results, err);
+    m->deleted = results;
+    for (uint32_t b = 0; rc == 0 && b < n; b++)
+        rc = prepare_batch(m, batches[b], err);
+    m->deleted = NULL;
+    arena_done(&arena);
+    return rc;
+}
+
 static int run_modify(struct modify_op *m, struct err *err)
 {
     int rc = read_input(m, err);
-    for (uint32_t b = 0; rc == 0 && b < m->in.n; b++)
-        rc = m->writes_each ? write_each(m, m->in.batches[b], err)
-                            : prepare_batch(m, m->in.batches[b], err);
+    for (uint32_t b = 0, n, rows; rc == 0 && b < m->in.n; b += n ? n : 1) {
+        n = count_together(m, b, &rows);
+        if (n > 1)
+            rc = delete_together(m, m->in.batches + b, n, rows, err);
+        else
+            rc = m->writes_each ? write_each(m, m->in.batches[b], err)
+                                : prepare_batch(m, m->in.batches[b], err);
+    }
     return rc ? rc : finish_modify(m, err);
 }
 

@@ -11,7 +11,8 @@
 enum {
     CLAIM_BYTES = 512 * 1024,
     CLAIM_ROW_BYTES = 8 * 1024,
-    CLAIM_ROWS = BATCH_ROWS,
+    CLAIM_ROWS = 4 * BATCH_ROWS,
+    CLAIM_UNORDERED_ROWS = BATCH_ROWS,
     CLAIM_LOOKUPS = 1024,
     SPILL_BYTES_A_ROW = 32 * 1024, /* 64 rows where a transaction spills at 2 MiB */
 };
@@ -19,7 +20,7 @@ enum {
 uint32_t txn_claim_rows_min(const struct kv *kv)
 {
     uint64_t rows = kv->spill_bytes / SPILL_BYTES_A_ROW + 1;
-    return rows < CLAIM_ROWS ? (uint32_t)rows : CLAIM_ROWS;
+    return rows < CLAIM_UNORDERED_ROWS ? (uint32_t)rows : CLAIM_UNORDERED_ROWS;
 }
 
 void txn_claim_done(struct txn_claim *c)
@@ -93,6 +94,8 @@ static void sort_rows(struct txn_claim *c)
     uint32_t n = c->n, ordered = 1;
     while (ordered < n && compare_rows(&c->rows[ordered - 1], &c->rows[ordered], NULL) < 0)
         ordered++;
+    if (n > CLAIM_UNORDERED_ROWS)
+        c->n = n = ordered > CLAIM_UNORDERED_ROWS ? ordered : CLAIM_UNORDERED_ROWS;
     if (ordered >= n)
         return;
     sort_pointers((void **)c->sorted, n, compare_rows, NULL, NULL);
