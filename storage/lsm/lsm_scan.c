@@ -376,6 +376,7 @@ struct limit {
     const uint8_t *key;
     uint32_t len;
     bool none;
+    bool of_source;
     bool tie; /* another source stands on the same key */
 };
 
@@ -506,6 +507,7 @@ static struct scan_source *choose_source(struct lsm_scan *scan, struct limit *li
     }
     if (second && !is_beyond(scan, second->key, second->key_len, limit)) {
         limit->none = false;
+        limit->of_source = true;
         limit->key = second->key;
         limit->len = second->key_len;
         limit->tie = second->is_first;
@@ -545,6 +547,17 @@ static bool next_span(struct lsm_scan *scan)
     return ++scan->span_at < n;
 }
 
+/* Where sources take turns key by key, it does not pay to search how far one goes. */
+static bool has_stretch(struct lsm_scan *scan, const struct scan_source *s,
+                        const struct limit *limit)
+{
+    enum { KEYS_ALONE = 4 };
+    scan->keys_alone = s == scan->last_first && !limit->tie ? scan->keys_alone + 1 : 0;
+    scan->last_first = s;
+    return !s->mem && !limit->tie &&
+           (!s->block || !limit->of_source || scan->keys_alone >= KEYS_ALONE);
+}
+
 static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_max, bool *ended,
                        struct mem_account *account, struct batch **out, struct err *err)
 {
@@ -563,7 +576,7 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
             *ended = !next_span(scan);
             return 0;
         }
-        if (!s->mem && !limit.tie)
+        if (has_stretch(scan, s, &limit))
             return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
         code = merge_key(task, scan, err);
         if (task->core)

@@ -79,6 +79,8 @@ struct lsm_scan {
     struct enc_test *tests;
     struct scan_source *sources;
     size_t n_sources;
+    const struct scan_source *last_first;
+    uint32_t keys_alone; /* steps in a row in which that one stood first alone */
     uint32_t span_at;
     bool in_span;
     bool points;
