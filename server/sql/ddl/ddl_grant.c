@@ -115,7 +115,8 @@ static int read_statement(struct ddl *d, const struct ast_grant_stmt *stmt, stru
 
 /* ---- one list ---- */
 
-/* Would the grantor's own options go with those of the grantee? */
+/* Would the grantor's own options go with those of the grantee? As in PostgreSQL, a column's list
+ * is judged without its table's. */
 static bool grants_back(struct ddl *d, const struct acl *acl, const struct acl_item *item,
                         uint32_t owner)
 {
@@ -149,8 +150,7 @@ static int change_list(const struct grant *g, struct acl *acl, uint32_t privileg
         if (stmt->grant_option && item.grantee == ROLE_PUBLIC)
             return err_set(err, ERR_INVALID_GRANT_OPERATION,
                            "grant options can only be granted to roles");
-        if (item.grantable && grantor != owner && !acl->attnum &&
-            grants_back(g->d, acl, &item, owner))
+        if (item.grantable && grantor != owner && grants_back(g->d, acl, &item, owner))
             return err_set(err, ERR_INVALID_GRANT_OPERATION,
                            "grant options cannot be granted back to your own grantor");
         acl_add(acl, &item, g->d->arena);
@@ -265,9 +265,12 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
                        "sequence \"%s\" only supports USAGE, SELECT, and UPDATE privileges",
                        subject->name);
     }
-    /* PostgreSQL revokes from a sequence's columns too, and USAGE is no privilege on those. */
+    /* PostgreSQL revokes from system columns too, on which only the relation's own list gives
+     * anything. A view has none. */
     uint32_t of_columns = acl_all(ACL_OF_COLUMN);
-    if (subject->kind == ACL_OF_SEQUENCE && !g->stmt->is_grant && (privileges & of_columns) &&
+    bool has_system_columns = subject->kind != ACL_OF_TYPE && subject->relation &&
+                              subject->relation->kind != 'v';
+    if (has_system_columns && !g->stmt->is_grant && (privileges & of_columns) &&
         !role_acts_as(g->d->view, g->d->s->role_oid, subject->owner) &&
         !(acl_rights(g->d->view, g->d->s->role_oid, subject) & of_columns)) {
         acl_refuse(g->d->view, g->d->s->role_oid, subject, 0, err);
