@@ -268,8 +268,8 @@ static int change_lists(const struct grant *g, const struct acl_subject *subject
     /* PostgreSQL revokes from system columns too, on which only the relation's own list gives
      * anything. A view has none. */
     uint32_t of_columns = acl_all(ACL_OF_COLUMN);
-    bool has_system_columns = subject->kind != ACL_OF_TYPE && subject->relation &&
-                              subject->relation->kind != 'v';
+    bool has_system_columns =
+        subject->kind != ACL_OF_TYPE && subject->relation && subject->relation->kind != 'v';
     if (has_system_columns && !g->stmt->is_grant && (privileges & of_columns) &&
         !role_acts_as(g->d->view, g->d->s->role_oid, subject->owner) &&
         !(acl_rights(g->d->view, g->d->s->role_oid, subject) & of_columns)) {

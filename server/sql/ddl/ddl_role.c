@@ -78,7 +78,7 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
                          struct err *err)
 {
     const struct cat_object *member;
-    if (check_grantable(d, c, err) || ddl_use_role(d, c->role, err) || ddl_use_role(d, oid, err) ||
+    if (ddl_use_role(d, c->role, err) || ddl_use_role(d, oid, err) ||
         (c->grants && check_no_circle(d, c->role, oid, err)) || ddl_take(d, oid, &member, err))
         return err->code;
     if (!member || role_predefined(oid))
@@ -102,12 +102,13 @@ static int change_member(struct ddl *d, const struct membership_change *c, uint3
     return ddl_put(d, member, copy, err);
 }
 
+/* The right to it is asked once: it may go with the first member. */
 static int change_members(struct ddl *d, const struct membership_change *c,
                           const struct ast_list *members, struct err *err)
 {
     for (uint32_t i = 0, oid = 0; i < ast_count(members); i++)
         if (ddl_role(d, ast_to(role_spec, members->items[i]), &oid, err) ||
-            change_member(d, c, oid, err))
+            (i == 0 && check_grantable(d, c, err)) || change_member(d, c, oid, err))
             return err->code;
     return 0;
 }
@@ -147,7 +148,7 @@ static int apply_memberships(struct ddl *d, uint32_t oid, const struct ast_list 
         }
         for (uint32_t k = 0; !rc && k < ast_count(roles); k++)
             if (ddl_role(d, ast_to(role_spec, roles->items[k]), &c.role, err) ||
-                change_member(d, &c, oid, err))
+                check_grantable(d, &c, err) || change_member(d, &c, oid, err))
                 rc = err->code;
     }
     return rc;
