@@ -269,6 +269,7 @@ static void read_options(struct pl_reader *r)
             pl_expect(r, "error use_variable use_column");
         } else {
             pl_expect(r, "print_strict_params");
+            r->routine->says_strict_params = true;
             r->routine->print_strict_params = pl_at(r, "on");
             pl_expect(r, "on off");
         }

@@ -201,8 +201,9 @@ struct pl_routine {
     uint32_t n_params, found_var, result_var, first_trigger_var;
     uint32_t n_sql;
     uint8_t conflict; /* enum pl_conflict */
-    bool print_strict_params;
-    bool may_commit; /* it has COMMIT or ROLLBACK, or calls what may */
+    bool says_strict_params, print_strict_params;
+    struct ast_list *shadowing; /* names that are declared where they mean a variable already */
+    bool may_commit;            /* it has COMMIT or ROLLBACK, or calls what may */
     /* What it may touch beside its variables: tables, and the functions of these names. */
     bool has_queries;
     struct ast_list *called;

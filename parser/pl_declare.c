@@ -52,10 +52,17 @@ static void read_type(struct pl_reader *r, struct pl_var *var, const char *until
 static const char *read_new_name(struct pl_reader *r)
 {
     const struct pl_token *token = pl_peek(r, 0);
-    for (const struct pl_name *n = r->scope; !n->is_label && token->t.text; n = n->outer)
-        if (strcmp(n->name, token->t.text) == 0)
-            pl_fail_near(r, "duplicate declaration");
-    return pl_name(r);
+    const struct pl_name *n = token->t.text ? r->scope : NULL;
+    bool in_block = true;
+    for (; n && (n->is_label || strcmp(n->name, token->t.text) != 0); n = n->outer)
+        in_block &= !n->is_label;
+    if (n && in_block)
+        pl_fail_near(r, "duplicate declaration");
+    const char *name = pl_name(r);
+    if (n && !r->failed)
+        r->routine->shadowing =
+            ast_list_add(r->arena, r->routine->shadowing, ast_new_string(r->arena, name));
+    return name;
 }
 
 static void read_cursor(struct pl_reader *r, const char *name)

@@ -3,6 +3,7 @@
 
 #include "base/compute.h"
 #include "base/stack.h"
+#include "server/sql/routine/extra.h"
 #include "server/sql/routine/routine_int.h"
 #include "types/type/array_assign.h"
 
@@ -229,9 +230,40 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
     return rc ? rc : slot_assign(f, slot, &whole, err);
 }
 
+static int compare_counts(struct frame *f, uint32_t n_values, uint32_t n_targets, struct err *err)
+{
+    bool fails = f->extra.extra_errors & PLPGSQL_STRICT_MULTI_ASSIGNMENT;
+    int rc = 0;
+    /* Once for values that are left over, and for each target that is. */
+    for (uint32_t n = n_values > n_targets ? 1 : n_targets - n_values; n && !rc; n--) {
+        err_set(err, ERR_DATATYPE_MISMATCH,
+                "number of source and target fields in assignment does not match");
+        err_detail(err, "strict_multi_assignment check of %s is active.",
+                   fails ? "extra_errors" : "extra_warnings");
+        err_hint(err, "Make sure the query returns the exact list of columns.");
+        rc = raise_finding(f, PLPGSQL_STRICT_MULTI_ASSIGNMENT, err);
+    }
+    return rc;
+}
+
+static int check_counts(struct frame *f, const struct pl_target *targets, const struct row *row,
+                        struct err *err)
+{
+    const struct slot *slot = &f->slots[targets->var];
+    uint32_t n = 0;
+    if (!targets->next && !targets->steps && slot->is_row)
+        return slot->keeps_shape ? compare_counts(f, row->n, slot->shape->n, err) : 0;
+    for (; targets; targets = targets->next)
+        n++;
+    return compare_counts(f, row->n, n, err);
+}
+
 int targets_assign(struct frame *f, const struct pl_target *targets, const struct row *row,
                    struct err *err)
 {
+    if (extra_is_checked(f, PLPGSQL_STRICT_MULTI_ASSIGNMENT) && row->values &&
+        check_counts(f, targets, row, err))
+        return err->code;
     if (!targets->next && !targets->steps && f->slots[targets->var].is_row)
         return slot_assign_row(f, &f->slots[targets->var], row, err);
     int rc = 0;

@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "planner/catalog/routine_def.h"
+#include "server/sql/routine/extra.h"
 #include "server/sql/routine/site.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
@@ -479,7 +480,9 @@ int routine_check(struct task *task, struct session *s, const struct cat_object 
     if (rc) {
         locate(statement, strlen(statement), function->function->source, err);
     } else {
-        rc = routine_is_polymorphic(function->function) ? 0 : check_frame(task, s, r, err);
+        rc = extra_check_shadows(s, r, err);
+        if (!rc && !routine_is_polymorphic(function->function))
+            rc = check_frame(task, s, r, err);
         routine_unref(r);
     }
     arena_done(&arena);

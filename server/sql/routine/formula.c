@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "server/sql/routine/extra.h"
 #include "server/sql/routine/routine_int.h"
 
 struct cast {
@@ -22,6 +23,8 @@ int frame_refresh(struct frame *f, struct err *err)
     if (rc)
         return rc;
     session_host_init(&f->host, s, &s->view, (int64_t)(s->statement_us - SQL_EPOCH_US));
+    if (!f->routine->in_sql)
+        extra_read_settings(s, &f->extra);
     uint64_t key = session_view_key(s);
     if (key != f->key) {
         casts_drop(f);

@@ -7,6 +7,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "base/stack.h"
+#include "server/sql/routine/extra.h"
 #include "server/sql/routine/site.h"
 
 /* A statement of words is a step; any other counts as QUICK_STEPS, a unit of task.h. */
@@ -380,25 +381,44 @@ static inline int run_exit(struct frame *f, const struct pl_stmt *stmt, struct e
 
 /* ---- SQL ---- */
 
+static int refuse_count(struct frame *f, const struct pl_stmt *stmt, const struct sink *sink,
+                        struct err *err)
+{
+    const char *parameters = stmt->query.dynamic || !extra_prints_parameters(f)
+                                 ? sink->parameters
+                                 : extra_list_variables(f, stmt->query.sql);
+    if (sink->rows)
+        err_set(err, ERR_TOO_MANY_ROWS, "query returned more than one row");
+    else
+        err_set(err, ERR_NO_DATA_FOUND, "query returned no rows");
+    if (parameters)
+        err_detail(err, "parameters: %s", parameters);
+    if (sink->rows && !stmt->query.dynamic)
+        err_hint(err, "Make sure the query returns a single row, or use LIMIT 1.");
+    return err->code;
+}
+
 static int take_into(struct frame *f, const struct pl_stmt *stmt, const struct sink *sink,
                      struct err *err)
 {
+    bool is_static = !stmt->query.dynamic;
     if (!sink->has_rows)
         return err_set(err, ERR_SYNTAX_ERROR, "INTO used with a command that cannot return data");
-    if (!sink->rows && stmt->strict)
-        return err_set(err, ERR_NO_DATA_FOUND, "query returned no rows");
-    if (sink->rows > 1 && (stmt->strict || (sink->writes && !stmt->query.dynamic))) {
-        err_set(err, ERR_TOO_MANY_ROWS, "query returned more than one row");
-        return stmt->query.dynamic
-                   ? err->code
-                   : err_hint(err, "Make sure the query returns a single row, or use LIMIT 1.");
-    }
+    if (stmt->strict ? sink->rows != 1 : sink->rows > 1 && sink->writes && is_static)
+        return refuse_count(f, stmt, sink, err);
+    if (sink->rows > 1 && is_static && extra_is_checked(f, PLPGSQL_TOO_MANY_ROWS) &&
+        refuse_count(f, stmt, sink, err) && raise_finding(f, PLPGSQL_TOO_MANY_ROWS, err))
+        return err->code;
     return targets_assign(f, stmt->into, &sink->first, err);
 }
 
 static int run_sql(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
-    struct sink sink = {.rows_max = stmt->into ? 1u + stmt->strict : 0};
+    if (frame_sync(f, err))
+        return err->code;
+    bool counts = stmt->strict || extra_is_checked(f, PLPGSQL_TOO_MANY_ROWS);
+    struct sink sink = {.rows_max = stmt->into ? 1u + counts : 0,
+                        .prints_parameters = stmt->strict && extra_prints_parameters(f)};
     if (run_query(f, &stmt->query, &sink, err))
         return err->code;
     f->row_count = sink.row_count;

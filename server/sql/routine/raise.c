@@ -141,6 +141,20 @@ static int raise_again(struct frame *f, struct err *err)
     return err->code;
 }
 
+static int raise_notice(struct frame *f, const char *level, struct err *err)
+{
+    context_add_frame(f, err);
+    add_callers(f, err);
+    session_notice_err(f->s, level, err);
+    const struct session_client_ops *client = f->s->client->ops;
+    return client->drain ? client->drain(f->task, f->s->client, err) : 0;
+}
+
+int raise_finding(struct frame *f, enum plpgsql_check check, struct err *err)
+{
+    return f->extra.extra_errors & check ? err->code : raise_notice(f, "WARNING", err);
+}
+
 int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
     const char *facts[PL_FACT_SCHEMA + 1] = {[PL_FACT_SQLSTATE] = stmt->sqlstate};
@@ -161,22 +175,16 @@ int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err)
         if (field && facts[fact])
             put_text(field, size, facts[fact]);
     }
-    if (fails)
-        return err->code;
-    context_add_frame(f, err);
-    add_callers(f, err);
-    session_notice_err(f->s, stmt->level, err);
-    const struct session_client_ops *client = f->s->client->ops;
-    return client->drain ? client->drain(f->task, f->s->client, err) : 0;
+    return fails ? err->code : raise_notice(f, stmt->level, err);
 }
 
 int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err)
 {
     struct datum holds;
     const char *message = NULL;
-    char checked[8];
-    if (session_settings_plain(f->s->settings, "plpgsql.check_asserts", checked, sizeof checked) &&
-        (strcmp(checked, "off") == 0 || strcmp(checked, "false") == 0))
+    if (frame_sync(f, err))
+        return err->code;
+    if (f->extra.skips_asserts)
         return 0;
     if (evaluate_as(f, stmt->value, TYPE_BOOL, &holds, err))
         return err->code;

@@ -14,6 +14,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/variable.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/session/plpgsql_setting.h"
 #include "types/expr/scalar.h"
 #include "types/expr/word.h"
 
@@ -107,6 +108,7 @@ struct frame {
     struct cast *casts;
     struct shape *shapes;
     struct session_host host;
+    struct plpgsql_settings extra;
     uint64_t stamp, key; /* session.view_stamp and session_view_key it was last brought up to */
     uint64_t typed_key;  /* the key that the slots' types are of; 0: it has changed since */
     uint64_t epoch;      /* goes up when the key changes, or a variable's type */
@@ -295,11 +297,12 @@ struct sink {
     const struct pl_stmt *stmt;
     uint64_t rows_max; /* of a SELECT; 0: all */
     bool at_once;      /* the statement ends before its first row is handed on */
-    bool stop;
+    bool stop, prints_parameters;
     /* What it came to. */
     uint64_t rows, row_count;
     bool has_rows, writes, is_command;
-    struct row first; /* in frame.scratch; without values if there was none */
+    const char *parameters; /* of EXECUTE ... STRICT, where they are to be printed */
+    struct row first;       /* in frame.scratch; without values if there was none */
 };
 
 int run_query(struct frame *f, const struct pl_query *query, struct sink *sink,
@@ -318,6 +321,8 @@ int fetch_rows(struct frame *f, struct portal *p, uint8_t direction, int64_t cou
 /* Adds a line to an error's context. */
 void context_add(struct err *err, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void context_add_frame(const struct frame *f, struct err *err);
+/* *err is what an extra check has found: it is returned, or sent as a warning. */
+int raise_finding(struct frame *f, enum plpgsql_check check, struct err *err) MUST_CHECK;
 int run_raise(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_assert(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;
 int run_diagnostics(struct frame *f, const struct pl_stmt *stmt, struct err *err) MUST_CHECK;

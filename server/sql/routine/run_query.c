@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "server/sql/routine/extra.h"
 #include "server/sql/routine/site.h"
 
 /* ---- rows ---- */
@@ -335,6 +336,9 @@ static int run_dynamic(struct frame *f, const struct pl_query *query, struct sin
             rc = run_statement(f, pr, d.values, true, i + 1 < d.parsed.count ? &none : sink, err);
         prepared_unref(pr);
     }
+    for (uint32_t i = 0; !rc && sink->prints_parameters && sink->rows != 1 && i < d.n; i++)
+        sink->parameters = extra_add_parameter(
+            f, sink->parameters, arena_printf(&d.arena, "$%u", i + 1), d.types[i], &d.values[i]);
     arena_done(&d.arena);
     return rc;
 }

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "server/sql/session/pg_setting.h"
+#include "server/sql/session/plpgsql_setting.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
 #include "types/charset/charset.h"
@@ -367,6 +368,9 @@ static int set_custom(const struct session_settings *from, const char *name, con
                        (int)utf8_cut(name, strlen(name), 63), name);
     if (from->n_custom >= 256 && !find_custom(from, name))
         return err_set(err, ERR_CONFIGURATION_LIMIT_EXCEEDED, "too many configuration parameters");
+    int rc = value ? plpgsql_setting_read(name, value, &(struct plpgsql_settings){0}, err) : 0;
+    if (rc)
+        return rc;
     *out = copy_settings(from);
     put_custom(*out, name, value ? value : "");
     return 0;
