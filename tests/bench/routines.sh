@@ -21,13 +21,22 @@ loop_collatz||select collatz(20000)
 loop_float||select orbit(1500000)
 loop_text||select letters(1500000)
 loop_array||select sieve(300000)
+loop_numeric||select interest(300000)
+loop_strings||select length(shuffled(200000))
+loop_rows||select sum(balances(g)) from generate_series(1, 6) g
+loop_guarded||select guarded(100000)
+loop_lookup||select lookups(20000)
+call_recursive||select fibonacci(24)
 call_sql||select sum(with_tax(g, 19)) from generate_series(1, 1000000) g
 call_plpgsql||select sum(with_fee(g)) from generate_series(1, 500000) g
 trigger_before|truncate item|insert into item select g, 'item ' || g, g from generate_series(1, 50000) g
 trigger_audit|truncate noted, audit|insert into noted select g, 'item ' || g, g from generate_series(1, 20000) g
+trigger_serial|truncate watched, history|insert into watched select g, 'item ' || g, g from generate_series(1, 20000) g
+trigger_lookup|truncate payment|insert into payment select g, g from generate_series(1, 20000) g
 gin_insert|truncate tagged|insert into tagged select id, tags from source
 gin_array||select search('array', 1000)
 gin_jsonb||select search('jsonb', 1000)
+gin_trigram||select search('trigram', 100)
 text_search||select search('text', 1000)
 text_parse||select sum(length(to_tsvector('english', body))) from source
 END

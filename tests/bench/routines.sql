@@ -56,6 +56,66 @@ begin
     return primes;
 end $$;
 
+create function interest(n int) returns numeric language plpgsql as $$
+declare balance numeric(14,2) := 1000; paid numeric := 0;
+begin
+    for i in 1..n loop
+        balance := balance + round(balance * 0.05 / 12, 2);
+        if balance > 100000 then paid := paid + balance - 1000; balance := 1000; end if;
+    end loop;
+    return paid;
+end $$;
+
+create function shuffled(n int) returns text language plpgsql as $$
+declare words text[]; word text; k int; line text := '';
+begin
+    for i in 1..5000 loop words[i] := 'word ' || i; end loop;
+    for i in 1..n loop
+        k := 1 + i::bigint * 7919 % 5000;
+        word := words[k]; words[k] := words[1 + i % 5000]; words[1 + i % 5000] := word;
+    end loop;
+    foreach word in array words loop line := line || word || ','; end loop;
+    return line;
+end $$;
+
+create table account (id int primary key, owner text, balance numeric(12,2), kind int);
+insert into account select g, 'owner ' || g, g % 1000 + 0.25, g % 7 from generate_series(1, 50000) g;
+analyze account;
+
+create function balances(least_kind int) returns numeric language plpgsql as $$
+declare r record; total numeric := 0; letters bigint := 0;
+begin
+    for r in select * from routines.account loop
+        if r.kind >= least_kind then total := total + r.balance; else letters := letters + length(r.owner); end if;
+    end loop;
+    return total + letters;
+end $$;
+
+create function guarded(n int) returns int language plpgsql as $$
+declare s int := 0;
+begin
+    for i in 1..n loop
+        begin s := s + 10 / (i % 10); exception when division_by_zero then s := s - 1; end;
+    end loop;
+    return s;
+end $$;
+
+create function lookups(n int) returns numeric language plpgsql as $$
+declare one numeric; total numeric := 0;
+begin
+    for i in 1..n loop
+        select balance into one from routines.account where id = i;
+        total := total + one;
+    end loop;
+    return total;
+end $$;
+
+create function fibonacci(n int) returns int language plpgsql as $$
+begin
+    if n < 2 then return n; end if;
+    return routines.fibonacci(n - 1) + routines.fibonacci(n - 2);
+end $$;
+
 create function with_tax(price bigint, rate int) returns bigint language sql immutable
     as 'select price + price * rate / 100';
 create function with_fee(price bigint) returns bigint language plpgsql immutable
@@ -79,6 +139,23 @@ create table noted (like item including all);
 create trigger stamp before insert on noted for each row execute function stamp();
 create trigger note after insert on noted for each row execute function note();
 
+create table history (id bigserial primary key, what text, data jsonb, at timestamptz default now());
+create table watched (id int primary key, name text, price int);
+create function remember() returns trigger language plpgsql as $$
+begin
+    insert into routines.history (what, data) values (tg_table_name || ' ' || tg_op, to_jsonb(new));
+    return null;
+end $$;
+create trigger remember after insert on watched for each row execute function remember();
+
+create table payment (id int primary key, account int, owner text);
+create function name_owner() returns trigger language plpgsql as $$
+begin
+    select owner into strict new.owner from routines.account where id = new.account;
+    return new;
+end $$;
+create trigger name_owner before insert on payment for each row execute function name_owner();
+
 -- 20 words a document, of 5,000, the first ones far more often than the last.
 create view made as
     select d as id, array_agg(1 + (5000 * power(((d * 7919 + w * w * 104729) % 10007) / 10007.0::float8, 3))::int
@@ -92,6 +169,8 @@ insert into doc select id, tags, body, to_tsvector('english', body),
 create index on doc using gin (tags);
 create index on doc using gin (words);
 create index on doc using gin (facts);
+create extension pg_trgm;
+create index on doc using gin (body gin_trgm_ops);
 create table tagged (id int primary key, tags int[]);
 create index on tagged using gin (tags);
 analyze doc;
@@ -104,6 +183,8 @@ begin
             select count(*) into hits from routines.doc where tags @> array[20 + i, 21 + i];
         elsif kind = 'jsonb' then
             select count(*) into hits from routines.doc where facts @> jsonb_build_object('first', 20 + i);
+        elsif kind = 'trigram' then
+            select count(*) into hits from routines.doc where body like '%w' || 1000 + 7 * i || 'i%';
         else
             q := to_tsquery('english', format('w%sing & (w%sing | w%sing)', 20 + i, 21 + i, 22 + i));
             select count(*) into hits from (select id from routines.doc where words @@ q
