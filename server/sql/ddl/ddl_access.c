@@ -157,6 +157,17 @@ static const struct ast_range_var *find_created(const struct ast_node *stmt)
     }
 }
 
+/* parts: how many a name has that begins with its schema. */
+static int need_schema_of(struct ddl *d, const struct ast_list *names, uint32_t parts,
+                          struct err *err)
+{
+    uint32_t n = ast_count(names);
+    if (n < parts || !ast_is(string, names->items[n - parts]))
+        return 0;
+    uint32_t schema = catalog_view_namespace(d->view, ast_string_at(names, n - parts));
+    return session_need(d->s, ACL_OF_SCHEMA, schema, ACL_USAGE, err);
+}
+
 /* What DROP and COMMENT ON name by lists of strings. */
 static int need_listed_schema(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                               struct err *err)
@@ -166,11 +177,7 @@ static int need_listed_schema(struct ddl *d, enum ast_object_kind kind, const st
     const struct ast_list *names = ast_to(node_list, name)->items;
     bool is_part = kind == AST_OBJ_COLUMN || kind == AST_OBJ_TABCONSTRAINT ||
                    kind == AST_OBJ_TRIGGER || kind == AST_OBJ_RULE || kind == AST_OBJ_POLICY;
-    uint32_t n = ast_count(names), parts = is_part ? 3 : 2;
-    if (n < parts || !ast_is(string, names->items[n - parts]))
-        return 0;
-    uint32_t schema = catalog_view_namespace(d->view, ast_string_at(names, n - parts));
-    return session_need(d->s, ACL_OF_SCHEMA, schema, ACL_USAGE, err);
+    return need_schema_of(d, names, is_part ? 3 : 2, err);
 }
 
 static int check_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
@@ -200,6 +207,13 @@ int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err
     case AST_alter_owner_stmt:
         return need_listed_schema(d, ast_to(alter_owner_stmt, stmt)->kind,
                                   ast_to(alter_owner_stmt, stmt)->object, err);
+    case AST_alter_schema_stmt:
+        return need_listed_schema(d, ast_to(alter_schema_stmt, stmt)->kind,
+                                  ast_to(alter_schema_stmt, stmt)->object, err);
+    case AST_alter_domain_stmt:
+        return need_schema_of(d, ast_to(alter_domain_stmt, stmt)->name, 2, err);
+    case AST_alter_enum_stmt:
+        return need_schema_of(d, ast_to(alter_enum_stmt, stmt)->name, 2, err);
     case AST_comment_stmt:
         return need_listed_schema(d, ast_to(comment_stmt, stmt)->kind,
                                   ast_to(comment_stmt, stmt)->object, err);
