@@ -244,22 +244,27 @@ struct reading {
     const struct large_object *object;
     int64_t at, end; /* of what is still to come */
     struct buf *out;
+    struct mem_account account;
+    uint64_t charged;
 };
 
-static int check_room(const struct reading *r, size_t more, struct err *err)
+/* Twice: the buffer grows by doubling, and its caller copies it. */
+static int take_room(struct reading *r, size_t more, struct err *err)
 {
-    size_t limit = (size_t)r->object->s->settings->s.statement_mem_limit * 1024;
     if (r->out->len + more >= TYPE_BYTES_MAX)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "large object read request is too large");
-    return limit && r->out->len + more > limit
-               ? err_set(err, ERR_OUT_OF_MEMORY, "out of memory: the statement's limit was reached")
-               : 0;
+    if (!mem_charge(&r->account, 2 * more)) {
+        err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+        return err_hint(err, "Read the large object in parts.");
+    }
+    r->charged += 2 * more;
+    return 0;
 }
 
 static int put_zeros(struct reading *r, int64_t until, struct err *err)
 {
     until = until < r->end ? until : r->end;
-    int rc = r->at < until ? check_room(r, (size_t)(until - r->at), err) : 0;
+    int rc = r->at < until ? take_room(r, (size_t)(until - r->at), err) : 0;
     while (!rc && r->at < until) {
         size_t n = until - r->at < LARGE_PAGE_BYTES ? (size_t)(until - r->at) : LARGE_PAGE_BYTES;
         memset(buf_extend(r->out, n), 0, n);
@@ -276,7 +281,7 @@ static int take_page(void *ctx, const struct datum *number, const struct datum *
     struct reading *r = ctx;
     int64_t start = (int64_t)number->u.i32 * LARGE_PAGE_BYTES, end = start + data->u.bytes.len;
     end = end < r->end ? end : r->end;
-    if (put_zeros(r, start, err) || (r->at < end && check_room(r, (size_t)(end - r->at), err)))
+    if (put_zeros(r, start, err) || (r->at < end && take_room(r, (size_t)(end - r->at), err)))
         return err->code;
     if (r->at < end) {
         buf_put(r->out, view_data(&data->u.bytes) + (r->at - start), (size_t)(end - r->at));
@@ -289,7 +294,7 @@ static int take_page(void *ctx, const struct datum *number, const struct datum *
 int large_store_read(const struct large_object *o, int64_t at, int64_t len, struct buf *out,
                      struct err *err)
 {
-    struct reading r = {o, at, at + len, out};
+    struct reading r = {o, at, at + len, out, statement_account(o->s)};
     int64_t first = at / LARGE_PAGE_BYTES;
     struct asking a = {
         "SELECT pageno, data FROM" PAGES "WHERE loid" IS "$1 AND pageno" FROM_ON
@@ -299,7 +304,9 @@ int large_store_read(const struct large_object *o, int64_t at, int64_t len, stru
         {[1] = make_int4(first), datum_i64((r.end - 1) / LARGE_PAGE_BYTES - first + 2)},
         take_page,
         &r};
-    return len > 0 ? ask(o, a, err) : 0;
+    int rc = len > 0 ? ask(o, a, err) : 0;
+    mem_release(&r.account, r.charged);
+    return rc;
 }
 
 /* ---- writing ---- */
@@ -339,7 +346,10 @@ static int read_head(const struct large_object *o, int64_t at, struct buf *out, 
     int64_t n = at % LARGE_PAGE_BYTES;
     if (large_store_read(o, at - n, n, out, err))
         return err->code;
-    return put_zeros(&(struct reading){o, (int64_t)out->len, n, out}, n, err);
+    size_t missing = (size_t)n - out->len;
+    if (missing)
+        memset(buf_extend(out, missing), 0, missing);
+    return 0;
 }
 
 int large_store_write(const struct large_object *o, int64_t at, const struct bytes_view *bytes,
