@@ -71,7 +71,10 @@ static void make_words(struct sorting *s, struct key_ref *refs, size_t n)
 
 static int compare_keys(const void *a, const void *b, void *ctx)
 {
-    return view_compare(key_of(ctx, a), key_of(ctx, b));
+    const struct bytes_view *x = key_of(ctx, a), *y = key_of(ctx, b);
+    if (compute_over(1 + (x->len < y->len ? x->len : y->len) / 1024))
+        return 0; /* the order does not matter any more */
+    return view_compare(x, y);
 }
 
 static void insert_by_word(struct key_ref *refs, size_t n)

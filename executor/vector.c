@@ -402,8 +402,9 @@ static bool entry_equals(const struct row_table *t, uint32_t e, const struct vec
             continue;
         }
         struct datum v = vec_datum(&keys[k], row);
-        if (v.kind != d->kind || (v.kind == PHYS_BYTES ? !view_equal(&v.u.bytes, &d->u.bytes)
-                                                       : datum_compare(&v, d) != 0))
+        if (v.kind != d->kind || v.dec_scale != d->dec_scale ||
+            (v.kind == PHYS_BYTES ? !view_equal(&v.u.bytes, &d->u.bytes)
+                                  : datum_compare(&v, d) != 0))
             return false;
     }
     return true;

@@ -3,8 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
-#include "executor/exec_int.h"
-#include "executor/row_store.h"
+#include "executor/op/apply_memo.h"
 
 struct apply_op {
     struct op op;
@@ -14,6 +13,7 @@ struct apply_op {
     uint32_t at; /* live row being served; its inner plan is open when `open` */
     bool open, matched;
     uint32_t n_left, n_right;
+    struct apply_memo memo;
 };
 
 static void open_inner(struct apply_op *a)
@@ -24,10 +24,12 @@ static void open_inner(struct apply_op *a)
     for (uint32_t i = 0; i < a->plan->outer_from.n; i++)
         values[i] =
             vec_datum(&a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, i)], row);
-    exec_set_slots(x, a->plan->outer, values);
-    op_rewind(a->op.child[1]);
     a->open = true;
     a->matched = false;
+    if (a->plan->memoise && apply_memo_begin(&a->memo, values, a->plan->outer.n, a->left->arena))
+        return;
+    exec_set_slots(x, a->plan->outer, values);
+    op_rewind(a->op.child[1]);
 }
 
 /* The outer row beside each inner row (or beside nulls). */
@@ -78,11 +80,8 @@ static int serve_row(struct apply_op *a, uint32_t rows_max, struct batch **out, 
     struct batch *inner, *b;
     if (!a->open)
         open_inner(a);
-    int rc = op_next(a->op.child[1],
-                     semi || anti               ? 1
-                     : type == PLAN_JOIN_SINGLE ? 2
-                                                : rows_max,
-                     &inner, err);
+    uint32_t wanted = semi || anti ? 1 : type == PLAN_JOIN_SINGLE ? 2 : rows_max;
+    int rc = apply_memo_next(&a->memo, a->op.child[1], wanted, &inner, err);
     if (rc)
         return rc;
     if (!inner) {
@@ -177,6 +176,7 @@ static void rewind_apply(struct op *op)
     batch_destroy(a->left);
     a->left = NULL;
     a->open = false;
+    apply_memo_clear(&a->memo); /* the inner plan may read values from further out */
 }
 
 static const struct op_vtable apply_vtable = {next_apply, rewind_apply, rewind_apply};
@@ -190,6 +190,7 @@ int op_plan_apply(struct exec *x, const struct plan_apply *plan, struct op **out
     a->plan = plan;
     a->n_left = a->op.child[0]->plan->n_cols;
     a->n_right = a->op.child[1]->plan->n_cols;
+    apply_memo_init(&a->memo, a->n_right, x->env.account);
     rc = program_open(x, plan->condition, &a->condition, err);
     op_runs(&a->op, &a->condition);
     return rc;

@@ -6,6 +6,8 @@
  */
 #include "planner/opt/access_int.h"
 
+#include "types/type/numeric.h"
+
 static bool is_int_type(uint32_t t)
 {
     return t == TYPE_INT2 || t == TYPE_INT4 || t == TYPE_INT8;
@@ -91,6 +93,22 @@ static struct expr *narrow_constant(struct planner *p, struct expr *value,
     return same && same->value.u.b ? narrow : NULL;
 }
 
+/* Is every value of it one that a numeric column's scaled integer holds, unrounded? */
+static bool fits_scale(const struct expr *value, const struct expr *subject)
+{
+    enum { INT4_DIGITS = 10, FUNC_INT4_NUMERIC = 1740, FUNC_INT2_NUMERIC = 1782 };
+    struct type_storage to = type_storage(TYPE_NUMERIC, subject->typmod);
+    int32_t room = to.kind == PHYS_INT64 ? NUMERIC_DEC64_DIGITS : NUMERIC_DEC128_DIGITS;
+    if (value->op == EXPR_FUNC)
+        return (value->func == FUNC_INT4_NUMERIC || value->func == FUNC_INT2_NUMERIC) &&
+               INT4_DIGITS + to.dec_scale <= room;
+    if ((value->op != EXPR_COLUMN && value->op != EXPR_OUTER) || value->typmod < 4)
+        return false;
+    int32_t scale = numeric_typmod_scale(value->typmod);
+    return scale <= to.dec_scale &&
+           numeric_typmod_precision(value->typmod) - scale + to.dec_scale <= room;
+}
+
 struct expr *fit_exactly(struct planner *p, struct expr *value, const struct expr *subject,
                          bool equal)
 {
@@ -103,7 +121,8 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
                                                                   : cast(p, value, to, -1);
     /* Without a scale every numeric has its key bytes. */
     if (from == TYPE_NUMERIC && to == TYPE_NUMERIC)
-        return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE
+        return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE ||
+                       fits_scale(value, subject)
                    ? value
                    : narrow_constant(p, value, subject);
     if (from == TYPE_TIMESTAMP && to == TYPE_DATE)

@@ -561,10 +561,30 @@ static int emit_lookup_join(struct planner *p, struct pnode *n, const plan_off *
     return rc;
 }
 
+/* Do outer values come again, and give the same rows? The inner plan is emitted by now. */
+static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
+{
+    enum { ROWS_LEAST = 20, INNER_LEAST_US = 3 };
+    double rows = n->child[0]->rows;
+    if (p->is_volatile || p->writes || rows < ROWS_LEAST || n->child[1]->cost < INNER_LEAST_US ||
+        (n->join_type != PLAN_JOIN_INNER && n->join_type != PLAN_JOIN_LEFT))
+        return false;
+    for (uint32_t i = 0; i < p->b->n_rels; i++) {
+        const struct rel *rel = p->b->rels[i];
+        if (rel && rel->kind == REL_FUNCTION && rel->func &&
+            func_info(rel->func)->volatility == 'v')
+            return false;
+    }
+    struct expr **from = arena_array(p->arena, struct expr *, n->n_params + 1);
+    for (uint32_t i = 0; i < n->n_params; i++)
+        from[i] = n->params[i].from;
+    return exprs_distinct(p, from, n->n_params, rows) < rows / 2;
+}
+
 static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                       struct err *err)
 {
-    struct plan_apply a = {.join_type = n->join_type, .memoise = false};
+    struct plan_apply a = {.join_type = n->join_type, .memoise = is_worth_a_memo(p, n)};
     uint32_t *slots = arena_array(p->arena, uint32_t, n->n_params + 1),
              *from = arena_array(p->arena, uint32_t, n->n_params + 1);
     emit_base(p, n, kids, &a.op);
