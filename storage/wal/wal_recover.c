@@ -684,6 +684,13 @@ static int make_small_file(struct task *task, struct recovery *r, struct wal_seg
     return code;
 }
 
+/* It ended in the segment of wal_shrink, which had no spare yet. */
+static bool was_shrunk(const struct recovery *r)
+{
+    return r->n_segs && !r->wal->spares_ready &&
+           r->segs[r->n_segs - 1].size == r->wal->config.segment_bytes / WAL_SMALL_SHARE;
+}
+
 /* The recovery segment: first what is written again, then, once that is durable, the CUT that
  * makes it count, then a closing marker. */
 static int write_recovery_segment(struct task *task, struct recovery *r, struct wal_segment *seg,
@@ -692,7 +699,12 @@ static int write_recovery_segment(struct task *task, struct recovery *r, struct 
     struct wal *wal = r->wal;
     wal_pos cut = wal->durable;
     uint64_t need = wal->tail_offset + 3 * WAL_REC_BYTES;
-    seg->size_bytes = need > wal->config.segment_bytes ? need : wal->config.segment_bytes;
+    uint64_t size = wal->config.segment_bytes;
+    if (was_shrunk(r) && need < size / WAL_SMALL_SHARE / 4) {
+        size /= WAL_SMALL_SHARE;
+        wal->small_segment = seg->id;
+    }
+    seg->size_bytes = need > size ? need : size;
     int code = make_file(task, wal, seg, err);
     if (code == ERR_DISK_FULL)
         code = make_small_file(task, r, seg, need, err);

@@ -595,6 +595,9 @@ static void body_shrink(struct task *task, void *arg)
         rt_ok(task_sleep(task, 1000000, &err), &err);
         rt_check(turns < 60000);
     }
+    wal_close(task, wal);
+    open_log(task, "log", &wal);
+    rt_check(measure_log(task) < SMALL + (64 << 10));
     for (uint64_t i = 2; i <= 100; i++)
         put(task, wal, 2, i, true);
     wal_close(task, wal);
