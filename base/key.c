@@ -164,8 +164,10 @@ static bool decode_bytes(const uint8_t **at, const uint8_t *end, uint8_t flip, s
         to[i] = (uint8_t)(*from ^ flip);
         from += to[i] == 0 ? 2 : 1;
     }
-    if (len > VIEW_INLINE)
-        out->u.bytes = view_of(to, (uint32_t)len);
+    if (len > VIEW_INLINE) {
+        memcpy(out->u.bytes.prefix, to, sizeof out->u.bytes.prefix);
+        out->u.bytes.ptr = to;
+    }
     return true;
 }
 

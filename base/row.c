@@ -87,14 +87,20 @@ void row_columns_sort(struct row_columns *columns)
     sort_stable(columns->items, columns->n, sizeof *columns->items, compare_ids, NULL, NULL);
 }
 
+static __attribute__((noinline)) void append_seldom(struct buf *out, const struct row_column *c,
+                                                    uint32_t at)
+{
+    struct datum value = vec_datum(c->from, at);
+    row_append(out, c->id, &value);
+}
+
 FLATTENED void row_encode(const struct row_columns *columns, uint32_t at, struct buf *out)
 {
     row_begin(out);
     for (const struct row_column *c = columns->items; c < columns->items + columns->n; c++) {
         const struct vec *v = c->from;
         if (v->form != VEC_FLAT || vec_is_null(v, at)) {
-            struct datum value = vec_datum(v, at);
-            row_append(out, c->id, &value);
+            append_seldom(out, c, at);
         } else if (v->kind == PHYS_INT32) {
             append_column(out, c->id, PHYS_INT32, v->dec_scale, (const int32_t *)v->data + at);
         } else {
