@@ -72,8 +72,13 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
     struct expr *values[CALLS_MAX], **where = NULL;
     uint32_t n_where = 0, cap = 0;
     const struct join_node *from = q->from;
-    for (; from && !from->is_leaf && !from->right; from = from->left) /* the WHERE of a view */
-        split_terms(p->arena, from->on, &where, &n_where, &cap);
+    struct expr *of_views = NULL;
+    /* The WHERE of the innermost view stands first: it may be a guard (leak.h). */
+    for (; from && !from->is_leaf && !from->right; from = from->left)
+        if (from->on)
+            of_views =
+                of_views ? expr_and(p->arena, (struct expr *[]){from->on, of_views}, 2) : from->on;
+    split_terms(p->arena, of_views, &where, &n_where, &cap);
     struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
     if (!rel || rel->kind != REL_TABLE || rel->partitioned || rel->object->relation->system ||
         !rel->object->relation->n_indexes || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
