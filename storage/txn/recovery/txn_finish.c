@@ -33,7 +33,8 @@ struct finisher {
     struct kv_core *core;
     uint32_t group;
     bool running;
-    uint32_t n_urgent; /* resolves waiting */
+    uint32_t n_urgent;    /* resolves waiting */
+    struct task *lingers; /* its fiber, while that waits for more to come */
     struct list items;
 };
 
@@ -68,6 +69,8 @@ static void add_item(struct kv_core *core, uint32_t group, struct finish_txn *tx
     item->what = what;
     list_push_back(&f->items, &item->link);
     f->n_urgent += is_urgent(what);
+    if (f->n_urgent && f->lingers)
+        task_wake(f->lingers);
     if (!f->running) {
         f->running = true;
         txn_background(core->kv, core->core, "kv_finish", run_finisher, f);
@@ -168,9 +171,11 @@ static void run_finisher(struct task *task, void *arg)
         struct buf command = {0};
         struct txn_answer answer;
         uint8_t status = TXN_BUSY;
+        f->lingers = task;
         for (uint32_t ms = 0; !f->n_urgent && ms < FINISH_LAZY_MS && !atomic_load(&kv->stopping);
              ms += 10)
-            (void)!task_sleep(task, 10 * TXN_MS, &err);
+            task_park(task, env_mono_ns(kv->env) + 10 * TXN_MS);
+        f->lingers = NULL;
         list_init(&taken);
         put_items(f, &taken, &command);
         while (status != TXN_OK && !atomic_load(&kv->stopping)) {
