@@ -263,6 +263,18 @@ static void release_others(const struct txn_claim *c, struct lock_txn *txn)
     }
 }
 
+static bool has_kept_others_out(const struct txn_claim *c, const struct lock_txn *txn)
+{
+    const struct lock_table *locks = &c->g->locks;
+    uint16_t shard = c->sorted[0]->shard;
+    if (shard == c->sorted[c->n - 1]->shard && !lock_table_seek(locks, c->storage, shard, "", 0))
+        return true;
+    for (const struct txn_claim_row *r = c->rows; r < c->rows + c->n; r++)
+        if (!lock_is_free(locks, txn, c->storage, r->shard, r->key, r->key_len, c->mode))
+            return false;
+    return true;
+}
+
 int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
                   struct err *err)
 {
@@ -271,6 +283,7 @@ int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_r
         code = spill_rows(task, c, txn, result, err);
     txn = find_txn(c);
     if (txn) {
+        assert(has_kept_others_out(c, txn));
         txn->claim = NULL;
         txn->spilling = false;
         c->g->locks.moves++; /* who has seen the claim may not find all of it held */
