@@ -60,6 +60,11 @@ static void put_counters(struct explain *x, const struct plan_op *op, const stru
         buf_printf(x->out, "Rows Removed by Join Keys: %llu\n",
                    (unsigned long long)a->key_filtered);
     }
+    if (op->kind == PLAN_OP_LOOKUP_JOIN && a->memory_bytes) {
+        put_detail_indent(x, x->depth);
+        buf_printf(x->out, "Method: hashed the whole table after %llu look-ups\n",
+                   (unsigned long long)a->asked);
+    }
     if (a->lanes) {
         put_detail_indent(x, x->depth);
         buf_printf(x->out, "Lanes: %u\n", a->lanes);

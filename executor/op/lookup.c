@@ -144,6 +144,8 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
             break;
         if (by_runs)
             near_keys_pick(&near, b);
+        if (out == &l->found) /* an index's entry and the row it leads to are one */
+            l->op.actual.scanned += batch_count(b);
         rc = batch_count(b) ? batch_list_add(x, out, b, "a lookup join", err) : 0;
         batch_destroy(b);
         if (rc)
@@ -151,8 +153,6 @@ static int collect_answers(struct lookup_op *l, const struct kv_scan_spec *spec,
     }
     struct kv_scan_stats stats;
     kv_scan_stats_get(scan, &stats);
-    if (out == &l->found) /* an index's entry and the row it leads to are one */
-        l->op.actual.scanned += stats.rows_out;
     l->op.actual.remote_requests += stats.remote_requests;
     l->op.actual.network_bytes += stats.remote_bytes;
     l->op.actual.blocks_read += stats.blocks_read;

@@ -116,13 +116,14 @@ static bool ran_here(const struct cost_shape *shape, uint32_t pipeline,
 }
 
 /* The time of subplans is in their callers' pipelines, but their work is not; the work of other
- * cores' lanes is, but not their time. No formula knows of temporary files. */
+ * cores' lanes is, but not their time. No formula knows of temporary files, or of what
+ * KEPT decides. */
 static bool is_accounted(const struct plan *plan, const struct cost_shape *shape, uint32_t pipeline,
                          const struct plan_actual *actual)
 {
     for (uint32_t i = 0; i < shape->n_order; i++) {
         const struct plan_actual *a = &actual[shape->order[i]];
-        if (a->spilled_bytes ||
+        if (a->spilled_bytes || shape->nodes[shape->order[i]].op->kind == PLAN_OP_KEPT ||
             (shape->nodes[shape->order[i]].op->pipeline == pipeline && a->lanes > 1))
             return false;
     }

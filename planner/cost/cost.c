@@ -89,11 +89,12 @@ static void cost_scan(const struct plan_work *w, const struct cost_rows *r, stru
     charge(run, COST_SCAN_ROW, filed * r->scanned);
     charge(run, COST_STORED_BYTE, filed * r->scanned * w->stored);
     charge(run, COST_TEST, filed * r->scanned * w->tests);
-    charge(run, COST_TEXT_TEST, filed * r->scanned * w->text_keys);
+    charge(run, COST_TEXT_TEST, filed * r->scanned * w->compared / 100);
     charge(run, COST_PASSED, w->tests ? filed * fetched : 0);
     charge(run, COST_VALUE, filed * r->out * w->columns);
     charge(run, COST_TEXT_VALUE, filed * r->out * w->texts);
     charge(run, COST_FRESH_ROW, fresh * r->scanned);
+    charge(run, COST_MERGED_ROW, w->flags & PLAN_WORK_INDEX ? fresh * filed * r->scanned : 0);
     charge(run, COST_FRESH_TEST, fresh * r->scanned * w->tests);
     charge(run, COST_FRESH_VALUE, fresh * fetched * w->columns);
     charge(run, COST_SIFTED, r->sifted);
@@ -195,16 +196,20 @@ static void charge_out(struct bill *run, struct bill *build, enum cost_item item
     charge(run, item, at_least(rows - BATCH_ROWS, 0) * each);
 }
 
+/* For its first rows it sorts those that are among the best when they come. */
 static void cost_sort(const struct plan_work *w, const struct cost_rows *r, struct bill *run,
                       struct bill *build)
 {
     double kept = w->flags & PLAN_WORK_TOP_N && r->out < r->in[0] ? r->out : r->in[0];
-    charge(build, COST_COMPARE, r->in[0] * log2(kept + 2));
+    double sorted = kept > 0 ? kept * (1 + log(r->in[0] / kept)) : 0;
     charge(build, COST_TOP_ROW, w->flags & PLAN_WORK_TOP_N ? r->in[0] : 0);
-    charge(build, COST_SORT_KEY, r->in[0] * w->keys);
-    charge(build, COST_SORT_TEXT, r->in[0] * (w->text_keys + w->coded_keys));
-    charge(build, COST_SORT_NUMERIC, r->in[0] * w->numeric_keys);
-    charge(build, COST_BYTE, kept * r->in_width[0]);
+    charge(build, COST_SORT_ROW, sorted);
+    charge(build, COST_SORT_MISS, sorted * table_doublings(kept, r->in_width[0]));
+    charge(build, COST_SORT_KEY, sorted * w->keys);
+    charge(build, COST_SORT_TEXT, sorted * (w->text_keys + w->coded_keys));
+    charge(build, COST_SORT_BYTE, sorted * w->key_bytes);
+    charge(build, COST_SORT_NUMERIC, sorted * w->numeric_keys);
+    charge(build, COST_BYTE, sorted * r->in_width[0]);
     charge_out(run, build, COST_SORTED_VALUE, r->out, w->columns);
     charge_out(run, build, COST_SORTED_MISS, r->out,
                w->columns * table_doublings(kept, r->in_width[0]));

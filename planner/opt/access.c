@@ -406,6 +406,17 @@ static void set_scan_order(struct planner *p, struct pnode *n, const struct acce
                 add_scan_column(n, a->parts[k].column_id, s->order[i].expr);
 }
 
+/* By all those terms together: it is no product of their shares. */
+static double rows_passing(struct planner *p, const struct search *s, const bool *consumed)
+{
+    struct expr **terms = arena_array(p->arena, struct expr *, s->n_terms + 1);
+    uint32_t n = 0;
+    for (uint32_t t = 0; t < s->n_terms; t++)
+        if (consumed[t])
+            terms[n++] = s->terms[t];
+    return fmax(rel_known(p, s->rel)->rows * terms_selectivity(p, terms, n), 1);
+}
+
 static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
                                      const struct access *a, bool *consumed)
 {
@@ -416,6 +427,7 @@ static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
     add_spans(p, n, s, a, consumed);
     push_tests(p, n, s, consumed);
     n->scanned = rows_in_spans(p, s, a);
+    n->fetched = n->n_tests ? fmin(rows_passing(p, s, consumed), n->scanned) : n->scanned;
     return n;
 }
 
@@ -438,7 +450,7 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     struct pnode *n = make_spans_scan(p, s, a, consumed);
     choose_columns(p, n, rel, a->index, !a->covers);
     double rows = rel_known(p, rel)->rows * terms_selectivity(p, s->terms, s->n_terms);
-    rows = rows < 1 ? 1 : rows < n->scanned ? rows : n->scanned;
+    rows = rows < 1 ? 1 : rows < n->fetched ? rows : n->fetched;
     set_scan_order(p, n, a, s);
     struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms + 1), **values;
     uint32_t n_rest = 0;
@@ -456,8 +468,7 @@ static struct pnode *make_scan(struct planner *p, const struct search *s, const 
     }
     /* The index gives keys; the rows themselves are looked up by them. */
     uint32_t n_key = table_key_exprs(p, rel, &values);
-    double passed = rows / terms_selectivity(p, rest, n_rest);
-    n->rows = passed < n->scanned ? passed : n->scanned;
+    n->rows = n->fetched;
     node_price(p, n);
     struct pnode *lookup = make_lookup(p, n, rel, phys_primary(rel->object->relation), values,
                                        n_key, true, PLAN_JOIN_INNER);

@@ -48,6 +48,9 @@ bool is_known_before(const struct planner *p, const struct expr *e);
 void read_bounds(struct planner *p, struct search *s);
 /* Those of equality with values that come from the relations `left`. */
 void read_join_bounds(struct planner *p, struct search *s, const struct relset *left);
+/* For LIKE with a fixed beginning, and starts_with: the least text that may match and, if the
+ * result is 2, the first one behind them all. 0: it is no such term. */
+uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2]);
 
 /* ---- access_value.c; NULL: it cannot be done ---- */
 

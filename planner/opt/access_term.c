@@ -258,30 +258,46 @@ static struct expr *text_const(struct planner *p, const struct buf *text)
 }
 
 /* Texts lie in the order of their bytes. */
-static uint32_t read_beginning(const struct reader *r, const struct expr *term, struct bound out[2])
+uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
 {
     if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
         return 0;
     const struct expr *pattern = expr_bare(term->args[1]);
     struct buf text = {0};
-    out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
-    if (pattern->op != EXPR_CONST || pattern->value.null || !read_subject(r, term->args[0], out) ||
-        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+    uint32_t n = 0;
+    if (pattern->op != EXPR_CONST || pattern->value.null)
         return 0;
     put_beginning(term, &text);
     text.len = utf8_cut(text.data, text.len, BEGINNING_MAX);
-    uint32_t n = text.len > 0;
-    out[0].value = n ? text_const(r->p, &text) : NULL;
+    if (text.len)
+        ends[n++] = text_const(p, &text);
     /* The last character has no successor as long as itself. */
     while (text.len && (text.data[text.len - 1] == 0x7f || text.data[text.len - 1] == 0xbf))
         text.len = utf8_cut(text.data, text.len, text.len - 1);
     if (text.len) {
         text.data[text.len - 1]++;
-        out[n] = out[0];
-        out[n].op = STRATEGY_LT;
-        out[n++].value = text_const(r->p, &text);
+        ends[n++] = text_const(p, &text);
     }
     buf_done(&text);
+    return n;
+}
+
+static uint32_t read_beginning(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    struct expr *ends[2];
+    uint32_t n = find_text_range(r->p, term, ends);
+    if (!n)
+        return 0;
+    out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
+    if (!read_subject(r, term->args[0], out) ||
+        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+        return 0;
+    out[0].value = ends[0];
+    if (n == 2) {
+        out[1] = out[0];
+        out[1].op = STRATEGY_LT;
+        out[1].value = ends[1];
+    }
     return n;
 }
 

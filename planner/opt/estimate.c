@@ -14,7 +14,7 @@
 #include "planner/opt/access_int.h"
 #include "types/type/array.h"
 
-enum { ROWS_UNKNOWN = 1000 };
+enum { ROWS_UNKNOWN = 1000, TRIED_VALUES_MAX = 32 };
 
 /* ---- relations and columns ---- */
 
@@ -269,6 +269,21 @@ static bool same_column(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
+/* Of a term that no bound of the histogram fulfils: a quarter of a bucket. Texts with one beginning
+ * lie within a bucket. Its bytes say how wide that range is, but too little, for most of them never
+ * occur; so the middle of the two is taken. */
+static double unseen_share(struct planner *p, const struct expr *e, const struct stat_column *s,
+                           double rest, double rows)
+{
+    struct expr *ends[2];
+    double quarter = rest / s->n_bounds / 4;
+    if ((s->type != TYPE_TEXT && s->type != TYPE_VARCHAR) || find_text_range(p, e, ends) < 2 ||
+        strip(e->args[0])->op != EXPR_COLUMN)
+        return quarter;
+    double range = stat_less(s, &ends[1]->value, false) - stat_less(s, &ends[0]->value, false);
+    return fmin(sqrt(quarter * fmax(range, 1 / stat_distinct(s, rows, rows))), quarter);
+}
+
 /* Share of the rows for which the term is true, by its column's statistics; < 0 = cannot tell. */
 static double try_values(struct planner *p, struct expr *e)
 {
@@ -300,7 +315,8 @@ static double try_values(struct planner *p, struct expr *e)
         hits += is_true_for(&b, e, &s->bounds[i]);
     double rest = 1 - s->null_frac - common;
     if (s->n_bounds && rest > 0)
-        share += rest * (hits > 0 ? hits : 0.25) / s->n_bounds;
+        share += hits > 0 ? rest * hits / s->n_bounds
+                          : unseen_share(p, e, s, rest, rel_known(p, rel)->rows);
     return share;
 }
 
@@ -325,12 +341,15 @@ static double either_share(struct planner *p, const struct expr *e)
     return 1 - none;
 }
 
-static double in_share(struct planner *p, const struct expr *e)
+static double in_share(struct planner *p, struct expr *e)
 {
     const struct rel *rel;
     const struct rel_column *c = base_column(p, e->args[0], &rel);
     double share = 0, nulls = 0;
     if (!c || rel->object->relation->system) {
+        share = e->n_args <= TRIED_VALUES_MAX ? probe_share(p, e) : -1;
+        if (share >= 0)
+            return share;
         share = STAT_DEFAULT_EQUAL * (e->n_args - 1);
     } else {
         struct stat_column room;

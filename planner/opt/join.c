@@ -38,7 +38,7 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
     out->rel = rel->object->relation->system ? NULL : rel;
     out->risk = rc ? 0 : price_marks(p, rows_covered(out->node));
-    out->leads = !rc && p->limit && (out->node->n_order || !n_order);
+    out->leads = !rc && p->limit && out->node->n_order;
     out->terms = terms;
     out->n_terms = n_terms;
     return rc;
@@ -181,7 +181,7 @@ static int plan_side(struct planner *p, struct join_node *j, struct expr **terms
     struct expr *limit = p->limit;
     struct relset rels = {0};
     relset_add_join(&rels, j);
-    if (!limit || (n_order && !reads_only(order->expr, &rels))) {
+    if (!limit || !n_order || !reads_only(order->expr, &rels)) {
         p->limit = NULL;
         n_order = 0;
     }
@@ -403,21 +403,30 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
     struct expr *limit = p->limit, *offset = p->offset;
     struct unit all = {0}, first = {0};
     uint32_t n_tables = 0;
+    double taken = limit_value(limit, offset);
     if (!from->is_leaf)
         p->limit = p->offset = NULL; /* a join may need any share of its inputs */
+    bool twice = !from->is_leaf && taken > 0 && has_tables_only(p, from, &n_tables);
+    p->is_cut_short = twice;
     int rc = plan_top(p, from, terms, n_terms, order, n_order, &all, err);
     *out = all.node;
-    if (rc || from->is_leaf || limit_value(limit, offset) <= 0 ||
-        !has_tables_only(p, from, &n_tables))
-        return rc;
-    /* Or few of them: one table is read in the order wanted, and the others are looked up. */
+    /* Or few of them. For an order one table is read in it, and the others are looked up; else the
+     * plan wins that is quickest to twice the rows, for they may be rarer than expected. */
+    if (!rc && twice && (n_order || 2 * taken < all.node->rows)) {
+        p->limit = n_order ? limit : NULL;
+        p->offset = n_order ? offset : NULL;
+        p->unread = n_order ? 0 : 1 - 2 * taken / all.node->rows;
+        rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
+        all.unread = p->unread;
+        p->unread = 0;
+        const struct pnode *sorted = node_sort(p, all.node, order, n_order, limit, offset);
+        if (!rc && !n_order && unit_score(&first) < unit_score(&all))
+            *out = first.node;
+        if (!rc && first.leads && cost_of_part(first.node, taken) < cost_of_part(sorted, taken))
+            *out = first.node;
+    }
+    p->is_cut_short = false;
     p->limit = limit;
     p->offset = offset;
-    rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
-    double taken = limit_value(limit, offset);
-    if (!rc && first.leads &&
-        cost_of_part(first.node, taken) <
-            cost_of_part(node_sort(p, all.node, order, n_order, limit, offset), taken))
-        *out = first.node;
     return rc;
 }

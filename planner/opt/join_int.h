@@ -39,6 +39,7 @@ struct unit {
     bool asks_last;
     double excess; /* the bound of its rows is 1 + excess times the estimate */
     double risk;   /* microseconds that count against it beside its cost */
+    double unread; /* the share of its rows that a LIMIT will not ask for */
     /* The right side of a semi- or anti-join: joined by this alone, to whoever has `needs`. */
     const struct join_ask *tests;
     struct relset needs;
@@ -46,7 +47,8 @@ struct unit {
 
 static inline double unit_score(const struct unit *u)
 {
-    return u->node->cost + u->risk;
+    double all = u->node->cost + u->risk;
+    return all - (all - u->node->startup) * u->unread;
 }
 
 /* The best ways to all of a group's rows, best first. */

@@ -566,7 +566,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         rc = mem_check(p->arena->account, err);
     if (rc)
         return rc;
-    *out = (struct unit){.rels = l->rels, .members = l->members | r->members};
+    *out = (struct unit){.rels = l->rels, .members = l->members | r->members, .unread = p->unread};
     if (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI)
         relset_join(&out->rels, &r->rels);
     struct unit fed = split_params(p, l, r, out);

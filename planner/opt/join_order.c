@@ -89,7 +89,8 @@ static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct r
         const struct unit *l = &s->best[left], *r = &s->best[set & ~left];
         if (!l->node || !r->node || !is_tried(s, left, set & ~left) || !may_join(l, r))
             continue;
-        if (best->node && !p->limit && least_score(l, r) >= (rivals ? 2 : 1) * unit_score(best))
+        if (best->node && !p->limit && p->unread <= 0 &&
+            least_score(l, r) >= (rivals ? 2 : 1) * unit_score(best))
             continue;
         struct unit joined = {0};
         ask.rows = ask.rows > 0 ? ask.rows : graph_rows(s->g->graph, set);

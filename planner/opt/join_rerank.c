@@ -136,7 +136,7 @@ static uint32_t judge_rivals(struct planner *p, const struct rivals *r, double *
 
 bool wants_rivals(const struct planner *p)
 {
-    return p->opt->judge && !p->opt->judge->choice.dispute && !p->opt->seed && !p->limit;
+    return p->opt->judge && !p->opt->judge->choice.dispute && !p->opt->seed && !p->is_cut_short;
 }
 
 void rerank(struct planner *p, const struct rivals *r, struct unit *out)

@@ -45,7 +45,7 @@ struct pnode {
     double startup;          /* of it: before the first row */
     struct plan_work work;
     uint64_t rels;           /* those of the first 64 relations that it reads */
-    double fetched;          /* SCAN: rows that pass its tests; 0: not worked out yet */
+    double fetched;          /* SCAN: rows that pass its tests, if it has any */
     double sifted;           /* SCAN: the share of them that the key filters of joins drop */
     uint32_t n_order; /* the order its rows come in */
     struct expr_order *order;
@@ -142,6 +142,10 @@ struct planner {
     uint64_t **used;             /* per relation: bitmap of columns read anywhere */
     struct known *known;         /* per relation */
     struct expr *limit, *offset; /* of the query being planned, while they bound a scan */
+    /* Of joins that a LIMIT may cut short: they are planned twice, the second time perhaps without
+     * this share of their rows. */
+    bool is_cut_short;
+    double unread;
     struct planned_join planned;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
     struct {

@@ -7,6 +7,7 @@
 #include <math.h>
 
 enum {
+    CARRIED_BYTES = 16,     /* of text, that take as long to copy as a value */
     SET_TERMS = 4,          /* a search in a set of values */
     CODED_VALUES_MAX = 200, /* a column of so few lies in its blocks as codes of a dictionary */
     ROWS_LEAST = 100,       /* for fewer no estimate is worth its time */
@@ -77,7 +78,7 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
                                                                        : SUBQUERY_TERMS;
         return true;
     default:
-        n->terms += e->op == EXPR_IN ? SET_TERMS : 1;
+        n->terms += e->op == EXPR_IN ? 2 * (uint32_t)log2(e->n_args + 1) : 1;
         if (e->n_args)
             count_value(n, e->args[0]);
         return true;
@@ -132,7 +133,7 @@ static void fill_outs(struct planner *p, const struct pnode *n, struct plan_work
         if (use && !(use->partners & ~n->rels))
             continue;
         w->live += width;
-        carried += i < n_left;
+        carried += i < n_left ? 1 + (uint32_t)width / CARRIED_BYTES : 0;
         columns += i >= n_left;
         texts += i >= n_left && is_text(e);
     }
@@ -255,32 +256,43 @@ static void fill_storage(struct planner *p, const struct pnode *n, struct plan_w
         w->through = know_storage(p, n->rel, n->rel->object->relation->schema)->facts;
 }
 
-static bool tests_many_texts(struct planner *p, const struct pnode *n, const struct ptest *test)
+static double count_compared(struct planner *p, const struct pnode *n)
 {
     const struct known *k = rel_known(p, n->rel);
-    return n->scanned >= ROWS_LEAST && is_text(test->written) &&
-           stat_distinct(stat_column_of(k->stats, (int32_t)test->column_id), k->rows, k->rows) >
-               CODED_VALUES_MAX;
+    double rows = fmin(k->rows, BATCH_ROWS), values = 0;
+    for (const struct ptest *t = n->tests; t < n->tests + n->n_tests; t++)
+        if (is_text(t->written))
+            values += stat_distinct(stat_column_of(k->stats, (int32_t)t->column_id), k->rows, rows);
+    return 100 * values / rows;
 }
 
-static void fill_scan(struct planner *p, struct pnode *n, struct plan_work *w)
+static void fill_scan(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
-    for (uint32_t i = 0; i < w->tests; i++)
-        w->text_keys += tests_many_texts(p, n, &n->tests[i]);
-    if (n->fetched <= 0 && (!n->n_tests || n->scanned < ROWS_LEAST))
-        n->fetched = n->scanned;
-    else if (n->fetched <= 0)
-        n->fetched = fmin(n->rows / terms_selectivity(p, n->terms, n->n_terms), n->scanned);
-    w->sifted = (float)(n->fetched * n->sifted);
-    w->asked = (float)(n->fetched * (1 - n->sifted));
+    double fetched = n->n_tests ? n->fetched : n->scanned;
+    w->compared = n->n_tests && n->scanned >= ROWS_LEAST ? few(count_compared(p, n)) : 0;
+    w->flags |= n->index && !n->index->primary ? PLAN_WORK_INDEX : 0;
+    w->sifted = (float)(fetched * n->sifted);
+    w->asked = (float)(fetched * (1 - n->sifted));
+}
+
+/* The share of a batch's keys that differ; 1 where that is not known. */
+static double share_different(struct planner *p, const struct pnode *n)
+{
+    double batch = fmin(n->child[0]->rows, BATCH_ROWS);
+    struct column_facts f;
+    if (batch < ROWS_LEAST || n->child[0]->rel == n->rel)
+        return 1;
+    for (uint32_t k = 0; k < n->n_keys; k++)
+        if ((expr_traits(n->left_keys[k]) & EXPR_HAS_COLUMN) &&
+            (!column_facts_of(p, n->left_keys[k], &f) || f.stats.distinct == 0))
+            return 1;
+    return exprs_distinct(p, n->left_keys, n->n_keys, batch) / batch;
 }
 
 /* Equal keys of a batch are asked for once, and their rows found once. */
 static void fill_lookup(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
-    double rows = n->child[0]->rows, batch = fmin(rows, BATCH_ROWS);
-    double share =
-        rows < ROWS_LEAST ? 1 : exprs_distinct(p, n->left_keys, n->n_keys, batch) / batch;
+    double rows = n->child[0]->rows, share = share_different(p, n);
     w->keys = few(n->n_keys);
     w->flags |= n->full_key ? PLAN_WORK_UNIQUE : 0;
     w->asked = (float)(rows * share);

@@ -1,5 +1,6 @@
 #!/bin/sh
 # A node trains a cost model on what it has run, refuses a bad one, keeps a promoted one over a restart, and takes it back.
+# It knows its machine, notices that a table was rewritten, and changes a join that meets too many rows.
 . "$(dirname "$0")/common.sh"
 export NODES=1
 start_cluster "$1"
@@ -39,6 +40,16 @@ ends 5 "no such node" cost-model show 9
 sql "$URL" -c 'PROMOTE COST MODEL (FORCE)'
 check "promoted" "default|in reserve|100 local|in force|150" "$(state)"
 check "explained" 1 "$(sql "$URL" -c 'EXPLAIN (COST MODEL, ANALYZE) SELECT sum(v) FROM t' | grep -c 'Met: rows=12000 .* trained=.* actual=')"
+
+surprised='SELECT count(*), sum(b.v) FROM t a JOIN t b ON b.id = a.id WHERE a.k + a.v = a.v + a.k'
+check "a look-up join changes its method" 1 "$(sql "$URL" -c "EXPLAIN ANALYZE $surprised" | grep -c 'Method: hashed')"
+check "and gives the same" "$(sql "$URL" -c 'SELECT count(*), sum(v) FROM t')" "$(sql "$URL" -c "$surprised")"
+
+sevens() { sql "$URL" -c 'EXPLAIN SELECT id FROM u WHERE k = 7' | sed -n '1s/.* rows=\([0-9]*\).*/\1/p'; }
+sql "$URL" -c 'CREATE TABLE u (id int PRIMARY KEY, k int)' -c 'INSERT INTO u SELECT g, g % 1000 FROM generate_series(1, 30000) g' -c 'ANALYZE u'
+check "few by ANALYZE" 1 "$(($(sevens) < 100))"
+sql "$URL" -c 'UPDATE u SET k = 7 WHERE id > 9000'
+check "many without another" 1 "$(($(sevens) > 10000))"
 
 printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
 check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"

@@ -323,6 +323,8 @@ static void test_join_and_group_rows(void **state)
         {"select distinct kind from item", 300, 1500},
         {"select id, count(*) from item group by id", 90000, 100000},
         {"select 1 from item where id = 5", 1, 1},
+        {"select 1 from item where note like 'cx%'", 10, 300},
+        {"select 1 from item where left(note, 1) in ('a', 'b', 'c', 'd')", 8000, 17000},
         {"select 1 from item order by price limit 7", 7, 7},
     };
     for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
