@@ -58,8 +58,10 @@ static bool is_value(const struct reader *r, const struct expr *e)
     if (!r->left)
         return is_known_before(r->p, e);
     struct relset rels = relset_of(e);
+    /* A key that can fail is computed for every left row, as for a hash join. */
+    uint32_t may_not_fail = relset_empty(&rels) ? EXPR_FALLIBLE : 0;
     return relset_subset(&rels, r->left) &&
-           !(expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_FALLIBLE));
+           !(expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | may_not_fail));
 }
 
 static bool read_subject(const struct reader *r, const struct expr *e, struct bound *out)
@@ -106,7 +108,8 @@ static bool read_any(const struct reader *r, const struct expr *term, struct bou
     out->value = term->args[1];
     out->each = true;
     out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
-    return out->subject->type != TYPE_NUMERIC && !out->collation &&
+    out->may_fail |= out->subject->type == TYPE_NUMERIC; /* rounded, or too large for the key */
+    return !out->collation &&
            type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
 }
 

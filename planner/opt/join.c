@@ -19,7 +19,7 @@ static void filter_unit(struct planner *p, struct unit *u, struct expr **terms, 
     if (n == 0)
         return;
     u->node = node_filter(p, u->node, terms, n);
-    if (!u->rel)
+    if (!u->rel && !u->again)
         return;
     struct expr **all = arena_array(p->arena, struct expr *, u->n_terms + n);
     if (u->n_terms)
@@ -44,6 +44,20 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
     return rc;
 }
 
+/* Of the unit's terms those stay that do not move into it. */
+static int plan_subquery(struct planner *p, const struct rel *rel, struct unit *u,
+                         struct pnode **out, struct err *err)
+{
+    int rc = push_terms(p, rel, &u->terms, &u->n_terms, err);
+    if (rc == 0)
+        rc = settle_params(p, rel->query, err);
+    if (rc == 0)
+        rc = plan_query(p, rel->query, false, out, err);
+    u->params = rel->query->params;
+    u->n_params = rel->query->n_params;
+    return rc;
+}
+
 static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, uint32_t n_order, struct unit *out,
                      struct err *err)
@@ -51,19 +65,16 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     struct pnode *n = NULL;
     int rc = 0;
     relset_add(&out->rels, rel->number);
+    out->again = rel->partitioned || rel->kind == REL_SUBQUERY ? rel : NULL;
+    out->terms = terms;
+    out->n_terms = n_terms;
     switch (rel->kind) {
     case REL_TABLE:
         if (rel->partitioned)
             return plan_partitioned_scan(p, rel, terms, n_terms, order, n_order, &out->node, err);
         return plan_table(p, rel, terms, n_terms, order, n_order, out, err);
     case REL_SUBQUERY:
-        rc = push_terms(p, rel, &terms, &n_terms, err);
-        if (rc == 0)
-            rc = settle_params(p, rel->query, err);
-        if (rc == 0)
-            rc = plan_query(p, rel->query, false, &n, err);
-        out->params = rel->query->params;
-        out->n_params = rel->query->n_params;
+        rc = plan_subquery(p, rel, out, &n, err);
         break;
     case REL_VALUES:
         n = node_new(p, rel->is_source ? PLAN_OP_SOURCE : PLAN_OP_VALUES, NULL, NULL);
@@ -111,7 +122,7 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     node_rename(p, n, outs, n_outs);
     if (rel->kind != REL_SUBQUERY)
         node_price(p, n);
-    out->node = node_filter(p, n, terms, n_terms);
+    out->node = node_filter(p, n, out->terms, out->n_terms);
     return 0;
 }
 

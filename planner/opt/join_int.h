@@ -30,6 +30,7 @@ struct unit {
     struct relset rels;
     uint64_t members;    /* the units of its group that it is made of */
     struct rel *rel;     /* a base table that look-ups may reach; NULL otherwise */
+    struct rel *again;   /* or one that may be planned for an outer row (again.h) */
     struct expr **terms; /* that rel's own terms */
     uint32_t n_terms;
     struct query_param *params; /* lateral: must come after what they read */

@@ -9,6 +9,7 @@
 #include "base/compute.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "planner/opt/again.h"
 #include "planner/opt/join_int.h"
 #include "types/expr/imply.h"
 
@@ -392,14 +393,31 @@ static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
     return any || within.found;
 }
 
+/* Are the left rows so few that opening the right side's tables for each is less than half? */
+static bool may_plan_again(const struct planner *p, const struct unit *l, const struct unit *r,
+                           const struct join_ask *ask)
+{
+    enum { OPEN_US = 10 };
+    uint32_t traits = 0;
+    double opened = 2 * l->node->rows * OPEN_US;
+    if (!r->again || !ask->n_terms || opened >= r->node->cost)
+        return false;
+    for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
+        traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
+    uint32_t n_tables = count_tables_again(p, r->again);
+    return n_tables && opened * n_tables < r->node->cost &&
+           !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+}
+
 /* The table is planned as if the values of the left row were parameters. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
                                 const struct join_ask *ask, double rows)
 {
-    if (!r->rel || ask->type == PLAN_JOIN_FULL || !may_bound_index(r->rel, ask))
+    if (ask->type == PLAN_JOIN_FULL ||
+        !(r->rel ? may_bound_index(r->rel, ask) : may_plan_again(p, l, r, ask)))
         return NULL;
     struct unit fed = {0};
-    struct outer_values values = {.p = p, .rel = r->rel, .fed = &fed};
+    struct outer_values values = {.p = p, .rel = r->rel ? r->rel : r->again, .fed = &fed};
     struct expr **all = arena_array(p->arena, struct expr *, r->n_terms + ask->n_terms);
     struct expr *limit = p->limit, *offset = p->offset;
     struct err ignored;
@@ -410,7 +428,9 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     for (uint32_t i = 0; !rc && i < ask->n_terms; i++)
         rc = expr_rewrite(p->arena, ask->terms[i], take_from_outer, &values, &all[n++], &ignored);
     p->limit = p->offset = NULL;
-    rc = rc ? rc : plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored);
+    rc = rc       ? rc
+         : r->rel ? plan_rel(p, r->rel, all, n, NULL, 0, &fed.node, &ignored)
+                  : plan_again(p, r->again, all, n, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
     if (rc || fed.node->cost + price_marks(p, rows_covered(fed.node)) >= unit_score(r)) {
@@ -521,11 +541,11 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
 {
     const struct join_ask *a = c->ask;
     offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    if (t->n_rest)
+    if (t->n_rest || r->again)
         offer(c, range_join(c->p, l, r, a, t->rows), l, NULL);
     if (a->type == PLAN_JOIN_INNER)
         offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, t->rows, a->type), r, NULL);
-    if (a->type == PLAN_JOIN_INNER && t->n_rest)
+    if (a->type == PLAN_JOIN_INNER && (t->n_rest || l->again))
         offer(c, range_join(c->p, r, l, a, t->rows), r, NULL);
     if (a->type == PLAN_JOIN_SEMI && l->rel && t->n_hash && !t->n_rest)
         offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);
