@@ -10,6 +10,7 @@
 #include "planner/opt/opt.h"
 #include "planner/rewrite/carry.h"
 #include "planner/rewrite/left_last.h"
+#include "planner/rewrite/one_row.h"
 
 /* ---- terms ---- */
 
@@ -758,6 +759,8 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
         rc = rewrite_query(p, q->arms[i], err);
     if (rc == 0)
         rc = pull_up_all(p, q, q->from, q->from, false, err);
+    if (rc == 0)
+        rc = use_one_rows(p, q, err);
     if (rc == 0)
         rc = fold_query(p, q, err);
     if (rc == 0)
