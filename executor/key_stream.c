@@ -88,6 +88,20 @@ static struct bytes_view row_key_at(const struct batch *entries, uint32_t i)
 
 /* ---- the rows of one item ---- */
 
+/* view_of for the end of an entry. A short one is loaded together with the bytes before it. */
+static inline struct bytes_view view_of_end(const struct bytes_view *entry, uint32_t len)
+{
+    const uint8_t *end = view_data(entry) + entry->len;
+    if (!len || len > VIEW_INLINE || entry->len < sizeof(uint64_t))
+        return view_of(end - len, len);
+    uint64_t low = len <= 8 ? load_le64(end - 8) >> (64 - 8 * len) : load_le64(end - len);
+    uint64_t high = len <= 8 ? 0 : load_le32(end - 4) >> (8 * (VIEW_INLINE - len));
+    const uint64_t words[2] = {low << 32 | len, high << 32 | low >> 32};
+    struct bytes_view view;
+    memcpy(&view, words, sizeof view);
+    return view;
+}
+
 static void take_page(struct key_stream *s, struct batch *page)
 {
     batch_destroy(s->page);
@@ -101,7 +115,7 @@ static void take_page(struct key_stream *s, struct batch *page)
     const struct bytes_view *entries = page->cols[0].data;
     for (uint32_t i = 0; i < s->n; i++) {
         const struct bytes_view *entry = &entries[batch_row(page, i)];
-        s->keys[i] = view_of(view_data(entry) + s->item.len, entry->len - (uint32_t)s->item.len);
+        s->keys[i] = view_of_end(entry, entry->len - (uint32_t)s->item.len);
     }
 }
 

@@ -26,6 +26,7 @@ struct target_index {
     struct program *exprs; /* by key position; absent where a column */
     struct program predicate;
     struct exclusion *exclusion; /* NULL = none */
+    struct item_list *gathered;  /* entries that are not written yet; NULL = none so far */
 };
 
 struct target {
@@ -37,6 +38,7 @@ struct target {
     struct target_index *indexes;
     struct program *checks, *generated;
     uint32_t first_index; /* of target_replace; 1: the table has been written */
+    bool gathers;         /* nobody reads new entries of items before target_write_gathered */
     uint32_t failed_row; /* the one an error tells about */
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
@@ -91,6 +93,8 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
                          const struct item_list *entries, struct err *err);
 int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
                        const bool *pick, bool bulk, struct err *err);
+int target_write_gathered(struct target *t, bool bulk, struct err *err);
+void target_drop_gathered(struct target *t);
 /* Adds the entries that only the old rows have, and those that only the new ones have. */
 int target_compare_items(struct target *t, uint32_t index, struct batch *old,
                          struct batch *new_rows, const bool *pick, struct item_list *gone,

@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "executor/item_key.h"
+#include "executor/key_sort.h"
 #include "executor/write_int.h"
 #include "types/index/index_class.h"
 
@@ -66,15 +67,19 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
 {
     static const struct vec no_columns;
     struct exec *x = t->x;
-    uint8_t results[BATCH_ROWS];
+    enum { REQUEST_ROWS = 4 * BATCH_ROWS }; /* in a big transaction each waits for the log */
+    uint8_t results[REQUEST_ROWS];
     int rc = compute_check(0, err); /* their sorting may have broken off */
-    for (uint32_t at = 0; !rc && at < entries->n; at += BATCH_ROWS) {
+    for (uint32_t at = 0; !rc && at < entries->n; at += REQUEST_ROWS) {
         struct kv_write w = {.schema = t->indexes[index].schema,
                              .op = op,
                              .wait = KV_WAIT,
-                             .n_rows = entries->n - at < BATCH_ROWS ? entries->n - at : BATCH_ROWS,
+                             .n_rows =
+                                 entries->n - at < REQUEST_ROWS ? entries->n - at : REQUEST_ROWS,
                              .keys = entries->items + at,
                              .columns = op == KV_PUT ? &no_columns : NULL};
+        for (uint32_t i = 0; i < w.n_rows; i++) /* sorted, they lie all over the memory */
+            __builtin_prefetch(view_data(&w.keys[i]), 0, 2);
         rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, results, err)
                   : kv_write(x->env.task, x->env.txn, &w, results, err);
         x->wrote = true;
@@ -95,31 +100,91 @@ static bool pick_some(const struct batch *rows, const bool *pick, uint32_t from,
     return any;
 }
 
+/* Those of one row differ, so all do. */
+static int sort_entries(struct item_list *entries, struct err *err)
+{
+    enum { FEW = 256 };
+    if (entries->n <= FEW) {
+        item_list_sort(entries);
+        return 0;
+    }
+    struct key_ref *refs = arena_alloc(entries->arena, 2 * sizeof *refs * entries->n);
+    struct bytes_view *sorted = (struct bytes_view *)(refs + entries->n); /* first the spare */
+    _Static_assert(sizeof *sorted <= sizeof *refs, "one takes the other's place");
+    for (uint32_t i = 0; i < entries->n; i++)
+        refs[i] = (struct key_ref){.row = i};
+    int rc = key_sort(refs, refs + entries->n, entries->n, &entries->items, err);
+    for (uint32_t i = 0; !rc && i < entries->n; i++) {
+        sorted[i] = entries->items[refs[i].row];
+        if (i % BATCH_ROWS == BATCH_ROWS - 1)
+            rc = compute_check(BATCH_ROWS / 8, err);
+    }
+    entries->items = sorted;
+    return rc;
+}
+
+static int write_list(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                      struct item_list *entries, struct err *err)
+{
+    int rc = sort_entries(entries, err);
+    if (!rc)
+        rc = target_write_entries(t, index, op, bulk, entries, err);
+    arena_reset(entries->arena);
+    *entries = (struct item_list){.arena = entries->arena};
+    return rc;
+}
+
+static struct item_list *gathered_of(struct target *t, uint32_t index)
+{
+    struct target_index *ix = &t->indexes[index];
+    if (!ix->gathered) {
+        ix->gathered = op_alloc(t->x, sizeof *ix->gathered);
+        ix->gathered->arena = op_alloc(t->x, sizeof(struct arena));
+        arena_init(ix->gathered->arena, t->x->env.account);
+    }
+    return ix->gathered;
+}
+
+/* The more are sorted at once, the less storage has to search for their places. */
 int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
                        const bool *pick, bool bulk, struct err *err)
 {
-    enum { SORTED_BYTES = 2 << 20 }; /* the more are sorted, the longer their runs of one item */
+    enum { SORTED_BYTES = 32 << 20 };
+    const struct mem_account *account = t->x->env.account;
+    uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
+    room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
     struct arena arena;
+    struct item_list own = {.arena = &arena};
+    struct item_list *entries = t->gathers && op == KV_PUT ? gathered_of(t, index) : &own;
     bool some[BATCH_ROWS];
     int rc = 0;
     arena_init(&arena, t->x->env.account);
-    for (uint32_t from = 0; !rc && from < rows->n_rows;) {
-        struct item_list entries = {.arena = &arena};
-        const struct mem_account *account = t->x->env.account;
-        uint64_t room = account && account->limit_bytes ? account->limit_bytes / 16 : UINT64_MAX;
-        do {
-            if (pick_some(rows, pick, from, some))
-                rc = target_entries(t, index, rows, some, &entries, err);
-            from += ROWS_AT_ONCE;
-        } while (!rc && from < rows->n_rows && arena.total_bytes < SORTED_BYTES &&
-                 arena.total_bytes < room);
-        item_list_sort(&entries);
-        if (!rc)
-            rc = target_write_entries(t, index, op, bulk, &entries, err);
-        arena_reset(&arena);
+    for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
+        if (pick_some(rows, pick, from, some))
+            rc = target_entries(t, index, rows, some, entries, err);
+        if (!rc && entries->arena->total_bytes >= room)
+            rc = write_list(t, index, op, bulk, entries, err);
     }
+    if (!rc && own.n)
+        rc = write_list(t, index, op, bulk, &own, err);
     arena_done(&arena);
     return rc;
+}
+
+int target_write_gathered(struct target *t, bool bulk, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < t->n_indexes; i++)
+        if (t->indexes[i].gathered)
+            rc = write_list(t, i, KV_PUT, bulk, t->indexes[i].gathered, err);
+    return rc;
+}
+
+void target_drop_gathered(struct target *t)
+{
+    for (uint32_t i = 0; t->indexes && i < t->n_indexes; i++)
+        if (t->indexes[i].gathered)
+            arena_done(t->indexes[i].gathered->arena);
 }
 
 /* Both are sorted. */

@@ -448,6 +448,9 @@ static int run_insert(struct insert_op *ins, struct err *err)
         return err->code;
     ins->bulk &= !ins->target.triggers && !x->sees_writes;
     looks |= x->sees_writes || has_excluding_arbiter(ins);
+    /* A COPY may go on in another execution, with other indexes. */
+    ins->target.gathers = !looks && !ins->op.by_row && !ins->plan->role.shares && !x->env.source &&
+                          ins->plan->on_conflict == PLAN_CONFLICT_ERROR;
     while (!ins->op.by_row || ins->at == ins->out.n) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows: they are taken one by one. */
@@ -474,6 +477,8 @@ static int run_insert(struct insert_op *ins, struct err *err)
         if (rc)
             return rc;
     }
+    if (target_write_gathered(&ins->target, ins->bulk, err))
+        return err->code;
     return ins->done ? writers_settle(&ins->foreign, ins->plan->role.shares, err) : 0;
 }
 
@@ -499,6 +504,7 @@ static void close_insert(struct op *op)
     batch_list_clear(&ins->foreign.added);
     batch_list_clear(&ins->foreign.removed);
     batch_list_clear(&ins->moved);
+    target_drop_gathered(&ins->target);
     triggers_close(&ins->target);
 }
 

@@ -206,11 +206,18 @@ static void set_keys(struct scan_source *s, uint32_t first, uint32_t n, const ui
                      struct vec *v, struct arena *arena)
 {
     vec_alloc(v, PHYS_BYTES, n, arena);
-    for (uint32_t k = 0; k < n; k++) {
-        if (live && !bit_get(live, k))
+    for (uint32_t k = 0; k < n;) {
+        if (live && !bit_get(live, k)) {
+            k++;
             continue;
+        }
         const uint8_t *key = sst_keys_get(&s->keys, s->block, first + k);
-        ((struct bytes_view *)v->data)[k] = view_copy(arena, key, s->keys.width);
+        uint32_t width = s->keys.width, end = s->keys.first + s->keys.n - first;
+        end = end < n ? end : n;
+        if (width > VIEW_INLINE) /* all that the window has, at once */
+            key = arena_memdup(arena, key, (size_t)(end - k) * width);
+        for (; k < end; k++, key += width)
+            ((struct bytes_view *)v->data)[k] = view_of(key, width);
     }
 }
 

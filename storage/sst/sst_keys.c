@@ -1,6 +1,7 @@
 #include "storage/sst/sst_keys.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/key_vec.h"
 #include "base/mem.h"
@@ -14,11 +15,36 @@ void sst_keys_done(struct sst_keys *w)
     *w = (struct sst_keys){0};
 }
 
-/* 0: the keys of the block differ in length, or are not of integers. */
-static uint32_t measure_keys(const struct sst_block *b)
+/* A first part of bytes that many rows share, as the item of an inverted index. */
+static bool has_head(const struct sst_block *b)
+{
+    const struct enc_chunk *c = b->keys->n_parts > 1 ? b->key[0] : NULL;
+    return c && c->kind == PHYS_BYTES && !c->null_count && !c->blobs &&
+           (c->enc == ENC_CONST || (c->enc == ENC_DICT && c->count <= c->n / 2));
+}
+
+/* Ends the window where that part changes, and begins its bytes with it. */
+static void take_head(struct sst_keys *w, const struct sst_block *b)
+{
+    const struct enc_chunk *c = b->key[0];
+    if (c->enc == ENC_DICT) {
+        uint32_t code = enc_code(c, w->first), same = 1;
+        for (uint32_t rows = w->n; same < w->n; rows = same + (w->n - same + 1) / 2) {
+            if (enc_code(c, w->first + rows - 1) == code)
+                same = rows;
+            else
+                w->n = rows - 1;
+        }
+    }
+    struct datum head = enc_get(c, w->first);
+    key_append(&w->bytes, &b->keys->parts[0].part, &head);
+}
+
+/* Of the parts from `from` on. 0: they differ in length, or are not of integers. */
+static uint32_t measure_keys(const struct sst_block *b, uint16_t from)
 {
     uint32_t width = 0;
-    for (uint16_t i = 0; i < b->keys->n_parts; i++) {
+    for (uint16_t i = from; i < b->keys->n_parts; i++) {
         const struct enc_chunk *c = b->key[i];
         uint32_t part = c->null_count == c->n
                             ? 1
@@ -40,11 +66,15 @@ static void store_nulls(const struct sst_keys *w, const struct key_part *part, u
     buf_done(&mark);
 }
 
+/* Its bytes have the head, if there is one. */
 static void fill_window(struct sst_keys *w, const struct sst_block *b)
 {
     int64_t values[WINDOW_ROWS];
-    uint8_t *to = buf_extend(&w->bytes, (size_t)w->n * w->width);
-    for (uint16_t i = 0; i < b->keys->n_parts; i++) {
+    size_t head = w->bytes.len;
+    uint8_t *to = buf_extend(&w->bytes, (size_t)w->n * w->width - head);
+    for (size_t k = 1; head && k < w->n; k++)
+        memcpy(w->bytes.data + k * w->width, w->bytes.data, head);
+    for (uint16_t i = head > 0; i < b->keys->n_parts; i++) {
         const struct key_part *part = &b->keys->parts[i].part;
         const struct vec v = {.kind = part->kind, .form = VEC_FLAT, .data = values};
         if (b->key[i]->null_count) {
@@ -66,9 +96,13 @@ void sst_keys_move(struct sst_keys *w, const struct sst_block *b, uint32_t row)
     n = n < WINDOW_ROWS ? n : WINDOW_ROWS;
     w->first = row;
     w->n = n < b->n_rows - row ? n : b->n_rows - row;
-    w->width = w->n > 1 ? measure_keys(b) : 0;
+    bool shares = w->n > 1 && has_head(b);
+    w->width = w->n > 1 ? measure_keys(b, shares) : 0;
     buf_reset(&w->bytes);
     if (w->width) {
+        if (shares)
+            take_head(w, b);
+        w->width += (uint32_t)w->bytes.len;
         fill_window(w, b);
         return;
     }

@@ -1,8 +1,9 @@
 /* sst_keys.h: the key bytes of many rows of a block.
  *
- * A block stores key columns, not key bytes. Where all are integers, the keys of a stretch of rows
- * are made column by column, at a fraction of what sst_block_key takes for each. A window holds
- * such a stretch; it grows while its reader goes forward, so a reader of one row pays for one.
+ * A block stores key columns, not key bytes. Where all are integers, but perhaps a first one that
+ * stays the same, the keys of a stretch of rows are made column by column, at a fraction of what
+ * sst_block_key takes for each. A window holds such a stretch; it grows while its reader goes
+ * forward, so a reader of one row pays for one.
  */
 #ifndef CAIRN_STORAGE_SST_SST_KEYS_H
 #define CAIRN_STORAGE_SST_SST_KEYS_H
