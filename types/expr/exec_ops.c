@@ -311,6 +311,40 @@ int exec_cast_array(struct expr_exec *x, const struct program_instr *in)
     return 0;
 }
 
+/* Does the test ask no more than whether the array has an element of the same bytes? */
+static bool asks_for_same(const struct func_info *f, bool all, uint32_t type, uint32_t elem)
+{
+    static const struct {
+        uint32_t type;
+        const char *any, *all;
+    } tests[] = {{TYPE_INT4, "int4eq", "int4ne"},
+                 {TYPE_INT8, "int8eq", "int8ne"},
+                 {TYPE_TEXT, "texteq", "textne"},
+                 {TYPE_UUID, "uuid_eq", "uuid_ne"}};
+    for (size_t i = 0; type == elem && f->src && i < sizeof tests / sizeof *tests; i++)
+        if (tests[i].type == type)
+            return strcmp(f->src, all ? tests[i].all : tests[i].any) == 0;
+    return false;
+}
+
+static bool has_same(struct array *a, const struct datum *value, bool *null_seen)
+{
+    bool is_bytes = value->kind == PHYS_BYTES;
+    const uint8_t *bytes = is_bytes ? view_data(&value->u.bytes) : (const uint8_t *)&value->u;
+    int64_t wanted = is_bytes ? value->u.bytes.len : phys_width[value->kind];
+    for (size_t i = 0; a->end - a->at >= 4 && !compute_byte(i); i++) {
+        int32_t len = (int32_t)load_le32(a->at);
+        a->at += 4;
+        if (a->end - a->at < len)
+            break;
+        if (len == wanted && (!len || (*a->at == *bytes && memcmp(a->at, bytes, (size_t)len) == 0)))
+            return true;
+        *null_seen |= len < 0;
+        a->at += len < 0 ? 0 : len;
+    }
+    return false;
+}
+
 /* x op ANY (array): true if any is true, else null if any was null, else false. ALL is its mirror.
  */
 static int any_value(struct expr_exec *x, const struct program_instr *in, const struct datum *left,
@@ -323,6 +357,11 @@ static int any_value(struct expr_exec *x, const struct program_instr *in, const 
     bool all = in->sub, null_seen = false;
     uint32_t types[2] = {exec_operand(x, in, 0)->type, a.elem};
     struct datum pair[2] = {*left, *left}, r;
+    if (!left->null && asks_for_same(f, all, types[0], a.elem)) {
+        bool has = has_same(&a, left, &null_seen);
+        *out = (struct datum){PHYS_BOOL, !has && null_seen, -1, .u.b = has != all};
+        return compute_check(a.n % 16384 / 32, x->err);
+    }
     while (array_next(&a, &pair[1])) {
         int rc = call_values(x, f, in, pair, types, 2, &r);
         if (rc)

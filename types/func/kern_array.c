@@ -324,6 +324,11 @@ static bool add_all(const struct func_call *call, uint32_t arg, uint32_t row,
     if (!open_arg(call, arg, row, shape))
         return false;
     struct array a = *shape;
+    if (a.elem == b->elem && a.n) { /* they stay as they are */
+        compute_copy(buf_extend(&b->bytes, (size_t)(a.end - a.at)), a.at, (size_t)(a.end - a.at));
+        b->n += a.n;
+        return true;
+    }
     while (array_next(&a, &d))
         array_add(b, &d);
     return true;

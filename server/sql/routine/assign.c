@@ -193,6 +193,21 @@ static int update_here(void *arg)
     return u->step->field ? update_field(u) : update_element(u);
 }
 
+/* a[i] := x, a[i].field := x. The other elements stay where they are. */
+static int assign_element(struct frame *f, struct slot *slot, const struct pl_step *step,
+                          const struct value *value, struct err *err)
+{
+    uint32_t type = array_element_type(slot->value.type), n;
+    int32_t at[ARRAY_DIMS_MAX] = {0};
+    struct value element = {null_of(type), type, slot->value.typmod};
+    if (read_subscripts(f, &step, at, &n, err))
+        return err->code;
+    if (step)
+        slot_get_element(f, slot, at, n, &element.datum);
+    int rc = update(f, &element, step, value, err);
+    return rc ? rc : slot_put_element(f, slot, at, n, &element.datum, err);
+}
+
 /* ---- targets ---- */
 
 int target_assign(struct frame *f, const struct pl_target *target, const struct value *value,
@@ -217,12 +232,8 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
     }
     if (!step)
         return slot_assign(f, slot, value, err);
-    if (slot_has_element(slot, step)) {
-        struct value element = *value;
-        int rc =
-            convert(f, &element, array_element_type(slot->value.type), slot->value.typmod, 0, err);
-        return rc ? rc : slot_put_element(f, slot, step, &element.datum, err);
-    }
+    if (step->subscript && slot_has_elements(slot))
+        return assign_element(f, slot, step, value, err);
     struct value whole;
     int rc = slot_get(f, slot, &whole, err);
     if (!rc)

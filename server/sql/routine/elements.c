@@ -49,13 +49,23 @@ int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARR
     return 0;
 }
 
-bool slot_has_element(const struct slot *slot, const struct pl_step *steps)
+bool slot_has_elements(const struct slot *slot)
 {
-    const struct pl_step *step = steps;
-    while (step && step->subscript)
-        step = step->next;
     uint32_t element = array_element_type(slot->value.type);
-    return steps && !step && !slot->domain && element && array_type_of(element) == slot->value.type;
+    return !slot->domain && element && array_type_of(element) == slot->value.type;
+}
+
+void slot_get_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
+                      struct datum *out)
+{
+    const struct datum *array = &slot->value.datum;
+    struct datum element;
+    bool computes = compute_open(f->task);
+    if (!array->null &&
+        (slot->table ? array_table_get(slot->table, &array->u.bytes, at, n, &element)
+                     : array_element(&array->u.bytes, at, n, &element)))
+        *out = element;
+    compute_close(f->task, computes);
 }
 
 static int64_t subscript_behind(const struct slot *slot)
@@ -131,14 +141,10 @@ static int make_anew(struct frame *f, struct slot *slot, const int32_t *at, uint
     return rc ? rc : slot_put(f, slot, &whole, err);
 }
 
-int slot_put_element(struct frame *f, struct slot *slot, const struct pl_step *steps,
+int slot_put_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
                      const struct datum *value, struct err *err)
 {
-    int32_t at[ARRAY_DIMS_MAX] = {0};
-    uint32_t n;
     struct array_place place;
-    if (read_subscripts(f, &steps, at, &n, err))
-        return err->code;
     if (slot->value.datum.null || !array_place(&slot->value.datum.u.bytes, at, n, &place))
         return n == 1 && slot_is_list(slot) && at[0] == subscript_behind(slot)
                    ? slot_add_element(f, slot, value, err)

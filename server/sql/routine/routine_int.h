@@ -209,10 +209,13 @@ int slot_settle(struct frame *f, struct slot *slot, struct err *err) MUST_CHECK;
 /* The subscripts from *step on, which is moved behind them. */
 int read_subscripts(struct frame *f, const struct pl_step **step, int32_t at[ARRAY_DIMS_MAX],
                     uint32_t *n, struct err *err) MUST_CHECK;
-/* Do the steps lead to one element of an array that no domain watches? */
-bool slot_has_element(const struct slot *slot, const struct pl_step *steps);
+/* Is it an array that no domain watches? The rest is for those. */
+bool slot_has_elements(const struct slot *slot);
+/* *out stays as it is if there is none. */
+void slot_get_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
+                      struct datum *out);
 /* The value is of the elements' very type. */
-int slot_put_element(struct frame *f, struct slot *slot, const struct pl_step *steps,
+int slot_put_element(struct frame *f, struct slot *slot, const int32_t *at, uint32_t n,
                      const struct datum *value, struct err *err) MUST_CHECK;
 /* It has one dimension, and room for an element behind the last. */
 bool slot_is_list(const struct slot *slot);

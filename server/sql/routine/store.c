@@ -33,7 +33,11 @@ static struct slot *find_slot(struct frame *f, const struct pl_target *target, s
         step = step->next;
     }
     store->subscripts = step;
-    return slot->is_row || slot->domain || (step && !slot_has_element(slot, step)) ? NULL : slot;
+    if (step && !slot_has_elements(slot))
+        return NULL;
+    while (step && step->subscript)
+        step = step->next;
+    return slot->is_row || slot->domain || step ? NULL : slot;
 }
 
 /* The site's expression as one of this type; NULL: that takes more than a chain of casts. */
@@ -136,8 +140,13 @@ static int put(struct frame *f, const struct pl_target *target, const struct sto
     struct slot *slot = store->slot;
     if (store->row)
         store->row->value.datum.null = false;
-    if (store->way == PUT_ELEMENT)
-        return slot_put_element(f, slot, store->subscripts, value, err);
+    if (store->way == PUT_ELEMENT) {
+        const struct pl_step *steps = store->subscripts;
+        int32_t at[ARRAY_DIMS_MAX] = {0};
+        uint32_t n;
+        int rc = read_subscripts(f, &steps, at, &n, err);
+        return rc ? rc : slot_put_element(f, slot, at, n, value, err);
+    }
     if (store->way == ADD_ELEMENT)
         return slot_add_element(f, slot, value, err);
     if (value->null || (store->way == ADD_TEXT && slot->value.datum.null)) /* it may be NOT NULL */
