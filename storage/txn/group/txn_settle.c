@@ -15,7 +15,7 @@
 #include "storage/txn/group/txn_group.h"
 
 /* An entry of this size is applied in one turn of the core. */
-enum { SETTLE_ENTRY_BYTES = 224 * 1024, SETTLE_AT_ONCE = 4 };
+enum { SETTLE_ENTRY_BYTES = 224 * 1024, SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };
 
 struct settling {
     struct txn_group *g;
@@ -79,14 +79,19 @@ static void read_round(struct task *task, void *arg)
 {
     struct settle_round *r = arg;
     struct txn_command head = {.kind = TXN_SETTLE, .txn = r->s->txn};
-    for (r->n = 0; r->n < SETTLE_AT_ONCE && !r->last && !r->code; r->n++) {
+    size_t bytes = 0; /* of a long row there is one a round */
+    for (r->n = 0; r->n < SETTLE_AT_ONCE && bytes < SETTLE_ROUND_BYTES && !r->last && !r->code;
+         r->n++) {
         struct settle_entry *e = &r->entries[r->n];
         uint32_t rows;
         e->s = r->s;
+        if (e->command.cap > SETTLE_ROUND_BYTES)
+            buf_done(&e->command);
         buf_reset(&e->command);
         txn_command_begin(&e->command, &head, NULL);
         r->code = put_rows(task, r->scan, &e->command, &rows, &r->last, r->err);
         txn_command_set_items(&e->command, rows);
+        bytes += e->command.len;
     }
 }
 
