@@ -1,6 +1,7 @@
 /* node.c: building physical nodes. */
 #include <string.h>
 
+#include "base/compute.h"
 #include "planner/bind/leak.h"
 #include "planner/opt/opt.h"
 #include "types/type/array.h"
@@ -128,8 +129,9 @@ struct pnode *node_project(struct planner *p, struct pnode *child, struct expr *
 
 int32_t node_find(const struct pnode *n, const struct expr *e)
 {
+    compute_tick(n->n_outs / 32);
     for (uint32_t i = 0; i < n->n_outs; i++)
-        if (expr_equal(n->outs[i], e))
+        if (n->outs[i]->op == e->op && n->outs[i]->index == e->index && expr_equal(n->outs[i], e))
             return (int32_t)i;
     return -1;
 }
