@@ -75,7 +75,8 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     put_field(c, 'V', severity);
     put_field(c, 'C',
               strcmp(severity, "NOTICE") == 0 && !e->code ? "00000" : err_sqlstate(e->code));
-    put_field(c, 'M', e->message[0] ? e->message : "unknown error");
+    buf_put_u8(&c->out, 'M'); /* also an empty one, which RAISE may give */
+    encoding_put(c, e->message);
     put_field(c, 'D', e->detail);
     put_field(c, 'H', e->hint);
     if (e->position > 0) {
