@@ -10,7 +10,8 @@ enum { MODE_WRITE = 0x20000, MODE_READ = 0x40000 };
 enum { FROM_START, FROM_HERE, FROM_END };
 
 struct large_descriptor {
-    uint32_t oid; /* 0: it is closed */
+    uint32_t oid;   /* 0: it is closed */
+    uint32_t owner; /* when it was opened */
     bool writes;
     int64_t at;
 };
@@ -54,14 +55,22 @@ static int check_may_write(const struct session *s, struct err *err)
                             : 0;
 }
 
-/* It is there and the session's own; with `writes` it stays so. */
+/* It is there and the session's own; with `writes` it stays so. *owner: one whose object the
+ * session was let into before, or 0; afterwards whose it is. */
+static int use_object_of(const struct large_object *o, bool writes, uint32_t *owner, struct err *err)
+{
+    uint32_t now;
+    if ((writes && check_may_write(o->s, err)) || large_store_find(o, writes, &now, err) ||
+        session_require(o->s, now == *owner || session_acts_as(o->s, now), err,
+                        "permission denied for large object %u", o->oid))
+        return err->code;
+    *owner = now;
+    return 0;
+}
+
 static int use_object(const struct large_object *o, bool writes, struct err *err)
 {
-    uint32_t owner;
-    if ((writes && check_may_write(o->s, err)) || large_store_find(o, writes, &owner, err))
-        return err->code;
-    return session_require(o->s, session_acts_as(o->s, owner), err,
-                           "permission denied for large object %u", o->oid);
+    return use_object_of(o, writes, &(uint32_t){0}, err);
 }
 
 static int read_bytes(struct call *c, int64_t at, int64_t len)
@@ -124,15 +133,22 @@ static int open_object(struct call *c)
 {
     struct session *s = c->object.s;
     int32_t mode = c->args[1].u.i32;
+    uint32_t owner = 0;
     if (!(mode & (MODE_READ | MODE_WRITE)))
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
                        "invalid flags for opening a large object: %d", mode);
     /* Drivers open for both whatever they mean to do: only a change locks. */
-    if (use_object(&c->object, false, c->err))
+    if (use_object_of(&c->object, false, &owner, c->err))
         return c->err->code;
     uint32_t i = find_free(s);
-    s->txn.large->items[i] = (struct large_descriptor){c->object.oid, mode & MODE_WRITE, 0};
+    s->txn.large->items[i] = (struct large_descriptor){c->object.oid, owner, mode & MODE_WRITE, 0};
     return answer(c, i);
+}
+
+/* After a read: an object that is gone must not look short, nor its OID lead into another's. */
+static int check_still_there(struct call *c, struct large_descriptor *d)
+{
+    return use_object_of(&c->object, false, &d->owner, c->err);
 }
 
 static int seek(struct call *c, struct large_descriptor *d)
@@ -141,7 +157,8 @@ static int seek(struct call *c, struct large_descriptor *d)
     int64_t at = whence == FROM_HERE ? d->at : 0;
     if (whence < FROM_START || whence > FROM_END)
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "invalid whence setting: %d", whence);
-    if (whence == FROM_END && large_store_size(&c->object, &at, c->err))
+    if (whence == FROM_END &&
+        (large_store_size(&c->object, &at, c->err) || check_still_there(c, d)))
         return c->err->code;
     if (__builtin_add_overflow(at, int_arg(c, 1), &at))
         at = INT64_MAX;
@@ -153,11 +170,10 @@ static int seek(struct call *c, struct large_descriptor *d)
 
 static int change(struct call *c, struct large_descriptor *d)
 {
-    uint32_t owner;
     if (!d->writes)
         return err_set(c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "large object descriptor %d was not opened for writing", c->args[0].u.i32);
-    if (check_may_write(c->object.s, c->err) || large_store_find(&c->object, true, &owner, c->err))
+    if (use_object_of(&c->object, true, &d->owner, c->err))
         return c->err->code;
     if (c->func != HOST_LOWRITE)
         return check_place(int_arg(c, 1), "truncation target", c->err) ||
@@ -191,7 +207,7 @@ static int call_descriptor(struct call *c)
     case HOST_LO_LSEEK64:
         return seek(c, d);
     case HOST_LOREAD:
-        if (read_bytes(c, d->at, c->args[1].u.i32))
+        if (read_bytes(c, d->at, c->args[1].u.i32) || check_still_there(c, d))
             return c->err->code;
         d->at += c->out->u.bytes.len;
         return 0;
@@ -223,13 +239,15 @@ static int unlink_object(struct call *c)
 
 static int get_bytes(struct call *c)
 {
+    uint32_t owner = 0;
     bool is_part = c->func == HOST_LO_GET_PART;
     int64_t at = is_part ? int_arg(c, 1) : 0, len = is_part ? int_arg(c, 2) : TYPE_BYTES_MAX;
     if (len < 0)
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "requested length cannot be negative");
-    if (use_object(&c->object, false, c->err) || check_place(at, "seek target", c->err))
+    if (use_object_of(&c->object, false, &owner, c->err) ||
+        check_place(at, "seek target", c->err) || read_bytes(c, at, len))
         return c->err->code;
-    return read_bytes(c, at, len);
+    return use_object_of(&c->object, false, &owner, c->err); /* each statement has its moment */
 }
 
 static int run_call(void *arg)
