@@ -6,7 +6,7 @@ DIR=$(mktemp -d)
 unpack() {
     rm -rf "$DIR/nodes"
     mkdir -m 700 "$DIR/nodes"
-    tar -xzSf tests/cluster/stores/e4ac450.tar.gz -C "$DIR/nodes" || exit 1
+    tar -xzSf "tests/cluster/stores/${1:-e4ac450}.tar.gz" -C "$DIR/nodes" || exit 1
 }
 format_of() { od -An -tu1 -j8 -N1 "$(node_store "$1")/IDENTITY" | tr -d ' '; }
 level() { sql "$(node_url "$1")" -c "SELECT cairn_upgrade_check() ->> 'level'"; }
@@ -24,6 +24,14 @@ check 'a node alone is finalised by what needs it' " $program 3" "$(new_form 1) 
 check 'and says so' 1 "$(grep -c 'event=finalised' "$(node_store 1).log")"
 stop_cluster
 
+unpack level7
+NODES=1 start_cluster "$1"
+sql "$(node_url 1)" -c "CREATE VIEW older AS SELECT int4range(1, 2)"
+check 'what its level knows' 7 "$(level 1)"
+sql "$(node_url 1)" -c "CREATE DOMAIN newer AS oid CHECK (lo_get(VALUE) > '')"
+check 'a function of the newest level' "$program" "$(level 1)"
+stop_cluster
+
 unpack
 NODES=1 start_cluster "$1"
 check 'an old store is left as it is' '5 1' "$(level 1) $(format_of 1)"
@@ -34,7 +42,7 @@ for n in 2 3; do
 done
 check 'nodes that join take its level' '5 2' "$(level 3) $(format_of 3)"
 check 'a new form names the command' 1 "$(new_form 2 | grep -c 'HINT.*cairnctl upgrade finalize')"
-for text in "MATERIALIZED VIEW m AS SELECT 1" "VIEW v AS SELECT lower(int4range(1, 2))" "TABLE c (a text CHECK (a::inet IS NOT NULL))"; do
+for text in "MATERIALIZED VIEW m AS SELECT 1" "VIEW v AS SELECT lower(int4range(1, 2))" "TABLE c (a text CHECK (a::inet IS NOT NULL))" "TABLE q (a text DEFAULT current_query())"; do
     check "$text" 1 "$(sql "$(node_url 1)" -c "CREATE $text" 2>&1 | grep -c 'before the upgrade is finalised')"
 done
 check 'names that only look new' '' "$(sql "$(node_url 1)" -c 'CREATE VIEW v AS WITH host (inet) AS (SELECT lower($$A$$)) TABLE host' 2>&1)"

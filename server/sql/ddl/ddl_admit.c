@@ -132,8 +132,8 @@ int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_obje
     int rc = is_known_to_all_versions(new) ? 0 : check_level(d, new, err);
     if (!rc)
         rc = ddl_level_check_kind(d, new, err);
-    if (!rc && new->relation)
-        rc = ddl_level_check_texts(d, new->relation, err);
+    if (!rc)
+        rc = ddl_level_check_texts(d, new, err);
     if (!rc)
         rc = ddl_check_collations(d, new, err);
     if (!rc)

@@ -57,7 +57,8 @@ static int check_may_write(const struct session *s, struct err *err)
 
 /* It is there and the session's own; with `writes` it stays so. *owner: one whose object the
  * session was let into before, or 0; afterwards whose it is. */
-static int use_object_of(const struct large_object *o, bool writes, uint32_t *owner, struct err *err)
+static int use_object_of(const struct large_object *o, bool writes, uint32_t *owner,
+                         struct err *err)
 {
     uint32_t now;
     if ((writes && check_may_write(o->s, err)) || large_store_find(o, writes, &now, err) ||
