@@ -339,6 +339,14 @@ static int one_dimension(struct err *err)
     return err_set(err, ERR_DATA_EXCEPTION, "argument must be empty or one-dimensional array");
 }
 
+/* The last subscript must be an integer too. */
+static int check_bounds(int32_t lower, int32_t length, struct err *err)
+{
+    if ((int64_t)lower + length <= INT32_MAX)
+        return 0;
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "array lower bound is too large: %d", lower);
+}
+
 static int push_rows(struct func_call *call, uint32_t array_arg, struct err *err)
 {
     for (uint32_t i = 0; i < call->n; i++) {
@@ -357,6 +365,10 @@ static int push_rows(struct func_call *call, uint32_t array_arg, struct err *err
             return fail_row(call, i, good ? one_dimension(err) : corrupt(err));
         }
         int32_t dims = (int32_t)b.n, lower = shape.n_dims ? shape.lower[0] : 1;
+        if (check_bounds(lower, dims, err)) {
+            array_abandon(&b);
+            return fail_row(call, i, err->code);
+        }
         array_shape(&b, 1, &dims, &lower);
         out_view(call, row, array_end(&b, call->arena).u.bytes);
     }
@@ -397,7 +409,7 @@ static int cat_shape(struct array *x, const struct array *y, struct err *err)
     struct array both = *outer;
     both.dims[0] += more;
     *x = both;
-    return 0;
+    return check_bounds(both.lower[0], both.dims[0], err);
 }
 
 KERNEL(array_cat)
