@@ -4,6 +4,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
+#include "types/type/tid.h"
 
 int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool columns, struct err *err)
 {
@@ -187,10 +188,13 @@ static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, str
     if (i == rel->n_columns || bind_stores(b) || rel->object->relation->kind != 'r' ||
         (is_written && (owner->clause == CLAUSE_RETURNING || q->command == PLAN_INSERT)))
         return report_system_column(b, "ctid", at, err);
-    struct expr *e = expr_new(b->arena, EXPR_RELABEL, TYPE_TID, -1, 1);
+    enum { BYTEACAT = 2011 };
+    struct datum first = datum_bytes(TID_FIRST, sizeof TID_FIRST - 1);
+    struct expr *parts[] = {expr_const(b->arena, TYPE_BYTEA, -1, &first),
+                            scope_outer(b, s, owner, rel_column_expr(b, rel, i))};
     bind_access_read_system(b, rel);
-    e->args[0] = scope_outer(b, s, owner, rel_column_expr(b, rel, i));
-    *out = e;
+    *out = expr_new(b->arena, EXPR_RELABEL, TYPE_TID, -1, 1);
+    (*out)->args[0] = expr_call(b->arena, BYTEACAT, TYPE_BYTEA, parts, 2);
     return 0;
 }
 
