@@ -316,10 +316,9 @@ bool expr_equal(const struct expr *a, const struct expr *b)
 {
     if (a == b)
         return true;
-    /* Lists are searched by this: most pairs differ at once. */
-    if (compute_over(1) || !same_node(a, b))
-        return false;
-    if (a->n_args && a->args[0] != b->args[0] && !same_node(a->args[0], b->args[0]))
+    /* Lists are searched by this: most pairs differ at once, or in their first argument. */
+    const struct expr *x0 = a->n_args ? a->args[0] : NULL, *y0 = b->n_args ? b->args[0] : NULL;
+    if (compute_over(1) || (x0 && y0 && x0->index != y0->index) || !same_node(a, b))
         return false;
     struct arena scratch;
     struct expr_stack_entry few[EXPR_STACK_FEW];
