@@ -169,7 +169,7 @@ static void bind_call(struct maker *m, const struct expr *e, struct scalar_node 
         const struct scalar_node *arg = node->args[i];
         types[i] = e->args[i]->type;
         c->args[i] = (struct vec){arg->kind, arg->e->op == EXPR_CONST ? VEC_CONST : VEC_FLAT, -1, 1,
-                                  .data = (void *)(uintptr_t)&arg->at->u};
+                                  .data = (void *)&arg->at->u};
         c->is_plain &= types[i] != TYPE_NUMERIC;
     }
     c->has_long_values = node->kind == PHYS_BYTES || c->args[0].kind == PHYS_BYTES;
@@ -386,6 +386,11 @@ struct expr *expr_appended(struct expr *e, struct arena *arena, uint32_t *param)
     if (calls(e, "array_append") && e->args[0]->op == EXPR_PARAM) {
         *param = e->args[0]->index;
         return e->args[1];
+    }
+    const struct expr *one = calls(e, "array_cat") ? e->args[1] : NULL; /* a || ARRAY[x] */
+    if (one && e->args[0]->op == EXPR_PARAM && one->op == EXPR_ARRAY && one->n_args == 1) {
+        *param = e->args[0]->index;
+        return one->args[0];
     }
     struct expr *rest = e, **first = &rest;
     while (calls(*first, "textcat") || calls(*first, "sql_2003")) {

@@ -68,7 +68,7 @@ static void show_value(struct expr_scalar *x, const struct datum *value, struct 
 {
     v->kind = value->kind;
     v->dec_scale = value->dec_scale;
-    v->data = (void *)(uintptr_t)&value->u;
+    v->data = (void *)&value->u;
     v->valid = value->null ? &x->no_rows : NULL;
 }
 

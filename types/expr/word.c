@@ -408,15 +408,22 @@ combine(enum op op, const struct step *step, union word *r, union word s)
 }
 // clang-format on
 
+struct stack {
+    union word *words;
+    uint32_t n;
+};
+
 /* With constants for its first two arguments little is left of it. */
 static inline __attribute__((always_inline)) bool take_step(enum op op, enum operand operand,
                                                             const struct step *step, union word *r,
-                                                            union word **top)
+                                                            struct stack *stack)
 {
     union word s = step->constant;
     if (operand == POPPED) {
+        if (!stack->n)
+            return false;
         s = *r;
-        *r = *--*top;
+        *r = stack->words[--stack->n];
     } else if (operand != CONSTANT) {
         if (step->input->null)
             return false;
@@ -433,7 +440,7 @@ static inline __attribute__((always_inline)) bool take_step(enum op op, enum ope
 
 #define TAKE(op, operand)                                                                          \
     case (op)*OPERAND_COUNT + (operand):                                                           \
-        goes_on = take_step(op, operand, step, &r, &top);                                          \
+        goes_on = take_step(op, operand, step, &r, &stack);                                        \
         break;
 #define TAKE_EACH(op)                                                                              \
     TAKE(op, CONSTANT)                                                                             \
@@ -442,7 +449,8 @@ static inline __attribute__((always_inline)) bool take_step(enum op op, enum ope
 /* NOLINTNEXTLINE(readability-function-size,readability-function-cognitive-complexity): a table */
 bool word_run(const struct word_code *code, int64_t *out)
 {
-    union word r = {0}, stack[STACK_MAX], *top = stack;
+    union word r = {0}, pushed[STACK_MAX];
+    struct stack stack = {pushed, 0};
     bool goes_on = true;
     for (const struct step *step = code->steps; goes_on; step++) {
         switch (step->code) {
@@ -451,7 +459,7 @@ bool word_run(const struct word_code *code, int64_t *out)
             r.i = step->input->null;
             break;
         case PUSH *OPERAND_COUNT:
-            *top++ = r;
+            pushed[stack.n++] = r;
             break;
         case JUMP *OPERAND_COUNT:
             step = &code->steps[step->to - 1];

@@ -24,8 +24,7 @@ struct array_cell array_cell_of(uint32_t elem, struct datum *value, struct arena
     }
     if (value->kind != PHYS_BYTES)
         return (struct array_cell){(uint8_t *)&value->u, phys_width[value->kind]};
-    return (struct array_cell){(uint8_t *)(uintptr_t)view_data(&value->u.bytes),
-                               (int32_t)value->u.bytes.len};
+    return (struct array_cell){(uint8_t *)view_data(&value->u.bytes), (int32_t)value->u.bytes.len};
 }
 
 void array_table_init(struct array_table *t, struct mem_account *account)

@@ -409,8 +409,8 @@ static int draw(struct task *task, struct session *s, const struct catalog_view 
     if (rc)
         return rc;
     if (!m->n_ahead || !m->n_drawn || m->version != now->version) {
-        bool spares = n < FEW && m->n_drawn >= SINGLY_MAX * n && !changer &&
-                      !now->relation->sequence->cycle;
+        bool spares =
+            n < FEW && m->n_drawn >= SINGLY_MAX * n && !changer && !now->relation->sequence->cycle;
         init_row(&row, s, now, changer);
         rc = take_values(task, &row, now,
                          !spares                  ? n
