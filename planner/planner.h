@@ -38,7 +38,6 @@ struct planner_options {
     bool explain;       /* fill titles and details */
     bool unnest;        /* setting */
     bool remote;        /* the cluster has other nodes: place EXCHANGEs */
-    bool has_older_nodes; /* they refuse a plan with operators of level 9 */
     bool is_replica;    /* session_replication_role, for rules */
     bool tables_only;   /* secondary indexes may be younger than the snapshot */
     bool serializable;  /* all that a scan covers may end other transactions */

@@ -624,7 +624,7 @@ static struct pnode *try_either(struct planner *p, const struct choice *choice)
     struct pnode *table = choice->best, *index = choice->unsure;
     uint32_t traits = 0;
     if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
-        table->cost < TABLE_LEAST_US || p->opt->has_older_nodes)
+        table->cost < TABLE_LEAST_US)
         return table;
     for (uint32_t i = 0; i < table->n_terms; i++)
         traits |= expr_traits(table->terms[i]);

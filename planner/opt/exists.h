@@ -1,9 +1,14 @@
-/* exists.h: beside exists_as_set of opt.h. */
+/* exists.h: an EXISTS that many rows ask, as a set of keys. */
 #ifndef CAIRN_PLANNER_OPT_EXISTS_H
 #define CAIRN_PLANNER_OPT_EXISTS_H
 
 #include "planner/opt/opt.h"
 
+/* The set, and what is looked for in it; NULL: `asked` rows had better ask each for itself. */
+struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
+                               struct expr ***tests);
+/* Its value, of the set's. */
+struct expr *exists_answer(struct planner *p, struct expr *in);
 /* Must the rows whose keys are in its set ask the EXISTS all the same? */
 bool exists_says_more(struct planner *p, const struct sub_link *link);
 

@@ -92,8 +92,7 @@ static struct join_node *split_join(struct split *s, const struct join_node *j, 
 static bool may_keep(const struct planner *p, const struct query *q)
 {
     return q->n_params && q->from && !q->locks && !q->reads_varying && p->opt->unnest &&
-           !p->opt->serializable && !p->opt->has_older_nodes && !p->b->has_guards &&
-           p->b->n_rels <= SEARCH_MAX;
+           !p->opt->serializable && !p->b->has_guards && p->b->n_rels <= SEARCH_MAX;
 }
 
 /* In the order that one key's rows have, whatever that between the keys is. */

@@ -247,12 +247,6 @@ double rows_covered(const struct pnode *n);
 /* narrow.c: the plan without the columns that nothing reads any more. */
 struct pnode *narrow_plan(struct planner *p, struct pnode *root);
 
-/* exists.c: an EXISTS that `asked` rows ask, as a set of keys and what is looked for in it; NULL:
- * it is better asked for each. exists_answer makes its value of that set's. */
-struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
-                               struct expr ***tests);
-struct expr *exists_answer(struct planner *p, struct expr *in);
-
 /* access.c: the way to one relation's rows. needed: columns (rel->columns positions) wanted. order:
  * wanted, may be NULL. */
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,

@@ -8,7 +8,6 @@
 #include "base/utf8.h"
 #include "parser/blank.h"
 #include "server/sql/session/row_id.h"
-#include "storage/kv_level.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
 
@@ -32,14 +31,12 @@ static void estimate_unflushed(void *ctx, const struct kv_schema *schema, uint64
 void session_planner_options(struct session *s, const struct type_env *env, const char *text,
                              size_t len, struct planner_options *out)
 {
-    const struct store *store = s->node->remote ? s->node->store : NULL;
     *out = (struct planner_options){.view = &s->view,
                                     .env = env,
                                     .text = text,
                                     .text_len = len,
                                     .unnest = s->settings->s.unnest_subqueries,
                                     .remote = s->node->remote != NULL,
-                                    .has_older_nodes = store && store_level(store) < KV_LEVEL_FILES,
                                     .is_replica = session_triggers(s)->is_replica,
                                     .tables_only = s->txn.tables_only,
                                     .serializable = s->txn.isolation == KV_SERIALIZABLE,
