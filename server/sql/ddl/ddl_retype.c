@@ -193,6 +193,8 @@ static int take_storages(struct cat_object *table, const struct cat_object *twin
     int rc = take_schema(table, from->schema, &to->schema, err);
     for (uint32_t i = 0; i < to->n_indexes && !rc; i++) {
         to->indexes[i].storage = from->indexes[i].storage;
+        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
+            to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
         if (to->indexes[i].primary)
             to->indexes[i].schema = to->schema;
         else
