@@ -13,7 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 REPS=${REPS:-3}
 CAIRN_PORT=${CAIRN_PORT:-7832}
 
-# name | what comes before each run | what is timed
+# name | what comes before each run | what is timed. gin_insert leaves work to the background: it is last.
 cases() {
     cat <<'END'
 loop_sum||select sum_to(3000000)
@@ -33,12 +33,12 @@ trigger_before|truncate item|insert into item select g, 'item ' || g, g from gen
 trigger_audit|truncate noted, audit|insert into noted select g, 'item ' || g, g from generate_series(1, 20000) g
 trigger_serial|truncate watched, history|insert into watched select g, 'item ' || g, g from generate_series(1, 20000) g
 trigger_lookup|truncate payment|insert into payment select g, g from generate_series(1, 20000) g
-gin_insert|truncate tagged|insert into tagged select id, tags from source
 gin_array||select search('array', 1000)
 gin_jsonb||select search('jsonb', 1000)
 gin_trigram||select search('trigram', 100)
 text_search||select search('text', 1000)
 text_parse||select sum(length(to_tsvector('english', body))) from source
+gin_insert|truncate tagged|insert into tagged select id, tags from source
 END
 }
 
