@@ -428,7 +428,7 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
         p->offset = n_order ? offset : NULL;
         p->unread = n_order ? 0 : 1 - 2 * taken / all.node->rows;
         rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
-        all.unread = p->unread;
+        all.unread = share_unread(p, all.node);
         p->unread = 0;
         const struct pnode *sorted = node_sort(p, all.node, order, n_order, limit, offset);
         if (!rc && !n_order && unit_score(&first) < unit_score(&all))

@@ -77,6 +77,8 @@ bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left
                  const struct relset *right, struct expr **l, struct expr **r);
 /* The share of `left`'s rows that a semi- or anti-join with `right` keeps. */
 double share_tested(struct planner *p, const struct unit *left, const struct unit *right);
+/* What of planner.unread this plan will not compute. */
+double share_unread(const struct planner *p, const struct pnode *n);
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                const struct join_ask *ask, struct unit *out, struct err *err) MUST_CHECK;
 

@@ -472,6 +472,18 @@ static double rows_looked_up(const struct pnode *n)
     return n->kind == PLAN_OP_APPLY ? n->child[0]->rows * rows_covered(n->child[1]) : n->scanned;
 }
 
+/* A hash join asks for whole batches, whatever a LIMIT above it wants: all that the first batch of
+ * its source leads to is computed. */
+double share_unread(const struct planner *p, const struct pnode *n)
+{
+    bool by_batches = false;
+    if (p->unread <= 0)
+        return 0;
+    for (; n->child[0]; n = n->child[0])
+        by_batches |= n->kind == PLAN_OP_HASH_JOIN;
+    return by_batches ? fmin(p->unread, 1 - BATCH_ROWS / fmax(n->scanned, BATCH_ROWS)) : p->unread;
+}
+
 /* l and r: the units whose plans run; r is NULL where its table is looked up. */
 static void offer(struct choice *c, struct pnode *n, const struct unit *l, const struct unit *r)
 {
@@ -482,6 +494,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     double own = fmax(n->cost - l->node->cost - (r ? r->node->cost : 0), 0);
     n->null_aware = c->ask->null_aware;
     u.node = forget_computed(c->p, n);
+    u.unread = share_unread(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
     u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
     uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
@@ -586,7 +599,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         rc = mem_check(p->arena->account, err);
     if (rc)
         return rc;
-    *out = (struct unit){.rels = l->rels, .members = l->members | r->members, .unread = p->unread};
+    *out = (struct unit){.rels = l->rels, .members = l->members | r->members};
     if (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI)
         relset_join(&out->rels, &r->rels);
     struct unit fed = split_params(p, l, r, out);

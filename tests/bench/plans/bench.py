@@ -34,6 +34,7 @@ class Statement:
     settings: dict[str, str] = field(default_factory=dict)  # that give a plan
     rows: str = ""  # that it gives, whatever its plan
     limit_ms: int = 5000
+    planning_us: float = 1e12  # the least seen: a disturbed one would make a plan look fast
 
 
 class Recorder:
@@ -66,7 +67,7 @@ class Recorder:
         return "".join(f"{k[0]} {k[1]} {us:.0f} {k[2]}\n" for k, us in sorted(self.pipelines.items()))
 
 
-def run_once(s: Session, q: Statement, plan: str, planning_us: float) -> bool:
+def run_once(s: Session, q: Statement, plan: str) -> bool:
     """False: it took too long."""
     started = time.time()
     ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
@@ -77,20 +78,22 @@ def run_once(s: Session, q: Statement, plan: str, planning_us: float) -> bool:
     if q.rows not in ("", rows):
         raise SystemExit(f"{rows} rows after `{q.settings[plan]}`, {q.rows} otherwise: {q.sql}")
     q.rows, q.limit_ms = rows, min(q.limit_ms, int(8000 * (time.time() - started)) + 100)
-    q.times[plan] = min(max(ran[0] - planning_us, 50.0), q.times.get(plan, 1e12))
+    q.times[plan] = min(max(ran[0] - q.planning_us, 50.0), q.times.get(plan, 1e12))
     return True
 
 
 def try_plan(s: Session, q: Statement, settings: str, again: bool = False) -> str | None:
     """Times the plan that the settings give, if it is new, without its planning. None: it took too long."""
     s.ask(f"{settings}; SET statement_timeout = {q.limit_ms}")
-    planned = s.time(f"EXPLAIN (COSTS OFF) {q.sql}")
-    if not planned:
-        return None
+    for _ in range(1 if q.times else 3):
+        planned = s.time(f"EXPLAIN (COSTS OFF) {q.sql}")
+        if not planned:
+            return None
+        q.planning_us = min(q.planning_us, planned[0])
     plan = str(planned[1])
     q.settings.setdefault(plan, settings)
     for _ in range(1 if again else 0 if plan in q.times else 2):
-        if not run_once(s, q, plan, planned[0]):
+        if not run_once(s, q, plan):
             return None
         if q.times[plan] > 3 * min(q.times.values()):
             break
