@@ -556,6 +556,13 @@ struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel
 
 /* ---- choosing ---- */
 
+bool follows_entries(const struct pnode *n)
+{
+    const struct pnode *entries = n->child[0];
+    return n->kind == PLAN_OP_LOOKUP_JOIN && n->join_type == PLAN_JOIN_INNER && !n->n_terms &&
+           !n->own && entries->kind == PLAN_OP_SCAN && entries->rel == n->rel;
+}
+
 /* What rows in the wanted order cost, as many as the query takes. */
 static double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
                             uint32_t n_order)
@@ -563,6 +570,8 @@ static double cost_in_order(struct planner *p, struct pnode *n, const struct exp
     if (n_order && !n->n_order)
         n = node_sort(p, n, order, n_order, p->limit, p->offset);
     double rows = limit_value(p->limit, p->offset);
+    if (rows > 0 && p->offset && follows_entries(n))
+        return cost_of_part(n->child[0], rows) + cost_of_part(n, limit_value(p->limit, NULL));
     return rows > 0 ? cost_of_part(n, rows) : n->cost;
 }
 

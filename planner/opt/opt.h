@@ -266,6 +266,8 @@ void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint3
 struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel,
                           const struct cat_index *index, struct expr **keys, uint32_t n_keys,
                           bool unique, uint8_t join_type);
+/* Does it give a row for each entry of the index below it? An OFFSET then skips entries. */
+bool follows_entries(const struct pnode *n);
 /* The value as an expression of the column's type, or NULL when its meaning could change. */
 struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type);
 enum opclass_strategy flip_strategy(enum opclass_strategy s); /* of value op column */

@@ -767,6 +767,30 @@ static bool sorts_in_turn(const struct query *q)
     return keys.within && !all.plain;
 }
 
+static struct pnode *plan_limit(struct planner *p, const struct query *q, struct pnode *rows,
+                                struct expr_order *keys)
+{
+    if (q->offset && !q->with_ties && follows_entries(rows)) {
+        struct pnode *lookup = arena_memdup(p->arena, rows, sizeof *rows);
+        lookup->child[0] = plan_limit(p, q, rows->child[0], keys);
+        lookup->rows = lookup->scanned = lookup->child[0]->rows;
+        node_price(p, lookup);
+        return lookup;
+    }
+    struct pnode *l = node_new(p, PLAN_OP_LIMIT, rows, NULL);
+    l->limit = q->limit;
+    l->offset = q->offset;
+    l->with_ties = q->with_ties;
+    l->sort = keys;
+    l->n_sort = q->with_ties ? q->n_sort : 0;
+    double given = limit_value(q->limit, NULL), taken = limit_value(q->limit, q->offset);
+    l->rows = given > 0 && given < l->rows ? given : l->rows;
+    node_price(p, l);
+    if (taken > 0)
+        l->cost = cost_of_part(rows, taken);
+    return l;
+}
+
 /* Targets that may fail or are volatile are computed after sorting and only for rows that are
  * taken, unless sorting needs them. */
 static int plan_output(struct planner *p, struct query *q, struct pnode *node, bool keep_junk,
@@ -803,20 +827,8 @@ static int plan_output(struct planner *p, struct query *q, struct pnode *node, b
     uint32_t n_shown = keep_junk ? q->n_targets : n_visible;
     if (shows_skipped(q, n_visible))
         node = node_project(p, node, all, n_shown);
-    if (q->limit || q->offset) {
-        struct pnode *l = node_new(p, PLAN_OP_LIMIT, node, NULL);
-        l->limit = q->limit;
-        l->offset = q->offset;
-        l->with_ties = q->with_ties;
-        l->sort = keys;
-        l->n_sort = q->n_sort;
-        double rows = limit_value(q->limit, NULL), taken = limit_value(q->limit, q->offset);
-        l->rows = rows > 0 && rows < l->rows ? rows : l->rows;
-        node_price(p, l);
-        if (taken > 0)
-            l->cost = cost_of_part(node, taken);
-        node = l;
-    }
+    if (q->limit || q->offset)
+        node = plan_limit(p, q, node, keys);
     *out = node_project(p, node, all, n_shown);
     if ((*out)->kind == PLAN_OP_PROJECT && (*out)->child[0] == node) {
         (*out)->order = node->order;
