@@ -184,7 +184,12 @@ enum pl_trigger_var {
 };
 
 /* What a name means that is both a column and a variable. */
-enum pl_conflict { PL_CONFLICT_ERROR, PL_CONFLICT_VARIABLE, PL_CONFLICT_COLUMN };
+enum pl_conflict {
+    PL_CONFLICT_UNSAID,
+    PL_CONFLICT_ERROR,
+    PL_CONFLICT_VARIABLE,
+    PL_CONFLICT_COLUMN
+};
 
 /* What the body's routine is like. */
 struct pl_head {

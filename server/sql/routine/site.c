@@ -135,8 +135,9 @@ static int find_variables(struct frame *f, const struct pl_sql *sql, struct site
         return err->code;
     uint32_t most = finding.capacity + finding.highest + 3;
     variables->items = arena_array(&pr->arena, struct planner_variable, most);
-    variables->prefer_variable = f->routine->pl.conflict == PL_CONFLICT_VARIABLE;
-    variables->prefer_column = f->routine->pl.conflict == PL_CONFLICT_COLUMN;
+    uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
+    variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
+    variables->prefer_column = conflict == PL_CONFLICT_COLUMN;
     site->params = arena_array(&pr->arena, struct site_param, most);
     site->values = arena_array(&pr->arena, struct datum, most);
     pr->types = arena_array(&pr->arena, uint32_t, most);

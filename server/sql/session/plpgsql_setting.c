@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "parser/pl.h"
 #include "types/type/scalar_io.h"
 
 static const char prefix[] = "plpgsql.";
@@ -47,6 +48,18 @@ static int read_truth(const char *name, const char *value, bool by_default, bool
     return 0;
 }
 
+static int read_conflict(const char *name, const char *value, uint8_t *out, struct err *err)
+{
+    *out = strcasecmp(value, "use_variable") == 0 ? PL_CONFLICT_VARIABLE
+           : strcasecmp(value, "use_column") == 0 ? PL_CONFLICT_COLUMN
+                                                  : PL_CONFLICT_ERROR;
+    if (*out != PL_CONFLICT_ERROR || !*value || strcasecmp(value, "error") == 0)
+        return 0;
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid value for parameter \"%s\": \"%s\"", name,
+            value);
+    return err_hint(err, "Available values: error, use_variable, use_column.");
+}
+
 int plpgsql_setting_read(const char *name, const char *value, struct plpgsql_settings *out,
                          struct err *err)
 {
@@ -61,10 +74,7 @@ int plpgsql_setting_read(const char *name, const char *value, struct plpgsql_set
         return read_truth(name, value, true, &out->skips_asserts, err);
     if (strcasecmp(own, "print_strict_params") == 0)
         return read_truth(name, value, false, &out->print_strict_params, err);
-    if (strcasecmp(own, "variable_conflict") != 0)
-        return err_set(err, ERR_INVALID_NAME, "invalid configuration parameter name \"%s\"", name);
-    if (!*value || strcasecmp(value, "error") == 0)
-        return 0;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "the setting %s is not supported", name);
-    return err_hint(err, "Begin the function's body with #variable_conflict.");
+    if (strcasecmp(own, "variable_conflict") == 0)
+        return read_conflict(name, value, &out->conflict, err);
+    return err_set(err, ERR_INVALID_NAME, "invalid configuration parameter name \"%s\"", name);
 }

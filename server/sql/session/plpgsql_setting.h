@@ -17,11 +17,12 @@ enum plpgsql_check {
 /* All zero: as when none is set. */
 struct plpgsql_settings {
     uint8_t extra_errors, extra_warnings; /* enum plpgsql_check */
+    uint8_t conflict;                     /* enum pl_conflict */
     bool skips_asserts, print_strict_params;
 };
 
 /* Takes one parameter into *out; one of another prefix changes nothing. The empty value is that of
- * RESET. 22023, 42602; 0A000 for a variable_conflict other than error. */
+ * RESET. 22023, 42602. */
 int plpgsql_setting_read(const char *name, const char *value, struct plpgsql_settings *out,
                          struct err *err) MUST_CHECK;
 
