@@ -92,4 +92,14 @@ check 'what was prepared, and the rule' '3001 3002' "$(sql "$URLS" -c "COMMIT PR
 check 'its collation' 'Äpfel' "$(sql "$URLS" -c 'SELECT title FROM ONLY letter ORDER BY title LIMIT 1')"
 check 'its policy and privileges' '1500 ERROR:  42501' "$(sql "$URLS" -v VERBOSITY=sqlstate -c 'SET ROLE clerk' \
     -c 'SELECT count(id) FROM letter' -c 'SELECT body FROM letter' 2>&1 | paste -sd ' ')"
+stop_cluster
+
+# Format 5: a large object, a configuration of text search with an index, statistics.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/format5.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+check 'rows of format 5' '20000|10:20:14|(1,2)' "$(sql "$URLS" -c 'SELECT length(lo_get(scan)), seen, place FROM page WHERE id = 1')"
+check 'its index' 501 "$(sql "$URLS" -c "SELECT count(*) FROM page WHERE to_tsvector('plain_french', body) @@ 'hotel'")"
+check 'its statistics' page_book "$(sql "$URLS" -c 'SELECT stxname FROM pg_statistic_ext')"
 end_rounds
