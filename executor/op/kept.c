@@ -1,6 +1,6 @@
 /* kept.c: KEPT: the rows of a subquery that is asked again and again, for other keys each time.
  *
- * It begins by running the plan for one key each time. When that has cost a good part of what the
+ * It begins by running the plan for one key each time. When that has cost as much as the
  * rows of all keys cost, those are read once and hashed: no estimate of how often it will be asked
  * is needed, and neither choice is ever much dearer than the other would have been. If memory does
  * not hold them it goes on as before.
@@ -13,10 +13,8 @@
 
 enum { ALL = 0, ONE = 1 };
 
-/* Of what all rows cost, the share that is spent key by key first. */
-#define PATIENCE 0.6
-/* Microseconds to keep a row. */
-#define ROW_KEPT 0.03
+/* Microseconds to keep a row. Generous, as the estimate for one key is. */
+#define ROW_KEPT 0.1
 
 struct kept_op {
     struct op op;
@@ -185,7 +183,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     uint32_t n = plan->keys.n;
     k->plan = plan;
     k->one = k->op.child[ONE];
-    k->patience_us = PATIENCE * ((double)all->cost_est + (double)all->rows_est * ROW_KEPT);
+    k->patience_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);
     k->key_types = op_alloc(x, n * sizeof *k->key_types);
