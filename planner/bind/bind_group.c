@@ -1,7 +1,7 @@
 /* bind_group.c: GROUP BY: what it groups by, its grouping sets, and what may stand beside them. */
 #include <string.h>
 
-#include "planner/bind/binder.h"
+#include "planner/bind/collate.h"
 
 static uint32_t add_group(struct binder *b, struct query *q, struct expr *e)
 {
@@ -312,7 +312,7 @@ static int check_grouping(struct binder *b, struct query *q, const struct expr *
 
 int bind_check_grouped(struct binder *b, struct query *q, struct err *err)
 {
-    int rc = 0;
+    int rc = collate_grouped(b, q, err);
     for (uint32_t i = 0; rc == 0 && i < q->n_targets; i++)
         rc = check_grouping(b, q, q->targets[i].expr, err);
     if (rc == 0)

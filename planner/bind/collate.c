@@ -168,13 +168,18 @@ static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, st
     return e;
 }
 
-/* `index` has the collation, for the planner to find an index that is ordered by it. */
-static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
+struct expr *collate_bare(struct expr *text)
 {
-    struct expr *text = *e;
     while (text->op == EXPR_RELABEL && collator_takes(text->args[0]->type) &&
            (text->type == TYPE_BPCHAR) == (text->args[0]->type == TYPE_BPCHAR))
         text = text->args[0];
+    return text;
+}
+
+/* `index` has the collation, for the planner to find an index that is ordered by it. */
+static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
+{
+    struct expr *text = collate_bare(*e);
     if (!collator_takes(text->type)) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "comparing values of type %s under collation \"%s\" is not supported",

@@ -63,12 +63,16 @@ int collate_check_key(struct binder *b, const struct expr *e, struct err *err) M
 /* Makes *e a TYPE_COLLATED if its collation orders otherwise than bytes do; equality_only: if it
  * finds other texts equal. */
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err) MUST_CHECK;
+/* What a TYPE_COLLATED is made of: the text without COLLATE and casts that change nothing. */
+struct expr *collate_bare(struct expr *text);
 /* The text of a TYPE_COLLATED, as `like` is in type and collation. */
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like);
 
 /* collate_query.c */
 /* The same for the clauses of a query that is whole; may put another around it. */
 int collate_query(struct binder *b, struct query **q, struct err *err) MUST_CHECK;
+/* Where rows are grouped by x COLLATE c and not by x, makes the keys of x of the group's value. */
+int collate_grouped(struct binder *b, struct query *q, struct err *err) MUST_CHECK;
 /* The recursive term must agree with the first. */
 int collate_recursion(struct binder *b, const struct cte *cte, const struct query *q,
                       struct err *err) MUST_CHECK;

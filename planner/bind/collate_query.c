@@ -153,9 +153,23 @@ static struct expr *read_from_key(struct expr *e, void *ctx, struct err *err)
     return expr_equal(e, r->text) ? r->from_key : e;
 }
 
-static int regroup(struct binder *b, struct regrouping *r, struct expr **e, struct err *err)
+/* Rewrites the groups and all that reads them. */
+static int regroup(struct binder *b, struct query *q, expr_change change, void *ctx,
+                   struct err *err)
 {
-    return *e ? expr_rewrite(b->arena, *e, read_from_key, r, e, err) : 0;
+    struct arena *arena = b->arena;
+    int rc = q->having ? expr_rewrite(arena, q->having, change, ctx, &q->having, err) : 0;
+    for (uint32_t i = 0; !rc && i < q->n_targets; i++)
+        rc = expr_rewrite(arena, q->targets[i].expr, change, ctx, &q->targets[i].expr, err);
+    for (uint32_t i = 0; !rc && i < q->n_group; i++)
+        rc = expr_rewrite(arena, q->group[i], change, ctx, &q->group[i], err);
+    for (struct window_spec *w = q->windows; w && w < q->windows + q->n_windows; w++) {
+        for (uint32_t i = 0; !rc && i < w->n_partition; i++)
+            rc = expr_rewrite(arena, w->partition[i], change, ctx, &w->partition[i], err);
+        for (uint32_t i = 0; !rc && i < w->n_order; i++)
+            rc = expr_rewrite(arena, w->order[i].expr, change, ctx, &w->order[i].expr, err);
+    }
+    return rc;
 }
 
 /* Rows are grouped by the key, and whoever asks for the text gets it from there. */
@@ -166,18 +180,40 @@ static int group_by_key(struct binder *b, struct query *q, uint32_t g, struct er
     if (rc || r.key == r.text)
         return rc;
     r.from_key = collate_text_of(b, r.key, r.text);
-    for (uint32_t i = 0; !rc && i < q->n_targets; i++)
-        rc = regroup(b, &r, &q->targets[i].expr, err);
-    for (uint32_t i = 0; !rc && i < q->n_group; i++)
-        rc = regroup(b, &r, &q->group[i], err);
-    for (struct window_spec *w = q->windows; w && w < q->windows + q->n_windows; w++) {
-        for (uint32_t i = 0; !rc && i < w->n_partition; i++)
-            rc = regroup(b, &r, &w->partition[i], err);
-        for (uint32_t i = 0; !rc && i < w->n_order; i++)
-            rc = regroup(b, &r, &w->order[i].expr, err);
-    }
+    rc = regroup(b, q, read_from_key, &r, err);
     q->group[g] = r.key;
-    return rc ? rc : regroup(b, &r, &q->having, err);
+    return rc;
+}
+
+struct grouped {
+    struct arena *arena;
+    const struct query *q;
+};
+
+static struct expr *make_key_of_group(struct expr *e, void *ctx, struct err *err)
+{
+    const struct grouped *g = ctx;
+    struct expr *group = NULL;
+    if (e->op != EXPR_FUNC || e->func != FUNC_COLLATED)
+        return e;
+    for (uint32_t i = 0; i < g->q->n_group; i++) {
+        if (expr_equal(g->q->group[i], e->args[0]))
+            return e;
+        if (expr_equal(collate_bare(g->q->group[i]), e->args[0]) &&
+            (!group || g->q->group[i]->collation == e->index))
+            group = g->q->group[i];
+    }
+    if (!group)
+        return e;
+    e = expr_clone(g->arena, e);
+    e->args[0] = group;
+    return e;
+}
+
+int collate_grouped(struct binder *b, struct query *q, struct err *err)
+{
+    struct grouped g = {b->arena, q};
+    return b->collates && q->n_group ? regroup(b, q, make_key_of_group, &g, err) : 0;
 }
 
 /* ---- order ---- */
@@ -244,7 +280,9 @@ int collate_query(struct binder *b, struct query **query, struct err *err)
         rc = order_windows(b, q, err);
     if (!rc && unique && has_loose(b, q))
         rc = tell_apart(b, query, err);
-    return rc ? rc : order_rows(b, query, err);
+    if (!rc)
+        rc = order_rows(b, query, err);
+    return rc ? rc : collate_grouped(b, q, err);
 }
 
 int collate_recursion(struct binder *b, const struct cte *cte, const struct query *q,
