@@ -1,4 +1,5 @@
 /* scope.c: which column a name means. */
+#include <assert.h>
 #include <string.h>
 
 #include "planner/bind/bind_access.h"
@@ -165,12 +166,13 @@ static int report_lateral(struct binder *b, const char *table, const struct ast_
 }
 
 /* tableoid reads as the table's OID. */
-static struct expr *tableoid_of(struct binder *b, struct rel *rel)
+static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope *owner,
+                                struct rel *rel)
 {
     bind_access_read_system(b, rel);
     for (uint32_t i = 0; rel->partitioned && i < rel->n_columns; i++)
         if (rel->columns[i].attnum == REL_TABLEOID)
-            return rel_column_expr(b, rel, i);
+            return scope_outer(b, s, owner, rel_column_expr(b, rel, i));
     struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = rel->object->oid};
     return expr_const(b->arena, TYPE_OID, -1, &oid);
 }
@@ -242,7 +244,7 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
         if (again)
             return report_ambiguous(b, column, at, err);
         if (i < 0 && r->rel->kind == REL_TABLE && strcmp(column, "tableoid") == 0) {
-            *out = tableoid_of(b, r->rel);
+            *out = tableoid_of(b, s, level, r->rel);
             return 0;
         }
         if (i < 0 && r->rel == b->inserted && strcmp(column, "xmax") == 0) {
@@ -303,18 +305,33 @@ bool scope_has_column(struct scope *s, const struct ast_node *node)
            find_plain(s, ast_string_at(fields, 0), &ignored) != 0;
 }
 
-/* NULL: it has no table, or several. */
-static struct rel *find_only_table(const struct scope *s)
+static bool has_table(const struct scope *s)
 {
-    struct rel *table = NULL;
-    for (uint32_t i = 0; i < s->n_rels; i++) {
-        if (!s->rels[i].visible || s->rels[i].rel->kind != REL_TABLE)
+    for (uint32_t i = 0; i < s->n_rels; i++)
+        if (s->rels[i].visible && s->rels[i].rel->kind == REL_TABLE)
+            return true;
+    return false;
+}
+
+/* ctid or tableoid of the one table of `owner`. They hide columns of such a name further out. */
+static int find_system(struct binder *b, struct scope *s, struct scope *owner, const char *name,
+                       const struct ast_node *at, struct expr **out, struct err *err)
+{
+    const struct scope_rel *table = NULL;
+    for (const struct scope_rel *r = owner->rels; r < owner->rels + owner->n_rels; r++) {
+        if (!r->visible || r->rel->kind != REL_TABLE)
             continue;
         if (table)
-            return NULL;
-        table = s->rels[i].rel;
+            return report_system_column(b, name, at, err);
+        table = r;
     }
-    return table;
+    assert(table);
+    if (table->lateral_only)
+        return report_lateral(b, table->alias, at, err);
+    if (strcmp(name, "ctid") == 0)
+        return find_ctid(b, s, owner, table->rel, at, out, err);
+    *out = tableoid_of(b, s, owner, table->rel);
+    return 0;
 }
 
 static int find_unqualified(struct binder *b, struct scope *s, const char *name,
@@ -336,19 +353,14 @@ static int find_unqualified(struct binder *b, struct scope *s, const char *name,
             *out = scope_outer(b, s, level, expr_clone(b->arena, column->expr));
             return 0;
         }
-    }
-    if (strcmp(name, "tableoid") == 0 && s->n_rels == 1 && s->rels[0].rel->kind == REL_TABLE) {
-        *out = tableoid_of(b, s->rels[0].rel);
-        return 0;
+        if ((strcmp(name, "ctid") == 0 || strcmp(name, "tableoid") == 0) && has_table(level))
+            return find_system(b, s, level, name, at, out, err);
     }
     if (b->inserted && s->n_rels == 1 && s->rels[0].rel == b->inserted &&
         strcmp(name, "xmax") == 0) {
         *out = xmax_of(b, b->inserted);
         return 0;
     }
-    struct rel *only = strcmp(name, "ctid") == 0 ? find_only_table(s) : NULL;
-    if (only)
-        return find_ctid(b, s, s, only, at, out, err);
     if (is_system_column(name) && s->n_rels)
         return report_system_column(b, name, at, err);
     if (find_whole(b, s, NULL, name, out))
