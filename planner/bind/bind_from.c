@@ -517,6 +517,7 @@ static bool gives_columns(const struct ast_node *func)
 struct side {
     const char *name; /* of its column; NULL: it gives rows, whose fields are the columns */
     bool is_spread;   /* gives_columns */
+    uint32_t single;  /* the type of its one value; 0: it gives a set */
 };
 
 static int read_side(struct binder *b, struct scope *s, struct ast_node *part, bool is_array,
@@ -532,10 +533,26 @@ static int read_side(struct binder *b, struct scope *s, struct ast_node *part, b
     int rc = bind_expr(b, &inner, part, &e, err);
     if (rc)
         return rc;
+    out->single = is_array || (expr_traits(e) & EXPR_HAS_SRF) ? 0 : e->type;
     if (is_array)
         out->name = type_is_named_row(array_element_type(e->type)) ? NULL : "unnest";
     else if (!type_is_record(e->type) || !bind_record_fields(b, e, &fields))
         out->name = bind_value_name(b, e, ast_output_name(&(struct ast_res_target){.val = part}));
+    return 0;
+}
+
+/* Beside a set a select list would repeat a single value: it is made a set of one. */
+static int check_singles(struct side *sides, uint32_t n, struct err *err)
+{
+    bool has_set = false;
+    for (uint32_t i = 0; i < n; i++)
+        has_set |= !sides[i].single;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t type = sides[i].single = has_set ? sides[i].single : 0;
+        if (type && (type == TYPE_RECORD || array_element_type(type) || !array_type_of(type)))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "a single array or record beside a set is not supported in ROWS FROM");
+    }
     return 0;
 }
 
@@ -556,11 +573,16 @@ static void put_sides(const struct side *sides, uint32_t n, bool are_arrays, str
         buf_put_text(sql, i ? ", " : "SELECT ");
         buf_printf(sql,
                    are_arrays                        ? "pg_catalog.unnest($%u)"
+                   : sides[i].single                 ? "pg_catalog.unnest(ARRAY[$%u])"
                    : sides[i].is_spread && !has_rows ? "($%u).*"
                                                      : "$%u",
                    i + 1);
-        if (has_rows)
+        if (has_rows) {
             buf_printf(sql, " AS c%u", i);
+        } else if (sides[i].single) {
+            buf_put_text(sql, " AS ");
+            text_quote_ident(sides[i].name, strlen(sides[i].name), sql);
+        }
     }
     buf_put_text(sql, has_rows ? ") AS f" : "");
 }
@@ -619,6 +641,8 @@ static int bind_several(struct binder *b, struct scope *s, const struct ast_rang
         if (rc)
             return rc;
     }
+    if (check_singles(sides, n, err))
+        return err->code;
     struct buf sql = {0};
     if (f->ordinality)
         buf_put_text(&sql, "SELECT *, pg_catalog.row_number() OVER () AS ordinality FROM (");
