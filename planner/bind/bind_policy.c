@@ -212,8 +212,10 @@ static struct expr *show_column(struct binder *b, const struct rel_access *acces
                                 struct rel *inner, uint32_t at, bool is_barrier)
 {
     const struct rel_column *c = &inner->columns[at];
+    /* Any system column that is read is noted as tableoid; ctid is made of the key. */
+    int32_t noted_as = c->attnum == REL_KEY ? REL_TABLEOID : c->attnum;
     if (!is_barrier || inner->lock || access->reads_whole || c->attnum == REL_TABLEOID ||
-        column_set_has(&access->read, c->attnum))
+        column_set_has(&access->read, noted_as))
         return rel_column_expr(b, inner, at);
     return expr_const_null(b->arena, c->type, c->typmod);
 }

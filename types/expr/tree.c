@@ -479,6 +479,8 @@ uint32_t expr_node_traits(const struct expr *e)
     case EXPR_SUBSCRIPT:
     case EXPR_ROW:
         return EXPR_FALLIBLE;
+    case EXPR_ARRAY: /* arrays in it may differ in shape */
+        return e->n_args && e->args[0]->type == e->type ? EXPR_FALLIBLE : 0;
     case EXPR_CAST_IO:
         return text_cast_traits(e->args[0]->type, e->type);
     case EXPR_CAST_ARRAY:

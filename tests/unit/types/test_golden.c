@@ -432,6 +432,9 @@ static void run_case(struct tester *t, char *line, const char *want)
     compare(t, "folded", line, want, run_folded(t, e));
     if ((result = run_columns(t, e)))
         compare(t, "columns", line, want, result);
+    /* What is said not to fail is computed on rows that policies hide. */
+    if (want[0] == '!' && !(expr_traits(e) & EXPR_FALLIBLE))
+        compare(t, "got", line, "FUNC_FALLIBLE", "a function without it");
 }
 
 static void run_file(struct tester *t, const char *path)
