@@ -99,11 +99,13 @@ static int write_file(const char *dir, const char *name, const char *suffix, con
     mkdir(dir, 0700);
     int fd =
         open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, strcmp(suffix, ".crt") ? 0600 : 0644);
+    if (fd < 0 && errno != EEXIST)
+        return fail(CTL_REFUSED, path, strerror(errno));
     if (fd < 0)
-        return errno == EEXIST && holds(path, text)
-                   ? 0
-                   : fail(CTL_REFUSED, path,
-                          errno == EEXIST ? "it exists already" : strerror(errno));
+        return holds(path, text) ? 0
+                                 : fail(CTL_REFUSED, path,
+                                        "it exists already with other contents: move it away, or "
+                                        "name another directory with --out");
     bool written = write(fd, text, strlen(text)) == (ssize_t)strlen(text) && fsync(fd) == 0;
     close(fd);
     return written ? 0 : fail(CTL_REFUSED, path, "could not be written");
@@ -495,7 +497,10 @@ static int revoke_certificate(struct command *c)
         rc = run_sql(conn, buf_text(&sql), NULL);
     }
     if (!rc)
-        printf("certificate %s is revoked; clients' sessions that are open stay so\n", serial);
+        printf("certificate %s is revoked. A node that has it is cut off until it gets another.\n"
+               "Clients' sessions that are open stay so; this ends them:\n"
+               "  SELECT pg_terminate_backend(pid) FROM pg_stat_ssl WHERE client_serial = %s\n",
+               serial, serial);
     PQfinish(conn);
     buf_done(&list);
     buf_done(&sql);
@@ -507,7 +512,7 @@ static int rotate_authority(struct command *c)
     static const char *const steps[][2] = {
         {"trust", "every node trusts a new authority too: give clients the new `cairnctl cert ca`"},
         {"sign", "the nodes' certificates are the new authority's: make those of clients anew"},
-        {"finish", "the old authority is trusted no more"}};
+        {"finish", "any authority but the one that signs is trusted no more"}};
     bool all = strcmp(c->argument, "now") == 0;
     int rc = -1;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && rc <= 0; i++) {

@@ -126,7 +126,8 @@ static bool find_authority(const struct http_request *r, struct cert_pair *out,
     credentials_authority(r->node->login->credentials, out);
     if (!out->key.len)
         http_refuse(a, 409,
-                    "this node has no key to sign with: its certificates are made elsewhere");
+                    "this node has no key to sign with: make certificates where the authority is "
+                    "(cairnctl cert ... --certs DIR); a node with one needs no token");
     return out->key.len;
 }
 
