@@ -17,7 +17,7 @@ enum {
     KV_LEVEL_GATES = 2,   /* table locks are entries of the logs */
     KV_LEVEL_OBJECTS = 6, /* the catalog holds types, routines, triggers, indexes on expressions */
     KV_LEVEL_GRANTS = 8,  /* privileges, and all else that base/rpc.h lists for it */
-    KV_LEVEL_FILES = 9,   /* an entry names a file of rows, and all else listed for it */
+    KV_LEVEL_LARGE = 9,   /* large objects, and all else listed for it */
 };
 
 /* May forms of this level be written? Else 55000: "cannot `what` before the upgrade is finalised".

@@ -44,7 +44,7 @@ static bool came_with_level_9(uint32_t oid)
 /* By name: a new overload of an old one has arguments of new types, which are named somewhere. */
 static uint32_t level_of_function(const char *name)
 {
-    uint32_t first, n = func_find(name, strlen(name), &first), level = n ? KV_LEVEL_FILES : 0;
+    uint32_t first, n = func_find(name, strlen(name), &first), level = n ? KV_LEVEL_LARGE : 0;
     for (uint32_t i = 0; i < n; i++) {
         uint32_t oid = func_by_name(first + i)->oid;
         if (is_of_level_5(oid))
@@ -59,7 +59,7 @@ static uint32_t level_of_type(const char *name)
 {
     const struct type_info *type = type_by_name(name, strlen(name));
     if (type && (type->oid == TYPE_PG_SNAPSHOT || type->oid == TYPE_TXID_SNAPSHOT))
-        return KV_LEVEL_FILES;
+        return KV_LEVEL_LARGE;
     return type && type_is_recent(type->oid) ? KV_LEVEL_OBJECTS : 0;
 }
 
@@ -175,7 +175,7 @@ int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err
     if (!is_new)
         return 0;
     const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
-    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_FILES, what, err);
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE, what, err);
 }
 
 int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct err *err)
@@ -187,7 +187,7 @@ int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct er
         if ((r->columns[i].type_oid == TYPE_XML || r->columns[i].type_oid == TYPE_XML_ARRAY) &&
             kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store xml", err))
             return err->code;
-    if (!store || store_level(store) >= KV_LEVEL_FILES)
+    if (!store || store_level(store) >= KV_LEVEL_LARGE)
         return 0;
     if (read_object(&newest, obj, err))
         return err->code;

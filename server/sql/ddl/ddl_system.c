@@ -40,7 +40,7 @@ static int check_revoked(struct ddl *d, const char *value, struct err *err)
 {
     int rc = login_check_revoked(d->s, value, err);
     return rc || !*value ? rc
-                         : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_FILES,
+                         : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE,
                                           "revoke a certificate", err);
 }
 
