@@ -4,22 +4,38 @@
 #include "base/mem.h"
 #include "storage/tablet/group_int.h"
 
+static enum group_propose_result refuse_full(struct group *group)
+{
+    group_resign_full(group);
+    return group->role == RAFT_LEADER ? GROUP_PROPOSE_DISK_FULL : GROUP_PROPOSE_NOT_LEADER;
+}
+
+/* What raft has taken and the log cannot take holds up all that follows, also what frees room. */
+static enum group_propose_result check_log(struct group *group, size_t size_bytes)
+{
+    uint64_t bytes = group->proposed_bytes + size_bytes;
+    if (bytes < GROUP_THROTTLED_BYTES)
+        return GROUP_PROPOSE_ACCEPTED;
+    enum wal_append_result result = wal_expect(group->store->wal, bytes);
+    if (result == WAL_DISK_FULL)
+        return refuse_full(group);
+    return result == WAL_ACCEPTED ? GROUP_PROPOSE_ACCEPTED : GROUP_PROPOSE_OVERLOADED;
+}
+
 static enum group_propose_result check_room(struct group *group, size_t size_bytes, bool frees)
 {
     struct store *store = group->store;
     if (atomic_load_explicit(&store->stopping, memory_order_relaxed) ||
         atomic_load_explicit(&store->failed, memory_order_relaxed) || group->stopped)
         return GROUP_PROPOSE_STOPPING;
-    if (frees ? atomic_load(&store->disk_full) : store_disk_is_full(store)) {
-        group_resign_full(group);
-        return group->role == RAFT_LEADER ? GROUP_PROPOSE_DISK_FULL : GROUP_PROPOSE_NOT_LEADER;
-    }
+    if (frees ? atomic_load(&store->disk_full) : store_disk_is_full(store))
+        return refuse_full(group);
     if (group->proposed_bytes &&
         group->proposed_bytes + size_bytes > GROUP_PROPOSED_BYTES_MAX)
         return GROUP_PROPOSE_OVERLOADED;
     if (size_bytes >= GROUP_THROTTLED_BYTES && lsm_node_is_throttling(store->lsm))
         return GROUP_PROPOSE_OVERLOADED;
-    return GROUP_PROPOSE_ACCEPTED;
+    return frees ? GROUP_PROPOSE_ACCEPTED : check_log(group, size_bytes);
 }
 
 static enum group_propose_result result_of(uint8_t propose)

@@ -186,6 +186,20 @@ bool wal_is_short(struct wal *wal)
     return is_short;
 }
 
+enum wal_append_result wal_expect(struct wal *wal, uint64_t bytes)
+{
+    enum wal_append_result result = WAL_ACCEPTED;
+    uint64_t most = wal->config.segment_bytes / 4 * 3;
+    bytes += wal->config.segment_bytes / 16;
+    lock_take(&wal->lock);
+    if (!has_room(wal, bytes < most ? bytes : most)) {
+        result = wal->disk_full ? WAL_DISK_FULL : WAL_BUSY;
+        wal_start_lane_job(wal); /* makes spares */
+    }
+    lock_give(&wal->lock);
+    return result;
+}
+
 static void encode_entries(struct wal *wal, struct wal_group *g, const struct wal_write *w)
 {
     for (uint32_t i = 0; i < w->n_entries; i++) {

@@ -613,13 +613,53 @@ static void test_shrink(void **state)
     rt_test_run(body_shrink, NULL);
 }
 
+static enum wal_append_result expect(struct task *task, struct wal *wal, uint64_t bytes,
+                                     enum wal_append_result passing)
+{
+    struct err err;
+    enum wal_append_result result;
+    while ((result = wal_expect(wal, bytes)) == WAL_BUSY || result == passing)
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+    return result;
+}
+
+/* A small segment has no spare, so nothing has told yet that the disk is full. */
+static void body_shrink_full(struct task *task, void *arg)
+{
+    enum { SEGMENT = 64 << 10, SMALL = SEGMENT / WAL_SMALL_SHARE };
+    struct err err;
+    struct wal *wal;
+    wrap_ops(task->env);
+    ops.file_allocate = allocate_within;
+    capacity_bytes = UINT64_MAX;
+    open_log(task, "full", &wal);
+    while (!wal_shrink(wal))
+        rt_ok(task_sleep(task, 1000000, &err), &err);
+    put(task, wal, 1, 1, true);
+    capacity_bytes = 0;
+    rt_check(wal_expect(wal, SMALL / 4) == WAL_ACCEPTED && !wal_is_short(wal));
+    rt_check(expect(task, wal, SMALL, WAL_BUSY) == WAL_DISK_FULL && wal_is_short(wal));
+    put(task, wal, 1, 2, true); /* what is left is still there */
+    capacity_bytes = UINT64_MAX;
+    rt_check(expect(task, wal, SMALL, WAL_DISK_FULL) == WAL_ACCEPTED);
+    capacity_bytes = 0; /* the room that was promised stays */
+    for (uint64_t i = 3; i < 3 + SMALL / ENTRY_BYTES; i++)
+        put(task, wal, 1, i, true);
+    wal_close(task, wal);
+}
+
+static void test_shrink_full(void **state)
+{
+    rt_test_run(body_shrink_full, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recycle),  cmocka_unit_test(test_copy),
         cmocka_unit_test(test_busy),     cmocka_unit_test(test_full),
         cmocka_unit_test(test_full_cut), cmocka_unit_test(test_sector),
-        cmocka_unit_test(test_shrink),
+        cmocka_unit_test(test_shrink),   cmocka_unit_test(test_shrink_full),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
