@@ -22,7 +22,7 @@ check() { # WHAT WANTED GOT
         printf '%s:\n    got      %s\n    expected %s\n' "$1" "$3" "$2"
     fi
 }
-fill() { dd if=/dev/zero of="$small/filler" bs=64k 2>/dev/null; }
+fill() { dd if=/dev/zero bs=64k >>"$small/filler" 2>/dev/null; }
 noise="SELECT string_agg(sha256(i::text::bytea), '') FROM generate_series(1, 100) AS i" # cannot be compressed
 # 12 MB a statement, through node N, until ROUNDS are done or one fails; prints what was said last.
 write() { # N ROUNDS
@@ -65,10 +65,17 @@ done
 sql "$(node_url 1)" -c 'CREATE TABLE keep (id int PRIMARY KEY)' -c 'INSERT INTO keep SELECT generate_series(1, 100)'
 dd if=/dev/zero of="$small/filler" bs=1M count=130 2>/dev/null
 written=0
-check 'the only disk is full' 53100 "$(write 1 60)"
-written=$(cat "$DIR/written")
-check 'a small write' 53100 "$(sql "$(node_url 1)" -v VERBOSITY=verbose -c 'INSERT INTO keep VALUES (0)' 2>&1 |
-    sed -n 's/^ERROR:  \([0-9A-Z]*\):.*/\1/p')"
+# The log and compactions give room back, so a small write may still fit after a large one did not.
+for _ in 1 2 3 4 5 6 7 8; do
+    large=$(write 1 60)
+    written=$(cat "$DIR/written")
+    tiny=$(sql "$(node_url 1)" -v VERBOSITY=verbose -c 'UPDATE keep SET id = id WHERE id = 1' 2>&1 |
+        sed -n 's/^ERROR:  \([0-9A-Z]*\):.*/\1/p')
+    [ -n "$tiny" ] && break
+    fill
+done
+check 'the only disk is full' 53100 "$large"
+check 'a small write' 53100 "$tiny"
 check 'its status says why' 1 "$("$BUILD/cairnctl" status --url "127.0.0.1:$((PORT + 200))" |
     grep -c '^node 1: the disk of .* is full')"
 check 'reads go on' "5050|$written" \
