@@ -25,7 +25,7 @@ switch_to() { # BUILD_DIR NODE
             -c "CREATE VIEW v$changes AS SELECT * FROM t$changes"
     done
 }
-new_form() { sql "$(node_url 1)" -c 'CREATE POLICY own ON tally USING (true)' 2>&1; }
+new_form() { sql "$(node_url 1)" -c 'SELECT FROM lo_create(0)' 2>&1; }
 has_all_changes() {
     for n in $(seq "$changes"); do echo "SELECT note FROM v$n;"; done | sql "$(node_url "$1")" | grep -c x
 }
