@@ -1,6 +1,7 @@
 /* May a request be served? Leadership, lease, clock, and the locks its transaction had here. */
 #include <assert.h>
 
+#include "storage/txn/group/txn_parked.h"
 #include "storage/txn/leader/txn_leader.h"
 
 void txn_result_elsewhere(const struct txn_group *g, struct txn_result *result)
@@ -70,6 +71,8 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
     struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
     bool lost = call->incarnation &&
                 (!txn || txn->incarnation != call->incarnation || call->lock_epoch != g->term);
+    /* A late copy of the first request of one that is parked, perhaps under an heir's name. */
+    lost |= txn ? txn->parked : txn_is_kept(g, &call->txn);
     if (lost || (txn && (txn->phase != LOCK_ACTIVE || txn->dropping))) {
         txn_fail_locks_lost(result, err);
         return NULL;
