@@ -93,9 +93,27 @@ static int wait_for_writers(struct kv_txn *txn, const struct buf *answer, struct
     return kv_txn_victim(txn, err);
 }
 
+/* Nobody has waited for a writer whose marks lie below a floor, nor has it heard whom it precedes.
+ * So the snapshot must see it, whichever groups tell of the floor and of the writer (V9). */
+struct unheard {
+    hlc_time floor, first_unseen;
+};
+
+static bool may_miss_unheard(struct unheard *u, const struct buf *answer, hlc_time snapshot)
+{
+    struct buf_reader in = buf_reader_of(answer->data + 1, answer->len - 1);
+    hlc_time floor = buf_take_le64(&in), first_unseen = buf_take_le64(&in);
+    if (in.bad)
+        return false;
+    u->floor = floor > u->floor ? floor : u->floor;
+    u->first_unseen = first_unseen < u->first_unseen ? first_unseen : u->first_unseen;
+    return u->first_unseen <= u->floor && u->first_unseen <= snapshot;
+}
+
 int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct err *err)
 {
     struct txn_result result = {0};
+    struct unheard unheard = {.first_unseen = SERIAL_NEVER};
     int code = 0;
     *again = false;
     for (uint32_t group = PLACE_SYSTEM_GROUP; group <= txn->serial->n_groups && !code && !*again;
@@ -107,7 +125,8 @@ int kv_serial_defer(struct task *task, struct kv_txn *txn, bool *again, struct e
             if (verdict == SERIAL_WAIT)
                 code = wait_for_writers(txn, &result.body, err);
         }
-        *again = verdict != SERIAL_DONE;
+        *again = verdict != SERIAL_DONE || (!code && txn->serial->groups[group].ticket &&
+                                            may_miss_unheard(&unheard, &result.body, txn->read_ts));
     }
     kv_txn_waits_for(txn, NULL, 0, NULL, KV_HOPE);
     buf_done(&result.body);

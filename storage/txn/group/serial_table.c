@@ -274,6 +274,16 @@ enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_
     return *n ? SERIAL_WAIT : SERIAL_DONE;
 }
 
+hlc_time serial_first_unseen(const struct serial_table *table, hlc_time snapshot)
+{
+    hlc_time first = SERIAL_NEVER;
+    for (const struct serial_txn *other = last_ended(table); other && other->end > snapshot;
+         other = ended_before(table, other))
+        if (other->writes.n)
+            first = earlier(first, other->first_stamp);
+    return first;
+}
+
 /* ---- ends ----------------------------------------------------------------------------------- */
 
 static void drop_ended(struct serial_table *table, struct serial_txn *txn)

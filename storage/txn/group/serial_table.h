@@ -106,5 +106,7 @@ void serial_abandon(struct serial_table *table, struct serial_txn *txn, hlc_time
  * WAIT: *others is one at least of those it depends on, at most max. */
 enum serial_verdict serial_check_snapshot(const struct serial_table *table, hlc_time snapshot,
                                           struct kv_txn_id *others, uint32_t max, uint32_t *n);
+/* The smallest stamp of an ended writer that the snapshot does not see; SERIAL_NEVER: none. */
+hlc_time serial_first_unseen(const struct serial_table *table, hlc_time snapshot);
 
 #endif

@@ -183,6 +183,10 @@ int txn_eval_defer(struct task *task, struct txn_group *g, const struct txn_call
             code = wait_for_news(task, g, call, result, err);
     }
     buf_put_u8(&result->body, (uint8_t)verdict);
+    if (verdict == SERIAL_DONE) {
+        buf_put_le64(&result->body, g->serial.floor);
+        buf_put_le64(&result->body, serial_first_unseen(&g->serial, snapshot));
+    }
     for (uint32_t i = 0; verdict == SERIAL_WAIT && i < n; i++) {
         buf_put_le32(&result->body, others[i].gateway);
         buf_put_le32(&result->body, others[i].boot_epoch);

@@ -4,7 +4,8 @@
  *
  *     ENROLL   read only (u8), then as OPEN. Answer: as OPEN; its incarnation is the ticket
  *     CERTIFY  ticket snapshot stamp, read only (u8). Answer: serial_verdict (u8), in out ahead
- *     DEFER    ticket snapshot. Answered within TXN_EDGE_NS: enum serial_verdict (u8), with WAIT
+ *     DEFER    ticket snapshot. Answered within TXN_EDGE_NS: enum serial_verdict (u8), with DONE
+ *              the floor and serial_first_unseen (not from nodes of level 8), with WAIT
  *              the transactions waited for (u32 u32 u64 each)
  *     END      end (0: aborted) out. No answer
  *
