@@ -11,6 +11,8 @@ done
 [ -x "$sim_bin/engine_sim" ] && run sim/engine_every "$sim_bin/engine_sim" --every 16
 [ -x "$sim_bin/store_sim" ] && run sim/store_scenes "$sim_bin/store_sim" --scenes 2
 [ -x "$sim_bin/kv_sim" ] && run sim/kv "$sim_bin/kv_sim" --seeds 1..200
+[ -x "$sim_bin/kv_sim" ] && run sim/kv_late_request "$sim_bin/kv_sim" --seeds 3678..3678
+[ -x "$sim_bin/kv_sim" ] && run sim/kv_unheard_writer "$sim_bin/kv_sim" --seeds 6020..6020
 [ -x "$sim_bin/kv_stack_sim" ] && run sim/kv_stack "$sim_bin/kv_stack_sim" --seeds 1..10
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster "$sim_bin/cluster_sim" --seeds 1..20
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_everything "$sim_bin/cluster_sim" --seeds 1..10 --everything
