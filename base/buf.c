@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/task.h"
+#include "base/varint.h"
 
 void buf_grow(struct buf *buf, size_t more)
 {
@@ -78,13 +79,7 @@ size_t varint_size(uint64_t v)
 
 size_t varint_store(uint8_t *at, uint64_t v)
 {
-    size_t n = 0;
-    while (v >= 0x80) {
-        at[n++] = (uint8_t)(v | 0x80);
-        v >>= 7;
-    }
-    at[n++] = (uint8_t)v;
-    return n;
+    return (size_t)(varint_put(at, v) - at);
 }
 
 void buf_put_varint(struct buf *buf, uint64_t v)

@@ -155,16 +155,6 @@ struct row_columns kv_row_columns(const struct kv_schema *schema, const struct v
     return out;
 }
 
-void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *columns, uint32_t row,
-                          struct buf *out)
-{
-    struct arena arena;
-    arena_init(&arena, NULL);
-    struct row_columns sorted = kv_row_columns(schema, columns, &arena);
-    row_encode(&sorted, row, out);
-    arena_done(&arena);
-}
-
 bool kv_schema_row_decode(const struct kv_schema *schema, const uint8_t *key, uint32_t key_len,
                           const uint8_t *row, uint32_t row_len, struct datum *values,
                           struct arena *arena)

@@ -40,9 +40,6 @@ storage_id kv_schema_encoded_home(const uint8_t *data, size_t len);
 /* A deep copy. */
 struct kv_schema *kv_schema_copy(const struct kv_schema *schema, struct arena *arena);
 
-/* Row bytes (base/row.h) of row `row` of the non-key columns of a write. */
-void kv_schema_row_encode(const struct kv_schema *schema, const struct vec *columns, uint32_t row,
-                          struct buf *out);
 /* One row as physical values by column index: key columns from the key's bytes, the others from the
  * row (NULL row: only the key). Long bytes borrow from row or sit in the arena. False = malformed.
  */

@@ -6,8 +6,6 @@
 
 #include "storage/tablet/group_int.h"
 
-enum { LAST_READ_LEVEL = 9 };
-
 static void fire_timer(struct core *core, struct core_timer *timer);
 
 /* ---- stepping ---- */
@@ -20,7 +18,7 @@ void group_step(struct group *group, struct raft_event *event)
     event->log_alive_us = atomic_load_explicit(&group->store->log_alive_us, memory_order_relaxed);
     if (group->role == RAFT_LEADER)
         event->read_limit = store_read_limit_now(group->store);
-    if (group->role == RAFT_LEADER && store_level(group->store) >= LAST_READ_LEVEL)
+    if (group->role == RAFT_LEADER && store_level(group->store) >= STORE_LAST_READ_LEVEL)
         event->last_read = hlc_last(&group->store->hlc); /* it has taken in every read's time */
     raft_step(group->raft, event, &group->effects);
     group->role = group->effects.role;

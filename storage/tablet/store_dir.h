@@ -54,6 +54,7 @@ struct task;
 enum { STORE_NODES_MAX = NODE_SET_MAX, STORE_ADDRESS_MAX = 120, STORE_IDENTITY_VERSION = 3 };
 enum { STORE_LEVEL_UNWRITTEN = 5 }; /* programs up to this level keep none */
 enum { STORE_SPREAD_LEVEL = 7 };    /* from this one on groups become more and are evened out */
+enum { STORE_LAST_READ_LEVEL = 9 }; /* from this one on a leader hands over its last read */
 
 struct store_node {
     uint32_t id;

@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/row.h"
+#include "storage/kv_row.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local.h"
 #include "tests/support/kv_local_int.h"
@@ -81,7 +82,8 @@ static void add_own(struct kv_txn *txn, struct local_row *row, const struct kv_w
         own->data = arena_memdup(arena, view_data(&write->moved_to[i]), own->len ? own->len : 1);
     } else if (!own->deleted) {
         struct buf bytes = {0};
-        kv_schema_row_encode(write->schema, write->columns, i, &bytes);
+        struct row_columns values = kv_row_columns(write->schema, write->columns, arena);
+        row_encode(&values, i, &bytes);
         own->len = (uint32_t)bytes.len;
         own->data = arena_memdup(arena, bytes.data, bytes.len);
         buf_done(&bytes);

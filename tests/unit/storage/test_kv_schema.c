@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "storage/kv_row.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/entry/kv_read.h"
 
@@ -87,8 +88,8 @@ static void test_rows(void **state)
     d.dec_scale = 2;
     vec_const(&columns[0], &c, 1, &arena);
     vec_const(&columns[1], &d, 1, &arena);
-    kv_schema_row_encode(s, columns, 0,
-                         &row); /* column ids 5, 4: written in ascending order all the same */
+    struct row_columns sorted = kv_row_columns(s, columns, &arena);
+    row_encode(&sorted, 0, &row); /* column ids 5, 4: written in ascending order all the same */
     assert_true(kv_schema_row_decode(s, view_data(&key), key.len, row.data, (uint32_t)row.len,
                                      values, &arena));
     assert_int_equal(values[1].u.i32, -5);
@@ -101,7 +102,8 @@ static void test_rows(void **state)
     older.columns = kept;
     older.n_columns = 3;
     buf_reset(&row);
-    kv_schema_row_encode(&older, &columns[1], 0, &row);
+    sorted = kv_row_columns(&older, &columns[1], &arena);
+    row_encode(&sorted, 0, &row);
     assert_true(kv_schema_row_decode(s, view_data(&key), key.len, row.data, (uint32_t)row.len,
                                      values, &arena));
     assert_int_equal(values[2].u.i64, 42);
