@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_cost.h"
+#include "client/cairnsql_split.h"
 
 enum { RUNS = 3 };
 
@@ -67,24 +68,37 @@ static void note_advice(struct advisor *a, const char *sql, const char *line)
     x->n_statements++;
 }
 
-/* A statement ends with the line that ends with a semicolon. */
+static void advise(struct advisor *a, struct buf *text)
+{
+    const char *sql = arena_strdup(&a->arena, buf_text(text));
+    PGresult *r = *sql && *sql != ';' ? ask(a, "EXPLAIN (ADVISE) ", sql) : NULL;
+    for (int i = 0; i < PQntuples(r); i++)
+        note_advice(a, sql, PQgetvalue(r, i, 0));
+    PQclear(r);
+    buf_reset(text);
+}
+
+/* Statements end where they do in the shell. A backslash is left to the server to refuse. */
 static void read_statements(struct advisor *a)
 {
+    const struct cairnsql_vars no_vars = {0};
+    struct cairnsql_split split = {0};
     struct buf text = {0};
-    for (int c = 0; c != EOF && a->status == CTL_DONE;) {
-        c = getchar();
-        if (c != EOF && (c != '\n' || !text.len || text.data[text.len - 1] != ';')) {
-            if (c != '\r' && (text.len || !strchr(" \t\n", c)))
-                buf_put_u8(&text, (uint8_t)c);
-            continue;
+    char *line = NULL;
+    size_t room = 0;
+    while (a->status == CTL_DONE && getline(&line, &room, stdin) >= 0) {
+        for (size_t at = 0; line[at];) {
+            enum cairnsql_split_end end = cairnsql_split_line(&split, &no_vars, line, &at, &text);
+            if (end == SPLIT_BACKSLASH)
+                buf_put_u8(&text, '\\');
+            if (end == SPLIT_SEMICOLON) {
+                advise(a, &text);
+                cairnsql_split_reset(&split);
+            }
         }
-        const char *sql = arena_strdup(&a->arena, buf_text(&text));
-        PGresult *r = *sql ? ask(a, "EXPLAIN (ADVISE) ", sql) : NULL;
-        for (int i = 0; i < PQntuples(r); i++)
-            note_advice(a, sql, PQgetvalue(r, i, 0));
-        PQclear(r);
-        buf_reset(&text);
     }
+    advise(a, &text);
+    free(line);
     buf_done(&text);
 }
 

@@ -38,6 +38,7 @@ CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl*.c
 $(CAIRNCTL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(CAIRNCTL_OBJ): | $(GEN_HDR_base)
 $(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql_print.o \
+		$(B)/obj/client/cairnsql_split.o $(B)/obj/client/cairnsql_var.o \
 		$(B)/obj/client/cairnsql_markup.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

@@ -17,6 +17,8 @@ check "one option" "ERROR:  42601" "$(code -c 'TRAIN COST MODEL (shuffle, calibr
 check "not in a block" "ERROR:  25001" "$(code -c BEGIN -c 'TRAIN COST MODEL')"
 check "not for everybody" "ERROR:  42501" "$(code -c 'CREATE ROLE guest' -c 'SET ROLE guest' -c 'SHOW COST MODELS')"
 
+check "calibration is cancelled" "ERROR:  57014" "$(code -c 'SET statement_timeout = 5' -c 'TRAIN COST MODEL (CALIBRATE)')"
+check "and keeps nothing" "" "$(find "$(node_store 1)" -name cost_machine)"
 sql "$URL" -c 'TRAIN COST MODEL (CALIBRATE)' >/dev/null
 calibrated=$(machine)
 check "the machine is kept" 21 "$(wc -c <"$(node_store 1)/cost_machine")"
@@ -33,6 +35,8 @@ for terms in $(seq 20); do
     done
 done | sql "$URL" >/dev/null
 
+check "training is cancelled" "ERROR:  57014" "$(code -c 'SET statement_timeout = 1' -c 'TRAIN COST MODEL')"
+check "and leaves no candidate" "default|in force|100" "$(state)"
 sql "$URL" -c 'TRAIN COST MODEL (SHUFFLE)' >/dev/null
 check "a candidate chooses nothing" "default|in force|100" "$(state | cut -d ' ' -f 1-2)"
 ends 0 '"model":"candidate"' cost-model train 1 --json
@@ -53,6 +57,8 @@ check "many without another" 1 "$(($(sevens) > 10000))"
 
 printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
 check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
+printf -- '-- first;\nSELECT v FROM t WHERE k = 7; \nSELECT v FROM t WHERE k = 8; -- last\n-- end\n' >"$DIR/statements"
+check "between comments" 1 "$(status index advise <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k); -- statements: 2,')"
 check "and not left" 1 "$(sql "$URL" -c "SELECT count(*) FROM pg_indexes WHERE tablename = 't'")"
 
 stop_node 1

@@ -104,6 +104,8 @@ int calibration_run(struct task *task, struct sql_node *node, struct err *err)
     if (!env_thread_cpu_ns(node->env))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "a simulated machine is not calibrated");
     job_run(task, time_loops, &t);
+    if (task_check(task, err))
+        return err->code;
     struct plan_machine machine = cost_models_machine(task, node);
     for (int i = 0; i < PLAN_RESOURCES; i++) {
         double factor = (double)t.ns[i] / 1e3 / loops[i].us;

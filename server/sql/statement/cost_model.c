@@ -198,6 +198,8 @@ static int train(struct task *task, struct study *st, struct err *err)
     struct held_model *candidate = st->models[MODEL_CANDIDATE] = held_model_create();
     st->trains = true;
     job_run(task, run_study, st);
+    if (task_check(task, err))
+        return err->code;
     candidate->refs++;
     cost_models_propose(st->node, candidate);
     return 0;
@@ -210,6 +212,8 @@ static int promote(struct task *task, struct study *st, bool forced, struct err 
         return err_hint(err, "TRAIN COST MODEL makes one.");
     }
     job_run(task, run_study, st);
+    if (task_check(task, err))
+        return err->code;
     const char *objection = forced ? NULL : find_objection(st);
     if (!objection)
         return cost_models_promote(task, st->node, st->models[MODEL_CANDIDATE], err);
