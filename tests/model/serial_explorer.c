@@ -14,7 +14,7 @@
 
 enum { TXNS = 3, GROUPS = 3, NEVER = 255, RUNNING = 254, X = 1, Y = 2, Z = 4 };
 
-enum rule { PIVOT, AHEAD, SEEN, AWAITED, LATE, TICKET, FLOOR, INHERITED, SAFE, RULES };
+enum rule { PIVOT, AHEAD, SEEN, AWAITED, LATE, TICKET, FLOOR, INHERITED, SAFE, UNHEARD, RULES };
 static const struct rule_words rules[RULES] = {
     {"pivot", "V5", "who precedes a smaller stamp, and follows a place not before that, fails"},
     {"ahead", "V5", "who precedes somebody that precedes a smaller stamp fails"},
@@ -25,6 +25,7 @@ static const struct rule_words rules[RULES] = {
     {"floor", "V7", "a new leader takes everybody to follow the stamps its predecessor judged"},
     {"inherited", "V7", "a new leader enrolls nobody while what it found prepared is open"},
     {"safe", "V9", "a DEFERRABLE reader waits for the writers with older snapshots"},
+    {"unheard", "V9", "a DEFERRABLE reader must see a writer whose stamp lies below a floor"},
 };
 
 enum violation { NONE, CIRCLE, STUCK };
@@ -50,9 +51,12 @@ static const struct scenario scenarios[] = {
     {{"window", "a snapshot between a stamp and its commit; a leader changes", false, true, 711229},
      {{X, Y}, {0, X | Z}, {Y | Z, 0}},
      X},
-    {{"defer", "the reader is DEFERRABLE; a leader changes", false, true, 21062},
+    {{"defer", "the reader is DEFERRABLE; a leader changes", false, true, 20958},
      {{X, Y}, {0, X}, {X | Y, 0, true}},
      Y},
+    {{"defer-read", "the same, but where the first writer has read", true, true, 17422},
+     {{X, Y}, {0, X}, {X | Y, 0, true}},
+     X},
     {{"blind", "two overwrite a key that nobody reads", true, true, 25050},
      {{X, Y}, {0, X | Z}, {Y, Z}},
      0},
@@ -229,8 +233,9 @@ static void defer(const struct model *m, const struct state *s, int t, struct ta
         const struct txn *other = &s->txns[u];
         if (other->known & ~other->told & writes(m, u) && other->snapshot < x->snapshot)
             return;
-        again |= other->told & other->known & writes(m, u) && other->end > x->snapshot &&
-                 other->out <= x->snapshot;
+        bool unseen = other->told & other->known & writes(m, u) && other->end > x->snapshot;
+        bool unheard = m->on[UNHEARD] && other->stamp <= least(s->floor, x->snapshot);
+        again |= unseen && (other->out <= x->snapshot || unheard);
     }
     next.txns[t] = (struct txn){.phase = again ? NEW : COMMITTED};
     next.txns[t].snapshot = again ? 0 : x->snapshot;
@@ -346,9 +351,11 @@ static void search(int i, const bool *on, uint64_t states_max, bool live,
 }
 
 static const struct planted planted[] = {
-    {"skew", {"pivot"}, CIRCLE},   {"report", {"ahead"}, CIRCLE},   {"window", {"seen"}, CIRCLE},
-    {"skew", {"awaited"}, CIRCLE}, {"skew", {"late"}, CIRCLE},      {"skew", {"ticket"}, CIRCLE},
-    {"skew", {"floor"}, CIRCLE},   {"skew", {"inherited"}, CIRCLE}, {"defer", {"safe"}, CIRCLE},
+    {"skew", {"pivot"}, CIRCLE},  {"report", {"ahead"}, CIRCLE},
+    {"window", {"seen"}, CIRCLE}, {"skew", {"awaited"}, CIRCLE},
+    {"skew", {"late"}, CIRCLE},   {"skew", {"ticket"}, CIRCLE},
+    {"skew", {"floor"}, CIRCLE},  {"skew", {"inherited"}, CIRCLE},
+    {"defer", {"safe"}, CIRCLE},  {"defer-read", {"unheard"}, CIRCLE},
 };
 
 int main(int argc, char **argv)
