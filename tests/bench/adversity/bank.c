@@ -4,7 +4,8 @@
  *
  * A transfer changes two accounts and adds a row to the ledger. A client does what a driver with a
  * list of hosts does: where a node fails it, it goes to the next; every few seconds it tries its
- * own again. One more client adds all balances up twice a second.
+ * own again. One more client adds all balances up twice a second, and a thread measures
+ * the machine (probe.h) with a file among the temporary ones.
  *
  * Lines on the standard input: "state NAME", "step TEXT", "majority TEXT". At its end the ledger is
  * compared with the book and the accounts, and the figures are printed. Exit status 1: something is
@@ -24,6 +25,7 @@
 #include "tests/bench/adversity/book.h"
 
 enum { ENTRIES_MAX = 1 << 26, HOME_US = 2000000, REST_US = 20000, AUDIT_US = 500000 };
+enum { PROBES_MAX = 1 << 20, PROBE_US = 200000 };
 
 static struct bank {
     char **urls;
@@ -200,6 +202,21 @@ static void *run_auditor(void *arg)
     return NULL;
 }
 
+static void *run_prober(void *arg)
+{
+    struct book *book = arg;
+    FILE *file = tmpfile();
+    if (!file)
+        abort();
+    for (; !atomic_load(&bank.stops) && book->n_probes < PROBES_MAX; usleep(PROBE_US)) {
+        struct probe *probe = &book->probes[book->n_probes++];
+        probe_take(probe, fileno(file));
+        probe->at_us = clock_us();
+    }
+    fclose(file);
+    return NULL;
+}
+
 /* ---- the end ---- */
 
 static PGresult *ask_patiently(struct client *c, const char *query)
@@ -272,8 +289,13 @@ int main(int argc, char **argv)
         if (pthread_create(&clients[i].thread, NULL, i ? run_client : run_auditor, &clients[i]))
             abort();
     }
+    pthread_t prober;
+    bank.book.probes = mem_zalloc(PROBES_MAX, sizeof(struct probe));
+    if (pthread_create(&prober, NULL, run_prober, &bank.book))
+        abort();
     read_marks(&bank.book);
     atomic_store(&bank.stops, true);
+    pthread_join(prober, NULL);
     for (int i = 0; i <= n_clients; i++)
         pthread_join(clients[i].thread, NULL);
     bank.book.n_entries = atomic_load(&bank.n_entries);

@@ -10,7 +10,8 @@ enum { SHARE_PERCENT_MIN = 70, GAP_MS_MAX = 1500, RECOVERY_MS_MAX = 5000, SQLSTA
 
 struct figures {
     double tps, p99_ms, gap_ms;
-    uint64_t first_commit_us; /* 0: none */
+    double work_us, sync_us, stolen_percent; /* of the machine */
+    uint64_t first_commit_us;                /* 0: none */
     size_t unknown, not_to_retry, unreachable, missing, ghosts, audits, wrong_sums;
     struct {
         char sqlstate[6];
@@ -41,6 +42,24 @@ static int compare_times(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return (x > y) - (x < y);
+}
+
+static void measure_machine(const struct book *book, uint64_t from_us, uint64_t to_us,
+                            struct figures *f)
+{
+    const struct probe *first = book->probes, *end = first + book->n_probes;
+    while (first < end && first->at_us < from_us)
+        first++;
+    while (end > first && end[-1].at_us >= to_us)
+        end--;
+    if (end - first < 2)
+        return;
+    for (const struct probe *p = first; p < end; p++) {
+        f->work_us += (double)p->work_ns / 1e3 / (double)(end - first);
+        f->sync_us += (double)p->sync_ns / 1e3 / (double)(end - first);
+    }
+    f->stolen_percent = 100 * (double)(end[-1].stolen_ticks - first->stolen_ticks) /
+                        (double)(end[-1].ticks - first->ticks);
 }
 
 /* A time without commits counts whole where it begins, also if it reaches beyond. */
@@ -79,6 +98,7 @@ static struct figures measure(const struct book *book, uint64_t from_us, uint64_
     uint64_t p99_us = latencies[n * 99 / 100];
     f.p99_ms = (double)p99_us / 1e3;
     f.gap_ms = (double)gap_us / 1e3;
+    measure_machine(book, from_us, to_us, &f);
     free(ends);
     free(latencies);
     return f;
@@ -97,8 +117,10 @@ static void report_steps(const struct book *book, double calm_tps)
         if (m->kind == MARK_STATE)
             continue;
         struct figures f = measure(book, m->at_us, m[1].at_us);
-        fprintf(stderr, "%6.1f s  %-44s %4.0f %%  p99 %6.0f ms  gap %5.0f ms ",
+        fprintf(stderr, "%6.1f s  %-44s %4.0f %%  p99 %6.0f ms  gap %5.0f ms  ",
                 (double)m->at_us / 1e6, m->text, 100 * f.tps / calm_tps, f.p99_ms, f.gap_ms);
+        fprintf(stderr, "machine: work %4.0f us  sync %5.0f us  stolen %2.0f %% ", f.work_us,
+                f.sync_us, f.stolen_percent);
         print_errors(stderr, &f);
     }
 }

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "tests/bench/adversity/probe.h"
+
 enum outcome {
     OUTCOME_COMMITTED, /* its row must be in the ledger */
     OUTCOME_REFUSED,   /* must not be */
@@ -41,6 +43,8 @@ struct book {
     size_t n_entries;
     struct mark marks[256];
     size_t n_marks;
+    struct probe *probes; /* ascending */
+    size_t n_probes;
 };
 
 /* A line a state to the standard output, a line a step to the standard error. The first state is
