@@ -1,6 +1,6 @@
 #!/bin/sh
-# backup.sh BUILD_DIR: what backing up costs pgbench on three nodes. Under one run short slices take turns (alone, beside a first
-# backup, beside an archive's round), so that whatever else the machine does meets all alike. SCALE=5 RUN_S=90 SLICE_S=0.4
+# backup.sh BUILD_DIR: what backing up costs pgbench on three nodes. A first backup, and then an archive, is made to stand still
+# every other slice of time, so that whatever else the machine does meets both kinds of slices alike. SCALE=5 RUN_S=90 SLICE_S=1
 #
 # With BALLAST_MB, so many random bytes lie in another table, and all is restored into one node and into five, as of a moment
 # between two commits.
@@ -20,35 +20,41 @@ timed() {
     began=$(date +%s%3N)
     echo "$(status "$@"); $(($(date +%s%3N) - began)) ms"
 }
-slice() { # NAME COMMAND...
-    echo "$(date +%s.%6N) $1" >>"$DIR/events"
-    shift
-    timeout --foreground -s KILL "${SLICE_S:-0.4}" "$@" >/dev/null 2>&1
+mark() { echo "$(date +%s.%6N) $1" >>"$DIR/events"; }
+in_turns() { # VERB ARGUMENT...: of cairnctl backup; until it ends, or for RUN_S
+    rm -f "$DIR/events" "$DIR"/commits.*
+    pgbench -n -N -M prepared -c 8 -T "${RUN_S:-90}" -l --log-prefix "$DIR/commits" "$(node_url 1)" >/dev/null &
+    load=$!
+    sleep 2
+    "$BUILD/cairnctl" backup "$@" --url "$(node_http 1)" >/dev/null 2>&1 &
+    job=$!
+    while kill -0 $load 2>/dev/null && kill -STOP $job 2>/dev/null; do
+        mark alone
+        sleep "${SLICE_S:-1}"
+        kill -CONT $job
+        mark beside
+        sleep "${SLICE_S:-1}"
+    done
+    kill -TERM $job 2>/dev/null
+    wait $job $load 2>/dev/null
+    awk '{ printf "%d.%06d\n", $5, $6 }' "$DIR"/commits.* | sort -n - "$DIR/events" | awk -v name="$1" '
+        NF == 1 { commits++; next }
+        kind == "alone" { alone = commits / ($1 - began) }
+        kind == "beside" { n++; calm += alone; more = commits / ($1 - began) - alone; sum += more; squares += more ^ 2 }
+        { kind = $2; began = $1; commits = 0 }
+        END {
+            percent = calm / n / 100
+            printf "%-8s %d turns, %.0f tps alone, %+.1f %% beside it (standard error %.1f)\n", name, n, calm / n, sum / n / percent,
+                sqrt((squares / n - (sum / n) ^ 2) / (n - 1)) / percent
+        }'
 }
-[ -n "${BALLAST_MB:-}" ] || timed backup create "$DIR/paced"
+in_turns create "$DIR/first"
+rm -rf "$DIR/first"
 timed backup create "$DIR/archive" --pace 100
+in_turns archive "$DIR/archive" --every 1
 http=$(node_http 1)
-pgbench -n -N -M prepared -c 8 -T "${RUN_S:-90}" -l --log-prefix "$DIR/commits" "$(node_url 1)" >/dev/null &
-while kill -0 $! 2>/dev/null; do
-    slice alone sleep 60
-    slice create "$BUILD/cairnctl" backup create "$DIR/first" --url "$http"
-    slice archive "$BUILD/cairnctl" backup archive "$DIR/archive" --url "$http"
-done
 status backup ls "$DIR/archive"
 timed restore "$DIR/archive" --table pgbench_accounts --as again
-awk '{ printf "%d.%06d\n", $5, $6 }' "$DIR"/commits.* | sort -n - "$DIR/events" | awk '
-    NF == 1 { commits++; next }
-    kind {
-        tps = commits / ($1 - began)
-        if (kind == "alone") alone = tps
-        n[kind]++; sum[kind] += tps; more[kind] += tps - alone; squares[kind] += (tps - alone) ^ 2
-    }
-    { kind = $2; began = $1; commits = 0 }
-    END {
-        percent = sum["alone"] / n["alone"] / 100
-        for (k in n) printf "%-8s %.0f tps, %+.1f %% (standard error %.1f)\n", k, sum[k] / n[k], more[k] / n[k] / percent,
-            sqrt((squares[k] / n[k] - (more[k] / n[k]) ^ 2) / (n[k] - 1)) / percent
-    }' | sort
 [ -n "${BALLAST_MB:-}" ] || exit 0
 
 "$BUILD/cairnctl" backup archive "$DIR/archive" --url "$http" --every 1 --json >"$DIR/rounds" &
