@@ -20,7 +20,7 @@ static void fail(const char *what)
     exit(1);
 }
 
-/* The first line of /proc/stat: "cpu", then user, nice, system, idle, iowait, irq, softirq, steal */
+/* /proc/stat begins with "cpu", then user, nice, system, idle, iowait, irq, softirq, steal */
 static void read_ticks(struct probe *probe)
 {
     char line[256], *at = line + sizeof "cpu";
