@@ -1,168 +1,37 @@
 #include "server/sql/host/sequence.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/key.h"
+#include "base/env.h"
 #include "base/mem.h"
 #include "base/task.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
+#include "server/sql/host/sequence_loan.h"
 #include "server/sql/lock/object_lock.h"
-
-/* ---- one row ---- */
-
-static void make_key(const struct row_update *u, struct buf *out)
-{
-    for (uint32_t i = 0; i < u->n_key; i++)
-        key_append(out, &(struct key_part){.kind = u->key[i].kind, .dec_scale = -1}, &u->key[i]);
-}
-
-static int read_row(struct task *task, struct row_update *u, const struct kv_read *read,
-                    enum kv_lock_mode lock, struct datum *values, struct err *err)
-{
-    struct buf key = {0};
-    make_key(u, &key);
-    struct kv_span span = {.start = key.data, .start_len = (uint32_t)key.len, .point = true};
-    struct kv_scan_spec spec = {.schema = catalog_storage_schema(u->storage),
-                                .column_ids = u->column_ids,
-                                .n_columns = (uint16_t)u->n_columns,
-                                .spans = &span,
-                                .n_spans = 1,
-                                .lock = lock};
-    struct kv_scan *scan;
-    int rc = kv_scan_open(task, u->node->kv, u->txn, read, &spec, &scan, err);
-    if (!rc) {
-        struct batch *batch;
-        rc = kv_scan_next(task, scan, 1, &batch, err);
-        if (!rc && batch && batch_count(batch)) {
-            u->found = true;
-            for (uint32_t c = 0; c < u->n_columns; c++) {
-                vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
-                values[c] = vec_datum(&batch->cols[c], batch_row(batch, 0));
-            }
-        }
-        if (!rc)
-            batch_destroy(batch);
-        kv_scan_close(task, scan);
-    }
-    buf_done(&key);
-    return rc;
-}
-
-static int begin_within(struct task *task, struct row_update *u, struct datum *values, bool *found,
-                        struct err *err)
-{
-    struct buf key = {0};
-    struct kv_read read;
-    make_key(u, &key);
-    struct bytes_view view = view_of(key.data, (uint32_t)key.len);
-    u->txn = u->within;
-    u->found = false;
-    int rc = catalog_store_lock_row(task, u->txn, u->storage, &view, &read, found, err);
-    if (*found)
-        rc = read_row(task, u, &read, KV_LOCK_NONE, values, err);
-    buf_done(&key);
-    return rc;
-}
-
-int row_update_begin(struct task *task, struct row_update *u, struct datum *values, bool *found,
-                     struct err *err)
-{
-    if (u->within)
-        return begin_within(task, u, values, found, err);
-    const struct kv_schema *schema = catalog_storage_schema(u->storage);
-    for (;;) {
-        struct kv_read read;
-        u->found = false;
-        u->txn = kv_txn_begin(u->node->kv, &u->options);
-        int rc = kv_stmt_begin(task, u->txn, &schema, 1, NULL, &read, err);
-        if (!rc)
-            rc = read_row(task, u, &read, u->looks ? KV_LOCK_NONE : KV_LOCK_UPDATE, values, err);
-        if (!rc) {
-            *found = u->found;
-            return 0;
-        }
-        enum kv_retry retry = kv_txn_retry(u->txn);
-        kv_abort(task, u->txn);
-        u->txn = NULL;
-        if (retry == KV_RETRY_NONE || rc == ERR_DEADLOCK_DETECTED)
-            return rc;
-        rc = task_check(task, err);
-        if (rc)
-            return rc;
-    }
-}
-
-void row_update_cancel(struct task *task, struct row_update *u)
-{
-    if (!u->within)
-        kv_abort(task, u->txn);
-    u->txn = NULL;
-}
-
-int row_update_end(struct task *task, struct row_update *u, const struct datum *values, bool *again,
-                   struct err *err)
-{
-    struct buf key = {0};
-    make_key(u, &key);
-    struct bytes_view view = view_of(key.data, (uint32_t)key.len);
-    struct arena arena;
-    arena_init(&arena, NULL);
-    struct vec columns[2];
-    for (uint32_t c = 0; values && c < u->n_columns; c++)
-        vec_const(&columns[c], &values[c], 1, &arena);
-    struct kv_write write = {.schema = catalog_storage_schema(u->storage),
-                             .op = !values    ? KV_DELETE
-                                   : u->found ? KV_PUT
-                                              : KV_INSERT,
-                             .n_rows = 1,
-                             .keys = &view,
-                             .columns = values ? columns : NULL,
-                             .read_ts = u->within ? HLC_MAX : 0};
-    uint8_t result = KV_ROW_OK;
-    *again = false;
-    int rc = kv_write(task, u->txn, &write, &result, err);
-    if (u->within) {
-        *again = !rc && result == KV_ROW_EXISTS;
-    } else if (rc || result == KV_ROW_EXISTS) {
-        *again = !rc || kv_txn_retry(u->txn) != KV_RETRY_NONE;
-        kv_abort(task, u->txn);
-        rc = *again ? 0 : rc;
-    } else {
-        rc = kv_commit(task, u->txn, NULL, err);
-        if (rc == ERR_SERIALIZATION_FAILURE) { /* surely not committed */
-            *again = true;
-            rc = 0;
-        }
-    }
-    u->txn = NULL;
-    arena_done(&arena);
-    buf_done(&key);
-    return rc;
-}
 
 /* ---- what a session remembers ---- */
 
 struct seq_memory {
     struct seq_memory *next;
     uint32_t oid;
+    bool has_last;
     int64_t last;     /* currval */
     int64_t ahead;    /* next value taken but not given out */
     uint32_t n_ahead; /* how many of those */
     uint32_t n_calls; /* how many calls their run has yet to make; more than n_ahead near an end */
     int64_t increment;
-    /* Values that no run has asked for yet (sequence.h). */
-    bool are_spare;
-    uint32_t db_oid;
-    hlc_time version;      /* of the sequence that they are of */
-    uint64_t statement_us; /* of the client's statement that may use them, */
-    uint32_t n_drawn;      /* and how many it has had */
+    uint64_t statement_us; /* of the client's statement that drew last, */
+    uint32_t n_draws;      /* and how often it has */
+    struct sequence_loan *loan;
+    hlc_time version; /* of the sequence when it was borrowed */
+    uint64_t loan_ns; /* how long the last loan was */
 };
 struct session_sequences {
     struct seq_memory *first;
     uint32_t last_oid; /* of lastval; 0 = none */
-    bool may_spare;    /* some were taken to spare in this transaction */
+    uint32_t n_loans;
+    bool is_lost; /* a loan of this transaction was */
 };
 
 static struct seq_memory *find_memory(struct session *s, uint32_t oid)
@@ -189,13 +58,60 @@ static struct seq_memory *need_memory(struct session *s, uint32_t oid)
     return x;
 }
 
+static void end_loan(struct task *task, struct session *s, struct seq_memory *m)
+{
+    struct session_sequences *all = s->sequences;
+    if (!m || !m->loan)
+        return;
+    if (m->loan->n_draws == 1) /* it has only kept others waiting */
+        m->n_draws = 0;
+    all->is_lost |= !sequence_loan_end(task, m->loan);
+    all->n_loans--;
+    m->loan = NULL;
+}
+
+static void end_loans(struct task *task, struct session *s)
+{
+    struct session_sequences *all = s->sequences;
+    for (struct seq_memory *m = all ? all->first : NULL; m && all->n_loans; m = m->next)
+        end_loan(task, s, m);
+}
+
+static int check_loans(const struct session *s, struct err *err)
+{
+    const struct session_sequences *all = s->sequences;
+    if (!all || !all->is_lost)
+        return 0;
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not keep the values drawn from a sequence: its leader has changed");
+}
+
+int sequence_settle(struct task *task, struct session *s, struct err *err)
+{
+    end_loans(task, s);
+    return check_loans(s, err);
+}
+
+void sequence_abort(struct task *task, struct session *s)
+{
+    struct session_sequences *all = s->sequences;
+    end_loans(task, s);
+    if (all)
+        all->is_lost = false;
+}
+
 void sequence_discard(struct session *s)
 {
     struct session_sequences *m = s->sequences;
+    end_loans(s->task, s);
     while (m && m->first) {
         struct seq_memory *x = m->first;
         m->first = x->next;
         free(x);
+    }
+    if (m && m->is_lost) {
+        m->last_oid = 0;
+        return;
     }
     free(m);
     s->sequences = NULL;
@@ -272,6 +188,8 @@ static void init_row(struct sequence_row *row, struct session *s, const struct c
                                       .n_columns = 2,
                                       .within = within,
                                       .options = session_kv_options(s)};
+    /* Who alters the sequence is waited for at the object's lock: this one is only for a turn. */
+    row->update.options.lock_timeout_ns = 0;
 }
 
 /* The last first; never changed, so that a savepoint keeps a pointer. */
@@ -286,6 +204,19 @@ static bool is_held(const struct session *s, uint32_t oid)
     while (held && held->oid != oid)
         held = held->older;
     return held != NULL;
+}
+
+/* The row as the session's transaction has it from now on. */
+static void hold_row(struct task *task, struct sequence_row *row, struct session *s,
+                     const struct cat_object *obj)
+{
+    end_loan(task, s, find_memory(s, obj->oid));
+    init_row(row, s, obj, session_kv(s));
+    if (is_held(s, obj->oid))
+        return;
+    struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
+    *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
+    s->txn.sequences = held;
 }
 
 /* Another name, owner or comment leaves the values outside of the transaction. */
@@ -314,113 +245,100 @@ static int use_sequence(struct task *task, struct session *s, const struct catal
     return rc;
 }
 
-/* Nobody has drawn since the session took what it has to spare. */
-static bool is_last_taker(const struct seq_memory *m, bool found, const struct datum *values)
+/* The next n values behind a state, or as many as there are: ahead in the session's memory. */
+static int advance(const struct cat_object *obj, struct sequence_state *state, uint32_t n,
+                   struct seq_memory *m, struct err *err)
 {
-    return m->are_spare && m->n_ahead && found && values[1].u.b &&
-           values[0].u.i64 == (int128)m->ahead + (int128)(m->n_ahead - 1) * m->increment;
+    const struct cat_sequence *q = obj->relation->sequence;
+    int64_t first = state->last;
+    if (state->is_called && !step(q, state->last, &first))
+        return report_end(obj, err);
+    m->ahead = first;
+    m->n_ahead = count_ahead(q, first, n);
+    m->increment = q->increment;
+    state->last = (int64_t)(first + (int128)(m->n_ahead - 1) * q->increment);
+    state->is_called = true;
+    return 0;
 }
 
-/* If that fails they are a gap. */
-static void give_back(struct task *task, struct session *s, struct seq_memory *m)
-{
-    struct sequence_row row;
-    struct datum values[2];
-    struct err ignored;
-    bool found, again;
-    if (!m || !m->are_spare || !m->n_ahead)
-        return;
-    init_row(&row, s, &(struct cat_object){.oid = m->oid, .db_oid = m->db_oid}, NULL);
-    if (!row_update_begin(task, &row.update, values, &found, &ignored)) {
-        struct datum after[2] = {datum_i64(m->ahead - m->increment), called_of(true)};
-        if (is_last_taker(m, found, values))
-            (void)!row_update_end(task, &row.update, after, &again, &ignored);
-        else
-            row_update_cancel(task, &row.update);
-    }
-    m->n_ahead = 0;
-}
-
-void sequence_give_back(struct task *task, struct session *s)
-{
-    struct session_sequences *all = s->sequences;
-    for (struct seq_memory *m = all && all->may_spare ? all->first : NULL; m; m = m->next) {
-        give_back(task, s, m);
-        m->n_drawn = 0;
-    }
-    if (all)
-        all->may_spare = false;
-}
-
-/* The next n values, or as many as there are: ahead in the session's memory. */
 static int take_values(struct task *task, struct sequence_row *row, const struct cat_object *obj,
                        uint32_t n, struct seq_memory *m, struct err *err)
 {
-    const struct cat_sequence *q = obj->relation->sequence;
-    struct datum values[2];
-    for (;;) {
-        bool found, again;
-        int rc = row_update_begin(task, &row->update, values, &found, err);
-        if (rc)
-            return rc;
-        int64_t first = q->start;
-        if (m->version == obj->version && is_last_taker(m, found, values)) {
-            first = m->ahead;
-        } else if (found && !values[1].u.b) {
-            first = values[0].u.i64;
-        } else if (found && !step(q, values[0].u.i64, &first)) {
+    for (bool again = true; again;) {
+        struct datum values[2];
+        struct sequence_state state = {.last = obj->relation->sequence->start};
+        bool found;
+        if (row_update_begin(task, &row->update, values, &found, err))
+            return err->code;
+        if (found)
+            state = sequence_state_of(values);
+        if (advance(obj, &state, n, m, err)) {
             row_update_cancel(task, &row->update);
-            return report_end(obj, err);
+            return err->code;
         }
-        uint32_t taken = count_ahead(q, first, n);
-        struct datum after[2] = {datum_i64((int64_t)(first + (int128)(taken - 1) * q->increment)),
-                                 called_of(true)};
-        rc = row_update_end(task, &row->update, after, &again, err);
-        if (rc || !again) /* after a failure nobody knows whose they are */
-            m->n_ahead = 0;
-        if (rc)
-            return rc;
-        if (again)
-            continue;
-        m->ahead = first;
-        m->n_ahead = taken;
-        m->increment = q->increment;
-        m->db_oid = obj->db_oid;
-        m->version = obj->version;
-        return 0;
+        sequence_state_put(state, values);
+        if (row_update_end(task, &row->update, values, &again, err))
+            return err->code;
     }
+    return 0;
 }
 
-/* At least one value is ahead afterwards. A statement that comes for few again and again gets as
- * many more as it has had. */
+/* Loans grow longer while nobody else draws. */
+static int borrow(struct task *task, struct session *s, const struct sequence_row *row,
+                  const struct cat_object *obj, struct seq_memory *m, struct err *err)
+{
+    enum { LOAN_NS_MIN = 2000000, LOAN_NS_MAX = 32000000 };
+    if (sequence_loan_open(task, &row->update, &m->loan, err))
+        return err->code;
+    if (!m->loan)
+        return 0;
+    bool is_alone = m->loan_ns && m->loan->state.last == m->last;
+    m->loan_ns = !is_alone ? LOAN_NS_MIN : m->loan_ns < LOAN_NS_MAX ? 2 * m->loan_ns : LOAN_NS_MAX;
+    m->version = obj->version;
+    ((struct session_sequences *)s->sequences)->n_loans++;
+    sequence_loan_start(task, m->loan, m->loan_ns);
+    return 0;
+}
+
+static int draw_from(struct task *task, struct session *s, const struct cat_object *obj,
+                     struct kv_txn *changer, uint32_t n, struct seq_memory *m, struct err *err)
+{
+    enum { FEW = 64, SINGLY_MAX = 4 };
+    if (m->statement_us != s->statement_us) {
+        m->statement_us = s->statement_us;
+        m->n_draws = 0;
+        m->loan_ns = 0;
+    }
+    if (m->loan && (m->loan->is_over || m->version != obj->version))
+        end_loan(task, s, m);
+    if (check_loans(s, err))
+        return err->code;
+    if (!m->loan) {
+        struct sequence_row row;
+        init_row(&row, s, obj, changer);
+        if (m->n_draws >= SINGLY_MAX && n < FEW && !changer && borrow(task, s, &row, obj, m, err))
+            return err->code;
+        m->n_draws += m->n_draws < SINGLY_MAX;
+        if (!m->loan)
+            return take_values(task, &row, obj, n, m, err);
+    }
+    m->loan->n_draws++;
+    return advance(obj, &m->loan->state, n, m, err);
+}
+
+/* At least one value is ahead afterwards, or none. */
 static int draw(struct task *task, struct session *s, const struct catalog_view *view,
                 const struct cat_object *obj, uint32_t n, struct seq_memory *m, struct err *err)
 {
-    enum { FEW = 64, SINGLY_MAX = 4, SPARE_MAX = 8192 };
     struct cat_object *now;
-    struct sequence_row row;
     struct kv_txn *changer = changer_of(s, view, obj);
-    if (m->statement_us != s->statement_us)
-        m->n_drawn = 0;
-    m->statement_us = s->statement_us;
-    if (!m->are_spare)
-        m->n_ahead = 0;
     int rc = use_sequence(task, s, view, obj, &now, err);
-    if (rc)
-        return rc;
-    if (!m->n_ahead || !m->n_drawn || m->version != now->version) {
-        bool spares =
-            n < FEW && m->n_drawn >= SINGLY_MAX * n && !changer && !now->relation->sequence->cycle;
-        init_row(&row, s, now, changer);
-        rc = take_values(task, &row, now,
-                         !spares                  ? n
-                         : m->n_drawn < SPARE_MAX ? m->n_drawn
-                                                  : SPARE_MAX,
-                         m, err);
-        m->are_spare = rc ? m->are_spare : spares;
-        ((struct session_sequences *)s->sequences)->may_spare |= spares;
+    if (!rc) {
+        rc = draw_from(task, s, now, changer, n, m, err);
+        cat_object_unref(now);
     }
-    cat_object_unref(now);
+    if (rc)
+        m->n_ahead = 0;
     return rc;
 }
 
@@ -438,10 +356,10 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
                        "cannot execute nextval() in a read-only transaction");
     struct seq_memory *m = need_memory(s, oid);
     /* Values taken ahead are good only for the run of calls they were taken for. */
-    if ((m->are_spare || m->n_ahead == 0 || m->n_calls != n_ahead) &&
+    if ((m->n_ahead == 0 || m->n_calls != n_ahead) &&
         draw(task, s, view, obj, n_ahead ? n_ahead : 1, m, err))
         return err->code;
-    m->n_drawn += m->n_drawn < UINT32_MAX;
+    m->has_last = true;
     *value = m->last = m->ahead;
     m->n_calls = n_ahead ? n_ahead - 1 : 0;
     m->n_ahead--;
@@ -459,7 +377,7 @@ int sequence_currval(struct session *s, const struct catalog_view *view, uint32_
     if (rc)
         return rc;
     struct seq_memory *m = find_memory(s, oid);
-    if (!m)
+    if (!m || !m->has_last)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "currval of sequence \"%s\" is not yet defined in this session", obj->name);
     *value = m->last;
@@ -532,16 +450,28 @@ int sequence_setval(struct task *task, struct session *s, const struct catalog_v
     rc = use_sequence(task, s, view, obj, &now, err);
     if (rc)
         return rc;
+    end_loan(task, s, find_memory(s, oid));
     init_row(&row, s, now, changer);
     rc = set_value(task, &row, now, value, is_called, err);
     cat_object_unref(now);
     struct seq_memory *m = is_called ? need_memory(s, oid) : find_memory(s, oid);
     if (!rc && m) {
         m->n_ahead = 0;
+        m->has_last |= is_called;
         if (is_called)
             m->last = value;
     }
     return rc;
+}
+
+/* Does a transaction alter the sequence, or wait to? */
+static bool is_marked(struct session *s, uint32_t oid)
+{
+    struct object_marks *marks = &s->node->locks->marks;
+    struct object_mark met;
+    return object_marks_any(marks) &&
+           object_marks_meet(marks, &(struct kv_txn_id){0}, oid, KV_ROW_EXCLUSIVE, 0,
+                             env_mono_ns(s->node->env), &met);
 }
 
 int sequence_peek(struct task *task, struct session *s, const struct catalog_view *view,
@@ -550,10 +480,17 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
     struct sequence_row row;
     struct datum values[2];
     bool found;
-    give_back(task, s, find_memory(s, obj->oid));
+    end_loan(task, s, find_memory(s, obj->oid));
     init_row(&row, s, obj, changer_of(s, view, obj));
-    row.update.looks = !row.update.within;
+    /* The lock is for the end of another's loan. Who has it for long is no borrower. */
+    row.update.looks = !row.update.within && is_marked(s, obj->oid);
+    row.update.options.client = NULL;
+    row.update.options.lock_timeout_ns = SEQUENCE_LOAN_WAIT_NS;
     int rc = row_update_begin(task, &row.update, values, &found, err);
+    if (rc == ERR_LOCK_NOT_AVAILABLE && !row.update.within) {
+        row.update.looks = true;
+        rc = row_update_begin(task, &row.update, values, &found, err);
+    }
     if (rc)
         return rc;
     row_update_cancel(task, &row.update);
@@ -563,19 +500,6 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
 }
 
 /* ---- changes that are part of the session's transaction ---- */
-
-/* The row as the session's transaction has it from now on. */
-static void hold_row(struct task *task, struct sequence_row *row, struct session *s,
-                     const struct cat_object *obj)
-{
-    give_back(task, s, find_memory(s, obj->oid));
-    init_row(row, s, obj, session_kv(s));
-    if (is_held(s, obj->oid))
-        return;
-    struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
-    *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
-    s->txn.sequences = held;
-}
 
 int sequence_lock(struct task *task, struct session *s, const struct cat_object *obj, int64_t *last,
                   bool *called, struct err *err)

@@ -78,6 +78,8 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         rc = portal_hold_all(task, s, err);
     if (!rc)
         rc = ddl_temp_commit(task, s, err);
+    if (!rc)
+        rc = sequence_settle(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
         rc = ddl_before_commit(s, err);
     if (!rc && t->notify)
@@ -87,7 +89,6 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
         return rc;
     }
     portal_drop_since(task, s, 0, true);
-    sequence_give_back(task, s);
     if (t->kv) {
         hlc_time commit_ts = 0;
         struct kv_txn *kv = t->kv;
@@ -120,7 +121,7 @@ static void abort_storage(struct task *task, struct session *s)
 void txn_abort(struct task *task, struct session *s)
 {
     portal_drop_since(task, s, 0, false);
-    sequence_give_back(task, s);
+    sequence_abort(task, s);
     abort_storage(task, s);
     notify_end(task, s, NOTIFY_ABORTED);
     end_transaction(task, s, false);
@@ -159,7 +160,6 @@ static bool roll_back_to(struct task *task, struct session *s, struct session_sa
 
 void txn_fail(struct task *task, struct session *s)
 {
-    sequence_give_back(task, s);
     if (s->txn.block == TXN_FAILED)
         return;
     if (s->txn.block != TXN_BLOCK) {
@@ -269,11 +269,12 @@ static int prepare_block(struct task *task, struct session *s,
         rc = session_park_check(task, s, stmt->name, err);
     if (!rc)
         rc = check_detachable(s, err);
+    if (!rc)
+        rc = sequence_settle(task, s, err);
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
         rc = ddl_before_commit(s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
-        sequence_give_back(task, s);
         rc = session_park(task, s, stmt->name, err);
     }
     if (rc)
