@@ -2,11 +2,14 @@
  *
  * Rows gather as whole columns and are ordered by their keys' bytes (../key_sort.h); what the
  * statement's memory does not hold leaves as a sorted run, and the runs are merged (../runs.h).
- * Rows with equal keys stay in the order in which they came.
+ * Rows with equal keys stay in the order in which they came, but for a few under a window
+ * (sort_peers.h).
  *
  * Top-N turns rows down by their first key (sort_bar.h), and by the whole key of the last row that
  * mattered when the best were last picked out.
  */
+#include "executor/op/sort.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +19,7 @@
 #include "executor/exec_int.h"
 #include "executor/key_sort.h"
 #include "executor/op/sort_bar.h"
+#include "executor/op/sort_peers.h"
 #include "executor/row_store.h"
 #include "executor/runs.h"
 #include "types/type/type.h"
@@ -37,7 +41,7 @@ struct sort_op {
     const struct bytes_view *last; /* no row matters whose key is not below it; NULL: all may */
     struct arena arena;            /* of one start */
     struct runs runs;
-    bool sorted;
+    bool sorted, feeds_window;
 };
 
 /* A key's view, and its two places while it is sorted. */
@@ -127,13 +131,15 @@ static int add_rows(struct sort_op *s, struct batch *b, struct err *err)
 static int order_rows(struct sort_op *s, struct err *err)
 {
     size_t n = s->rows.n;
-    struct key_ref *spare = mem_alloc((n + 1) * sizeof *spare);
     s->order = mem_alloc((n + 1) * sizeof *s->order);
     for (uint32_t i = 0; i < n; i++) {
         s->order[i] = (struct key_ref){.row = i};
         if (i % BATCH_ROWS == BATCH_ROWS - 1)
             compute_tick(BATCH_ROWS / 16);
     }
+    if (s->feeds_window && n <= SORT_PEERS_MAX)
+        return sort_peers(s->order, n, s->keys, err);
+    struct key_ref *spare = mem_alloc((n + 1) * sizeof *spare);
     int rc = n > 1 ? key_sort(s->order, spare, n, &s->keys, err) : 0;
     free(spare);
     return rc;
@@ -296,6 +302,12 @@ static void close_sort(struct op *op)
 }
 
 static const struct op_vtable sort_vtable = {next_sort, rewind_sort, close_sort};
+
+void sort_feeds_window(struct op *op)
+{
+    if (op->vt == &sort_vtable)
+        ((struct sort_op *)op)->feeds_window = true;
+}
 
 int op_plan_sort(struct exec *x, const struct plan_sort *plan, struct op **out, struct err *err)
 {

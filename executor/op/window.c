@@ -10,6 +10,7 @@
 #include "base/compute.h"
 #include "base/key.h"
 #include "executor/exec_int.h"
+#include "executor/op/sort.h"
 #include "types/func/agg.h"
 #include "types/type/type.h"
 
@@ -734,6 +735,7 @@ int op_plan_window(struct exec *x, const struct plan_window *plan, struct op **o
     struct window_op *w = (struct window_op *)*out;
     w->plan = plan;
     w->op.pure = false;
+    sort_feeds_window(w->op.child[0]);
     w->n_calls = plan->calls.n;
     w->calls = op_alloc(x, sizeof *w->calls * (w->n_calls + 1));
     arena_init(&w->arena, x->env.account);

@@ -420,6 +420,7 @@ static int range_offset_type(struct binder *b, const struct window_spec *w, uint
     case TYPE_TIMESTAMP:
     case TYPE_TIMESTAMPTZ:
     case TYPE_TIME:
+    case TYPE_TIMETZ:
     case TYPE_INTERVAL:
         *type = TYPE_INTERVAL;
         return 0;

@@ -658,6 +658,13 @@ static bool is_several(const struct ast_range_function *f)
     return unnests_several(ast_to(range_function_item, f->functions->items[0])->func);
 }
 
+/* What is stored names the one column of a function with an alias, as PostgreSQL shows it. */
+static void pin_column_name(struct binder *b, struct ast_alias *alias, const struct rel *rel)
+{
+    if (bind_stores(b) && alias && !alias->columns && rel->scalar)
+        alias->columns = ast_name_list(b->arena, NULL, rel->columns[0].name);
+}
+
 static int bind_function(struct binder *b, struct scope *s, const struct ast_range_function *f,
                          struct join_node **out, struct err *err)
 {
@@ -676,6 +683,8 @@ static int bind_function(struct binder *b, struct scope *s, const struct ast_ran
         rc = scope_add_rel(b, s, rel, true, err);
     if (rc)
         return bind_error(b, &f->node, err);
+    if (!f->column_defs)
+        pin_column_name(b, f->alias, rel);
     *out = bind_leaf(b, rel);
     return 0;
 }

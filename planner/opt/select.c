@@ -4,6 +4,7 @@
 
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/limited.h"
+#include "planner/opt/window_order.h"
 
 /* ---- collecting sub-expressions ---- */
 
@@ -381,6 +382,26 @@ static int drop_days(struct planner *p, struct expr *by, struct expr **out, stru
     return call_oper(p, "-", by, days, out, err);
 }
 
+static struct expr *extract_field(struct planner *p, const char *field, struct expr *from)
+{
+    enum { FUNC_EXTRACT_TIMETZ = 6201, FUNC_EXTRACT_INTERVAL = 6204 };
+    struct datum name = datum_bytes(field, (uint32_t)strlen(field));
+    struct expr *args[2] = {expr_const(p->arena, TYPE_TEXT, -1, &name), from};
+    return expr_call(p->arena,
+                     from->type == TYPE_TIMETZ ? FUNC_EXTRACT_TIMETZ : FUNC_EXTRACT_INTERVAL,
+                     TYPE_NUMERIC, args, 2);
+}
+
+/* A timetz as seconds at Greenwich. Its zone, which orders equal ones, lies below a microsecond. */
+static int count_seconds(struct planner *p, struct expr *time, struct expr **out, struct err *err)
+{
+    struct expr *scale, *zone;
+    if (make_literal(p, TYPE_NUMERIC, "1e-12", &scale, err) ||
+        call_oper(p, "*", extract_field(p, "timezone", time), scale, &zone, err))
+        return err->code;
+    return call_oper(p, "-", extract_field(p, "epoch", time), zone, out, err);
+}
+
 /* `*offset` PRECEDING or FOLLOWING as a value per row; then `*offset` says whether it is negative
  * or no number. */
 static int make_bound(struct planner *p, const struct window_spec *w, bool end,
@@ -391,7 +412,10 @@ static int make_bound(struct planner *p, const struct window_spec *w, bool end,
     struct expr *by = *offset, *wrong[2];
     bool less = ((end ? w->end_kind : w->start_kind) == 1) != w->order[0].desc;
     bool has_nan = by->type == TYPE_NUMERIC || by->type == TYPE_FLOAT8;
-    int rc = w->order[0].expr->type == TYPE_TIME ? drop_days(p, by, &by, err) : 0;
+    uint32_t type = w->order[0].expr->type;
+    int rc = type == TYPE_TIME || type == TYPE_TIMETZ ? drop_days(p, by, &by, err) : 0;
+    if (rc == 0 && type == TYPE_TIMETZ)
+        by = extract_field(p, "epoch", by);
     if (rc == 0)
         rc = compare_text(p, "<", by, "0", &wrong[0], err);
     if (rc == 0 && has_nan)
@@ -410,7 +434,9 @@ static int make_range(struct planner *p, struct window_spec *w, struct err *err)
     if (w->frame_mode != 1 || (!w->start_offset && !w->end_offset) || w->range_key)
         return 0;
     struct expr *key = w->order[0].expr;
-    int rc = coerce_to(p->b, key, range_type(key->type), -1, COERCE_EXPLICIT, &w->range_key, err);
+    int rc = key->type == TYPE_TIMETZ ? count_seconds(p, key, &w->range_key, err)
+                                      : coerce_to(p->b, key, range_type(key->type), -1,
+                                                  COERCE_EXPLICIT, &w->range_key, err);
     if (rc == 0)
         rc = make_bound(p, w, false, &w->start_offset, &w->range_start, err);
     return rc ? rc : make_bound(p, w, true, &w->end_offset, &w->range_end, err);
@@ -854,10 +880,11 @@ static int plan_body(struct planner *p, struct query *q, struct pnode **out, str
         *out = plan_srf(p, q->group, q->n_group, *out);
     if (rc == 0 && q->has_agg)
         rc = plan_grouping(p, q, out, err);
-    for (uint32_t w = 0; rc == 0 && w < q->n_windows; w++) {
-        rc = make_range(p, &q->windows[w], err);
+    const uint32_t *order = q->n_windows ? window_order(q, p->arena) : NULL;
+    for (uint32_t i = 0; rc == 0 && i < q->n_windows; i++) {
+        rc = make_range(p, &q->windows[order[i]], err);
         if (rc == 0)
-            *out = plan_window(p, q, w, *out);
+            *out = plan_window(p, q, order[i], *out);
     }
     return rc;
 }
