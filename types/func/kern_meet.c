@@ -173,12 +173,16 @@ static bool cross(struct line l, struct line m, struct point *out)
     return true;
 }
 
+static struct line line_across(struct line l, struct point p)
+{
+    return line_through(p, is_near(l.a, 0) ? INFINITY : is_near(l.b, 0) ? 0 : l.b / l.a);
+}
+
 /* The point of the line that is nearest; not a number if there is none. */
 static struct point foot_on(struct line l, struct point p)
 {
     struct point foot = {NAN, NAN};
-    double across = is_near(l.a, 0) ? INFINITY : is_near(l.b, 0) ? 0 : l.b / l.a;
-    (void)cross(line_through(p, across), l, &foot);
+    (void)cross(line_across(l, p), l, &foot);
     return foot;
 }
 
@@ -272,10 +276,12 @@ static void offer(struct nearest *best, struct point at, double gap)
 
 static struct point nearest_on_edge(struct edge e, struct point p)
 {
-    struct point foot = foot_on(line_of_edge(e), p);
-    return isnan(foot.x) || lies_on(e, foot)   ? foot
-           : apart(p, e.from) < apart(p, e.to) ? e.from
-                                               : e.to;
+    struct line across = line_across(line_of_edge(e), p);
+    struct point foot;
+    if (cross_line(e, across, &foot))
+        return foot;
+    return apart(foot_on(across, e.from), e.from) < apart(foot_on(across, e.to), e.to) ? e.from
+                                                                                       : e.to;
 }
 
 /* Offers points of e. */
@@ -349,6 +355,12 @@ static double gap_of(struct shape a, struct shape b)
     return swaps ? approach(&b, &a).gap : approach(&a, &b).gap;
 }
 
+double shape_gap_to_point(const struct shape *s, const struct shape *point)
+{
+    struct point p = shape_point(point, 0);
+    return s->type == TYPE_LINE ? apart(foot_on(line_of(s), p), p) : approach(s, point).gap;
+}
+
 ROW_KERNEL(shape_gap)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -357,7 +369,8 @@ ROW_KERNEL(shape_gap)
     return give_f64(r, gap_of(a, b));
 }
 
-/* ##: the point of the second that is nearest to the first. Parallels have none. */
+/* ##: the point of the second that is nearest to the first. Parallels have none, nor have
+ * those whose distance is no number. */
 ROW_KERNEL(shape_nearest)
 {
     struct shape a = shape_at(r, 0), b = shape_at(r, 1);
@@ -368,7 +381,8 @@ ROW_KERNEL(shape_nearest)
                       : a.type == TYPE_LSEG && b.type == TYPE_BOX && gap_of(a, b) == 0
                           ? nearest_on_edge(edge_at(&a, 0), center_of(&b))
                           : approach(&b, &a).at;
-    return isnan(at.x) || isnan(at.y) ? give_null(r) : give_point(r, at);
+    bool has_gap = !isnan(a.type == TYPE_POINT ? shape_gap_to_point(&b, &a) : gap_of(a, b));
+    return has_gap ? give_point(r, at) : give_null(r);
 }
 
 /* # of two lines or two segments. */

@@ -228,14 +228,10 @@ ROW_KERNEL(shape_area_eq)
 static double gap_between(const struct shape *s, const struct shape *round)
 {
     struct point p = shape_point(round, 0);
-    struct extent e = extent_of(s);
+    bool has_edges = s->type == TYPE_LSEG || (s->type == TYPE_PATH && count_edges(s));
     double gap;
-    if (s->type == TYPE_LINE)
-        gap = fabs(shape_number(s, 0) * p.x + shape_number(s, 1) * p.y + shape_last(s)) /
-              length_of(shape_number(s, 0), shape_number(s, 1));
-    else if (s->type == TYPE_BOX)
-        gap = apart(p, (struct point){fmin(fmax(p.x, e.low.x), e.high.x),
-                                      fmin(fmax(p.y, e.low.y), e.high.y)});
+    if (s->type == TYPE_LINE || s->type == TYPE_BOX || has_edges)
+        gap = shape_gap_to_point(s, round);
     else
         gap = s->type == TYPE_POLYGON && encloses(s, p) ? 0 : apart_from_edges(s, p);
     return gap - (radius_of(s) + radius_of(round));

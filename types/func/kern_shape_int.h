@@ -115,4 +115,7 @@ static inline bool encloses(const struct shape *polygon, struct point p)
     return turns != 0;
 }
 
+/* From the point that ## gives. s: a line, or what has edges. */
+double shape_gap_to_point(const struct shape *s, const struct shape *point);
+
 #endif

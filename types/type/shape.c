@@ -24,7 +24,8 @@ int shape_put_line(struct point a, struct point b, struct buf *out, struct err *
         return err_set(err, ERR_INVALID_PARAMETER_VALUE,
                        "invalid line specification: must be two distinct points");
     double slope = is_near(a.y, b.y) ? 0 : (a.y - b.y) / (a.x - b.x);
-    const double upright[] = {-1, 0, a.x}, sloping[] = {slope, -1, a.y - slope * a.x + 0.0};
+    double height = slope == 0 ? a.y : a.y - slope * a.x;
+    const double upright[] = {-1, 0, a.x}, sloping[] = {slope, -1, height + 0.0};
     buf_put(out, is_near(a.x, b.x) || isinf(slope) ? upright : sloping, sizeof upright);
     return 0;
 }

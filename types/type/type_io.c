@@ -330,11 +330,11 @@ static int lsn_in(const char *text, size_t len, struct datum *out, struct err *e
 }
 
 /* xid and cid are read as strtoul does: what leads, modulo 2^32, never an error. */
-static uint32_t loose_number(const char *text, size_t len)
+static uint64_t loose_number(const char *text, size_t len)
 {
     char copy[24] = "";
     memcpy(copy, text, len < sizeof copy - 1 ? len : sizeof copy - 1);
-    return (uint32_t)strtoul(copy, NULL, 0);
+    return strtoull(copy, NULL, 0);
 }
 
 static int no_input(uint32_t oid, struct err *err)
@@ -361,7 +361,6 @@ static int number_in(uint32_t oid, const char *text, size_t len, struct datum *o
         *out = i32_datum((int32_t)v);
         return rc;
     case TYPE_INT8:
-    case TYPE_XID8:
         rc = scalar_int_in(text, len, INT64_MIN, INT64_MAX, "bigint", &v, err);
         *out = datum_i64(v);
         return rc;
@@ -486,7 +485,6 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     case TYPE_INT2:
     case TYPE_INT4:
     case TYPE_INT8:
-    case TYPE_XID8:
     case TYPE_FLOAT4:
     case TYPE_FLOAT8:
         return number_in(oid, text, len, out, err);
@@ -522,7 +520,10 @@ int type_in(const struct type_env *env, uint32_t oid, int32_t typmod, const char
     }
     case TYPE_XID:
     case TYPE_CID:
-        *out = datum_i64(loose_number(text, len));
+        *out = datum_i64((uint32_t)loose_number(text, len));
+        return 0;
+    case TYPE_XID8:
+        *out = datum_i64((int64_t)loose_number(text, len));
         return 0;
     case TYPE_OID:
         rc = scalar_oid_in(text, len, type_info(oid)->name, &value, err);
@@ -628,8 +629,10 @@ int type_out(const struct type_env *env, uint32_t oid, const struct datum *value
     case TYPE_OID:
     case TYPE_XID:
     case TYPE_CID:
-    case TYPE_XID8:
         scalar_put_int(out, value->u.i64);
+        return 0;
+    case TYPE_XID8:
+        buf_printf(out, "%llu", (unsigned long long)value->u.i64);
         return 0;
     case TYPE_FLOAT4:
         scalar_put_float4(out, value->u.f32, env->float_digits_less);
