@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "planner/bind/bind_extension.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/bind_type.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
@@ -539,7 +540,7 @@ static int bind_cast(struct binder *b, struct scope *s, const struct ast_type_ca
 {
     uint32_t type;
     int32_t typmod;
-    int rc = bind_declared_type(b->opt, c->type, b->arena, &type, &typmod, err);
+    int rc = bind_declared_type(b->opt, bind_type_meant(b, c->type), b->arena, &type, &typmod, err);
     if (rc)
         return rc;
     struct expr *arg;

@@ -2,6 +2,7 @@
  * becomes a query that takes the columns out of the object, or out of each in an array. */
 #include <string.h>
 
+#include "planner/bind/bind_type.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
@@ -97,7 +98,8 @@ static int take_definitions(struct binder *b, const struct ast_list *defs, struc
         const struct ast_column_def *c = ast_to(column_def, defs->items[r->n]);
         struct member *m = &r->members[r->n];
         m->name = c->name;
-        int rc = bind_declared_type(b->opt, c->type, b->arena, &m->type, &m->typmod, err);
+        int rc = bind_declared_type(b->opt, bind_type_meant(b, c->type), b->arena, &m->type,
+                                    &m->typmod, err);
         if (rc)
             return rc;
         m->domain = catalog_domain(b->view, m->type) ? m->type : 0;
@@ -120,7 +122,8 @@ static uint32_t find_row_type(const struct binder *b, const struct ast_node *bas
     int32_t typmod;
     struct err none;
     if (!ast_is(type_cast, base) || !is_null(base) ||
-        bind_declared_type(b->opt, ast_to(type_cast, base)->type, b->arena, &type, &typmod, &none))
+        bind_declared_type(b->opt, bind_type_meant(b, ast_to(type_cast, base)->type), b->arena,
+                           &type, &typmod, &none))
         return 0;
     return type_is_named_row(type) ? type : 0;
 }

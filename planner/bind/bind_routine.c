@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "planner/bind/bind_access.h"
+#include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/routine_def.h"
@@ -162,7 +163,8 @@ int bind_routine_columns(struct binder *b, struct expr *e, const struct ast_list
         const struct ast_column_def *def = ast_to(column_def, column_defs->items[i]);
         struct routine_column *c = &call.columns[i];
         c->name = def->name;
-        int rc = bind_type_name(b->opt, def->type, b->arena, &c->type, &c->typmod, err);
+        int rc = bind_type_name(b->opt, bind_type_meant(b, def->type), b->arena, &c->type,
+                                &c->typmod, err);
         if (rc)
             return rc;
     }

@@ -1,8 +1,9 @@
 /* bind_type.c: type names of the grammar to type OIDs and modifiers. */
+#include "planner/bind/bind_type.h"
+
 #include <string.h>
 
 #include "parser/parser.h"
-#include "planner/bind/binder.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
@@ -32,7 +33,19 @@ static int refuse_absent(const char *text, struct err *err)
     return 0;
 }
 
-/* What is compiled in comes first, as pg_catalog does on the search path. */
+const struct ast_type_name *bind_type_meant(const struct binder *b,
+                                            const struct ast_type_name *name)
+{
+    const char *text = ast_string_at(name->names, 0);
+    if (!b->view_depth || ast_count(name->names) > 1 || !catalog_type_ahead(b->view, text) ||
+        !type_by_name(text, strlen(text)))
+        return name;
+    struct ast_type_name *qualified = arena_memdup(b->arena, name, sizeof *name);
+    qualified->names = ast_name_list(b->arena, "pg_catalog", text);
+    return qualified;
+}
+
+/* What is compiled in stands where pg_catalog does on the search path. */
 static int find_type(const struct planner_options *options, const struct ast_type_name *name,
                      struct arena *arena, uint32_t *type, struct err *err)
 {
@@ -42,6 +55,8 @@ static int find_type(const struct planner_options *options, const struct ast_typ
     bool built_in = !schema || strcmp(schema, "pg_catalog") == 0;
     const struct type_info *t = built_in ? type_by_name(text, strlen(text)) : NULL;
     *type = t && !extension_has(t->oid) ? t->oid : catalog_type_named(options->view, schema, text);
+    uint32_t ahead = t && !schema ? catalog_type_ahead(options->view, text) : 0;
+    *type = ahead ? ahead : *type;
     if (*type)
         return 0;
     if (built_in && refuse_absent(text, err))

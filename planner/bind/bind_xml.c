@@ -1,5 +1,7 @@
 #include "planner/bind/bind_xml.h"
 
+#include "planner/bind/bind_type.h"
+
 /* No user's expression means these. */
 #define ROWS_NAME "\x03rows"
 #define CELLS_NAME                                                                                 \
@@ -110,7 +112,8 @@ int xml_table_query(struct binder *b, const struct ast_xml_table *table, struct 
         struct ast_res_target *target = ast_new(arena, res_target);
         uint32_t type = 0;
         int32_t typmod;
-        if (c->type && bind_type_name(b->opt, c->type, arena, &type, &typmod, err))
+        if (c->type &&
+            bind_type_name(b->opt, bind_type_meant(b, c->type), arena, &type, &typmod, err))
             return err->code;
         if (c->type) {
             kinds[ast_count(paths)] = type == TYPE_XML                   ? 'x'

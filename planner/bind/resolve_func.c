@@ -10,6 +10,7 @@
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/search_path.h"
 #include "types/type/array.h"
 #include "types/type/range.h"
 #include "types/type/user_type.h"
@@ -59,6 +60,26 @@ static uint32_t schema_of(const struct func_info *f)
     return bind_stored_func(f) ? bind_stored_func(f)->object->namespace_oid : OID_PG_CATALOG;
 }
 
+/* Of two that take the same types, the one that is earlier on the path stays. False: not `c`. */
+static bool takes_place(struct binder *b, struct choice *choice, const struct candidate *c,
+                        uint32_t n_types)
+{
+    uint32_t kept = 0, schema = schema_of(c->func);
+    bool is_hidden = false;
+    for (uint32_t i = 0; i < choice->n; i++) {
+        const struct func_info *other = choice->items[i].func;
+        bool clashes = schema_of(other) != schema &&
+                       memcmp(choice->items[i].types, c->types, n_types * sizeof *c->types) == 0;
+        if (clashes && !bind_stored_func(other) && !b->view_depth &&
+            search_path_precedes(b->view, schema, catalog_builtin_schema(b->view, other->oid)))
+            continue;
+        is_hidden |= clashes;
+        choice->items[kept++] = choice->items[i];
+    }
+    choice->n = kept;
+    return !is_hidden;
+}
+
 static void add_func(struct binder *b, struct choice *choice, const struct func_info *f,
                      const struct call_args *call)
 {
@@ -79,11 +100,8 @@ static void add_func(struct binder *b, struct choice *choice, const struct func_
         return;
     }
     c.n_defaults = f->n_args > call->n ? f->n_args - call->n : 0;
-    for (uint32_t i = 0; bind_stored_func(f) && i < choice->n; i++)
-        if (schema_of(choice->items[i].func) != schema_of(f) &&
-            memcmp(choice->items[i].types, c.types, call->n * sizeof *c.types) == 0)
-            return; /* hidden by one that is earlier on the path */
-    choice->items[choice->n++] = c;
+    if (!bind_stored_func(f) || takes_place(b, choice, &c, call->n))
+        choice->items[choice->n++] = c;
 }
 
 static int report_no_func(struct binder *b, const char *name, const struct call_args *call,
@@ -447,16 +465,33 @@ int bind_function_by_oid(struct binder *b, uint32_t oid, struct call_args *args,
 
 /* ---- users' operators ---- */
 
-static bool has_exact(const struct stored_func *all, const struct call_args *args)
+static bool takes(const struct stored_func *f, uint32_t n_args, uint32_t left, uint32_t right)
+{
+    return f->info.n_args == n_args && f->info.args[0] == left && f->info.args[n_args - 1] == right;
+}
+
+static bool hides_compiled(const struct binder *b, const struct stored_func *all,
+                           const struct oper_info *o)
+{
+    for (; all && o; all = all->next)
+        if (takes(all, o->left ? 2 : 1, o->left ? o->left : o->right, o->right) &&
+            search_path_precedes(b->view, all->object->namespace_oid,
+                                 catalog_builtin_schema(b->view, o->oid)))
+            return true;
+    return false;
+}
+
+static bool has_exact(const struct binder *b, const struct stored_func *all,
+                      const struct call_args *args)
 {
     uint32_t left = args->items[0]->type, right = args->items[args->n - 1]->type;
     left = left == TYPE_UNKNOWN ? right : left;
     right = right == TYPE_UNKNOWN ? left : right;
-    if (oper_exact(all->info.name, args->n == 2 ? left : 0, right))
-        return false;
+    const struct oper_info *compiled = oper_exact(all->info.name, args->n == 2 ? left : 0, right);
+    if (compiled)
+        return hides_compiled(b, all, compiled);
     for (; all; all = all->next)
-        if (all->info.n_args == args->n && all->info.args[0] == left &&
-            all->info.args[args->n - 1] == right)
+        if (takes(all, args->n, left, right))
             return true;
     return false;
 }
@@ -469,8 +504,9 @@ static bool means_compiled(const struct binder *b, const struct ast_list *name)
            (b->view_depth || (b->view->is_trusted && strcmp(ast_string_at(name, 0), "=") == 0));
 }
 
-/* A user's is chosen if it takes exactly these types, or if none that is compiled in fits: then
- * *oper is that one and `args` what it takes. Else *out is the call of one that is compiled in. */
+/* A user's is chosen if it takes exactly these types, if none that is compiled in fits, or if it
+ * hides the one that does: then *oper is that one and `args` what it takes. Else *out is the call
+ * of one that is compiled in. */
 static int choose_operator(struct binder *b, const struct ast_list *name, struct expr *left,
                            struct expr *right, const struct ast_node *at,
                            const struct cat_object **oper, struct call_args *args,
@@ -486,8 +522,13 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
     both[0] = left;
     both[1] = right;
     *args = (struct call_args){.items = both + !left, .n = left ? 2 : 1};
-    bool is_users = has_exact(all, args) && !means_compiled(b, name);
+    bool is_users = has_exact(b, all, args) && !means_compiled(b, name);
     int rc = is_users ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
+    if (!rc && !is_users && !means_compiled(b, name) &&
+        hides_compiled(b, all, oper_info((*out)->oper))) {
+        memcpy(args->items, (*out)->args, args->n * sizeof(struct expr *));
+        is_users = true;
+    }
     if (rc ? rc != ERR_UNDEFINED_FUNCTION : !is_users)
         return rc;
     const struct func_info *func;
@@ -533,7 +574,7 @@ bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *lef
 {
     const struct stored_func *all = b->view_depth ? NULL : bind_find_routines(b, NULL, name);
     struct expr *both[2] = {left, right};
-    return all && has_exact(all, &(struct call_args){.items = both, .n = 2});
+    return all && has_exact(b, all, &(struct call_args){.items = both, .n = 2});
 }
 
 int resolve_implied_oper(struct binder *b, const char *name, enum users_oper users,

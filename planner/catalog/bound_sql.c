@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/routine.h"
+#include "planner/catalog/search_path.h"
 #include "planner/catalog/text_search.h"
 #include "planner/catalog/view_names.h"
 #include "types/type/array.h"
@@ -249,6 +250,9 @@ static void name_type(struct unmark_args *a, struct ast_type_name *name)
     uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
     const struct cat_object *obj = catalog_type_object(a->view, type);
     char array[64];
+    if (ast_count(name->names) == 1 && catalog_type_ahead(a->view, mark) &&
+        type_by_name(mark, strlen(mark)))
+        name->names = ast_name_list(a->arena, "pg_catalog", mark);
     if (extension_has(type)) {
         uint32_t item = array_element_type(type) ? array_element_type(type) : type;
         name->names = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, type),
@@ -301,11 +305,20 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
     buf_done(&text);
 }
 
+/* A bare name in bound text is a built-in one's: the reader's path may lead it elsewhere. */
+static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *name)
+{
+    return ast_count(name) == 1 && search_path_hides_routine(a->view, ast_string_at(name, 0))
+               ? ast_name_list(a->arena, "pg_catalog", ast_string_at(name, 0))
+               : name;
+}
+
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 {
     const char *mark = ast_string_at(call->name, 0);
     uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
     const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
+    call->name = name_built_in(a, call->name);
     if (extension_has(oid))
         call->name = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, oid),
                                    ast_string_at(call->name, ast_count(call->name) - 1));
@@ -326,6 +339,8 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
 {
     const char *mark = ast_count(e->name) == 2 ? ast_string_at(e->name, 0) : "";
+    if (e->kind == AST_EXPR_OP)
+        e->name = name_built_in(a, e->name);
     if (mark[0] == 1)
         e->name = ast_name_list(
             a->arena, catalog_builtin_qualifier(a->view, (uint32_t)strtoul(mark + 1, NULL, 10)),

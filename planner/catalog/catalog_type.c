@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/search_path.h"
 #include "types/type/array.h"
 
 uint32_t cat_object_type(const struct cat_object *obj)
@@ -69,6 +70,14 @@ uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, co
     return type;
 }
 
+uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name)
+{
+    uint32_t type = 0;
+    for (uint32_t i = 0, n = search_path_ahead(v); i < n && !type; i++)
+        type = find_in(v, v->search_path[i], name);
+    return type;
+}
+
 const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char out[64])
 {
     if (!(type & USER_TYPE_ARRAY))
@@ -80,8 +89,24 @@ const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char 
 bool catalog_type_is_visible(const struct catalog_view *v, uint32_t type)
 {
     const struct cat_object *obj = catalog_type_object(v, type);
-    return obj && !type_by_name(obj->name, strlen(obj->name)) &&
-           catalog_type_named(v, NULL, obj->name) == cat_object_type(obj);
+    return obj && (type_by_name(obj->name, strlen(obj->name))
+                       ? catalog_type_ahead(v, obj->name)
+                       : catalog_type_named(v, NULL, obj->name)) == cat_object_type(obj);
+}
+
+/* Those that SQL has words for, integer or timestamp, are hidden by nothing. */
+static const char *qualify_built_in(const struct catalog_view *v, uint32_t type)
+{
+    const struct type_info *t =
+        type_info(array_element_type(type) ? array_element_type(type) : type);
+    if (extension_has(type) || !catalog_type_ahead(v, t->name))
+        return catalog_builtin_qualifier(v, type);
+    struct buf shown = {0};
+    type_format(t->oid, TYPMOD_UNASKED, &shown);
+    bool is_word = strcmp(buf_text(&shown), t->name) != 0 || t->oid == TYPE_NUMERIC ||
+                   t->oid == TYPE_INTERVAL || t->oid == TYPE_BIT;
+    buf_done(&shown);
+    return is_word ? NULL : "pg_catalog";
 }
 
 bool catalog_type_format(const struct catalog_view *v, uint32_t type, int32_t typmod,
@@ -92,7 +117,7 @@ bool catalog_type_format(const struct catalog_view *v, uint32_t type, int32_t ty
         return false;
     struct arena arena;
     arena_init(&arena, NULL);
-    const char *schema = !obj ? catalog_builtin_qualifier(v, type)
+    const char *schema = !obj ? qualify_built_in(v, type)
                          : catalog_type_is_visible(v, type)
                              ? NULL
                              : catalog_view_namespace_name(v, obj->namespace_oid);

@@ -36,6 +36,8 @@ uint32_t cat_object_type(const struct cat_object *obj);
 const struct cat_object *catalog_type_object(const struct catalog_view *v, uint32_t type);
 /* A stored type by its name in pg_type or as "\x01<oid>"; 0 = none. */
 uint32_t catalog_type_named(const struct catalog_view *v, const char *schema, const char *name);
+/* One that hides the built-in type of that name (search_path.h); 0 = none. */
+uint32_t catalog_type_ahead(const struct catalog_view *v, const char *name);
 /* Its name in pg_type: "mood", "_mood". */
 const char *catalog_type_name(const struct cat_object *obj, uint32_t type, char out[64]);
 /* Is it found by its name alone? */

@@ -20,6 +20,15 @@ struct column_group column_group_of(const struct cat_object *obj)
     return group;
 }
 
+bool column_group_add(struct column_group *group, int32_t attnum)
+{
+    uint32_t at = group->n++;
+    for (; at && group->attnums[at - 1] > attnum; at--)
+        group->attnums[at] = group->attnums[at - 1];
+    group->attnums[at] = attnum;
+    return !at || group->attnums[at - 1] != attnum;
+}
+
 void column_group_put(struct cat_object *obj, const struct column_group *group)
 {
     struct buf keys = {0};

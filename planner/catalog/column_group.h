@@ -25,6 +25,8 @@ struct column_group_kind {
 extern const struct column_group_kind column_group_kinds[COLUMN_GROUP_KINDS];
 
 struct column_group column_group_of(const struct cat_object *obj);
+/* In its place among the others; there is room. False: it was there before. */
+bool column_group_add(struct column_group *group, int32_t attnum);
 /* Into one that is being built. */
 void column_group_put(struct cat_object *obj, const struct column_group *group);
 /* "a, b"; whole: the statement that makes it. False: there is no such object. */

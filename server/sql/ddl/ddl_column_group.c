@@ -52,14 +52,9 @@ static int add_column(const struct cat_object *table, const struct ast_node *nod
                        "column \"%s\" cannot be used in statistics because its type has no default "
                        "btree operator class",
                        c->name);
-    uint32_t at = group->n++;
-    for (; at && group->attnums[at - 1] > c->attnum; at--)
-        group->attnums[at] = group->attnums[at - 1];
-    group->attnums[at] = c->attnum;
-    return at && group->attnums[at - 1] == c->attnum
-               ? err_set(err, ERR_DUPLICATE_COLUMN,
-                         "duplicate column name in statistics definition")
-               : 0;
+    if (!column_group_add(group, c->attnum))
+        return err_set(err, ERR_DUPLICATE_COLUMN, "duplicate column name in statistics definition");
+    return 0;
 }
 
 static int read_kinds(const struct ast_list *names, struct column_group *group, struct err *err)

@@ -7,9 +7,11 @@
 #include "parser/parser.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/column_group.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_index.h"
+#include "types/type/extension.h"
 #include "types/type/type.h"
 
 static bool includes(const struct ast_table_like *like, const char *what)
@@ -58,7 +60,9 @@ static int put_column(struct ddl *d, const struct cat_object *from, const struct
     int rc = 0;
     system_def_name(out, c->name);
     buf_put_text(out, " ");
-    type_format(cat_column_declared(c), c->typmod, out);
+    if (cat_column_declared(c) >= USER_TYPE_FIRST || extension_has(c->type_oid) ||
+        !catalog_type_format(d->view, c->type_oid, c->typmod, out))
+        type_format(cat_column_declared(c), c->typmod, out);
     if (t && c->collation && c->collation != t->collation) {
         buf_put_text(out, " COLLATE ");
         (void)collation_put_name(d->view, c->collation, out);
@@ -224,6 +228,48 @@ static void copy_comments(const struct cat_object *from, struct cat_object *tabl
     }
 }
 
+static const char *name_group(struct ddl *d, const struct cat_object *table, const char *columns)
+{
+    for (uint32_t i = 0;; i++) {
+        const char *label = i ? arena_printf(d->arena, "stat%u", i) : "stat";
+        const char *name =
+            ddl_choose_name(d, table->namespace_oid, table->name, columns, label, table);
+        if (!catalog_view_named(d->view, CLASS_COLUMN_GROUP, table->namespace_oid, name))
+            return name;
+    }
+}
+
+/* What CREATE STATISTICS has made. */
+static int copy_groups(struct ddl *d, const struct cat_object *from, const struct cat_object *table,
+                       bool with_comments, struct err *err)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, from->oid, &at));) {
+        if (obj->class_oid != CLASS_COLUMN_GROUP)
+            continue;
+        struct column_group old = column_group_of(obj), group = old;
+        int32_t attnums[COLUMN_GROUP_MAX];
+        uint32_t oid;
+        for (group.n = 0; group.n < old.n;) {
+            attnums[group.n] = same_column(from, (int32_t)old.attnums[group.n], table);
+            (void)column_group_add(&group, attnums[group.n]);
+        }
+        if (ddl_oid(d, &oid, err))
+            return err->code;
+        const char *name = name_group(d, table, ddl_join_names(d, table, attnums, old.n));
+        struct cat_object *copy = cat_object_create(CLASS_COLUMN_GROUP, oid, table->db_oid, name);
+        copy->namespace_oid = table->namespace_oid;
+        copy->parent_oid = table->oid;
+        copy->owner = table->owner;
+        if (with_comments && obj->comment)
+            copy->comment = arena_strdup(copy->arena, obj->comment);
+        column_group_put(copy, &group);
+        if (ddl_put(d, NULL, copy, err))
+            return err->code;
+    }
+    return 0;
+}
+
 int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_object *table,
                   struct err *err)
 {
@@ -235,5 +281,7 @@ int ddl_like_rest(struct ddl *d, const struct ast_table_like *like, struct cat_o
             rc = ddl_copy_index(d, from, &from->relation->indexes[i], table, err);
     if (!rc && includes(like, "comments") && from->n_column_comments)
         copy_comments(from, table);
+    if (!rc && includes(like, "statistics"))
+        rc = copy_groups(d, from, table, includes(like, "comments"), err);
     return rc;
 }

@@ -1,0 +1,31 @@
+#include "planner/catalog/search_path.h"
+
+/* 0: it is not listed. */
+static uint32_t count_before(const struct catalog_view *v, uint32_t schema)
+{
+    for (uint32_t i = 0; v && !v->is_trusted && i < v->n_search_path; i++)
+        if (v->search_path[i] == schema)
+            return i;
+    return 0;
+}
+
+bool search_path_precedes(const struct catalog_view *v, uint32_t schema, uint32_t built_in)
+{
+    for (uint32_t i = count_before(v, built_in); i-- > 0;)
+        if (v->search_path[i] == schema)
+            return true;
+    return false;
+}
+
+uint32_t search_path_ahead(const struct catalog_view *v)
+{
+    return count_before(v, OID_PG_CATALOG);
+}
+
+bool search_path_hides_routine(const struct catalog_view *v, const char *name)
+{
+    for (uint32_t i = search_path_ahead(v); i-- > 0;)
+        if (catalog_view_next_named(v, CLASS_PROC, v->search_path[i], name, &(uint64_t){0}))
+            return true;
+    return false;
+}
