@@ -12,6 +12,7 @@
 #include "planner/cost/choice.h"
 #include "planner/opt/advice.h"
 #include "planner/opt/opt.h"
+#include "planner/opt/unread.h"
 #include "planner/rule_plan.h"
 
 static int check_params(struct binder *b, struct err *err)
@@ -60,7 +61,7 @@ static int plan_here(void *arg)
         return rc;
     alloc_used(&p);
     mark_used(&p, q);
-    while (drop_unused_subqueries(&p)) {
+    while (drop_unused_columns(&p) || drop_unread_joins(&p)) {
         alloc_used(&p);
         mark_used(&p, q);
     }

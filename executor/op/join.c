@@ -36,7 +36,7 @@ struct pairs {
 struct join_op {
     struct op op;
     uint8_t type;
-    bool null_aware, hash;
+    bool null_aware, hash, keeps_order;
     uint32_t n_keys, n_cols[2];
     const uint32_t *cols[2];
     const struct plan_col *declared[2];
@@ -132,7 +132,8 @@ static bool must_cut(const struct join_op *j)
 {
     const struct exec *x = j->op.x;
     uint32_t level = j->parts[RIGHT].now.level;
-    if (!j->hash || level == SPILL_LEVEL_MAX || (x->env.spill && x->env.spill->always && level))
+    if (!j->hash || j->keeps_order || level == SPILL_LEVEL_MAX ||
+        (x->env.spill && x->env.spill->always && level))
         return false;
     return spill_wanted(x, join_table_bytes(j->table), join_table_growth(j->table));
 }
@@ -752,6 +753,7 @@ static int open_join(struct exec *x, const struct plan_op *plan, const struct pl
     const struct plan *bytes = &x->plan->plan;
     j->type = (uint8_t)as->join_type;
     j->null_aware = as->null_aware;
+    j->keeps_order = as->keeps_order;
     j->hash = plan->kind == PLAN_OP_HASH_JOIN;
     j->n_keys = as->left_keys.n;
     j->cols[LEFT] = plan_at(bytes, as->left_keys.at, uint32_t);

@@ -258,6 +258,12 @@ static bool follows_entries(const struct op *op)
            ((const struct plan_scan *)child)->table_oid == lookup->table_oid;
 }
 
+static bool streams_left(const struct plan_op *plan)
+{
+    return plan->kind == PLAN_OP_APPLY || plan->kind == PLAN_OP_NESTED_JOIN ||
+           (plan->kind == PLAN_OP_HASH_JOIN && ((const struct plan_hash_join *)plan)->keeps_order);
+}
+
 /* Tells the scans that rows come straight from how few are wanted. */
 static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t depth)
 {
@@ -267,7 +273,7 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
     op->rows_suffice = suffice;
     if (kind == PLAN_OP_KEPT && op->child[1])
         expect_rows(op->child[1], rows, suffice, depth + 1);
-    if (kind == PLAN_OP_APPLY && depth < DEPTH_MAX)
+    if (streams_left(op->plan) && depth < DEPTH_MAX)
         expect_rows(op->child[0], rows, false, depth + 1);
     if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
         (kind == PLAN_OP_LOOKUP_JOIN && !follows_entries(op)))

@@ -492,7 +492,8 @@ static int emit_window(struct planner *p, struct pnode *n, const plan_off *kids,
 static int emit_hash_join(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                           struct err *err)
 {
-    struct plan_hash_join j = {.join_type = n->join_type, .null_aware = n->null_aware};
+    struct plan_hash_join j = {
+        .join_type = n->join_type, .null_aware = n->null_aware, .keeps_order = n->ordered};
     emit_base(p, n, kids, &j.op);
     int rc = emit_columns(p, n->child[0], n->left_keys, n->n_keys, &j.left_keys, err);
     if (rc == 0)

@@ -65,12 +65,17 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
     return k->n && k->n <= q->n_params;
 }
 
-static bool is_plain(const struct planner *p, const struct query *q)
+bool may_answer_for_all(const struct planner *p, const struct query *q, double asked)
 {
     uint32_t n_tables = 0;
-    return q->n_params && !q->set && !q->has_agg && !q->has_window && !q->has_srf && !q->limit &&
-           !q->offset && !q->n_ctes && !q->locks && !q->reads_varying && q->from &&
-           has_tables_only(p, q->from, &n_tables);
+    return asked >= ASKED_LEAST && p->opt->unnest && q->n_params && !q->set && !q->has_agg &&
+           !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes && !q->locks &&
+           !q->reads_varying && q->from && has_tables_only(p, q->from, &n_tables);
+}
+
+double cost_of_asking(const struct pnode *each)
+{
+    return cost_of_part(each, 1) + START;
 }
 
 struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
@@ -78,8 +83,7 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
 {
     struct query *q = link->query;
     struct keys k;
-    if (link->kind != PLAN_SUB_EXISTS || asked < ASKED_LEAST || !p->opt->unnest ||
-        !is_plain(p, q) || !read_keys(p, q, &k))
+    if (link->kind != PLAN_SUB_EXISTS || !may_answer_for_all(p, q, asked) || !read_keys(p, q, &k))
         return NULL;
     struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
     set->kind = PLAN_SUB_IN;
@@ -111,7 +115,7 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
     *tests = k.tests;
     if (k.says_more && all->rows > runs / 4)
         return NULL;
-    return all->cost + all->rows * SET_ROW < runs * (cost_of_part(each, 1) + START) ? set : NULL;
+    return all->cost + all->rows * SET_ROW < runs * cost_of_asking(each) ? set : NULL;
 }
 
 bool exists_says_more(struct planner *p, const struct sub_link *link)

@@ -4,6 +4,11 @@
 
 #include "planner/opt/opt.h"
 
+/* Do enough rows ask a subquery that is nothing but tables and conditions? */
+bool may_answer_for_all(const struct planner *p, const struct query *q, double asked);
+/* Microseconds for one of them, by its plan. */
+double cost_of_asking(const struct pnode *each);
+
 /* The set, and what is looked for in it; NULL: `asked` rows had better ask each for itself. */
 struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
                                struct expr ***tests);

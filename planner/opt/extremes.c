@@ -2,8 +2,12 @@
  *
  * A query whose aggregates are all of that kind needs only one row for each of them: the first in
  * its order that has a value. The aggregation stays as it is, and gets those rows instead of all.
+ * Likewise one row decides whether there is any above or below a value.
  */
 #include "planner/opt/opt.h"
+#include "types/expr/imply.h"
+#include "types/type/array.h"
+#include "types/type/user_type.h"
 
 enum { CALLS_MAX = 8 };
 
@@ -14,35 +18,68 @@ static bool is_extreme(const struct expr *call)
            !call->agg->n_order && !(expr_traits(call->args[0]) & EXPR_HAS_VOLATILE);
 }
 
-/* NULL: no index has that order. terms has room for one more. */
-static int plan_first(struct planner *p, struct rel *rel, const struct expr *call,
-                      struct expr **terms, uint32_t n_terms, struct pnode **out, struct err *err)
+static struct expr *limit_of_one(struct planner *p)
 {
-    struct expr *value = call->args[0];
-    struct expr *has_value = terms[n_terms] = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    struct datum one = datum_i64(1);
+    return expr_const(p->arena, TYPE_INT8, -1, &one);
+}
+
+static struct pnode *take_first(struct planner *p, struct pnode *rows)
+{
+    struct pnode *first = node_new(p, PLAN_OP_LIMIT, rows, NULL);
+    first->limit = limit_of_one(p);
+    first->rows = 1;
+    node_price(p, first);
+    first->cost = cost_of_part(rows, 1);
+    return first;
+}
+
+int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *terms,
+                        uint32_t n_terms, struct expr_order by, struct pnode **out, struct err *err)
+{
+    struct expr **all = arena_array(p->arena, struct expr *, n_terms + 1);
+    struct expr *has_value = all[n_terms] = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+    struct expr *limit = p->limit, *offset = p->offset;
+    int rc = 0;
+    for (uint32_t i = 0; i < n_terms; i++)
+        all[i] = terms[i];
+    while (by.expr->op == EXPR_RELABEL)
+        by.expr = by.expr->args[0];
     has_value->sub = 1;
-    while (value->op == EXPR_RELABEL)
-        value = value->args[0];
-    has_value->args[0] = value;
+    has_value->args[0] = by.expr;
+    p->limit = limit_of_one(p);
+    p->offset = NULL;
     *out = NULL;
-    for (int nulls_first = 0; nulls_first < 2 && !*out; nulls_first++) {
-        struct expr_order order = {.expr = value,
-                                   .desc = oper_strategy(agg_info(call->func)->sort_oper) ==
-                                           STRATEGY_GT,
-                                   .nulls_first = nulls_first};
+    for (int nulls_first = 0; nulls_first < 2 && !*out && !rc; nulls_first++) {
         struct pnode *rows;
-        int rc = plan_rel(p, rel, terms, n_terms + 1, &order, 1, &rows, err);
-        if (rc)
-            return rc;
-        if (!rows->n_order)
-            continue;
-        struct pnode *first = *out = node_new(p, PLAN_OP_LIMIT, rows, NULL);
-        first->limit = p->limit;
-        first->rows = 1;
-        node_price(p, first);
-        first->cost = cost_of_part(rows, 1);
+        by.nulls_first = nulls_first;
+        rc = plan_rel(p, rel, all, n_terms + 1, &by, 1, &rows, err);
+        *out = !rc && rows->n_order ? take_first(p, rows) : NULL;
     }
-    return 0;
+    p->limit = limit;
+    p->offset = offset;
+    return rc;
+}
+
+struct pnode *plan_first_of(struct planner *p, struct pnode *rows, struct expr_order by)
+{
+    return take_first(p, node_sort(p, rows, &by, 1, limit_of_one(p), NULL));
+}
+
+bool is_decided_by_extreme(const struct expr *term, int side, struct expr_order *by)
+{
+    enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
+                                   ? oper_strategy(term->oper)
+                                   : STRATEGY_NONE;
+    if (op == STRATEGY_NONE || op == STRATEGY_EQ ||
+        (expr_traits(term) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+        return false;
+    struct expr *value = term->args[side];
+    *by = (struct expr_order){.expr = value, .desc = (op > STRATEGY_EQ) == (side == 0)};
+    /* It is computed for rows that nobody might have asked for. */
+    return !(expr_traits(value) & EXPR_FALLIBLE) && !type_is_record(value->type) &&
+           !array_element_type(value->type) &&
+           (value->op != EXPR_RELABEL || expr_bare(value)->op != EXPR_RELABEL);
 }
 
 static bool may_be_asked_again(struct expr *const *terms, uint32_t n)
@@ -89,23 +126,17 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
         values[i] = calls[i]->args[0];
     }
     split_terms(p->arena, q->where, &where, &n_where, &cap);
-    struct expr *limit = p->limit, *offset = p->offset;
-    struct datum one = datum_i64(1);
     struct pnode *found = NULL, *first = NULL;
     bool possible = may_be_asked_again(where, n_where);
     int rc = 0;
-    p->limit = expr_const(p->arena, TYPE_INT8, -1, &one);
-    p->offset = NULL;
     for (uint32_t i = 0; i < n && possible; i++) {
-        struct expr **terms = arena_array(p->arena, struct expr *, n_where + 1);
-        for (uint32_t t = 0; t < n_where; t++)
-            terms[t] = where[t];
-        rc = plan_first(p, rel, calls[i], terms, n_where, &first, err);
+        struct expr_order by = {.expr = values[i],
+                                .desc = oper_strategy(agg_info(calls[i]->func)->sort_oper) ==
+                                        STRATEGY_GT};
+        rc = plan_first_by_index(p, rel, where, n_where, by, &first, err);
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;
     }
-    p->limit = limit;
-    p->offset = offset;
     if (found && found->cost < (*rows)->cost)
         *rows = found;
     return rc;

@@ -5,6 +5,7 @@
  * as deep as the relations they read. */
 #include "planner/opt/join_int.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "planner/opt/partitioned.h"
@@ -421,12 +422,13 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
     p->is_cut_short = twice;
     int rc = plan_top(p, from, terms, n_terms, order, n_order, &all, err);
     *out = all.node;
-    /* Or few of them. For an order one table is read in it, and the others are looked up; else the
-     * plan wins that is quickest to twice the rows, for they may be rarer than expected. */
+    /* Or few of them. For an order one table is read in it, and the others follow; else the plan
+     * wins that is quickest to twice the rows, for they may be rarer than expected. */
     if (!rc && twice && (n_order || 2 * taken < all.node->rows)) {
         p->limit = n_order ? limit : NULL;
         p->offset = n_order ? offset : NULL;
         p->unread = n_order ? 0 : 1 - 2 * taken / all.node->rows;
+        p->unread_in_order = fmax(1 - 2 * taken / all.node->rows, 0);
         rc = plan_top(p, from, terms, n_terms, order, n_order, &first, err);
         all.unread = share_unread(p, all.node);
         p->unread = 0;

@@ -451,6 +451,7 @@ struct choice {
     const struct join_ask *ask;
     struct unit *best; /* has all but its node and risk */
     uint32_t n_offered;
+    bool in_order;
 };
 
 static void keep_rival(struct rivals *r, const struct unit *u)
@@ -494,7 +495,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     double own = fmax(n->cost - l->node->cost - (r ? r->node->cost : 0), 0);
     n->null_aware = c->ask->null_aware;
     u.node = forget_computed(c->p, n);
-    u.unread = share_unread(c->p, n);
+    u.unread = c->in_order ? c->p->unread_in_order : share_unread(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
     u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
     uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
@@ -518,12 +519,18 @@ static bool may_build_left(const struct join_ask *ask, const struct unit *r,
            !(traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
-static void offer_hash_joins(struct choice *c, const struct unit *l, const struct unit *r,
-                             const struct join_terms *t)
+static struct join_terms swap_sides(const struct join_terms *t)
 {
     struct join_terms swapped = *t;
     swapped.hash_left = t->hash_right;
     swapped.hash_right = t->hash_left;
+    return swapped;
+}
+
+static void offer_hash_joins(struct choice *c, const struct unit *l, const struct unit *r,
+                             const struct join_terms *t)
+{
+    struct join_terms swapped = swap_sides(t);
     offer(c, hash_join(c->p, l, r, t, c->ask->type), l, r);
     if (c->ask->type == PLAN_JOIN_INNER)
         offer(c, hash_join(c->p, r, l, &swapped, PLAN_JOIN_INNER), r, l);
@@ -577,16 +584,70 @@ static double find_excess(struct planner *p, const struct unit *l, const struct 
     return fmin((1 + l->excess) * (1 + r->excess) * skew - 1, EXCESS_MAX);
 }
 
-/* Under a LIMIT rows that come in order stay in it. */
-static void offer_in_order(struct choice *c, const struct unit *l, const struct unit *r,
-                           double rows)
+/* Is it small whatever its conditions let through? Then a hash join needs no disk for it. */
+static bool surely_fits(struct planner *p, const struct unit *u)
+{
+    enum { BYTES_MAX = 64 << 20, ROW_BYTES = 32, SHARE_OF_LIMIT = 16 };
+    const struct mem_account *a = p->arena->account;
+    double most = a && a->limit_bytes ? (double)a->limit_bytes / SHARE_OF_LIMIT : BYTES_MAX;
+    if (!u->rel)
+        return false;
+    double rows = u->node->kind == PLAN_OP_LIMIT ? 1 : rel_known(p, u->rel)->rows;
+    return rows * ((double)u->node->work.width + ROW_BYTES) < fmin(most, BYTES_MAX);
+}
+
+static void offer_led_by(struct choice *c, const struct unit *l, const struct unit *r,
+                         const struct join_terms *t)
 {
     const struct join_ask *a = c->ask;
+    if (!a->null_aware)
+        offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
+    /* The others give rows without a partner behind those that have one. */
+    if ((a->type != PLAN_JOIN_INNER && a->type != PLAN_JOIN_SEMI && a->type != PLAN_JOIN_ANTI) ||
+        !surely_fits(c->p, r))
+        return;
+    struct pnode *n = t->n_hash ? hash_join(c->p, l, r, t, a->type)
+                                : nested_join(c->p, l, r, a->terms, a->n_terms, t, a->type);
+    n->ordered = true;
+    n->n_order = l->node->n_order;
+    offer(c, n, l, r);
+}
+
+/* Under a LIMIT rows that come in order stay in it. */
+static void offer_in_order(struct choice *c, const struct unit *l, const struct unit *r,
+                           const struct join_terms *t)
+{
+    struct join_terms swapped = swap_sides(t);
+    c->in_order = true;
     if (l->leads)
-        offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, rows, a->type), l, NULL);
-    else if (r->leads && a->type == PLAN_JOIN_INNER)
-        offer(c, lookup_join(c->p, r, l, a->terms, a->n_terms, rows, a->type), r, NULL);
+        offer_led_by(c, l, r, t);
+    else if (r->leads && c->ask->type == PLAN_JOIN_INNER)
+        offer_led_by(c, r, l, &swapped);
+    c->in_order = false;
     c->best->leads = c->best->node != NULL;
+}
+
+/* A semi- or anti-join by nothing but `right < left` needs the least of the right side alone. */
+static int find_deciding(struct planner *p, const struct unit *l, const struct unit *r,
+                         const struct join_ask *ask, struct unit *out, struct err *err)
+{
+    struct expr *term = ask->n_terms == 1 && !ask->null_aware ? ask->terms[0] : NULL;
+    struct pnode *by_index = NULL;
+    struct expr_order by;
+    *out = *r;
+    if ((ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !term ||
+        term->n_args != 2 || r->asks_last)
+        return 0;
+    int side = reads_only(term->args[0], &l->rels);
+    if (!reads_only(term->args[side], &r->rels) || !reads_only(term->args[!side], &l->rels) ||
+        !is_decided_by_extreme(term, side, &by))
+        return 0;
+    out->node = plan_first_of(p, r->node, by);
+    int rc = r->rel ? plan_first_by_index(p, r->rel, r->terms, r->n_terms, by, &by_index, err) : 0;
+    if (by_index && by_index->cost < out->node->cost)
+        out->node = by_index;
+    out->node->startup = out->node->cost;
+    return rc;
 }
 
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
@@ -610,8 +671,10 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     sort_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
     t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
     out->excess = find_excess(p, l, r, &t, ask->type);
-    if (!ask->null_aware)
-        offer_in_order(&c, l, r, t.rows);
+    struct unit deciding;
+    if ((rc = find_deciding(p, l, r, ask, &deciding, err)))
+        return rc;
+    offer_in_order(&c, l, &deciding, &t);
     if (out->leads)
         return 0;
     if (t.n_hash)
@@ -624,7 +687,8 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                        "FULL JOIN is only supported with merge-joinable or hash-joinable join "
                        "conditions");
     if (!t.n_hash)
-        offer(&c, nested_join(p, l, r, ask->terms, ask->n_terms, &t, ask->type), l, r);
+        offer(&c, nested_join(p, l, &deciding, ask->terms, ask->n_terms, &t, ask->type), l,
+              &deciding);
     if (!ask->null_aware)
         offer_lookups(&c, l, r, &t);
     return 0;

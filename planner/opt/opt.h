@@ -64,7 +64,7 @@ struct pnode {
     struct pspan *spans;
     uint32_t n_tests;
     struct ptest *tests;
-    bool ordered, reverse, with_key, full_key;
+    bool ordered, reverse, with_key, full_key; /* ordered, of a HASH_JOIN: keeps_order */
     uint8_t lock, wait;
     bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
@@ -127,6 +127,11 @@ struct known {
     struct bound_index *indexes;    /* those that were needed so far (index_trees) */
     struct column_use *uses;        /* by column; NULL: all are read to the end */
     struct known_storage *storages; /* those that were priced so far */
+    /* mark_used's */
+    bool is_in_from;
+    uint32_t n_reads;            /* places that name a column of it, or more */
+    struct join_node *left_join; /* whose right side it is alone; NULL = none */
+    struct query *query;         /* which has that */
 };
 
 /* A part of FROM that has its plan before the rest has (limited.c). */
@@ -146,6 +151,7 @@ struct planner {
      * this share of their rows. */
     bool is_cut_short;
     double unread;
+    double unread_in_order; /* the same, of rows that come in the LIMIT's order */
     struct planned_join planned;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
     struct {
@@ -175,9 +181,9 @@ void factor_or(struct planner *p, struct expr *e, struct expr ***terms, uint32_t
 int settle_params(struct planner *p, struct query *q, struct err *err);
 /* rewrite/used.c */
 void mark_used(struct planner *p, struct query *q);
-/* After that: a column of a view or of a query in FROM that nobody reads becomes NULL if a subquery
- * computes it, which might fail or take long. False: there was none. */
-bool drop_unused_subqueries(struct planner *p);
+/* After that: a column of a view or of a query in FROM that nobody reads becomes NULL, and what it
+ * was made of may be unused in turn. False: there was none. */
+bool drop_unused_columns(struct planner *p);
 
 /* Terms of a conjunction. */
 void split_terms(struct arena *arena, struct expr *e, struct expr ***terms, uint32_t *n,
@@ -275,6 +281,15 @@ enum opclass_strategy flip_strategy(enum opclass_strategy s); /* of value op col
 /* extremes.c: *rows, all that q's aggregate calls are computed from, become the few that decide. */
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
                   struct pnode **rows, struct err *err);
+/* Of rel's rows that pass the terms one with the least value (desc: the greatest), not null; NULL:
+ * no index has that order. */
+int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *terms,
+                        uint32_t n_terms, struct expr_order by, struct pnode **out,
+                        struct err *err) MUST_CHECK;
+/* The same of any rows, by looking at all; one with a null if there is no other. */
+struct pnode *plan_first_of(struct planner *p, struct pnode *rows, struct expr_order by);
+/* A comparison that some value of args[side] passes only if their least or greatest does: *by. */
+bool is_decided_by_extreme(const struct expr *term, int side, struct expr_order *by);
 
 /* join.c */
 /* Few tables and nothing else: those may be planned twice; a subquery is changed by it. *n: 0. */

@@ -5,6 +5,7 @@
 #include "base/compute.h"
 #include "base/mem.h"
 #include "base/stack.h"
+#include "planner/opt/decided.h"
 #include "planner/opt/exists.h"
 #include "types/expr/expr.h"
 
@@ -156,8 +157,11 @@ static int map_subquery(struct map_args *a)
     struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
     if (set)
         return map_subplan(a, set, tests, a->out);
-    if (a->left)
-        set = exists_as_set(a->p, link, fmax(a->left->rows, a->left->scanned), &tests);
+    double asked = a->left ? fmax(a->left->rows, a->left->scanned) : 1;
+    struct expr *decided = decide_by_extreme(a->p, link, asked);
+    if (decided)
+        return map_expr(a->p, a->left, a->right, decided, a->out, a->err);
+    set = exists_as_set(a->p, link, asked, &tests);
     if (!set)
         return map_subplan(a, for_one_row(a->p, link), a->e->args, a->out);
     bool says_more = exists_says_more(a->p, link);

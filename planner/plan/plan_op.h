@@ -227,6 +227,7 @@ struct plan_hash_join {
     struct plan_op op;
     uint16_t join_type;
     bool null_aware;
+    bool keeps_order;            /* of children[0], in INNER, SEMI and ANTI: nothing goes to disk */
     struct plan_list left_keys;  /* column numbers of children[0] */
     struct plan_list right_keys; /* of children[1]; equal types pairwise */
     plan_off residual; /* program over left ++ right columns; part of the join condition */

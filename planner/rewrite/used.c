@@ -22,6 +22,7 @@ static bool visit(const struct expr *e, void *arg, bool *stop)
     struct planner *p = ((struct used_ctx *)arg)->p;
     if (e->op == EXPR_COLUMN && e->rel < p->b->n_rels) {
         p->used[e->rel][e->index / 64] |= (uint64_t)1 << (e->index % 64);
+        p->known[e->rel].n_reads++;
         note_use(arg, e);
     }
     if (e->op == EXPR_SUBQUERY)
@@ -50,6 +51,7 @@ static void mark_condition(struct planner *p, struct expr *e)
 
 static void mark_rel(struct planner *p, struct rel *rel)
 {
+    p->known[rel->number].is_in_from = true;
     for (uint32_t i = 0; i < rel->n_args; i++)
         mark(p, rel->args[i]);
     for (uint32_t i = 0; i < rel->n_rows * rel->n_columns; i++)
@@ -58,15 +60,28 @@ static void mark_rel(struct planner *p, struct rel *rel)
         mark_used(p, rel->query);
 }
 
-static void mark_join(struct planner *p, struct join_node *j)
+static void note_left_join(struct planner *p, struct query *q, struct join_node *j)
+{
+    const struct join_node *right = j->right;
+    while (right && !right->is_leaf && !right->right)
+        right = right->left;
+    if (!right || !right->is_leaf)
+        return;
+    p->known[right->rel].left_join = j;
+    p->known[right->rel].query = q;
+}
+
+static void mark_join(struct planner *p, struct query *q, struct join_node *j)
 {
     if (!j)
         return;
+    if (!j->is_leaf && j->type == PLAN_JOIN_LEFT)
+        note_left_join(p, q, j);
     mark_condition(p, j->on);
     if (j->is_leaf)
         mark_rel(p, p->b->rels[j->rel]);
-    mark_join(p, j->left);
-    mark_join(p, j->right);
+    mark_join(p, q, j->left);
+    mark_join(p, q, j->right);
 }
 
 static void mark_windows(struct planner *p, struct query *q)
@@ -84,7 +99,7 @@ static void mark_windows(struct planner *p, struct query *q)
 
 void mark_used(struct planner *p, struct query *q)
 {
-    mark_join(p, q->from);
+    mark_join(p, q, q->from);
     mark_condition(p, q->where);
     mark(p, q->recheck);
     mark(p, q->having);
@@ -134,17 +149,19 @@ static bool is_own_key(const struct query *q, uint32_t target)
     return q->distinct || q->n_distinct_on || q->set;
 }
 
-bool drop_unused_subqueries(struct planner *p)
+bool drop_unused_columns(struct planner *p)
 {
     const uint32_t shows = EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_AGG | EXPR_HAS_WINDOW;
     bool dropped = false;
     for (uint32_t r = 0; r < p->b->n_rels; r++) {
         const struct rel *rel = p->b->rels[r];
-        struct query *q = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
+        struct query *q = p->known[r].is_in_from && rel->kind == REL_SUBQUERY ? rel->query : NULL;
         for (uint32_t i = 0; q && i < rel->n_columns && i < q->n_targets; i++) {
             struct expr **e = &q->targets[i].expr;
-            if ((p->used[r][i / 64] >> (i % 64) & 1) || is_own_key(q, i) ||
-                (expr_traits(*e) & (EXPR_HAS_SUBQUERY | shows)) != EXPR_HAS_SUBQUERY)
+            if ((p->used[r][i / 64] >> (i % 64) & 1) || is_own_key(q, i))
+                continue;
+            uint32_t traits = expr_traits(*e);
+            if ((traits & shows) || !(traits & (EXPR_HAS_SUBQUERY | EXPR_HAS_COLUMN)))
                 continue;
             *e = expr_const_null(p->arena, (*e)->type, (*e)->typmod);
             dropped = true;
