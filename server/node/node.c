@@ -289,6 +289,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct kv_node_config kv_config = {.runtime = node->runtime,
                                        .rpc = node->rpc,
                                        .faults = node->config.txn_faults,
+                                       .spill_bytes = node->config.spill_bytes,
                                        .self = node->dir->has_identity ? node->dir->identity.node_id
                                                                        : 0};
     int rc = kv_node_create(&kv_config, &node->sql.kv, err);

@@ -43,6 +43,7 @@ struct node_config {
     const char *join;                               /* NULL = alone */
     const char *settings;                           /* file of "name = value" lines; NULL = none */
     uint64_t memtable_bytes_max, block_cache_bytes, log_segment_bytes; /* 0 = default */
+    uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */
     struct encryption_config store_key;
     bool accept_loss; /* store_config */
     const char *recover; /* the node does not serve, but does this and ends: survivor.h */

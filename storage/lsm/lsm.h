@@ -143,8 +143,7 @@ uint64_t lsm_flushed(const struct lsm *lsm);
 /* Freezes the memtable and waits until all frozen ones are in files and in the manifest.
  * Nothing to do: returns at once. From a fiber of the tablet's core. */
 int lsm_flush(struct task *task, struct lsm *lsm, struct err *err) MUST_CHECK;
-/* Merges all runs into the last one, dropping what the horizon allows. For tests, bulk ends,
- * admin. */
+/* Merges all runs into the last one, dropping what the horizon allows. For tests and admin. */
 int lsm_compact(struct task *task, struct lsm *lsm, struct err *err) MUST_CHECK;
 
 struct lsm_stats {
@@ -200,6 +199,7 @@ struct lsm_scan_spec {
     bool with_key;  /* one more column: key bytes */
     bool with_span; /* one more: INT32 ordinal of the span */
     bool with_ts;   /* one more: INT64, the version's timestamp */
+    bool with_row;  /* tombstones too, and two more: BYTES as lsm_get gives them, BOOL deleted */
     bool reverse;   /* descending key order */
     hlc_time ts;
     hlc_time
@@ -260,7 +260,7 @@ int lsm_file_verify(struct task *task, struct lsm_snapshot *snapshot, uint64_t n
 
 /* A file coming in: write its bytes in order, then finish: every checksum is verified, the file
  * and its name are synced; *file (memory of `arena`) describes it, with the local number and
- * run 0. Aborted or never ingested files are removed (at the latest by the next start). */
+ * run 0. Aborted or never used files are removed (at the latest by the next start). */
 struct lsm_incoming;
 int lsm_incoming_open(struct task *task, struct lsm_node *node, struct lsm_incoming **out,
                       struct err *err) MUST_CHECK;
@@ -279,10 +279,6 @@ void lsm_files_discard(struct task *task, struct lsm_node *node, const struct ma
 int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *files,
                 size_t n_files, uint64_t index, struct manifest_edit *take_edit,
                 struct err *err) MUST_CHECK;
-/* Adds files (of lsm_bulk or lsm_incoming) as the newest run; they must not overlap each other.
- * Their rows count as flushed at `index`. */
-int lsm_ingest(struct task *task, struct lsm *lsm, const struct manifest_file *files,
-               size_t n_files, uint64_t index, struct err *err) MUST_CHECK;
 
 /* What reading fails with where a file is damaged: a wrong sum, or what the disk does not give. */
 static inline bool lsm_is_unreadable(int code)
@@ -305,17 +301,5 @@ int lsm_mend_begin(struct task *task, struct lsm *lsm, uint64_t *index, struct e
 int lsm_mend_finish(struct task *task, struct lsm *lsm, struct manifest_file *files, size_t n_files,
                     uint64_t index, struct err *err) MUST_CHECK;
 void lsm_mend_end(struct lsm *lsm);
-
-/* Building files off line (bulk load, index backfill): rows in ascending (key, descending ts).
- * Runs in the caller's task: give it a job for long loads. */
-struct lsm_bulk;
-int lsm_bulk_open(struct task *task, struct lsm_node *node, const struct kv_schema *schema,
-                  struct lsm_bulk **out, struct err *err) MUST_CHECK;
-int lsm_bulk_add(struct task *task, struct lsm_bulk *bulk, const struct lsm_write *write,
-                 struct err *err) MUST_CHECK;
-/* Durable files, as lsm_incoming_finish describes them. */
-int lsm_bulk_finish(struct task *task, struct lsm_bulk *take_bulk, struct arena *arena,
-                    struct manifest_file **files, size_t *n_files, struct err *err) MUST_CHECK;
-void lsm_bulk_abort(struct task *task, struct lsm_bulk *take_bulk);
 
 #endif

@@ -230,9 +230,12 @@ int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick
     if (code || !job.ended || atomic_load(&lsm->dropped)) {
         job_run(task, run_abort, &job);
     } else {
+        lsm->editing = true;
         code = manifest_commit_wait(task, start_commit(task, lsm, &job), err);
         if (code == 0)
             install_output(lsm, &job);
+        lsm->editing = false;
+        wait_queue_wake_all(&lsm->idle);
     }
     lsm_merge_done(&job.merge);
     lsm_out_done(&job.out);

@@ -199,21 +199,6 @@ static void put_tablet(struct manifest_edit *edit, struct lsm *lsm)
     lsm->schema_stored = true;
 }
 
-static void install_files(struct lsm *lsm, const struct manifest_file *files, size_t n,
-                          const uint64_t *remove, size_t n_remove, uint64_t run)
-{
-    struct lsm_file **add = mem_alloc((n + 1) * sizeof *add);
-    for (size_t i = 0; i < n; i++) {
-        struct manifest_file f = files[i];
-        f.run = run;
-        add[i] = lsm_file_get(lsm->node, &f);
-    }
-    lsm_install(lsm, lsm_version_edit(lsm->version, add, n, remove, n_remove));
-    for (size_t i = 0; i < n; i++)
-        lsm_file_unref(add[i]);
-    free(add);
-}
-
 static void drop_memtables(struct lsm *lsm)
 {
     struct lsm_node *node = lsm->node;
@@ -278,94 +263,4 @@ int lsm_replace(struct task *task, struct lsm *lsm, const struct manifest_file *
     free(old);
     end_exclusive(lsm);
     return code;
-}
-
-int lsm_ingest(struct task *task, struct lsm *lsm, const struct manifest_file *files,
-               size_t n_files, uint64_t index, struct err *err)
-{
-    begin_exclusive(task, lsm);
-    uint64_t run = lsm->version->n_runs ? lsm->version->runs[0].id + 1 : 1;
-    struct manifest_edit *edit = manifest_edit_create();
-    put_tablet(edit, lsm);
-    for (size_t i = 0; i < n_files; i++) {
-        struct manifest_file f = files[i];
-        f.run = run;
-        manifest_edit_file_add(edit, lsm->id, &f);
-    }
-    int code = manifest_commit(task, lsm->node->manifest, edit, err);
-    if (code == 0)
-        install_files(lsm, files, n_files, NULL, 0, run);
-    end_exclusive(lsm);
-    return code;
-}
-
-/* ---- bulk ---- */
-
-struct lsm_bulk {
-    struct lsm_schema *schema;
-    struct lsm_out out;
-    struct datum *values;
-};
-
-int lsm_bulk_open(struct task *task, struct lsm_node *node, const struct kv_schema *schema,
-                  struct lsm_bulk **out, struct err *err)
-{
-    struct lsm_bulk *bulk = mem_zalloc(1, sizeof *bulk);
-    bulk->schema = lsm_schema_create(schema);
-    bulk->values = mem_zalloc(schema->n_columns + 1u, sizeof *bulk->values);
-    lsm_out_init(&bulk->out, node, bulk->schema->schema, true, 0);
-    *out = bulk;
-    return 0;
-}
-
-static void free_bulk(struct lsm_bulk *bulk)
-{
-    lsm_out_done(&bulk->out);
-    lsm_schema_unref(bulk->schema);
-    free(bulk->values);
-    free(bulk);
-}
-
-int lsm_bulk_add(struct task *task, struct lsm_bulk *bulk, const struct lsm_write *w,
-                 struct err *err)
-{
-    struct sst_row row = {
-        .key = w->key, .key_len = w->key_len, .ts = w->ts, .deleted = w->op == LSM_DELETE};
-    if (row.deleted) {
-        row.moved_to = w->row;
-        row.moved_len = w->row_len;
-    } else {
-        int code = sst_row_values(bulk->schema->schema, w->row, w->row_len, bulk->values, err);
-        if (code)
-            return code;
-        row.values = bulk->values;
-    }
-    return lsm_out_add(task, &bulk->out, &row, err);
-}
-
-int lsm_bulk_finish(struct task *task, struct lsm_bulk *bulk, struct arena *arena,
-                    struct manifest_file **files, size_t *n_files, struct err *err)
-{
-    int code = lsm_out_finish(task, &bulk->out, err);
-    if (code) {
-        lsm_out_abort(task, &bulk->out);
-        free_bulk(bulk);
-        return code;
-    }
-    struct manifest_file *list = arena_array(arena, struct manifest_file, bulk->out.n_files + 1);
-    for (size_t i = 0; i < bulk->out.n_files; i++) {
-        list[i] = bulk->out.files[i];
-        list[i].min_key = arena_memdup(arena, list[i].min_key, list[i].min_key_len);
-        list[i].max_key = arena_memdup(arena, list[i].max_key, list[i].max_key_len);
-    }
-    *files = list;
-    *n_files = bulk->out.n_files;
-    free_bulk(bulk);
-    return 0;
-}
-
-void lsm_bulk_abort(struct task *task, struct lsm_bulk *bulk)
-{
-    lsm_out_abort(task, &bulk->out);
-    free_bulk(bulk);
 }

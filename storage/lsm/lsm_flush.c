@@ -105,18 +105,17 @@ static void run_flush(struct task *task, void *arg)
     free(values);
 }
 
-static uint64_t next_run(const struct lsm *lsm)
+uint64_t lsm_next_run(const struct lsm *lsm)
 {
     uint64_t last = lsm->version->n_runs ? lsm->version->runs[0].id : 0;
     return (last > lsm->run_floor ? last : lsm->run_floor) + 1;
 }
 
-static bool lies_behind_files(const struct lsm_version *v, const struct memtable *m)
+bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_len)
 {
-    const struct mem_node *first = memtable_first(m);
     for (size_t r = 0; r < v->n_runs; r++) {
         const struct manifest_file *f = &v->runs[r].files[v->runs[r].n_files - 1]->meta;
-        if (key_compare(f->max_key, f->max_key_len, mem_node_key(first), first->key_len) >= 0)
+        if (key_compare(f->max_key, f->max_key_len, key, key_len) >= 0)
             return false;
     }
     return true;
@@ -134,25 +133,28 @@ static void begin_output(struct lsm *lsm, struct flush_job *job)
         bytes += memtable_bytes(m);
         rows += m->count;
         entries += m->max_index - m->min_index + 1;
-        behind = behind && lies_behind_files(lsm->version, m);
+        const struct mem_node *first = memtable_first(m);
+        behind = behind && lsm_lies_behind(lsm->version, mem_node_key(first), first->key_len);
     }
     bool is_last = behind && bytes >= lsm->node->config.memtable_bytes_one / LARGE_SHARE;
     bool large = is_last || rows >= BULK_ROWS_MIN * entries;
-    lsm_out_init(&job->out, lsm->node, job->schema->schema, large, is_last ? 0 : next_run(lsm));
+    uint64_t run = is_last ? 0 : lsm_next_run(lsm);
+    lsm_out_init(&job->out, lsm->node, job->schema->schema, large, run);
 }
 
-/* The edit, queued before anything else can happen on this core. */
-static struct manifest_commit *start_commit(struct task *task, struct lsm *lsm,
-                                            const struct flush_job *job, uint64_t max_index)
+/* The edit is queued before anything else can happen on this core. */
+struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
+                                           const struct manifest_file *files, size_t n_files,
+                                           uint64_t index)
 {
     struct manifest_edit *edit = manifest_edit_create();
     if (!lsm->schema_stored)
         manifest_edit_tablet_put(edit, lsm->id, lsm->group, lsm->schema->bytes.data,
                                  lsm->schema->bytes.len);
     lsm->schema_stored = true;
-    for (size_t i = 0; i < job->out.n_files; i++)
-        manifest_edit_file_add(edit, lsm->id, &job->out.files[i]);
-    manifest_edit_flushed(edit, lsm->id, max_index);
+    for (size_t i = 0; i < n_files; i++)
+        manifest_edit_file_add(edit, lsm->id, &files[i]);
+    manifest_edit_flushed(edit, lsm->id, index);
     return manifest_commit_start(task, lsm->node->manifest, edit);
 }
 
@@ -204,7 +206,9 @@ static int flush_some(struct task *task, struct lsm *lsm, struct err *err)
     if (code == 0 && atomic_load(&lsm->dropped)) {
         lsm_out_abort(task, &job.out);
     } else if (code == 0) {
-        code = manifest_commit_wait(task, start_commit(task, lsm, &job, max_index), err);
+        struct manifest_commit *commit =
+            lsm_commit_flushed(task, lsm, job.out.files, job.out.n_files, max_index);
+        code = manifest_commit_wait(task, commit, err);
         if (code == 0)
             install_flush(lsm, &job, max_index);
     }

@@ -7,8 +7,9 @@
  *     lsm_compact.c  runs -> run                                     lsm_merge.c  merging rows of
  *                                                                    files
  *     lsm_get.c      points                                          lsm_scan*.c  scans
- *     lsm_files.c    snapshots out, ingest in, bulk building
- *     lsm_history.c  all versions, for backups
+ *     lsm_files.c    files out and in
+ *     lsm_history.c  all versions, for backups                       lsm_adopt.c  files of another
+ *                                                                    tablet
  *
  * Counted objects: memtable, lsm_version (the set of runs), lsm_file (one sst and its
  * description), lsm_schema, lsm_snapshot (pins the others). All counts are atomic: readers let go
@@ -34,12 +35,19 @@ struct lsm_schema {
     struct buf bytes; /* encoded */
 };
 
-/* One sst of this node, shared by every version (and tablet) that names it. */
+/* One sst on this node's disk. It is removed when the manifest and all of these have let go. */
+struct lsm_stored {
+    uint32_t refs; /* under node->lock */
+    struct sst_file *sst;
+};
+
+/* ... as one tablet has it, shared by every version that names it. */
 struct lsm_file {
     struct lsm_node *node;
     uint32_t refs;             /* under node->lock */
     struct manifest_file meta; /* keys are own memory */
-    struct sst_file *sst;
+    struct lsm_stored *stored;
+    struct sst_file *sst; /* stored->sst, unless it is stamped */
 };
 
 struct lsm_run {
@@ -89,6 +97,7 @@ struct lsm {
     bool closing;
     bool held; /* no freezing */
     bool flushing, compacting, compact_wanted;
+    bool editing; /* the manifest has a compaction's edit, and `version` not yet */
     uint32_t background;        /* fibers of ours */
     struct wait_queue idle;     /* something in the background ended */
     struct list_node link;      /* node->tablets */
@@ -110,7 +119,7 @@ struct lsm_node {
     struct lock lock;
     struct list tablets;        /* struct lsm */
     _Atomic uint32_t n_alive; /* those that were dropped, too: a compaction may not have noticed */
-    struct intmap files;        /* number -> struct lsm_file */
+    struct intmap files;        /* number -> struct lsm_stored */
     uint32_t slots_used;        /* compactions running */
     struct list slot_waiters;   /* struct lsm */
     _Atomic uint64_t mem_bytes; /* live memtables */
@@ -151,6 +160,13 @@ void lsm_background_done(struct lsm *lsm);
 
 /* ---- lsm_flush.c ---- */
 int lsm_flush_frozen(struct task *task, struct lsm *lsm, struct err *err) MUST_CHECK;
+uint64_t lsm_next_run(const struct lsm *lsm);
+/* The key comes after all that are in files. */
+bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_len);
+/* Queues the edit by which the tablet has these files too, and with them all up to `index`. */
+struct manifest_commit *lsm_commit_flushed(struct task *task, struct lsm *lsm,
+                                           const struct manifest_file *files, size_t n_files,
+                                           uint64_t index);
 
 /* ---- lsm_files.c ---- */
 /* Files keep the runs they name: they may overlap each other. */
@@ -175,7 +191,7 @@ void lsm_schedule_compaction(struct lsm *lsm);
 int lsm_run_compaction(struct task *task, struct lsm *lsm, const struct lsm_pick *pick,
                        struct err *err) MUST_CHECK;
 
-/* ---- lsm_out.c: writing runs, shared by flush, compaction and bulk ---- */
+/* ---- lsm_out.c: writing runs, shared by flush and compaction ---- */
 /* Cuts rows into files of file_bytes_max. */
 struct lsm_out {
     struct lsm_node *node;

@@ -23,11 +23,11 @@ static void forget_file(void *arg, uint64_t number)
 {
     struct lsm_node *node = arg;
     lock_take(&node->lock);
-    struct lsm_file *f = intmap_get(&node->files, number);
-    if (f)
-        sst_file_mark_obsolete(f->sst);
+    struct lsm_stored *stored = intmap_get(&node->files, number);
+    if (stored)
+        sst_file_mark_obsolete(stored->sst);
     lock_give(&node->lock);
-    if (f)
+    if (stored)
         return;
     /* Not open here (a tablet dropped before it was touched): remove it now. */
     char path[PATH_BYTES];
@@ -93,16 +93,30 @@ uint64_t lsm_new_uid(struct lsm_node *node)
 
 /* ---- files ---- */
 
-struct lsm_file *lsm_file_get(struct lsm_node *node, const struct manifest_file *meta)
+static struct sst_file *create_sst(struct lsm_node *node, const struct manifest_file *meta)
+{
+    char path[PATH_BYTES];
+    manifest_file_path(node->manifest, meta->number, path, sizeof path);
+    return sst_file_create(node->store, path, meta->size_bytes, meta->uid, meta->generation);
+}
+
+static struct lsm_stored *get_stored(struct lsm_node *node, const struct manifest_file *meta)
 {
     lock_take(&node->lock);
-    struct lsm_file *f = intmap_get(&node->files, meta->number);
-    if (f) {
-        f->refs++;
-        lock_give(&node->lock);
-        return f;
+    struct lsm_stored *stored = intmap_get(&node->files, meta->number);
+    if (!stored) {
+        stored = mem_zalloc(1, sizeof *stored);
+        stored->sst = create_sst(node, meta);
+        intmap_put(&node->files, meta->number, stored);
     }
-    f = mem_zalloc(1, sizeof *f);
+    stored->refs++;
+    lock_give(&node->lock);
+    return stored;
+}
+
+struct lsm_file *lsm_file_get(struct lsm_node *node, const struct manifest_file *meta)
+{
+    struct lsm_file *f = mem_zalloc(1, sizeof *f);
     f->node = node;
     f->refs = 1;
     f->meta = *meta;
@@ -111,11 +125,10 @@ struct lsm_file *lsm_file_get(struct lsm_node *node, const struct manifest_file 
     memcpy(keys + meta->min_key_len, meta->max_key, meta->max_key_len);
     f->meta.min_key = keys;
     f->meta.max_key = keys + meta->min_key_len;
-    char path[PATH_BYTES];
-    manifest_file_path(node->manifest, meta->number, path, sizeof path);
-    f->sst = sst_file_create(node->store, path, meta->size_bytes, meta->uid, meta->generation);
-    intmap_put(&node->files, meta->number, f);
-    lock_give(&node->lock);
+    f->stored = get_stored(node, meta);
+    f->sst = meta->stamped ? create_sst(node, meta) : f->stored->sst;
+    if (meta->stamped)
+        sst_file_stamp(f->sst, meta->max_ts);
     return f;
 }
 
@@ -131,12 +144,18 @@ void lsm_file_unref(struct lsm_file *f)
     struct lsm_node *node = f->node;
     lock_take(&node->lock);
     bool last = --f->refs == 0;
-    if (last)
+    bool last_of_all = last && --f->stored->refs == 0;
+    if (last_of_all)
         intmap_remove(&node->files, f->meta.number);
     lock_give(&node->lock);
     if (!last)
         return;
-    sst_file_unref(f->sst, node->env);
+    if (f->meta.stamped)
+        sst_file_unref(f->sst, node->env);
+    if (last_of_all) {
+        sst_file_unref(f->stored->sst, node->env);
+        free(f->stored);
+    }
     free((void *)(uintptr_t)f->meta.min_key);
     free(f);
 }

@@ -210,7 +210,7 @@ static int merge_key(struct task *task, struct lsm_scan *scan, struct err *err)
             code = look_at_source(task, scan, &scan->sources[i], &best, &best_ts, err);
     bool deleted =
         best.node ? best.node->deleted : best.block && sst_block_is_deleted(best.block, best.row);
-    if (code == 0 && (best.node || best.block) && !deleted)
+    if (code == 0 && (best.node || best.block) && (!deleted || scan->spec.with_row))
         code = test_and_append(task, scan, &best, err);
     for (size_t i = 0; i < scan->n_sources && code == 0; i++)
         if (scan->sources[i].is_first)
@@ -233,7 +233,7 @@ static int64_t visible_row(struct lsm_scan *scan, const struct sst_block *b, uin
         hlc_time ts = sst_block_ts(b, row);
         note_version(scan, ts);
         if (ts <= scan->spec.ts)
-            return sst_block_is_deleted(b, row) ? -1 : (int64_t)row;
+            return sst_block_is_deleted(b, row) && !scan->spec.with_row ? -1 : (int64_t)row;
     }
     return -1;
 }
@@ -447,7 +447,7 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
     find_stretch(scan, s, limit, &lo, &hi);
     /* A short block too is tested at once. */
     bool is_whole = scan->spec.n_tests && hi - lo == s->block->n_rows;
-    if (scan->spec.reverse || (hi - lo < SLICE_ROWS_MIN && !is_whole))
+    if (scan->spec.reverse || scan->spec.with_row || (hi - lo < SLICE_ROWS_MIN && !is_whole))
         return take_keys(task, scan, s, lo, hi, rows_max, err);
     scan_source_mask(scan, s);
     uint32_t n = s->has_blob_test ? 0 : cut_slice(s->block, lo, hi, rows_max);
@@ -609,7 +609,7 @@ static int step_points(struct task *task, struct lsm_scan *scan, bool *ended, st
     if (code)
         return code;
     scan->stats.versions_seen += lsm_found_any(&found);
-    if (lsm_found_any(&found) && !lsm_found_deleted(&found)) {
+    if (lsm_found_any(&found) && (scan->spec.with_row || !lsm_found_deleted(&found))) {
         struct scan_row row = {found.node, found.block, found.row, 0, found.file};
         code = test_and_append(task, scan, &row, err);
     }

@@ -54,7 +54,8 @@ static struct batch *begin_batch(struct lsm_scan *scan, uint32_t n_rows,
                                  struct mem_account *account)
 {
     const struct lsm_scan_spec *spec = &scan->spec;
-    uint32_t n_cols = (uint32_t)spec->n_columns + spec->with_key + spec->with_span + spec->with_ts;
+    uint32_t n_cols = (uint32_t)spec->n_columns + spec->with_key + spec->with_span + spec->with_ts +
+                      2u * spec->with_row;
     struct batch *b = batch_create(n_cols, account);
     b->n_rows = n_rows;
     struct batch_pins *pins = mem_alloc(sizeof *pins + scan->n_pins * sizeof pins->blocks[0]);
@@ -503,6 +504,32 @@ static void gather_extras(struct lsm_scan *scan, struct batch *b)
     }
 }
 
+/* The last two columns. */
+static int gather_rows(struct task *task, struct lsm_scan *scan, struct batch *b, struct err *err)
+{
+    struct vec *rows = &b->cols[b->n_cols - 2], *deleted = rows + 1;
+    struct buf row = {.task = task};
+    int code = 0;
+    vec_alloc(rows, PHYS_BYTES, b->n_rows, b->arena);
+    vec_alloc(deleted, PHYS_BOOL, b->n_rows, b->arena);
+    for (uint32_t k = 0; k < b->n_rows && !code; k++) {
+        const struct scan_row *r = &scan->pending[k];
+        struct lsm_found f = {.node = r->node, .block = r->block, .row = r->row, .file = r->file};
+        struct bytes_view *view = (struct bytes_view *)rows->data + k;
+        ((bool *)deleted->data)[k] = lsm_found_deleted(&f);
+        if (r->node) {
+            *view = view_of(mem_node_row(r->node), r->node->row_len);
+            continue;
+        }
+        buf_reset(&row);
+        code = lsm_found_append(task, &f, scan->spec.schema, &row, err);
+        *view = view_copy_slowly(task, b->arena, row.data, (uint32_t)row.len);
+        task_tick(task, 1u + r->block->n_cols / 4u);
+    }
+    buf_done(&row);
+    return code;
+}
+
 int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_account *account,
                       struct batch **out, struct err *err)
 {
@@ -522,6 +549,8 @@ int scan_emit_pending(struct task *task, struct lsm_scan *scan, struct mem_accou
     }
     if (code == 0 && in_blocks < b->n_rows)
         code = gather_nodes(task, scan, b, err);
+    if (code == 0 && scan->spec.with_row)
+        code = gather_rows(task, scan, b, err);
     if (code) {
         batch_destroy(b);
         return code;

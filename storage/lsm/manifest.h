@@ -16,8 +16,8 @@
  *  1. A file named by a durable edit is durable (its writer synced it and the directory first).
  *  2. A file is deleted only after the edit that drops its last reference is durable and no reader
  *     pins it. What no edit names is deleted when the manifest opens.
- *  3. Reference counts are computed from the edits, never stored: after a split two tablets name
- *     one file.
+ *  3. Reference counts are computed from the edits, never stored: after an adoption two tablets
+ *     name one file.
  *  4. File numbers are never reused; manifest_file_number may skip some after a crash.
  *
  * Contract of the applied index, for the floor that carries tablets. Each write enters an lsm with
@@ -74,7 +74,13 @@ struct manifest_file {
     uint64_t run; /* files of one run do not overlap; greater = newer; 0 = the last run */
     const uint8_t *min_key, *max_key;
     uint32_t min_key_len, max_key_len;
+    bool stamped; /* every row has the timestamp max_ts, whatever the file says (lsm_adopt.h) */
 };
+static inline void manifest_file_stamp(struct manifest_file *file, hlc_time ts)
+{
+    file->stamped = true;
+    file->min_ts = file->max_ts = ts;
+}
 
 /* ---- edits ---------------------------------------------------------------------------------- */
 

@@ -21,6 +21,7 @@
  *      6 group       group index inline bytes
  *      7 group       group index number size crc (a file of its own)
  *      8 drop group  group                                  9 next number   number
+ *     11 file        as 3; all its rows have the timestamp max_ts (level 9)
  *
  * In an encrypted store a body is the byte 10 and a sealed record (base/keyring.h) of such a list,
  * for generation and number (u64). The checksum covers the sealed bytes.
@@ -45,6 +46,7 @@ enum manifest_op {
     MF_GROUP_DROP,
     MF_NEXT_NUMBER,
     MF_SEALED,
+    MF_FILE_STAMPED,
 };
 enum { MANIFEST_INLINE_MAX = 4096, MANIFEST_HEADER_BYTES = 32, MANIFEST_REC_BYTES = 24 };
 

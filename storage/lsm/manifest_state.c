@@ -133,10 +133,10 @@ static void apply_tablet_drop(struct manifest_state *s, struct buf_reader *in)
     free_tablet(t);
 }
 
-static void apply_file_add(struct manifest_state *s, struct buf_reader *in)
+static void apply_file_add(struct manifest_state *s, struct buf_reader *in, bool stamped)
 {
     struct mf_tablet *t = manifest_state_tablet(s, take_id(in));
-    struct manifest_file f = {.number = buf_take_varint(in)};
+    struct manifest_file f = {.number = buf_take_varint(in), .stamped = stamped};
     f.uid = buf_take_varint(in);
     f.generation = (uint32_t)buf_take_varint(in);
     f.size_bytes = buf_take_varint(in);
@@ -149,7 +149,7 @@ static void apply_file_add(struct manifest_state *s, struct buf_reader *in)
     f.run = buf_take_varint(in);
     size_t min_len = 0, max_len = 0;
     const uint8_t *min = buf_take_sized(in, &min_len), *max = buf_take_sized(in, &max_len);
-    if (in->bad || !t) {
+    if (in->bad || !t || (stamped && (!f.max_ts || f.min_ts != f.max_ts))) {
         in->bad = true;
         return;
     }
@@ -263,7 +263,10 @@ bool manifest_state_apply(struct manifest_state *s, const uint8_t *body, size_t 
             apply_tablet_drop(s, &in);
             break;
         case MF_FILE_ADD:
-            apply_file_add(s, &in);
+            apply_file_add(s, &in, false);
+            break;
+        case MF_FILE_STAMPED:
+            apply_file_add(s, &in, true);
             break;
         case MF_FILE_REMOVE:
             apply_file_remove(s, &in);
@@ -312,7 +315,7 @@ void manifest_put_tablet(struct buf *out, struct tablet_id id, uint32_t group, u
 
 void manifest_put_file(struct buf *out, struct tablet_id id, const struct manifest_file *f)
 {
-    buf_put_u8(out, MF_FILE_ADD);
+    buf_put_u8(out, f->stamped ? MF_FILE_STAMPED : MF_FILE_ADD);
     put_id(out, id);
     buf_put_varint(out, f->number);
     buf_put_varint(out, f->uid);

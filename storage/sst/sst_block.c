@@ -99,6 +99,17 @@ bad:
     return NULL;
 }
 
+void sst_block_stamp(struct sst_block *b, hlc_time ts)
+{
+    b->min_ts = b->max_ts = ts;
+    b->cols[b->ts - b->cols] = (struct enc_chunk){.column_id = SST_COLUMN_TS,
+                                                  .kind = PHYS_INT64,
+                                                  .enc = ENC_CONST,
+                                                  .dec_scale = -1,
+                                                  .n = b->n_rows,
+                                                  .base = (int64_t)ts};
+}
+
 const struct enc_chunk *sst_block_column(const struct sst_block *b, uint32_t column_id)
 {
     uint32_t lo = 0, hi = b->n_cols;

@@ -53,6 +53,9 @@ struct sst_block {
 struct sst_block *sst_block_parse(uint8_t *take_data, size_t size, const uint8_t *body,
                                   size_t body_len, const struct sst_key_schema *keys);
 
+/* Before anybody else has it: every row has this timestamp, whatever is stored. */
+void sst_block_stamp(struct sst_block *b, hlc_time ts);
+
 const struct enc_chunk *sst_block_column(const struct sst_block *b,
                                          uint32_t column_id); /* NULL: absent */
 

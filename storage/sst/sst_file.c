@@ -24,6 +24,7 @@ struct sst_file {
     char *path;
     uint64_t size_bytes, uid;
     uint32_t generation;
+    hlc_time stamp; /* of all rows; 0: as stored */
     _Atomic bool obsolete;
     _Atomic uint64_t damaged; /* 1 + offset of what could not be read; 0 = all could */
 
@@ -84,6 +85,12 @@ struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint
     f->generation = generation;
     lock_init(&f->load_lock);
     return f;
+}
+
+void sst_file_stamp(struct sst_file *f, hlc_time ts)
+{
+    assert(ts && !atomic_load(&f->keys));
+    f->stamp = ts;
 }
 
 void sst_file_ref(struct sst_file *f)
@@ -425,6 +432,7 @@ int sst_file_index(struct task *task, struct sst_file *f, struct sst_reads *read
     struct sst_index *x = mem_zalloc(1, sizeof *x);
     x->data = data;
     x->body = body;
+    x->stamp = f->stamp;
     x->cached.destroy = destroy_index;
     x->cached.file = f->id;
     x->cached.offset = f->footer.index.offset;
@@ -448,6 +456,8 @@ struct sst_index_entry sst_index_get(const struct sst_index *index, uint32_t i)
                                 .flags = load_le32(e + 32),
                                 .first_len = load_le32(e + 40),
                                 .last_len = load_le32(e + 44)};
+    if (index->stamp)
+        x.min_ts = x.max_ts = index->stamp;
     x.first_key = index->body + load_le32(e + 36);
     x.last_key = x.first_key + x.first_len;
     return x;
@@ -617,6 +627,8 @@ int sst_file_block_uncached(struct task *task, struct sst_file *f,
     struct sst_block *b = sst_block_parse(data, len, body, len, atomic_load(&f->keys));
     if (!b)
         return damaged(f, entry->offset, err);
+    if (f->stamp)
+        sst_block_stamp(b, f->stamp);
     atomic_store(&b->cached.refs, 1);
     b->cached.file = f->id;
     b->cached.offset = entry->offset;

@@ -32,6 +32,9 @@ void sst_store_stats_get(struct sst_store *store, struct sst_store_stats *out);
  * otherwise is damaged. One reference, the caller's. Reads nothing. */
 struct sst_file *sst_file_create(struct sst_store *store, const char *path, uint64_t size_bytes,
                                  uint64_t uid, uint32_t generation);
+/* Before anything is read: blocks and index say that every row has this timestamp. For files with
+ * one version of each key. */
+void sst_file_stamp(struct sst_file *f, hlc_time ts);
 void sst_file_ref(struct sst_file *f);
 /* The last one closes the descriptor (posted as a job to env) and, when the file is marked so,
  * unlinks it. */
@@ -62,6 +65,7 @@ struct sst_reads {
 struct sst_index {
     struct sst_cached cached;
     uint32_t n_blocks;
+    hlc_time stamp; /* sst_file_stamp; 0: none */
     const uint8_t *body;
     uint8_t *data;
 };

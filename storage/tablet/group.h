@@ -100,6 +100,8 @@ struct group_machine_ops {
      * with it; unless it goes `anyway`, only while that promises a lull. True: nothing of the kind
      * is under way. May be NULL. */
     bool (*lull)(void *machine, bool on, bool anyway);
+    /* Its apply will call group_tablet_adopt: it runs as that of a large one. May be NULL. */
+    bool (*adopts)(const uint8_t *bytes, size_t size_bytes);
 };
 
 /* ---- inside apply ---- */
@@ -135,6 +137,17 @@ bool group_tablet_put(struct group_apply *apply, uint64_t storage, uint16_t shar
 bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t shard,
                          const void *key, size_t key_len, hlc_time ts, const void *moved_to,
                          size_t moved_to_len);
+/* All rows of the tablet `from` are written to the tablet `to` at ts, by making its files that
+ * one's (lsm_adopt.h says what they must be like). Does nothing where one of the two is absent. It
+ * is the command's only write to `to`. Waits until both are flushed, and later commands with it; on
+ * a full disk until there is room. False: the store stops; apply must return without another
+ * change, and the command is applied again after the next start. */
+struct group_tablet_name {
+    uint64_t storage;
+    uint16_t shard;
+};
+bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
+                        struct group_tablet_name from, hlc_time ts) MUST_CHECK;
 /* Versions superseded at or below `threshold` may be dropped from now on; never goes back. Part of
  * the state. */
 void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold);

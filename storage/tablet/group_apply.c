@@ -223,6 +223,13 @@ static void apply_roster(struct group *group, const uint8_t *bytes, size_t size_
         state_map_put(&group->state, roster_key, sizeof roster_key, bytes, size_bytes);
 }
 
+static bool needs_fiber(const struct group *group, const uint8_t *bytes, size_t size_bytes)
+{
+    const struct group_machine_ops *machine = group->store->config.machine;
+    return size_bytes >= GROUP_SLOW_BYTES ||
+           (machine->adopts && machine->adopts(bytes, size_bytes));
+}
+
 static void apply_entry(struct group *group, struct raft_entry *entry)
 {
     assert(entry->index == group->applied + 1);
@@ -230,7 +237,7 @@ static void apply_entry(struct group *group, struct raft_entry *entry)
     const uint8_t *bytes = NULL;
     size_t size_bytes = 0;
     enum group_chunk_result result = group_chunks_add(&group->chunks, entry, &bytes, &size_bytes);
-    if (result == GROUP_CHUNK_COMMAND && size_bytes >= GROUP_SLOW_BYTES) {
+    if (result == GROUP_CHUNK_COMMAND && needs_fiber(group, bytes, size_bytes)) {
         start_large(group, entry, bytes, size_bytes);
         return;
     }

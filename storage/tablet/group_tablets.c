@@ -11,12 +11,15 @@
  * the drop. When a later tablet of that name has been flushed, replay meets it too early; its
  * flushed index is above the drop's, which tells it from the one that was dropped.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "storage/lsm/lsm_adopt.h"
 #include "storage/tablet/group_int.h"
 
 enum { WRITE_UNITS = 12 }; /* of task_tick: about a microsecond */
+enum { FULL_WAIT_MS = 500 };
 
 /* Index of the first tablet >= id. */
 static size_t place_of(const struct group *group, struct tablet_id id)
@@ -204,6 +207,37 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
                               .row = moved_to,
                               .row_len = (uint32_t)moved_to_len};
     return write_row(apply, storage, shard, &write);
+}
+
+static int flush_patiently(struct task *task, struct group *group, struct lsm *lsm, struct err *err)
+{
+    int rc;
+    while ((rc = lsm_flush(task, lsm, err)) == ERR_DISK_FULL && !group->stopped)
+        group_pause(task, group, FULL_WAIT_MS);
+    return rc;
+}
+
+/* No other command runs meanwhile, and no snapshot is put in place: the two tablets stay. */
+bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
+                        struct group_tablet_name from, hlc_time ts)
+{
+    struct group *group = apply->group;
+    struct lsm *lsm = group_tablet(group, to.storage, to.shard);
+    struct lsm *source = group_tablet(group, from.storage, from.shard);
+    struct err err; /* who fails ends the store, unless that is ending anyway */
+    assert(apply->task && group->applying);
+    if (!lsm || !source || lsm_flushed(lsm) >= apply->index)
+        return true; /* the latter: replay, and it has them */
+    int rc = store_has_bug(group->store, STORE_BUG_ADOPTS_UNFLUSHED)
+                 ? 0
+                 : flush_patiently(apply->task, group, source, &err);
+    if (!rc)
+        rc = flush_patiently(apply->task, group, lsm, &err);
+    if (!rc)
+        rc = lsm_adopt(apply->task, lsm, source, ts, apply->index, &err);
+    if (rc)
+        group->refused = true;
+    return !rc;
 }
 
 /* ---- looking ---- */

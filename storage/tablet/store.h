@@ -83,6 +83,7 @@ enum store_bug {
     STORE_BUG_SHED_EARLY = 64,   /* a replica forgets all once the roster wants it elsewhere */
     STORE_BUG_MEND_SHORT = 128,  /* a tablet is mended with all files of the copy but one */
     STORE_BUG_FINALIZE_UNASKED = 256, /* a node that is down is taken for upgraded */
+    STORE_BUG_ADOPTS_UNFLUSHED = 512, /* a tablet adopts only what happens to be in files */
 };
 uint32_t store_bugs(const struct store *store);
 

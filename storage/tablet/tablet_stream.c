@@ -77,6 +77,8 @@ static int send_file(struct task *task, struct rpc_stream *stream, struct store 
         return rc;
     struct buf msg = {0};
     buf_put_le64(&msg, file->run);
+    if (file->stamped)
+        buf_put_le64(&msg, file->max_ts);
     rc = send_part(task, stream, PART_FILE, &msg, NULL, 0, err);
     buf_done(&msg);
     uint8_t *piece = mem_alloc(PIECE_BYTES);
@@ -171,6 +173,8 @@ static int close_file(struct task *task, struct tablets_in *in, struct err *err)
     if (rc)
         return rc;
     file->run = in->run;
+    if (in->stamp)
+        manifest_file_stamp(file, in->stamp);
     tablet->n_files++;
     return 0;
 }
@@ -187,6 +191,7 @@ static int read_part(struct task *task, struct tablets_in *in, const struct rpc_
         return in->incoming ? refuse(err) : read_tablet(in, &msg, err);
     case PART_FILE:
         in->run = buf_take_le64(&msg);
+        in->stamp = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
         if (in->incoming || msg.bad)
             return refuse(err);
         return lsm_incoming_open(task, in->node, &in->incoming, err);

@@ -4,7 +4,7 @@
  *     elements  u8 kind, then:
  *       STATE  -                     payload: checkpoint bytes, in pieces (snapshots alone)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
- *       FILE   u64 run               a file of the last tablet begins
+ *       FILE   u64 run [| u64 stamp] a file of the last tablet begins; stamp: lsm_adopt.h, level 9
  *       DATA   -                     payload: its next bytes
  *       CLOSE  -                     it is complete
  *       END    -
@@ -57,7 +57,8 @@ struct tablets_in {
     struct got_tablet *tablets;
     uint32_t n_tablets, cap_tablets;
     struct lsm_incoming *incoming;
-    uint64_t run;
+    uint64_t run;   /* of the file that is coming in */
+    hlc_time stamp; /* likewise; 0: none */
     bool ended;
 };
 

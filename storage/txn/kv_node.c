@@ -94,6 +94,7 @@ const struct group_machine_ops kv_machine_ops = {
     .leader_started = leader_started,
     .leader_stopped = leader_stopped,
     .lull = lull,
+    .adopts = txn_command_adopts,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */

@@ -38,6 +38,7 @@ txn lock-only-left-out 500
 txn forbid-in-memory 1500
 txn stale-lease-read 1500
 txn claim-unseen 3000
+txn adopts-void 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400
@@ -59,6 +60,8 @@ if [ "${2:-all}" = all ]; then
     cluster copy-keeps-deleted 262144 30 "--changes tablets"
     cluster shed-early 0 20 "--members --store-bug 64"
     cluster mend-short 0 60 "--damage --store-bug 128"
+    cluster adopts-unflushed 0 30 "--big --store-bug 512"
+    cluster adopts-outdated 33554432 10 "--big --changes all"
     cluster finalize-unasked 0 30 "--versions --store-bug 256"
     cluster history-unwaited 524288 30 --backup
 fi

@@ -127,6 +127,11 @@ static void give_key(struct world *w, uint32_t i, struct node *node)
     node->config.store_key = (struct encryption_config){"simulated", read_key};
 }
 
+static uint64_t choose_spill_bytes(const struct cluster_config *config)
+{
+    return config->big ? 100 + config->seed % 8 * 100 : 0;
+}
+
 static void boot(struct world *w, uint32_t i)
 {
     struct machine *m = &w->machines[i];
@@ -148,6 +153,7 @@ static void boot(struct world *w, uint32_t i)
                                            .level = level,
                                            .build = level,
                                            .txn_faults = w->config->faults,
+                                           .spill_bytes = choose_spill_bytes(w->config),
                                            .ready = note_ready,
                                            .fail = note_fail,
                                            .fatal = note_fatal,

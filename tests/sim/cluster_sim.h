@@ -42,6 +42,7 @@ struct cluster_config {
     bool damage;      /* the disk of one machine flips bits */
     bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
     bool backup;      /* one is taken all along, and restored */
+    bool big;         /* a transaction of a few rows spills, and its files are adopted */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };

@@ -13,6 +13,7 @@
  *       --damage                   one node's disk flips bits
  *       --versions                 nodes run the level before or this one, until it is finalised
  *       --backup                   a backup is taken all along, and restored
+ *       --big                      a few rows make a big transaction, whose files are adopted
  *       --everything               members, all changes, damage, versions and backup
  *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
  *       --store-bug BITS           one of store.h
@@ -143,7 +144,7 @@ static bool take_flag(struct orders *o, const char *name)
         const char *name;
         bool *is_set;
     } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
-                 {"--lanes", &c->lanes},
+                 {"--lanes", &c->lanes},         {"--big", &c->big},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose}};

@@ -132,17 +132,23 @@ static void fill_info(const struct sim_version *v, struct lsm_version_info *info
         .found = v != NULL, .deleted = v && v->deleted, .ts = v ? v->ts : 0};
 }
 
+void sim_lsm_get(const struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts,
+                 struct lsm_version_info *info, struct buf *row)
+{
+    const struct sim_version *v = see(lsm, key, key_len, ts);
+    fill_info(v, info);
+    if (v && row)
+        buf_put(row, v->data, v->len);
+}
+
 int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts,
             struct lsm_version_info *info, struct buf *row, struct err *err)
 {
     struct lsm_snapshot *pinned = lsm_snapshot_take(lsm);
     int code =
         prng_chance(lsm->rng, 0.1) ? task_sleep(task, prng_below(lsm->rng, 2000000), err) : 0;
-    const struct sim_version *v = code ? NULL : see(lsm, key, key_len, ts);
     if (!code)
-        fill_info(v, info);
-    if (v && row)
-        buf_put(row, v->data, v->len);
+        sim_lsm_get(lsm, key, key_len, ts, info, row);
     lsm_snapshot_release(pinned);
     return code;
 }
@@ -180,7 +186,13 @@ bool lsm_may_hold(struct lsm *lsm, const void *first, uint32_t first_len, const 
 
 void lsm_stats_get(const struct lsm *lsm, struct lsm_stats *out)
 {
-    *out = (struct lsm_stats){.rows_est = lsm->n_rows};
+    enum { ROW_BYTES = 400 }; /* so some annexes are adopted, and others too small */
+    *out = (struct lsm_stats){.rows_est = lsm->n_rows, .memtable_bytes = ROW_BYTES * lsm->n_rows};
+}
+
+int lsm_flush(struct task *task, struct lsm *lsm, struct err *err)
+{
+    return task_sleep(task, prng_below(lsm->rng, 20000000), err);
 }
 
 /* ---- lsm.h: statistics, which no transaction asks for ---- */
@@ -245,7 +257,7 @@ static void look_at_row(struct lsm_scan *scan, uint32_t row, uint32_t span)
     for (; v && v->ts > scan->spec->ts; v = v->older)
         if (v->ts <= scan->spec->uncertain_limit && v->ts > scan->uncertain)
             scan->uncertain = v->ts;
-    if (v && !v->deleted)
+    if (v && (!v->deleted || scan->spec->with_row))
         scan->found[scan->n_found++] = (struct found_row){row, span, v};
 }
 
@@ -301,6 +313,12 @@ static void put_found(struct lsm_scan *scan, const struct found_row *found,
     struct datum ts = datum_i64((int64_t)found->version->ts);
     if (spec->with_ts)
         vec_put(&batch->cols[c++], at, &ts, batch->arena);
+    struct datum bytes = datum_bytes(found->version->data, found->version->len);
+    struct datum deleted = {.kind = PHYS_BOOL, .dec_scale = -1, .u.b = found->version->deleted};
+    if (spec->with_row) {
+        vec_put(&batch->cols[c++], at, &bytes, batch->arena);
+        vec_put(&batch->cols[c++], at, &deleted, batch->arena);
+    }
 }
 
 int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
@@ -309,9 +327,8 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
     const struct lsm_scan_spec *spec = scan->spec;
     uint32_t rows = rows_max < 5 ? rows_max : 5; /* small batches: boundaries everywhere */
     struct datum values[spec->schema->n_columns];
-    struct batch *batch =
-        batch_create((uint32_t)spec->n_columns + spec->with_key + spec->with_span + spec->with_ts,
-                     account);
+    uint32_t n_more = 2u * spec->with_row + spec->with_key + spec->with_span + spec->with_ts;
+    struct batch *batch = batch_create(spec->n_columns + n_more, account);
     uint32_t c = 0;
     for (; c < spec->n_columns; c++)
         vec_alloc(&batch->cols[c],
@@ -323,12 +340,16 @@ int lsm_scan_next(struct task *task, struct lsm_scan *scan, uint32_t rows_max,
         vec_alloc(&batch->cols[c++], PHYS_INT32, rows, batch->arena);
     if (spec->with_ts)
         vec_alloc(&batch->cols[c++], PHYS_INT64, rows, batch->arena);
+    if (spec->with_row) {
+        vec_alloc(&batch->cols[c++], PHYS_BYTES, rows, batch->arena);
+        vec_alloc(&batch->cols[c++], PHYS_BOOL, rows, batch->arena);
+    }
     while (scan->at < scan->n_found && batch->n_rows < rows) {
         const struct found_row *found = &scan->found[scan->at++];
         const struct sim_version *v = found->version;
         const struct sim_row *row = (const void *)v->older;
-        if (!kv_schema_row_decode(spec->schema, row->key, row->key_len, v->data, v->len, values,
-                                  batch->arena))
+        if (!spec->with_row && !kv_schema_row_decode(spec->schema, row->key, row->key_len, v->data,
+                                                     v->len, values, batch->arena))
             abort();
         if (kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, values))
             put_found(scan, found, values, row, batch);

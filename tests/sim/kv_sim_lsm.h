@@ -35,6 +35,9 @@ struct lsm {
 struct lsm *sim_lsm_create(const struct kv_schema *schema, uint16_t shard, struct prng *rng);
 void sim_lsm_drop(struct lsm *lsm); /* freed when the last snapshot goes */
 void sim_lsm_alter(struct lsm *lsm, const struct kv_schema *schema);
+/* As lsm_get, and never waits. */
+void sim_lsm_get(const struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts,
+                 struct lsm_version_info *info, struct buf *row);
 /* The same version twice is one. */
 void sim_lsm_put(struct lsm *lsm, const void *key, uint32_t key_len, hlc_time ts, bool deleted,
                  const void *data, uint32_t len);

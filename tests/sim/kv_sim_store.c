@@ -90,6 +90,29 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
     return lsm != NULL;
 }
 
+bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
+                        struct group_tablet_name from, hlc_time ts)
+{
+    struct lsm *lsm = *find_tablet(apply->group, to.storage, to.shard);
+    const struct lsm *source = *find_tablet(apply->group, from.storage, from.shard);
+    for (uint32_t i = 0; lsm && source && i < source->n_rows; i++) {
+        const struct sim_row *row = &source->rows[i];
+        const struct sim_version *v = row->versions;
+        if (v->older)
+            sim_fail(apply->group->node->sim, "an annex has two versions of a key");
+        struct lsm_version_info info;
+        struct buf there = {0};
+        sim_lsm_get(lsm, row->key, row->key_len, ts, &info, &there);
+        if (info.found && info.ts == ts &&
+            (info.deleted != v->deleted || there.len != v->len ||
+             (v->len && memcmp(there.data, v->data, v->len) != 0)))
+            sim_fail(apply->group->node->sim, "one version of a row is written in two ways");
+        buf_done(&there);
+        sim_lsm_put(lsm, row->key, row->key_len, ts, v->deleted, v->data, v->len);
+    }
+    return true;
+}
+
 void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold)
 {
     if (threshold > apply->group->gc_threshold)

@@ -5,6 +5,7 @@
 #include "base/arena.h"
 #include "storage/tablet/place.h"
 #include "storage/txn/entry/kv_read.h"
+#include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_spill.h"
 
@@ -286,7 +287,8 @@ static void drop_held(struct applying *a, const struct kv_txn_id *txn)
     struct txn_held held;
     if (!txn_state_held(a->group, txn, &held))
         return;
-    group_tablet_drop(a->apply, held.storage, 0);
+    for (uint16_t n = 0; n <= held.n_annexes; n++)
+        group_tablet_drop(a->apply, held.storage, n);
     drop_state(a, 'H', txn);
 }
 
@@ -339,6 +341,7 @@ static void apply_items(struct applying *a, const struct txn_command *command, h
         bool there = true;
         switch ((enum lock_op)item.op) {
         case LOCK_OP_NONE:
+        case LOCK_OP_ANNEX:
             break;
         case LOCK_OP_PUT:
             there = group_tablet_put(a->apply, item.storage, item.shard, item.key, item.key_len, ts,
@@ -664,6 +667,41 @@ static void apply_bulk(struct applying *a)
     a->answer->verdict = TXN_DONE;
 }
 
+/* The rows that follow go to this annex, which may begin here. */
+static bool enter_annex(struct applying *a, const struct txn_item *item, struct txn_held *held,
+                        struct txn_annexes *annexes, struct txn_annex_head *head)
+{
+    uint16_t known = held->n_annexes;
+    if (!txn_annex_head_decode(item, head) || !txn_annexes_note(held, annexes, head))
+        return false;
+    if (head->n <= known)
+        return true;
+    struct arena arena;
+    arena_init(&arena, NULL);
+    const struct kv_schema *schema = txn_annex_schema(head, held->storage, &arena);
+    if (schema)
+        group_tablet_create(a->apply, schema, head->n);
+    arena_done(&arena);
+    return schema != NULL;
+}
+
+static bool put_spilled(struct applying *a, const struct txn_item *item, uint64_t side,
+                        const struct txn_annex_head *head)
+{
+    if (item->storage)
+        return group_tablet_put(
+            a->apply, side, 0, item->key, item->key_len,
+            txn_spill_ts(txn_spill_row_seq(item->data, item->data_len), a->c->epoch), item->data,
+            item->data_len);
+    if (!head->n)
+        return false;
+    if (item->op == LOCK_OP_PUT)
+        return group_tablet_put(a->apply, side, head->n, item->key, item->key_len, head->ts,
+                                item->data, item->data_len);
+    return group_tablet_delete(a->apply, side, head->n, item->key, item->key_len, head->ts,
+                               item->data_len ? item->data : NULL, item->data_len);
+}
+
 /* Batches come in order, each once. The first begins a side tablet; one that is there already was
  * filled under a leadership that ended before its gateway had heard of it. */
 static void apply_spill(struct applying *a)
@@ -671,6 +709,8 @@ static void apply_spill(struct applying *a)
     const struct txn_command *c = a->c;
     struct txn_spill_schema schema;
     struct txn_held held = {0};
+    struct txn_annexes annexes;
+    struct txn_annex_head head = {0};
     struct buf_reader in = c->items;
     struct txn_item item;
     if (txn_state_outcome(a->group, &c->txn, 0, a->answer))
@@ -687,14 +727,13 @@ static void apply_spill(struct applying *a)
     }
     a->answer->verdict = TXN_DONE;
     assert(!held.ts); /* what was committed grows no more */
+    txn_annexes_copy(&held, &annexes);
     for (uint32_t i = 0; i < c->n_items && txn_item_take(&in, &item); i++) {
-        assert(item.storage == held.storage || !is_judged(a));
+        assert(!item.storage || item.storage == held.storage || !is_judged(a));
         if (a->faults & TXN_FAULT_LOST_SPILL)
             break;
-        bool there =
-            group_tablet_put(a->apply, item.storage, 0, item.key, item.key_len,
-                             txn_spill_ts(txn_spill_row_seq(item.data, item.data_len), c->epoch),
-                             item.data, item.data_len);
+        bool there = item.op == LOCK_OP_ANNEX ? enter_annex(a, &item, &held, &annexes, &head)
+                                              : put_spilled(a, &item, held.storage, &head);
         assert(there || !is_judged(a));
     }
     held.batches = c->epoch;
@@ -711,6 +750,23 @@ static void apply_spill_drop(struct applying *a)
         drop_held(a, &a->c->txn);
 }
 
+/* B11. False: the store stops first. */
+static bool adopt_annexes(struct applying *a, const struct txn_held *held)
+{
+    struct buf_reader in = a->c->items;
+    struct txn_item item;
+    for (uint32_t i = 0; i < a->c->n_items && txn_item_take(&in, &item); i++) {
+        if (item.op != LOCK_OP_ANNEX || !item.shard || item.shard > held->n_annexes)
+            continue;
+        struct txn_annex annex = txn_annex_get(held, item.shard);
+        struct group_tablet_name to = {annex.storage, annex.shard};
+        struct group_tablet_name from = {held->storage, item.shard};
+        if (!group_tablet_adopt(a->apply, to, from, held->ts))
+            return false;
+    }
+    return true;
+}
+
 /* Rows from the side tablet, as the leader read them there: a tablet is never read here. */
 static void apply_settle(struct applying *a)
 {
@@ -718,7 +774,10 @@ static void apply_settle(struct applying *a)
     if (!txn_state_held(a->group, &a->c->txn, &held) || !held.ts)
         return;
     hlc_time ts = held.ts;
-    apply_items(a, a->c, ts);
+    if (!(a->c->flags & TXN_ANNEXES))
+        apply_items(a, a->c, ts);
+    else if (!adopt_annexes(a, &held))
+        return;
     if (a->c->flags & TXN_LAST)
         drop_held(a, &a->c->txn);
     set_answer(a->answer, TXN_DONE, 0, ts);

@@ -62,6 +62,17 @@ void txn_command_set_items(struct buf *command, uint32_t n_items)
     store_le32(command->data + AT_ITEMS, n_items);
 }
 
+uint16_t txn_command_flags(const struct buf *command)
+{
+    return load_le16(command->data + AT_FLAGS);
+}
+
+bool txn_command_adopts(const uint8_t *bytes, size_t size)
+{
+    return size >= TXN_COMMAND_HEADER && bytes[AT_KIND] == TXN_SETTLE &&
+           load_le16(bytes + AT_FLAGS) & TXN_ANNEXES;
+}
+
 bool txn_command_frees(const struct buf *command)
 {
     enum { SMALL_BYTES = 64 * 1024 };
@@ -69,7 +80,7 @@ bool txn_command_frees(const struct buf *command)
                                   1u << TXN_FORBID | 1u << TXN_BULK_DROP | 1u << TXN_GC |
                                   1u << TXN_SPILL_DROP;
     return kinds >> command->data[AT_KIND] & 1 ||
-           (load_le16(command->data + AT_FLAGS) & TXN_FREES && command->len <= SMALL_BYTES);
+           (txn_command_flags(command) & TXN_FREES && command->len <= SMALL_BYTES);
 }
 
 bool txn_command_decode(const uint8_t *bytes, size_t size, struct txn_command *out)
@@ -105,7 +116,7 @@ static bool is_change(uint8_t op)
 
 static void put_place(struct buf *out, const struct txn_item *item)
 {
-    assert(item->op <= LOCK_OP_PARKED);
+    assert(item->op <= LOCK_OP_ANNEX);
     assert(!is_change(item->op) || (!item->key_len && item->data_len)); /* a schema, no row */
     buf_reserve(out, 3 * VARINT_BYTES_MAX + 2);
     uint8_t *at = varint_put(varint_put(out->data + out->len, item->storage), item->shard);
@@ -249,6 +260,10 @@ void txn_held_put(struct buf *out, const struct txn_held *held)
     buf_put_le64(out, held->ts);
     buf_put_le16(out, held->n_void);
     buf_put(out, held->voided, 8u * held->n_void);
+    if (!held->n_annexes)
+        return;
+    buf_put_le16(out, held->n_annexes);
+    buf_put(out, held->annexes, (size_t)held->n_annexes * TXN_ANNEX_BYTES);
 }
 
 bool txn_held_decode(const uint8_t *bytes, size_t size, struct txn_held *out)
@@ -259,7 +274,9 @@ bool txn_held_decode(const uint8_t *bytes, size_t size, struct txn_held *out)
     out->ts = buf_take_le64(&in);
     out->n_void = buf_take_le16(&in);
     out->voided = buf_take(&in, 8u * out->n_void);
-    return !in.bad;
+    out->n_annexes = buf_reader_left(&in) ? buf_take_le16(&in) : 0;
+    out->annexes = buf_take(&in, (size_t)out->n_annexes * TXN_ANNEX_BYTES);
+    return !in.bad && out->n_annexes <= TXN_ANNEXES_MAX;
 }
 
 bool txn_key_read(const uint8_t *key, size_t len, struct kv_txn_id *txn)

@@ -75,7 +75,8 @@ enum lock_op {
     LOCK_OP_DROP,
     LOCK_OP_SPILL, /* in entries only: the rest of the transaction's rows is in its side tablet */
     LOCK_OP_GATES, /* in entries only: the number of its table locks */
-    LOCK_OP_PARKED /* in entries only, as their first item: txn_parked.h */
+    LOCK_OP_PARKED, /* in entries only, as their first item: txn_parked.h */
+    LOCK_OP_ANNEX,  /* in SPILL and SETTLE entries only: txn_annex.h */
 };
 
 enum txn_flag {
@@ -84,7 +85,8 @@ enum txn_flag {
     TXN_LAST = 4,         /* SETTLE: nothing is left in the side tablet */
     TXN_FREES = 8,        /* COMMIT, PREPARE: storages go with it; a full disk takes it if small */
     TXN_GATES = 16,       /* KEEP: table locks; COMMIT, PREPARE: they are named */
-    TXN_FLAGS_KNOWN = 31, /* an entry with others is a later version's */
+    TXN_ANNEXES = 32,     /* SPILL: it may fill some; the last SETTLE: some are adopted. Level 9 */
+    TXN_FLAGS_KNOWN = 63, /* an entry with others is a later version's */
 };
 
 enum txn_verdict {
@@ -162,6 +164,9 @@ void txn_command_begin(struct buf *out, const struct txn_command *command, const
 void txn_command_set_ts(struct buf *command, hlc_time ts);
 void txn_command_set_stamp(struct buf *command, hlc_time stamp);
 void txn_command_set_items(struct buf *command, uint32_t n_items);
+uint16_t txn_command_flags(const struct buf *command);
+/* Its apply has annexes adopted. */
+bool txn_command_adopts(const uint8_t *bytes, size_t size);
 /* On a full disk transactions must still be able to end, what they left to go, and tables to be
  * dropped: there may be no other way to make room. */
 bool txn_command_frees(const struct buf *command);
@@ -214,7 +219,10 @@ struct txn_held {
     hlc_time ts;           /* 0: not committed here (yet); else its rows are on their way home */
     uint16_t n_void;       /* once committed: sequence ranges that were rolled back */
     const uint8_t *voided; /* little endian u32 from, to */
+    uint16_t n_annexes;    /* stored only where there are some */
+    const uint8_t *annexes; /* txn_annex.h */
 };
+enum { TXN_ANNEX_BYTES = 18, TXN_ANNEXES_MAX = 64 };
 void txn_held_put(struct buf *out, const struct txn_held *held);
 bool txn_held_decode(const uint8_t *bytes, size_t size, struct txn_held *out);
 

@@ -31,6 +31,8 @@ enum txn_fault {
     TXN_FAULT_STAMPS_UNAWAITED = 1 << 21,   /* a larger stamp is judged beside a smaller one */
     TXN_FAULT_CLAIM_UNSEEN = 1 << 22, /* nobody meets the rows on their way to a side tablet */
     TXN_FAULT_HEIR_RELEASES = 1 << 23, /* an heir that fails lets the parked locks go */
+    TXN_FAULT_ADOPTS_VOID = 1 << 24,   /* an annex is adopted with rows that were rolled back */
+    TXN_FAULT_ADOPTS_OUTDATED = 1 << 25, /* ... with rows that were written again */
 };
 
 #endif

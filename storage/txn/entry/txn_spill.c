@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/row.h"
 #include "storage/txn/entry/kv_read.h"
+#include "storage/txn/entry/txn_annex.h"
 
 enum { SIDE_STORAGE = 1, SIDE_SHARD, SIDE_KEY, SIDE_WHAT, SIDE_DATA, SIDE_SINCE };
 enum { SCAN_COLUMNS = SIDE_DATA };
@@ -171,19 +172,38 @@ static void init_spec(struct txn_spill_scan *scan, hlc_time ts, struct lsm_scan_
                                    .ts = ts};
 }
 
+static struct txn_spill_scan *create_scan(struct lsm_snapshot *take_snapshot,
+                                          const struct txn_spill_read *read, hlc_time *ts)
+{
+    struct txn_spill_scan *scan = mem_zalloc(1, sizeof *scan);
+    arena_init(&scan->arena, NULL);
+    arena_init(&scan->row_arena, NULL);
+    scan->snapshot = take_snapshot;
+    scan->read = *read;
+    *ts = read->read_seq == UINT32_MAX ? HLC_MAX : txn_spill_ts(read->read_seq, 0) - 1;
+    return scan;
+}
+
+static int start_scan(struct task *task, struct txn_spill_scan *take_scan,
+                      struct txn_spill_scan **out, struct err *err)
+{
+    int code = lsm_scan_open(task, take_scan->snapshot, &take_scan->spec, &take_scan->lsm, err);
+    if (code)
+        txn_spill_scan_close(take_scan);
+    else
+        *out = take_scan;
+    return code;
+}
+
 int txn_spill_scan_open(struct task *task, struct lsm_snapshot *take_snapshot, uint64_t side,
                         uint64_t storage, uint16_t shard, const struct kv_span *spans,
                         uint32_t n_spans, bool reverse, const struct txn_spill_read *read,
                         struct txn_spill_scan **out, struct err *err)
 {
-    struct txn_spill_scan *scan = mem_zalloc(1, sizeof *scan);
+    hlc_time ts;
+    struct txn_spill_scan *scan = create_scan(take_snapshot, read, &ts);
     assert(storage || !n_spans); /* all rows, or some of one storage */
-    arena_init(&scan->arena, NULL);
-    arena_init(&scan->row_arena, NULL);
-    scan->snapshot = take_snapshot;
-    scan->read = *read;
     txn_spill_schema(&scan->schema, side);
-    hlc_time ts = read->read_seq == UINT32_MAX ? HLC_MAX : txn_spill_ts(read->read_seq, 0) - 1;
     init_spec(scan, ts, &scan->spec);
     struct kv_span *mapped = arena_array(&scan->arena, struct kv_span, n_spans ? n_spans : 1);
     if (!storage)
@@ -193,13 +213,28 @@ int txn_spill_scan_open(struct task *task, struct lsm_snapshot *take_snapshot, u
     scan->spec.spans = mapped;
     scan->spec.n_spans = storage ? n_spans : 1;
     scan->spec.reverse = reverse;
-    int code = lsm_scan_open(task, scan->snapshot, &scan->spec, &scan->lsm, err);
-    if (code) {
-        txn_spill_scan_close(scan);
-        return code;
-    }
-    *out = scan;
-    return 0;
+    return start_scan(task, scan, out, err);
+}
+
+int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot,
+                         const struct kv_schema *schema, uint64_t storage, uint16_t shard,
+                         const struct kv_span *spans, uint32_t n_spans, bool reverse,
+                         const struct txn_spill_read *read, struct txn_spill_scan **out,
+                         struct err *err)
+{
+    hlc_time ts;
+    struct txn_spill_scan *scan = create_scan(take_snapshot, read, &ts);
+    scan->found = (struct txn_spill_found){.storage = storage, .shard = shard};
+    scan->spec = (struct lsm_scan_spec){.schema = schema,
+                                        .spans = spans,
+                                        .n_spans = n_spans,
+                                        .with_key = true,
+                                        .with_span = true,
+                                        .with_ts = true,
+                                        .with_row = true,
+                                        .reverse = reverse,
+                                        .ts = ts};
+    return start_scan(task, scan, out, err);
 }
 
 void txn_spill_scan_close(struct txn_spill_scan *scan)
@@ -245,6 +280,25 @@ static void read_row(const struct batch *batch, uint32_t row, struct txn_spill_f
     assert(out->op <= LOCK_OP_DELETE); /* changes of storages never go there */
     *seq = (uint32_t)(what >> 16);
     *ts = (hlc_time)((const int64_t *)cols[6].data)[row];
+}
+
+/* Likewise, of an annex. */
+static void read_annexed(const struct batch *batch, uint32_t row, struct txn_spill_found *out,
+                         uint32_t *seq)
+{
+    const struct vec *cols = batch->cols;
+    const struct bytes_view *key = (const struct bytes_view *)cols[0].data + row;
+    const struct bytes_view *data = (const struct bytes_view *)cols[3].data + row;
+    struct txn_annex_version version =
+        txn_annex_version_of((hlc_time)((const int64_t *)cols[2].data)[row]);
+    out->mode = version.mode;
+    out->op = ((const bool *)cols[4].data)[row] ? LOCK_OP_DELETE : LOCK_OP_PUT;
+    out->span = (uint32_t)((const int32_t *)cols[1].data)[row];
+    out->key = view_data(key);
+    out->key_len = key->len;
+    out->data = data->len ? view_data(data) : NULL;
+    out->data_len = data->len;
+    *seq = version.seq;
 }
 
 static bool is_passed_over(const struct txn_spill_scan *scan, const struct txn_spill_found *found,
@@ -314,6 +368,12 @@ int txn_spill_scan_at(struct task *task, struct txn_spill_scan *scan,
             scan->ended = !scan->batch;
             if (scan->ended)
                 return 0;
+        }
+        if (scan->spec.with_row) { /* an annex has no older versions */
+            read_annexed(scan->batch, batch_row(scan->batch, scan->at), &scan->found, &seq);
+            scan->known = !is_passed_over(scan, &scan->found, seq);
+            scan->at += !scan->known;
+            continue;
         }
         read_row(scan->batch, batch_row(scan->batch, scan->at), &scan->found, &seq, &ts);
         scan->known = true;

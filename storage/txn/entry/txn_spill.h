@@ -6,7 +6,8 @@
  * The entry that commits or prepares names the side tablet, its number of batches and the sequence
  * ranges that were rolled back, and is refused where one is missing. From the commit on the rows
  * are read out of the side tablet and written home, again in entries of bounded size, while locks
- * stay and readers read them where they are (txn_settle.c). An abort drops the tablet.
+ * stay and readers read them where they are (txn_settle.c). An abort drops the tablet. Rows that
+ * are written only once lie in annexes instead, whose files go home as they are (txn_annex.h).
  *
  *     active ── spill ──> 'H' open ── COMMIT, resolve ──> 'H' with ts ── settle, last ──> gone
  *                            └── resolve (aborted), SPILL_DROP ──> gone
@@ -86,6 +87,13 @@ int txn_spill_scan_open(struct task *task, struct lsm_snapshot *take_snapshot, u
                         uint64_t storage, uint16_t shard, const struct kv_span *spans,
                         uint32_t n_spans, bool reverse, const struct txn_spill_read *read,
                         struct txn_spill_scan **out, struct err *err) MUST_CHECK;
+/* The same for the annex of (storage, shard), whose spans and schema are borrowed. Rows may lack
+ * the columns that the schema does not have. */
+int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot,
+                         const struct kv_schema *schema, uint64_t storage, uint16_t shard,
+                         const struct kv_span *spans, uint32_t n_spans, bool reverse,
+                         const struct txn_spill_read *read, struct txn_spill_scan **out,
+                         struct err *err) MUST_CHECK;
 /* The row the scan stands at, NULL at the end; stays there until txn_spill_scan_next. */
 int txn_spill_scan_at(struct task *task, struct txn_spill_scan *scan,
                       const struct txn_spill_found **out, struct err *err) MUST_CHECK;

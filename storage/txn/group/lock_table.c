@@ -761,6 +761,11 @@ void lock_forget(struct lock_table *table, struct lock_holder *holder)
     drop_row_if_idle(table, row);
 }
 
+void lock_note_again(struct lock_txn *txn, struct lock_row *row)
+{
+    find_holder(row, txn)->again = true;
+}
+
 void lock_txn_shrink(struct lock_table *table, struct lock_txn *txn)
 {
     struct arena old = txn->arena;

@@ -87,6 +87,7 @@ struct lock_holder {
     struct lock_row *row;
     uint8_t mode;
     bool spilled; /* the row and its values are in the side tablet too */
+    bool again;   /* something of the row was spilled before, if only what was rolled back */
     uint32_t seq; /* of the statement that took it */
     struct lock_weaker *weaker;
     struct list_node row_link, txn_link;
@@ -294,6 +295,8 @@ void lock_txn_spill(struct lock_table *table, struct lock_txn *txn, uint64_t sto
 /* The row is in the side tablet now: it goes from here; one that others wait for keeps its lock,
  * without values. */
 void lock_forget(struct lock_table *table, struct lock_holder *holder);
+/* The transaction holds the row, and has spilled something of it before. */
+void lock_note_again(struct lock_txn *txn, struct lock_row *row);
 /* Gives the memory of what was forgotten back. */
 void lock_txn_shrink(struct lock_table *table, struct lock_txn *txn);
 /* A lock that the transaction has all the time, found in its side tablet. */

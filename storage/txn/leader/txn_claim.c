@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/txn_side.h"
 
 /* Bounds of what is done in one turn of the core, and of an entry. */
 enum {
@@ -105,6 +106,21 @@ static void sort_rows(struct txn_claim *c)
     cut_stretch(c, n);
 }
 
+static bool may_be_annexed(const struct txn_claim *c, const struct lock_txn *txn)
+{
+    for (uint32_t from = 0, to; from < c->n; from = to + 1) {
+        const struct txn_claim_row *first = c->sorted[from];
+        to = c->sorted[c->n - 1]->shard == first->shard ? c->n - 1 : from;
+        while (to + 1 < c->n && c->sorted[to + 1]->shard == first->shard)
+            to++;
+        const struct txn_claim_row *last = c->sorted[to];
+        struct lsm *annex = txn_side_annex(c->g, txn, c->storage, first->shard);
+        if (annex && lsm_may_hold(annex, first->key, first->key_len, last->key, last->key_len, 0))
+            return true;
+    }
+    return false;
+}
+
 static bool may_be_spilled(const struct txn_claim *c, const struct lock_txn *txn)
 {
     const struct txn_claim_row *first = c->sorted[0], *last = c->sorted[c->n - 1];
@@ -116,7 +132,7 @@ static bool may_be_spilled(const struct txn_claim *c, const struct lock_txn *txn
         side && lsm_may_hold(side, from.data, (uint32_t)from.len, to.data, (uint32_t)to.len, 0);
     buf_done(&from);
     buf_done(&to);
-    return may;
+    return may || may_be_annexed(c, txn);
 }
 
 static bool may_be_committed(const struct txn_claim *c)
@@ -127,6 +143,13 @@ static bool may_be_committed(const struct txn_claim *c)
            lsm_may_hold(lsm, first->key, first->key_len, last->key, last->key_len, c->after);
 }
 
+/* As far as memory tells. lsm may be NULL. */
+static bool lacks_key(struct lsm *lsm, const uint8_t *key, size_t key_len)
+{
+    struct lsm_version_info info;
+    return !lsm || (lsm_newest_now(lsm, key, (uint32_t)key_len, &info) && !info.found);
+}
+
 /* Up to the first that the other one holds, or of which only its disk could tell. */
 static void leave_to(struct txn_claim *c, const struct lock_txn *other, uint32_t *lookups)
 {
@@ -135,15 +158,15 @@ static void leave_to(struct txn_claim *c, const struct lock_txn *other, uint32_t
     uint32_t n = side || other->claim ? 0 : c->n;
     for (; n < c->n; n++) {
         const struct txn_claim_row *row = &c->rows[n];
-        struct lsm_version_info info;
         if (txn_claim_mode(other->claim, c->storage, row->shard, row->key, row->key_len))
             break;
         if (!side)
             continue;
         buf_reset(&key);
         txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
-        if (++*lookups > CLAIM_LOOKUPS ||
-            !lsm_newest_now(side, key.data, (uint32_t)key.len, &info) || info.found)
+        struct lsm *annex = txn_side_annex(c->g, other, c->storage, row->shard);
+        if (++*lookups > CLAIM_LOOKUPS || !lacks_key(side, key.data, key.len) ||
+            !lacks_key(annex, row->key, row->key_len))
             break;
     }
     buf_done(&key);
@@ -187,60 +210,41 @@ static struct lock_txn *find_txn(const struct txn_claim *c)
     return txn && txn->incarnation == c->incarnation ? txn : NULL;
 }
 
-/* Its version says no more than its op. */
-static bool is_bare(const struct txn_claim_row *row)
+static void put_rows(const struct txn_claim *c, struct txn_side_entry *e)
 {
-    return !row->own.held && !row->data_len;
-}
-
-static uint32_t put_rows(const struct txn_claim *c, uint64_t side, struct buf *command)
-{
-    struct buf key = {0}, version = {0};
-    const struct txn_claim_row *last = NULL;
-    uint32_t n = 0;
+    uint32_t seq = c->call->seq;
     for (uint32_t i = 0; i < c->n; i++) {
         const struct txn_claim_row *row = c->sorted[i];
         const struct txn_spill_lock *own = &row->own;
         if (!row->kept || (row->op == LOCK_OP_NONE && own->held && own->mode >= c->mode))
             continue;
-        if (last && last->shard == row->shard) {
-            txn_spill_key_anew(&key, row->key, row->key_len);
-        } else {
-            buf_reset(&key);
-            txn_spill_key(&key, c->storage, row->shard, row->key, row->key_len);
-        }
-        if (!last || !is_bare(last) || !is_bare(row) || last->op != row->op) {
-            buf_reset(&version);
-            txn_spill_row(&version, c->call->seq, own->held ? own->since : c->call->seq,
-                          own->held && own->mode > c->mode ? own->mode : c->mode, row->op,
-                          row->data, row->op == LOCK_OP_NONE ? 0 : row->data_len);
-        }
-        last = row;
-        txn_item_put(command, &(struct txn_item){.storage = side,
-                                                 .op = LOCK_OP_PUT,
-                                                 .key = key.data,
-                                                 .key_len = (uint32_t)key.len,
-                                                 .data = version.data,
-                                                 .data_len = (uint32_t)version.len});
-        n++;
+        struct txn_annex_version version = {seq, own->held ? own->since : seq,
+                                            own->held && own->mode > c->mode ? own->mode : c->mode};
+        txn_side_entry_put(
+            e, &(struct txn_side_row){.storage = c->storage,
+                                      .shard = row->shard,
+                                      .key = row->key,
+                                      .key_len = row->key_len,
+                                      .data = row->data,
+                                      .data_len = row->op == LOCK_OP_NONE ? 0 : row->data_len,
+                                      .op = row->op,
+                                      .version = version,
+                                      .is_first = !own->met});
     }
-    buf_done(&key);
-    buf_done(&version);
-    return n;
 }
 
 static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *txn,
                       struct txn_result *result, struct err *err)
 {
-    struct buf command = {0};
+    struct txn_side_entry e;
     struct txn_answer answer;
-    struct txn_command head = {.kind = TXN_SPILL, .txn = txn->id, .epoch = txn->spill_batches + 1};
-    buf_reserve(&command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
-    txn_command_begin(&command, &head, NULL);
-    uint32_t n = put_rows(c, txn->spill, &command);
-    txn_command_set_items(&command, n);
-    int code = n ? txn_propose_patiently(task, c->g, &command, &result->status, &answer, err) : 0;
-    buf_done(&command);
+    txn_side_entry_init(&e, NULL, c->g, txn);
+    buf_reserve(&e.command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
+    put_rows(c, &e);
+    txn_side_entry_end(&e);
+    uint32_t n = e.n_items;
+    int code = n ? txn_propose_patiently(task, c->g, &e.command, &result->status, &answer, err) : 0;
+    txn_side_entry_done(&e);
     txn = find_txn(c);
     if (!n || code || !txn || result->status != TXN_OK)
         return code;

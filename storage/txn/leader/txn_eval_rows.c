@@ -121,6 +121,8 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
     }
     assert(lock_held(at, s->txn) >= mode); /* L2: from now on what is found stays */
     *row = at;
+    if (spilled.met)
+        lock_note_again(s->txn, at);
     const struct lock_value *own =
         at->writer == s->txn ? lock_value_seen(at, UINT32_MAX, s->call->voided, s->call->n_void)
                              : NULL;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_claim.h"
 
 /* An entry of this size is applied in one turn of the core. */
@@ -18,9 +19,9 @@ struct spilling {
     const struct txn_call *call;
     raft_term term;
     uint64_t incarnation;
-    uint64_t side;
     struct lock_txn *txn; /* looked up again after every wait; NULL: it ended */
     struct arena heir;    /* of its values then: some may still be copied */
+    struct buf key;       /* of the row being copied */
 };
 
 static void look_again(struct spilling *s)
@@ -30,44 +31,45 @@ static void look_again(struct spilling *s)
     s->txn = txn && txn->incarnation == s->incarnation ? txn : NULL;
 }
 
-/* Others run while a long value is copied. */
-static void put_version(struct spilling *s, const struct lock_holder *h, uint32_t seq, uint8_t op,
-                        const uint8_t *data, uint32_t len, struct buf *out)
+/* Others run while a long value is copied, and the transaction may end: h is then gone. */
+static void put_version(struct spilling *s, const struct lock_holder *h,
+                        const struct lock_value *value, bool is_only, struct txn_side_entry *e)
 {
-    struct buf key = {0};
     const struct lock_space *space = h->row->space;
-    uint32_t lock_seq = h->seq;
-    uint8_t mode = h->mode;
-    assert(space->shard != LOCK_SHARD_CHANGES && s->side != space->storage);
     h->txn->spill_mask |= lock_spill_bit(space->storage, space->shard);
-    txn_spill_key(&key, space->storage, space->shard, h->row->key, h->row->key_len);
-    size_t begun = txn_item_begin(out, &(struct txn_item){.storage = s->side,
-                                                          .op = LOCK_OP_PUT,
-                                                          .key = key.data,
-                                                          .key_len = (uint32_t)key.len});
-    txn_spill_row(out, seq, lock_seq, mode, op, data, len);
-    buf_end_sized(out, begun);
-    buf_done(&key);
-    if (out->len > BUF_LONG) /* from there on growing gives way too, however little is put */
+    buf_reset(&s->key);
+    buf_put(&s->key, h->row->key, h->row->key_len);
+    txn_side_entry_put(e, &(struct txn_side_row){.storage = space->storage,
+                                                 .shard = space->shard,
+                                                 .key = s->key.data,
+                                                 .key_len = h->row->key_len,
+                                                 .data = value->data,
+                                                 .data_len = value->len,
+                                                 .op = value->op,
+                                                 .version = {value->seq, h->seq, h->mode},
+                                                 .is_first = is_only && !h->again});
+    if (e->command.len > BUF_LONG) /* from there on growing gives way too, however little is put */
         look_again(s);
 }
 
 /* Every version that may still be read or come back by a rollback, the newest of each statement. */
-static uint32_t put_row(struct spilling *s, const struct lock_holder *h, struct buf *out)
+static void put_row(struct spilling *s, const struct lock_holder *h, struct txn_side_entry *e)
 {
     const struct lock_value *value = h->row->writer == h->txn ? h->row->value : NULL;
-    uint32_t n = 0, newer = UINT32_MAX;
-    for (; value && s->txn; value = value->older) {
-        assert(value->seq <= newer);
-        if (value->seq == newer)
-            continue;
-        newer = value->seq;
-        put_version(s, h, value->seq, value->op, value->data, value->len, out);
-        n++;
+    const struct lock_value *oldest = value;
+    if (!value) {
+        put_version(s, h, &(struct lock_value){.seq = s->call->seq}, true, e);
+        return;
     }
-    if (!n)
-        put_version(s, h, s->call->seq, LOCK_OP_NONE, NULL, 0, out);
-    return n ? n : 1;
+    while (oldest->older)
+        oldest = oldest->older;
+    bool is_only = oldest->seq == value->seq;
+    for (uint32_t newer = UINT32_MAX; value && s->txn; value = value->older) {
+        assert(value->seq <= newer);
+        if (value->seq != newer)
+            put_version(s, h, value, is_only, e);
+        newer = value->seq;
+    }
 }
 
 static bool is_spillable(const struct lock_holder *h)
@@ -79,23 +81,22 @@ static bool is_spillable(const struct lock_holder *h)
 static int spill_some(struct task *task, struct spilling *s, struct list_node **from,
                       struct txn_result *result, struct err *err)
 {
-    struct buf command = {.task = task};
+    struct txn_side_entry e;
     struct txn_answer answer = {0};
     struct list_node *end = &s->txn->holders.head, *node = *from;
-    uint32_t n = 0, batch = s->txn->spill_batches + 1;
-    txn_command_begin(
-        &command, &(struct txn_command){.kind = TXN_SPILL, .txn = s->call->txn, .epoch = batch},
-        NULL);
-    for (; s->txn && node != end && command.len < SPILL_ENTRY_BYTES; node = node->next) {
+    uint32_t batch = s->txn->spill_batches + 1;
+    txn_side_entry_init(&e, task, s->g, s->txn);
+    for (; s->txn && node != end && e.command.len < SPILL_ENTRY_BYTES; node = node->next) {
         const struct lock_holder *h = container_of(node, struct lock_holder, txn_link);
         if (is_spillable(h))
-            n += put_row(s, h, &command);
+            put_row(s, h, &e);
     }
-    txn_command_set_items(&command, n);
+    txn_side_entry_end(&e);
+    uint32_t n = e.n_items;
     int code = 0;
     if (n && s->txn)
-        code = txn_propose_patiently(task, s->g, &command, &result->status, &answer, err);
-    buf_done(&command);
+        code = txn_propose_patiently(task, s->g, &e.command, &result->status, &answer, err);
+    txn_side_entry_done(&e);
     look_again(s);
     if (code || !s->txn || result->status != TXN_OK)
         return code;
@@ -132,10 +133,10 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
         if (!code && s.txn)
             lock_txn_spill(&g->locks, s.txn, side);
     }
-    s.side = s.txn ? s.txn->spill : 0;
     struct list_node *from = !code && s.txn ? list_first(&s.txn->holders) : NULL;
     while (from && !code && s.txn && result->status == TXN_OK)
         code = spill_some(task, &s, &from, result, err);
+    buf_done(&s.key);
     if (!s.txn) {
         arena_done(&s.heir);
         txn_result_elsewhere(g, result);
@@ -150,17 +151,40 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
 
 /* ---- meeting -------------------------------------------------------------------------------- */
 
-/* The newest version of the key that counts, in the transaction's side tablet. */
-static int find_version(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
-                        const struct buf *key, const struct kv_seq_range *voided, uint16_t n_void,
-                        struct txn_spill_lock *out, struct err *err)
+/* A look for what one transaction has spilled of a row: its versions, the newest first. */
+struct finding {
+    struct txn_group *g;
+    const struct kv_txn_id *id;
+    const struct kv_seq_range *voided;
+    uint16_t n_void;
+    struct txn_spill_lock *out;
+    bool ended; /* older versions do not matter */
+};
+
+static void take_version(struct finding *f, struct txn_annex_version version, uint8_t op)
+{
+    struct txn_spill_lock *out = f->out;
+    const struct lock_txn *txn = lock_table_txn(&f->g->locks, f->id);
+    out->met = f->ended = true;
+    if (!out->held && (!txn || lock_was_released(txn, version.since)))
+        return; /* and all it did to the row since then was rolled back */
+    if (!out->held) {
+        out->mode = version.mode;
+        out->since = version.since;
+    }
+    out->held = true;
+    f->ended = op != LOCK_OP_NONE && !kv_read_is_void(f->voided, f->n_void, version.seq);
+    out->op = f->ended ? op : LOCK_OP_NONE;
+}
+
+static int find_beside(struct task *task, struct finding *f, const struct buf *key, struct err *err)
 {
     struct lsm_version_info info = {.ts = HLC_MAX};
     struct buf row = {.task = task};
     int code = 0;
-    for (hlc_time below = HLC_MAX; !code; below = info.ts - 1) {
-        const struct lock_txn *txn = lock_table_txn(&g->locks, id);
-        struct lsm *lsm = txn && txn->spill ? group_tablet(g->group, txn->spill, 0) : NULL;
+    for (hlc_time below = HLC_MAX; !code && !f->ended; below = info.ts - 1) {
+        const struct lock_txn *txn = lock_table_txn(&f->g->locks, f->id);
+        struct lsm *lsm = txn && txn->spill ? group_tablet(f->g->group, txn->spill, 0) : NULL;
         struct datum what;
         buf_reset(&row);
         if (!lsm)
@@ -169,22 +193,28 @@ static int find_version(struct task *task, struct txn_group *g, const struct kv_
         if (code || !info.found || row_find(row.data, row.len, 4, &what) != 1)
             break;
         assert(info.ts <= below); /* each turn goes further back */
-        uint32_t since = txn_spill_row_since(row.data, row.len);
-        txn = lock_table_txn(&g->locks, id);
-        if (!out->held && (!txn || lock_was_released(txn, since)))
-            break; /* and all it did to the row since then was rolled back */
-        if (!out->held) {
-            out->mode = (uint8_t)(what.u.i64 >> 8);
-            out->since = since;
-        }
-        out->held = true;
-        out->op = (uint8_t)what.u.i64;
-        if (out->op != LOCK_OP_NONE &&
-            !kv_read_is_void(voided, n_void, (uint32_t)((uint64_t)what.u.i64 >> 16)))
-            break;
-        out->op = LOCK_OP_NONE;
+        struct txn_annex_version version = {.seq = txn_spill_row_seq(row.data, row.len),
+                                            .since = txn_spill_row_since(row.data, row.len),
+                                            .mode = (uint8_t)(what.u.i64 >> 8)};
+        take_version(f, version, (uint8_t)what.u.i64);
     }
     buf_done(&row);
+    return code;
+}
+
+static int find_annexed(struct task *task, struct finding *f, uint64_t storage, uint16_t shard,
+                        const uint8_t *key, uint32_t key_len, struct err *err)
+{
+    const struct lock_txn *txn = lock_table_txn(&f->g->locks, f->id);
+    struct lsm *lsm = txn ? txn_side_annex(f->g, txn, storage, shard) : NULL;
+    struct lsm_version_info info = {0};
+    int code = 0;
+    if (lsm && !lsm_newest_now(lsm, key, key_len, &info)) {
+        f->out->waited = true;
+        code = lsm_newest(task, lsm, key, key_len, &info, err);
+    }
+    if (!code && info.found)
+        take_version(f, txn_annex_version_of(info.ts), info.deleted ? LOCK_OP_DELETE : LOCK_OP_PUT);
     return code;
 }
 
@@ -195,6 +225,7 @@ int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_i
 {
     const struct lock_txn *txn = lock_table_txn(&g->locks, id);
     struct lsm *lsm = txn && txn->spill ? group_tablet(g->group, txn->spill, 0) : NULL;
+    struct finding f = {.g = g, .id = id, .voided = voided, .n_void = n_void, .out = out};
     struct lsm_version_info info;
     struct buf side_key = {0};
     int code = 0;
@@ -204,10 +235,10 @@ int txn_spill_find(struct task *task, struct txn_group *g, const struct kv_txn_i
     txn_spill_key(&side_key, storage, shard, key, key_len);
     if (!lsm_newest_now(lsm, side_key.data, (uint32_t)side_key.len, &info) || info.found) {
         out->waited = true;
-        code = find_version(task, g, id, &side_key, voided, n_void, out, err);
+        code = find_beside(task, &f, &side_key, err);
     }
     buf_done(&side_key);
-    return code;
+    return code || f.ended ? code : find_annexed(task, &f, storage, shard, key, key_len, err);
 }
 
 /* One other transaction: if it holds the row, the lock table says so afterwards. */

@@ -59,7 +59,8 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
               struct txn_result *result, struct err *err) MUST_CHECK;
 /* What a transaction's side tablet says about a row. */
 struct txn_spill_lock {
-    bool held; /* it is there, locked at least */
+    bool met;  /* something of it is there, or in an annex */
+    bool held; /* ... and it is still locked */
     uint8_t mode;
     uint8_t op;     /* of the newest version not rolled back; NONE: there is no such */
     uint32_t since; /* sequence number of the statement that locked it */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
+#include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_serial.h"
 
@@ -18,9 +19,10 @@ struct own_row {
 };
 
 /* Rows of a side tablet that belong into the reading: the transaction's own, or committed ones that
- * are not home yet. No two sides have the same key, their transactions hold locks. */
+ * are not home yet. No two transactions have the same key there, they hold locks. A side tablet
+ * hides its annex, which follows it. */
 struct side {
-    uint64_t storage;
+    uint64_t storage; /* 0: an annex */
     struct lsm_snapshot *snapshot; /* until the scan over it is open */
     struct txn_spill_read read;
     struct txn_spill_scan *scan;
@@ -132,6 +134,42 @@ static bool matters(const struct txn_group *g, const struct kv_read *read, hlc_t
            (txn->prep_ts <= read->read_ts || txn->outcome_ts <= raise_limit(g, read, limit));
 }
 
+static int open_side(struct task *task, struct side *side, const struct txn_scan_spec *spec,
+                     struct err *err)
+{
+    struct lsm_snapshot *snapshot = side->snapshot;
+    side->snapshot = NULL;
+    if (!side->storage)
+        return txn_spill_annex_open(task, snapshot, spec->schema, spec->schema->id, spec->shard,
+                                    spec->spans, spec->n_spans, spec->reverse, &side->read,
+                                    &side->scan, err);
+    return txn_spill_scan_open(task, snapshot, side->storage, spec->schema->id, spec->shard,
+                               spec->spans, spec->n_spans, spec->reverse, &side->read, &side->scan,
+                               err);
+}
+
+static void close_side(struct side *side)
+{
+    lsm_snapshot_release(side->snapshot);
+    if (side->scan)
+        txn_spill_scan_close(side->scan);
+}
+
+/* The transaction's side tablet and its annex for the spec's tablet: how many of the two it has. */
+static uint32_t pin_spilled(struct txn_group *g, const struct lock_txn *txn,
+                            const struct txn_scan_spec *spec, struct txn_spill_read read,
+                            struct side *out)
+{
+    struct lsm *lsm = group_tablet(g->group, txn->spill, 0);
+    struct lsm *annex = txn_side_annex(g, txn, spec->schema->id, spec->shard);
+    uint32_t n = 0;
+    if (lsm)
+        out[n++] = (struct side){txn->spill, lsm_snapshot_take(lsm), read, NULL};
+    if (annex)
+        out[n++] = (struct side){0, lsm_snapshot_take(annex), read, NULL};
+    return n;
+}
+
 /* Looks into one side tablet, which may wait. *writer: its transaction, if rows lie in the spans;
  * else it is added to `cleared`. */
 static int look_at_spilled(struct task *task, struct txn_group *g, const struct kv_read *read,
@@ -141,7 +179,7 @@ static int look_at_spilled(struct task *task, struct txn_group *g, const struct 
     uint64_t bit = lock_spill_bit(spec->schema->id, spec->shard);
     const struct txn_spill_found *row = NULL;
     const struct txn_spill_read all = {.read_seq = UINT32_MAX};
-    struct txn_spill_scan *scan;
+    struct side sides[2];
     struct lock_txn *found = NULL;
     list_each(struct lock_txn, t, &g->locks.spilled,
               spill_link) if (!found && t->spill_mask & bit && !is_cleared(cleared, &t->id) &&
@@ -151,16 +189,18 @@ static int look_at_spilled(struct task *task, struct txn_group *g, const struct 
     if (!lsm || cleared->n == sizeof cleared->ids / sizeof *cleared->ids)
         return 0;
     struct kv_txn_id id = found->id;
-    int code =
-        txn_spill_scan_open(task, lsm_snapshot_take(lsm), found->spill, spec->schema->id,
-                            spec->shard, spec->spans, spec->n_spans, false, &all, &scan, err);
-    if (code)
-        return code;
-    code = txn_spill_scan_at(task, scan, &row, err);
+    uint32_t n = pin_spilled(g, found, spec, all, sides);
+    int code = 0;
+    for (uint32_t i = 0; i < n && !code && !row; i++) {
+        code = open_side(task, &sides[i], spec, err);
+        if (!code)
+            code = txn_spill_scan_at(task, sides[i].scan, &row, err);
+    }
     *writer = row ? lock_table_txn(&g->locks, &id) : NULL;
     if (!row)
         cleared->ids[cleared->n++] = id;
-    txn_spill_scan_close(scan);
+    for (uint32_t i = 0; i < n; i++)
+        close_side(&sides[i]);
     return code;
 }
 
@@ -341,29 +381,26 @@ static void pin_sides(struct txn_scan *scan, struct txn_group *g, const struct k
     uint64_t bit = lock_spill_bit(scan->spec.schema->id, scan->spec.shard);
     uint32_t n = 0;
     list_each(struct lock_txn, t, &g->locks.spilled, spill_link) n++;
-    scan->sides = arena_array(&scan->arena, struct side, n);
+    scan->sides = arena_array(&scan->arena, struct side, 2 * n);
     list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
     {
-        struct lsm *lsm = t->spill_mask & bit ? group_tablet(g->group, t->spill, 0) : NULL;
         bool seen = t->settling ? t->outcome_ts <= read->read_ts
                                 : read->has_writes && kv_txn_id_equal(&t->id, &read->txn);
+        struct txn_spill_read what = {.read_seq = UINT32_MAX};
         struct txn_held held;
-        if (!lsm || !seen)
+        if (!(t->spill_mask & bit) || !seen)
             continue;
-        struct side *side = &scan->sides[scan->n_sides++];
         assert(!t->settling || t->outcome_ts); /* committed, or it would be read by nobody */
-        side->storage = t->spill;
-        side->snapshot = lsm_snapshot_take(lsm);
-        side->read.read_seq = UINT32_MAX;
         if (!t->settling) {
-            side->read = (struct txn_spill_read){read->read_seq, read->n_void, NULL};
+            what = (struct txn_spill_read){read->read_seq, read->n_void, NULL};
             if (read->n_void)
-                side->read.voided =
+                what.voided =
                     arena_memdup(&scan->arena, read->voided, read->n_void * sizeof *read->voided);
         } else if (txn_state_held(g->group, &t->id, &held)) {
-            side->read.n_void = held.n_void;
-            side->read.voided = txn_held_voided(&held, &scan->arena);
+            what.n_void = held.n_void;
+            what.voided = txn_held_voided(&held, &scan->arena);
         }
+        scan->n_sides += pin_spilled(g, t, &scan->spec, what, scan->sides + scan->n_sides);
     }
 }
 
@@ -387,12 +424,7 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
     if (merged)
         init_columns(scan);
     for (uint32_t i = 0; i < scan->n_sides; i++) {
-        struct side *side = &scan->sides[i];
-        struct lsm_snapshot *snapshot = side->snapshot;
-        side->snapshot = NULL;
-        int code = txn_spill_scan_open(task, snapshot, side->storage, spec->schema->id, spec->shard,
-                                       spec->spans, spec->n_spans, spec->reverse, &side->read,
-                                       &side->scan, err);
+        int code = open_side(task, &scan->sides[i], spec, err);
         if (code)
             return code;
     }
@@ -519,11 +551,8 @@ void txn_scan_close(struct txn_scan *scan)
 {
     if (scan->lsm)
         lsm_scan_close(scan->lsm);
-    for (uint32_t i = 0; i < scan->n_sides; i++) {
-        lsm_snapshot_release(scan->sides[i].snapshot);
-        if (scan->sides[i].scan)
-            txn_spill_scan_close(scan->sides[i].scan);
-    }
+    for (uint32_t i = 0; i < scan->n_sides; i++)
+        close_side(&scan->sides[i]);
     lsm_snapshot_release(scan->snapshot);
     batch_destroy(scan->pending);
     arena_done(&scan->row_arena);

@@ -10,6 +10,7 @@
 
 #include "base/key.h"
 #include "base/row.h"
+#include "storage/lsm/lsm_adopt.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/manifest_int.h"
 #include "tests/support/rt_test.h"
@@ -305,27 +306,87 @@ static void body_mend(struct task *task, void *arg)
     arena_done(&arena);
 }
 
-static void body_bulk(struct task *task, void *arg)
+/* Rows that say they are of `ts`, under a timestamp that no reader reaches; all in files. */
+static struct lsm *fill_ahead(struct task *task, struct lsm_node *node, int64_t from, int64_t to,
+                              hlc_time ts)
+{
+    struct err err;
+    struct row_of r = {0};
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){ts, 1}, 1, &schema);
+    for (int64_t k = from; k < to; k++) {
+        make(&r, k, ts)->ts = UINT64_C(1) << 63 | (uint64_t)k;
+        lsm_write(NULL, lsm, 1, &r.write);
+    }
+    row_done(&r);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    return lsm;
+}
+
+static void drop_for_good(struct task *task, struct lsm_node *node, struct lsm *lsm)
+{
+    struct err err;
+    struct manifest_edit *edit = manifest_edit_create();
+    manifest_edit_tablet_drop(edit, lsm_id(lsm));
+    lsm_drop(lsm);
+    rt_ok(manifest_commit(task, lsm_node_manifest(node), edit, &err), &err);
+}
+
+static hlc_time newest_of(struct task *task, struct lsm *lsm, int64_t k)
+{
+    struct err err;
+    struct row_of r = {0};
+    struct lsm_version_info info;
+    make(&r, k, 0);
+    rt_ok(lsm_newest(task, lsm, r.key.data, (uint32_t)r.key.len, &info, &err), &err);
+    row_done(&r);
+    return info.ts;
+}
+
+static void body_adopt(struct task *task, void *arg)
+{
+    struct err err;
+    struct lsm_node *node;
+    struct lsm_stats stats;
+    open_in(task, "n", &node);
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
+    struct lsm *behind = fill_ahead(task, node, 0, 5000, 5);
+    rt_ok(lsm_adopt(task, lsm, behind, 5, 2, &err), &err);
+    rt_check(lsm->version->n_runs == 1 && lsm->version->runs[0].id == 0);
+    drop_for_good(task, node, behind);
+    struct lsm *among = fill_ahead(task, node, 4000, 7000, 8);
+    rt_ok(lsm_adopt(task, lsm, among, 8, 3, &err), &err);
+    lsm_stats_get(lsm, &stats);
+    rt_check(stats.runs == 2 && !stats.bytes_flushed && !stats.bytes_compacted);
+    /* As after a crash before the second is dropped: each reads the files in its own way. */
+    lsm_close(task, among);
+    lsm_close(task, lsm);
+    lsm_node_close(task, node);
+    open_in(task, "n", &node);
+    rt_ok(lsm_open(node, task_core(task), (struct tablet_id){1, 0}, &lsm, &err), &err);
+    rt_ok(lsm_open(node, task_core(task), (struct tablet_id){8, 1}, &among, &err), &err);
+    rt_check(lsm_flushed(lsm) == 3 && count_all(task, among, 100) == 0);
+    rt_check(newest_of(task, among, 4500) == (UINT64_C(1) << 63 | 4500));
+    drop_for_good(task, node, among);
+    for (int compacted = 0; compacted < 2; compacted++) {
+        rt_check(count_all(task, lsm, 4) == 0 && count_all(task, lsm, 7) == 5000);
+        rt_check(count_all(task, lsm, 8) == 7000);
+        rt_check(newest_of(task, lsm, 10) == 5 && newest_of(task, lsm, 4500) == 8);
+        rt_ok(lsm_compact(task, lsm, &err), &err);
+    }
+    lsm_close(task, lsm);
+    lsm_node_close(task, node);
+}
+
+static void body_split(struct task *task, void *arg)
 {
     struct err err;
     struct lsm_node *node;
     open_in(task, "n", &node);
     struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
-    fill(lsm, 0, 100, 3, 1);
-    struct lsm_bulk *bulk;
-    struct row_of r = {0};
-    rt_ok(lsm_bulk_open(task, node, &schema, &bulk, &err), &err);
-    for (int64_t k = 1000; k < 30000; k++)
-        rt_ok(lsm_bulk_add(task, bulk, make(&r, k, 5), &err), &err);
-    struct arena arena;
-    arena_init(&arena, NULL);
-    struct manifest_file *files;
-    size_t n;
-    rt_ok(lsm_bulk_finish(task, bulk, &arena, &files, &n, &err), &err);
-    rt_check(n > 2);
-    rt_ok(lsm_ingest(task, lsm, files, n, 2, &err), &err);
+    fill(lsm, 1000, 30000, 5, 1);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    fill(lsm, 0, 100, 3, 2);
     rt_check(count_all(task, lsm, 10) == 29100 && count_all(task, lsm, 4) == 100);
-    rt_check(lsm_unflushed_from(lsm) == 1);
     /* The same spans split: every row once. */
     struct lsm_snapshot *s = lsm_snapshot_take(lsm);
     struct buf keys = {0};
@@ -346,15 +407,10 @@ static void body_bulk(struct task *task, void *arg)
     rt_check(total == 29100 && most < 8000);
     lsm_snapshot_release(s);
     buf_done(&keys);
-    rt_ok(lsm_bulk_open(task, node, &schema, &bulk, &err), &err);
-    rt_ok(lsm_bulk_add(task, bulk, make(&r, 1, 5), &err), &err);
-    lsm_bulk_abort(task, bulk);
     rt_ok(lsm_compact(task, lsm, &err), &err);
     rt_check(count_all(task, lsm, 10) == 29100);
     lsm_close(task, lsm);
     lsm_node_close(task, node);
-    row_done(&r);
-    arena_done(&arena);
 }
 
 struct sampled {
@@ -639,9 +695,14 @@ static void test_mend(void **state)
 {
     rt_test_run(body_mend, NULL);
 }
-static void test_bulk(void **state)
+static void test_adopt(void **state)
 {
-    rt_test_run(body_bulk, NULL);
+    rt_test_run(body_adopt, NULL);
+}
+
+static void test_split(void **state)
+{
+    rt_test_run(body_split, NULL);
 }
 static void test_sample(void **state)
 {
@@ -673,11 +734,12 @@ int main(void)
     for (int i = 0; i < 2; i++)
         columns[i].absent = datum_null((enum phys_kind)columns[i].kind);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_stream), cmocka_unit_test(test_bulk),
+        cmocka_unit_test(test_stream), cmocka_unit_test(test_split),
         cmocka_unit_test(test_sample), cmocka_unit_test(test_spared),
         cmocka_unit_test(test_drop),   cmocka_unit_test(test_drop_full),
         cmocka_unit_test(test_budget), cmocka_unit_test(test_cores),
         cmocka_unit_test(test_mend),   cmocka_unit_test(test_ordered),
+        cmocka_unit_test(test_adopt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

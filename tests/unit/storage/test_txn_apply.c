@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "storage/tablet/state_map.h"
+#include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/lock_table.h"
@@ -16,6 +17,8 @@ struct group {
     struct state_map state;
     int puts, deletes;
     hlc_time last_ts, threshold;
+    struct group_tablet_name adopted;
+    bool stops; /* before it has adopted anything */
 };
 struct group_apply {
     struct group *group;
@@ -75,6 +78,15 @@ bool group_tablet_delete(struct group_apply *a, uint64_t storage, uint16_t shard
                          size_t kl, hlc_time ts, const void *moved, size_t len)
 {
     a->group->deletes++;
+    a->group->last_ts = ts;
+    return true;
+}
+bool group_tablet_adopt(struct group_apply *a, struct group_tablet_name to,
+                        struct group_tablet_name from, hlc_time ts)
+{
+    if (a->group->stops)
+        return false;
+    a->group->adopted = to;
     a->group->last_ts = ts;
     return true;
 }
@@ -541,6 +553,51 @@ static void test_spilled_rows_go(void **state)
     free_group(g);
 }
 
+/* A batch with a row of statement seq for the annex of tablet 9/4, or the entry that adopts it. */
+static uint8_t run_annexed(struct group *g, uint8_t kind, uint32_t batch, uint32_t seq)
+{
+    struct buf entry = {0};
+    struct txn_spill_schema any;
+    struct txn_command parsed;
+    struct txn_command head = {.kind = kind, .flags = TXN_ANNEXES, .txn = t1, .epoch = batch};
+    struct txn_annex_version version = {seq, 1, KV_LOCK_UPDATE};
+    struct txn_annex_head annex = {.n = 1, .ts = txn_annex_ts(version), .storage = 9, .shard = 4};
+    struct group_apply apply = {g};
+    struct txn_answer answer;
+    head.flags |= kind == TXN_SETTLE ? TXN_LAST : 0;
+    head.n_items = kind == TXN_SETTLE ? 1 : 2;
+    txn_command_begin(&entry, &head, NULL);
+    txn_annex_head_put(&entry, 77, &annex, batch == 1 ? txn_spill_schema(&any, 9) : NULL);
+    txn_item_put(&entry, &(struct txn_item){
+                             .op = LOCK_OP_DELETE, .key = (const uint8_t *)"k", .key_len = 1});
+    assert_true(txn_command_decode(entry.data, entry.len, &parsed));
+    assert_int_equal(txn_command_adopts(entry.data, entry.len), kind == TXN_SETTLE);
+    txn_apply(&apply, 0, &parsed, entry.data, entry.len, &answer, NULL, NULL);
+    buf_done(&entry);
+    return answer.verdict;
+}
+
+static void test_annexes_are_adopted(void **state)
+{
+    struct group *g = make_group();
+    struct txn_held held;
+    assert_int_equal(run_annexed(g, TXN_SPILL, 1, 6), TXN_DONE);
+    assert_int_equal(run_annexed(g, TXN_SPILL, 2, 3), TXN_DONE);
+    struct txn_annex_version version = txn_annex_version_of(g->last_ts);
+    assert_true(g->deletes == 2 && version.seq == 3 && version.since == 1);
+    assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_NONE); /* not committed yet */
+    assert_int_equal(run_big(g, TXN_COMMIT, 1, 0, 2), TXN_COMMITTED);
+    g->stops = true; /* nothing may be forgotten that was not adopted */
+    assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_NONE);
+    assert_true(txn_state_held(g, &t1, &held) && txn_annex_find(&held, 9, 4) == 1);
+    assert_true(txn_annex_get(&held, 1).first_seq == 3 && txn_annex_get(&held, 1).last_seq == 6);
+    g->stops = false;
+    assert_int_equal(run_annexed(g, TXN_SETTLE, 0, 1), TXN_DONE);
+    assert_true(g->adopted.storage == 9 && g->adopted.shard == 4 && g->last_ts == 50);
+    assert_false(txn_state_held(g, &t1, &held));
+    free_group(g);
+}
+
 static void test_kept_locks(void **state)
 {
     struct group *g = make_group();
@@ -586,6 +643,7 @@ int main(void)
         cmocka_unit_test(test_ids_never_repeat),
         cmocka_unit_test(test_spilled_rows_are_named),
         cmocka_unit_test(test_spilled_rows_go),
+        cmocka_unit_test(test_annexes_are_adopted),
         cmocka_unit_test(test_kept_locks),
         cmocka_unit_test(test_hostile_bytes),
     };
