@@ -10,8 +10,38 @@ enum {
     LONG_KEY = 1024,
 };
 
-static int compare(const struct bytes_view *keys, const struct key_ref *a, const struct key_ref *b)
+/* Each ref's word: the first bytes in which keys may differ, filled up with zeros. True: keys with
+ * equal words are equal. */
+static bool make_words(const struct bytes_view *keys, struct key_ref *refs, size_t n)
 {
+    const struct bytes_view *first = &keys[refs[0].row];
+    uint32_t shared = first->len < LONG_KEY ? first->len : LONG_KEY;
+    bool is_whole = true;
+    for (size_t i = 1; i < n; i++) {
+        const struct bytes_view *key = &keys[refs[i].row];
+        const uint8_t *a = view_data(first), *b = view_data(key);
+        uint32_t at = 0;
+        while (at < shared && at < key->len && a[at] == b[at])
+            at++;
+        shared = at;
+        is_whole &= key->len == first->len;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct bytes_view *key = &keys[refs[i].row];
+        const uint8_t *bytes = view_data(key);
+        refs[i].word = 0;
+        for (uint32_t at = shared; at < shared + sizeof refs->word; at++)
+            refs[i].word = refs[i].word << 8 | (at < key->len ? bytes[at] : 0);
+    }
+    return is_whole && first->len <= shared + sizeof refs->word;
+}
+
+/* keys NULL: the words say it all. */
+static inline int compare(const struct bytes_view *keys, const struct key_ref *a,
+                          const struct key_ref *b)
+{
+    if (a->word != b->word || !keys)
+        return (a->word > b->word) - (a->word < b->word);
     if (keys[a->row].len >= LONG_KEY && compute_over(keys[a->row].len / LONG_KEY))
         return 0; /* the order does not matter any more */
     return view_compare(&keys[a->row], &keys[b->row]);
@@ -101,6 +131,7 @@ static void sort_part(const struct bytes_view *keys, struct key_ref *refs, size_
 int sort_peers(struct key_ref *refs, size_t n, const struct bytes_view *keys, struct err *err)
 {
     assert(n <= SORT_PEERS_MAX);
-    sort_part(keys, refs, n);
+    if (n > 1)
+        sort_part(make_words(keys, refs, n) ? NULL : keys, refs, n);
     return compute_check((uint32_t)n, err);
 }
