@@ -4,78 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/core.h"
-#include "base/env.h"
-#include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_two_phase.h"
-
-#define WORK_MS UINT64_C(1000000)
-
-enum {
-    ACCOUNTS = 10,
-    START_BALANCE = 1000,
-    COUNTERS = 2,
-    PARENTS = 4,
-    OPS_MAX = 20000,
-    MADE_MAX = 200,
-    BULK_ROWS = 60,
-    KEEPS = 2,
-    VOID_ID = 1000000, /* journal rows from here on were rolled back */
-};
-
-enum op_state { OP_OPEN, OP_COMMITTED, OP_ABORTED, OP_UNKNOWN };
-
-struct op {
-    uint8_t state;
-    bool noted; /* left a row in a table of one group too */
-    int64_t from, to, amount;
-    hlc_time commit_ts;
-};
-
-/* A table made by the work itself, with bulk rows. */
-struct made {
-    uint8_t state; /* enum op_state of its creation */
-    bool dropping; /* a drop was tried: it may be gone */
-    storage_id id;
-    uint32_t rows;
-    hlc_time commit_ts;
-    struct kv_rows_table table;
-};
-
-/* Who has a kept lock, and until when he may go by what he was told. */
-struct keep {
-    uint32_t owner, node;
-    uint64_t until_ns;
-};
-
-struct kv_work {
-    struct kv_work_world world;
-    uint32_t n_made;
-    struct made made[MADE_MAX];
-    struct kv_rows_table accounts, journal, counters, parents, children, notes, locks;
-    struct kv_skew skew;
-    uint32_t owner_next;
-    struct keep keeps[KEEPS];
-    bool ready, stop, checking, checked;
-    uint32_t last_acked; /* number of the last transfer a client was told of, + 1 */
-    uint32_t n_ops;
-    struct op ops[OPS_MAX];
-    int64_t counter_acked[COUNTERS], counter_unknown[COUNTERS];
-    int64_t child_next;
-};
-
-struct client {
-    struct kv_work *w;
-    struct kv *kv;
-    struct core *core;
-    struct prng *prng;
-    struct kv_sim_result *result;
-    const bool *stop;  /* of the node; may be NULL */
-    uint32_t *running; /* the same */
-    struct task *task;
-    struct err err;
-    hlc_time commit_ts; /* of the last commit */
-};
+#include "tests/sim/kv_work_int.h"
 
 void kv_work_fail(struct kv_work *w, const char *fmt, ...)
 {
@@ -94,34 +24,6 @@ void kv_work_fail(struct kv_work *w, const char *fmt, ...)
 static bool chance(struct client *c, double p)
 {
     return prng_chance(c->prng, p);
-}
-
-static uint64_t draw(struct client *c, uint64_t below)
-{
-    return prng_below(c->prng, below);
-}
-
-static struct kv_txn *begin(struct client *c, enum kv_isolation isolation)
-{
-    struct kv_txn_options options = {
-        .isolation = isolation,
-        .deadline_ns = env_mono_ns(c->task->env) + (1000 + draw(c, 4000)) * WORK_MS,
-    };
-    err_clear(&c->err);
-    return kv_txn_begin(c->kv, &options);
-}
-
-static int statement(struct client *c, struct kv_txn *txn, const struct kv_rows_table *a,
-                     const struct kv_rows_table *b, struct kv_read *read)
-{
-    const struct kv_schema *schemas[] = {&a->schema, b ? &b->schema : NULL};
-    int code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
-    while (code && kv_txn_retry(txn) == KV_RETRY_GATE) {
-        code = kv_gate_wait(c->task, txn, &c->err);
-        if (!code)
-            code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
-    }
-    return code;
 }
 
 /* Codes a client may see under faults; anything else is a bug. */
@@ -893,99 +795,12 @@ void kv_work_destroy(struct kv_work *w)
 
 /* ---- the end -------------------------------------------------------------------------------- */
 
-static int read_all(struct client *c, const struct kv_rows_table *t, struct kv_rows *rows)
-{
-    for (uint32_t tries = 0;; tries++) {
-        struct kv_read read;
-        struct kv_txn *txn = begin(c, KV_READ_COMMITTED);
-        struct kv_rows_query query = {.table = t};
-        rows->n = 0;
-        int code = statement(c, txn, t, NULL, &read);
-        if (!code)
-            code = kv_rows_read(c->task, c->kv, txn, &read, &query, rows, &c->err);
-        kv_abort(c->task, txn);
-        if (!code || tries == 5)
-            return code;
-    }
-}
-
-static void check_transfers(struct client *c, const struct kv_rows *accounts,
-                            const struct kv_rows *journal)
-{
-    struct kv_work *w = c->w;
-    int64_t balances[ACCOUNTS];
-    uint8_t *seen = calloc(OPS_MAX, 1);
-    for (int i = 0; i < ACCOUNTS; i++)
-        balances[i] = START_BALANCE;
-    for (uint32_t i = 0; seen && i < journal->n; i++) {
-        const int64_t *row = &journal->values[i * journal->width];
-        const struct op *op = &w->ops[row[0] < VOID_ID ? row[0] : 0];
-        if (row[0] >= VOID_ID) {
-            kv_work_fail(c->w, "a row that was rolled back is there");
-            break;
-        }
-        seen[row[0]] = 1;
-        balances[row[1]] -= row[3];
-        balances[row[2]] += row[3];
-        if (row[1] != op->from || row[2] != op->to || row[3] != op->amount)
-            kv_work_fail(c->w, "transfer %lld is not what was written", (long long)row[0]);
-        if (op->state == OP_ABORTED)
-            kv_work_fail(c->w, "transfer %lld was reported as not committed and is there",
-                         (long long)row[0]);
-    }
-    for (uint32_t i = 0; seen && i < w->n_ops; i++)
-        if (w->ops[i].state == OP_COMMITTED && !seen[i])
-            kv_work_fail(c->w, "transfer %u was acknowledged and is lost", i);
-    for (uint32_t i = 0; i < accounts->n; i++) {
-        const int64_t *row = &accounts->values[i * accounts->width];
-        if (row[1] != balances[row[0]])
-            kv_work_fail(c->w, "account %lld holds %lld, its transfers make %lld",
-                         (long long)row[0], (long long)row[1], (long long)balances[row[0]]);
-    }
-    free(seen);
-}
-
-static void check_rest(struct client *c, const struct kv_rows *counters,
-                       const struct kv_rows *parents, const struct kv_rows *children)
-{
-    struct kv_work *w = c->w;
-    for (uint32_t i = 0; i < counters->n; i++) {
-        int64_t key = counters->values[i * counters->width],
-                v = counters->values[i * counters->width + 1];
-        if (v < w->counter_acked[key] || v > w->counter_acked[key] + w->counter_unknown[key])
-            kv_work_fail(c->w, "counter %lld is %lld with %lld acknowledged and %lld unknown",
-                         (long long)key, (long long)v, (long long)w->counter_acked[key],
-                         (long long)w->counter_unknown[key]);
-    }
-    for (uint32_t i = 0; i < children->n; i++) {
-        const int64_t *row = &children->values[i * children->width];
-        if (!kv_rows_find(parents, row[1]))
-            kv_work_fail(c->w, "child %lld lost its parent %lld", (long long)row[0],
-                         (long long)row[1]);
-    }
-}
-
 static void run_check(struct task *task, void *arg)
 {
     struct client c = *(struct client *)arg;
-    struct kv_rows rows[5] = {0};
-    const struct kv_rows_table *tables[] = {&c.w->accounts, &c.w->journal, &c.w->counters,
-                                            &c.w->parents, &c.w->children};
-    int code = 0;
     free(arg);
     c.task = task;
-    for (uint32_t i = 0; i < 5 && !code; i++)
-        code = read_all(&c, tables[i], &rows[i]);
-    if (code) {
-        kv_work_fail(c.w, "the last reading failed: %s", c.err.message);
-    } else {
-        check_transfers(&c, &rows[0], &rows[1]);
-        check_rest(&c, &rows[2], &rows[3], &rows[4]);
-    }
-    for (uint32_t i = 0; i < 5; i++)
-        kv_rows_done(&rows[i]);
-    if (kv_skew_find_circle(&c.w->skew))
-        kv_work_fail(c.w, "SERIALIZABLE transactions depend on each other in a circle");
+    kv_work_check_end(&c);
     c.w->checked = true;
 }
 

@@ -1,0 +1,108 @@
+/* kv_work_int.h: what the clients (kv_work.c) note, for the check at the end (kv_work_end.c). */
+#ifndef CAIRN_TESTS_SIM_KV_WORK_INT_H
+#define CAIRN_TESTS_SIM_KV_WORK_INT_H
+
+#include "base/core.h"
+#include "base/env.h"
+#include "tests/sim/kv_skew.h"
+#include "tests/sim/kv_work.h"
+
+#define WORK_MS UINT64_C(1000000)
+
+enum {
+    ACCOUNTS = 10,
+    START_BALANCE = 1000,
+    COUNTERS = 2,
+    PARENTS = 4,
+    OPS_MAX = 20000,
+    MADE_MAX = 200,
+    BULK_ROWS = 60,
+    KEEPS = 2,
+    VOID_ID = 1000000, /* journal rows from here on were rolled back */
+};
+
+enum op_state { OP_OPEN, OP_COMMITTED, OP_ABORTED, OP_UNKNOWN };
+
+struct op {
+    uint8_t state;
+    bool noted; /* left a row in a table of one group too */
+    int64_t from, to, amount;
+    hlc_time commit_ts;
+};
+
+/* A table made by the work itself, with bulk rows. */
+struct made {
+    uint8_t state; /* enum op_state of its creation */
+    bool dropping; /* a drop was tried: it may be gone */
+    storage_id id;
+    uint32_t rows;
+    hlc_time commit_ts;
+    struct kv_rows_table table;
+};
+
+/* Who has a kept lock, and until when he may go by what he was told. */
+struct keep {
+    uint32_t owner, node;
+    uint64_t until_ns;
+};
+
+struct kv_work {
+    struct kv_work_world world;
+    uint32_t n_made;
+    struct made made[MADE_MAX];
+    struct kv_rows_table accounts, journal, counters, parents, children, notes, locks;
+    struct kv_skew skew;
+    uint32_t owner_next;
+    struct keep keeps[KEEPS];
+    bool ready, stop, checking, checked;
+    uint32_t last_acked; /* number of the last transfer a client was told of, + 1 */
+    uint32_t n_ops;
+    struct op ops[OPS_MAX];
+    int64_t counter_acked[COUNTERS], counter_unknown[COUNTERS];
+    int64_t child_next;
+};
+
+struct client {
+    struct kv_work *w;
+    struct kv *kv;
+    struct core *core;
+    struct prng *prng;
+    struct kv_sim_result *result;
+    const bool *stop;  /* of the node; may be NULL */
+    uint32_t *running; /* the same */
+    struct task *task;
+    struct err err;
+    hlc_time commit_ts; /* of the last commit */
+};
+
+void kv_work_check_end(struct client *c);
+
+static inline uint64_t draw(struct client *c, uint64_t below)
+{
+    return prng_below(c->prng, below);
+}
+
+static inline struct kv_txn *begin(struct client *c, enum kv_isolation isolation)
+{
+    struct kv_txn_options options = {
+        .isolation = isolation,
+        .deadline_ns = env_mono_ns(c->task->env) + (1000 + draw(c, 4000)) * WORK_MS,
+    };
+    err_clear(&c->err);
+    return kv_txn_begin(c->kv, &options);
+}
+
+static inline int statement(struct client *c, struct kv_txn *txn, const struct kv_rows_table *a,
+                            const struct kv_rows_table *b, struct kv_read *read)
+{
+    const struct kv_schema *schemas[] = {&a->schema, b ? &b->schema : NULL};
+    int code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
+    while (code && kv_txn_retry(txn) == KV_RETRY_GATE) {
+        code = kv_gate_wait(c->task, txn, &c->err);
+        if (!code)
+            code = kv_stmt_begin(c->task, txn, schemas, b ? 2 : 1, NULL, read, &c->err);
+    }
+    return code;
+}
+
+#endif
