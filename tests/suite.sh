@@ -2,8 +2,8 @@
 sim_bin=$B/tests/sim
 beside tidy/analyser tests/tidy/analyse.sh "$B"
 beside tidy/lint tests/tidy/lint.sh "$B"
-for e in txn schema roster; do
-    [ -x "$B/tests/model/${e}_explorer" ] && run "model/${e}_explorer" "$B/tests/model/${e}_explorer" check
+for e in "$B"/tests/model/*_explorer; do
+    [ -x "$e" ] && run "model/${e##*/}" "$e" check
 done
 [ -x "$sim_bin/raft_sim" ] && run sim/raft "$sim_bin/raft_sim" --seeds 1..2000
 [ -x "$sim_bin/store_sim" ] && run sim/store "$sim_bin/store_sim" --seeds 1..20
