@@ -105,7 +105,8 @@ void *hashmap_put(struct hashmap *map, const void *key, size_t key_len, void *va
     if (map->entry_count == map->entry_cap)
         rebuild_hashmap(map);
     size_t at = hash & map->slot_mask;
-    while (map->slots[at])
+    /* A hole gives up its slot: a key that comes and goes does not probe past its own holes. */
+    while (map->slots[at] && map->entries[map->slots[at] - 1].value)
         at = (at + 1) & map->slot_mask;
     map->entries[map->entry_count++] =
         (struct hashmap_entry){.key = key, .key_len = key_len, .hash = hash, .value = value};
@@ -201,7 +202,7 @@ void *intmap_put(struct intmap *map, uint64_t key, void *value)
     if (map->entry_count == map->entry_cap)
         rebuild_intmap(map);
     size_t at = hash_u64(key, 0) & map->slot_mask;
-    while (map->slots[at])
+    while (map->slots[at] && map->entries[map->slots[at] - 1].value)
         at = (at + 1) & map->slot_mask;
     map->entries[map->entry_count++] = (struct intmap_entry){key, value};
     map->slots[at] = (uint32_t)map->entry_count;

@@ -71,10 +71,11 @@ void hlc_merge_trusted(struct hlc *hlc, hlc_time seen)
 
 enum hlc_result hlc_merge(struct hlc *hlc, hlc_time seen)
 {
-    uint64_t last = hlc_last(hlc), wall = hlc_wall_us(hlc);
-    uint64_t ours = hlc_micros(last) > wall ? hlc_micros(last) : wall;
+    hlc_time last = hlc_last(hlc);
     if (seen <= last)
         return HLC_OK;
+    uint64_t wall = hlc_wall_us(hlc);
+    uint64_t ours = hlc_micros(last) > wall ? hlc_micros(last) : wall;
     if (hlc_micros(seen) > ours + hlc->offset_max_us)
         return HLC_TOO_FAR_AHEAD;
     hlc_merge_trusted(hlc, seen);

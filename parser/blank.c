@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 static bool is_word_byte(char c)
 {
@@ -79,10 +80,19 @@ void blank_constants(const char *text, size_t len, struct buf *out)
     }
 }
 
+/* strcasestr for a word in lower case, whose preparation takes longer than a short statement. */
+static char *find_word(char *text, const char *word)
+{
+    const char first[] = {word[0], (char)(word[0] & ~' '), 0};
+    while ((text = strpbrk(text, first)) && strncasecmp(text, word, strlen(word)))
+        text++;
+    return text;
+}
+
 void blank_passwords(char *text)
 {
     static const char word[] = "password", hidden[] = " ?", blanks[] = " \t\r\n\f";
-    for (char *at = text; (at = strcasestr(at, word));) {
+    for (char *at = text; (at = find_word(at, word));) {
         at += sizeof word - 1;
         const char *end = at + strlen(at), *next = at + strspn(at, blanks);
         while (skip_comment(next, end) != next) {

@@ -220,9 +220,11 @@ static void release(struct task *task, struct advisory_lock **at)
 
 int advisory_check(struct task *task, struct session *s, struct err *err)
 {
+    if (!s->advisory)
+        return 0;
     uint64_t now = env_mono_ns(s->node->env);
     uint32_t n = 0, i = 0;
-    if (!s->advisory || now - s->advisory_asked_ns < KV_KEPT_MS * UINT64_C(1000000))
+    if (now - s->advisory_asked_ns < KV_KEPT_MS * UINT64_C(1000000))
         return 0;
     for (struct advisory_lock *lock = s->advisory; lock; lock = lock->next)
         n++;

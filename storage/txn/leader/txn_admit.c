@@ -28,9 +28,10 @@ bool txn_is_serving(const struct txn_group *g, struct txn_result *result)
 int txn_merge_clock(struct task *task, struct txn_group *g, node_id gateway, hlc_time ts,
                     struct err *err)
 {
-    mono_ns limit = env_mono_ns(g->kv->env) + 500 * TXN_MS;
-    while (hlc_merge(g->kv->hlc, ts) != HLC_OK) {
-        if (env_mono_ns(g->kv->env) >= limit) {
+    for (mono_ns limit = 0; hlc_merge(g->kv->hlc, ts) != HLC_OK;) {
+        mono_ns now = env_mono_ns(g->kv->env);
+        limit = limit ? limit : now + 500 * TXN_MS;
+        if (now >= limit) {
             err_set(err, ERR_SYSTEM_ERROR, "clock of node %u is too far ahead", gateway);
             return err_hint(err, "Set the clock of that machine right (NTP).");
         }
