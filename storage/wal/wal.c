@@ -8,6 +8,7 @@
 #include "storage/wal/wal_int.h"
 
 enum { PATH_BYTES = 512, CHUNK_KEEP_MAX = 1 << 20, PIECE_BYTES = 4 << 20, CUT_BYTES = 1024 };
+enum { PAGE_BYTES = 4096, FILL_PAGES_MAX = 64, FILL_SHARE = 256, FILL_AFTER_CHUNKS = 16 };
 
 void wal_path(const struct wal *wal, const char *name, char *out, size_t size)
 {
@@ -257,18 +258,26 @@ static void encode_write(struct wal *wal, const struct wal_write *w)
 
 static void drain(struct task *task, void *arg);
 
-void wal_start_lane_job(struct wal *wal)
+/* True: the caller is to post the lane's job. */
+static bool take_lane(struct wal *wal)
 {
     if (wal->lane_busy || wal->stopped)
-        return;
+        return false;
     wal->lane_busy = true;
-    lane_post(wal->lane, drain, wal);
+    return true;
+}
+
+void wal_start_lane_job(struct wal *wal)
+{
+    if (take_lane(wal))
+        lane_post(wal->lane, drain, wal);
 }
 
 enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
 {
     enum wal_append_result result = WAL_ACCEPTED;
     uint64_t bytes = write_bytes(wal, write);
+    bool posts = false;
     lock_take(&wal->lock);
     if (wal->stopped) {
         result = WAL_STOPPED;
@@ -286,9 +295,11 @@ enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
             *wal->writes_tail = write;
             wal->writes_tail = &write->next;
         }
-        wal_start_lane_job(wal);
+        posts = take_lane(wal);
     }
     lock_give(&wal->lock);
+    if (posts) /* not under the lock: the first thing the lane does is to take it */
+        lane_post(wal->lane, drain, wal);
     return result;
 }
 
@@ -407,6 +418,29 @@ static void note_sync(struct wal *wal, uint64_t began_ns)
     lock_give(&wal->lock);
 }
 
+/* A block that is only allocated costs its first sync a change of the file's extents, and one that
+ * is not cached costs its first write a read. A stream of short commits would pay that at every
+ * page: zeros are written a stretch ahead of it, and synced with this chunk. A load has no use for
+ * them. */
+static int fill_ahead(struct task *task, struct wal *wal, struct wal_segment *seg,
+                      const struct wal_chunk *chunk, struct err *err)
+{
+    static const uint8_t zeros[PAGE_BYTES];
+    struct file_iov pages[FILL_PAGES_MAX];
+    uint64_t most = wal->config.segment_bytes / FILL_SHARE, end = chunk->offset + chunk->data.len;
+    wal->short_chunks = chunk->data.len <= most / 4 ? wal->short_chunks + 1 : 0;
+    if (wal->short_chunks < FILL_AFTER_CHUNKS || end <= seg->filled_to)
+        return 0;
+    uint64_t from = (end + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES, to = from;
+    int n = 0;
+    for (; n < FILL_PAGES_MAX && to - from < most && to + PAGE_BYTES <= seg->size_bytes; n++) {
+        pages[n] = (struct file_iov){zeros, PAGE_BYTES};
+        to += PAGE_BYTES;
+    }
+    seg->filled_to = to;
+    return n ? file_pwritev(task, seg->file, pages, n, from, err) : 0;
+}
+
 /* A large chunk is synced piece by piece: whoever watches the log must see it get on. */
 static int write_chunk(struct task *task, struct wal *wal, struct wal_chunk *chunk, struct err *err)
 {
@@ -416,6 +450,8 @@ static int write_chunk(struct task *task, struct wal *wal, struct wal_chunk *chu
     int code = seg->file ? 0 : make_segment_file(task, wal, seg, err);
     size_t len = chunk->data.len, piece;
     assert(code || seg->file);
+    if (!code)
+        code = fill_ahead(task, wal, seg, chunk, err);
     for (size_t at = 0; at < len && !code; at += piece) {
         piece = len - at < PIECE_BYTES ? len - at : PIECE_BYTES;
         code = file_pwrite(task, seg->file, chunk->data.data + at, piece, chunk->offset + at, err);

@@ -23,6 +23,7 @@ struct wal_segment {
     uint64_t id;
     uint64_t size_bytes; /* of the file */
     uint64_t end_offset; /* behind the last record */
+    uint64_t filled_to;  /* the lane's: zeros were written ahead of the records up to here */
     uint64_t live;       /* slots and group states that lie here */
     uint64_t freed_in;   /* the batch with the write that last made one of them superfluous */
     uint32_t readers;
@@ -76,6 +77,7 @@ struct wal {
     struct wal_config config;
     struct lane *lane;
     struct keyring *keys; /* NULL: entries are written as they are */
+    uint64_t short_chunks; /* the lane's: so many were written since the last long one */
 
     struct lock lock;
     struct intmap groups;         /* id -> struct wal_group */

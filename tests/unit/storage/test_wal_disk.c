@@ -653,6 +653,51 @@ static void test_shrink_full(void **state)
     rt_test_run(body_shrink_full, NULL);
 }
 
+/* ---- zeros ahead of short commits ---- */
+
+static struct {
+    uint64_t end;   /* of all that was written to the segment */
+    uint64_t bytes; /* zeros included */
+    int fresh;      /* writes that began a page of which nothing was written before */
+} written;
+
+static int write_and_count(struct task *task, struct file *file, const struct file_iov *iov,
+                           int iov_count, uint64_t at, struct err *err)
+{
+    uint64_t len = 0;
+    for (int i = 0; i < iov_count; i++)
+        len += iov[i].len;
+    written.bytes += len;
+    written.fresh += (at + len + 4095) / 4096 > (written.end + 4095) / 4096;
+    written.end = at + len > written.end ? at + len : written.end;
+    return real_ops->file_pwritev(task, file, iov, iov_count, at, err);
+}
+
+static void body_fill(struct task *task, void *arg)
+{
+    enum { COMMITS = 200 };
+    struct err err;
+    struct wal *wal;
+    struct wal_group_info info;
+    struct wal_config config = {.segment_bytes = 16 << 20, .ballast_bytes = 4096};
+    wrap_ops(task->env);
+    ops.file_pwritev = write_and_count;
+    rt_ok(wal_open(task, ".", &config, &wal, &err), &err);
+    for (uint64_t i = 1; i <= COMMITS; i++)
+        put(task, wal, 1, i, true);
+    wal_close(task, wal);
+    rt_check(written.fresh < 10 && written.bytes < 3 * COMMITS * ENTRY_BYTES); /* of 52 pages */
+    rt_ok(wal_open(task, ".", &config, &wal, &err), &err);
+    rt_check(wal_group_info(wal, 1, &info));
+    rt_check(info.quarantine == RAFT_HEALTHY && info.last == COMMITS);
+    wal_close(task, wal);
+}
+
+static void test_fill(void **state)
+{
+    rt_test_run(body_fill, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -660,6 +705,7 @@ int main(void)
         cmocka_unit_test(test_busy),     cmocka_unit_test(test_full),
         cmocka_unit_test(test_full_cut), cmocka_unit_test(test_sector),
         cmocka_unit_test(test_shrink),   cmocka_unit_test(test_shrink_full),
+        cmocka_unit_test(test_fill),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
