@@ -214,7 +214,6 @@ static void take_messages(struct core *core)
     }
     core->stats.messages += n;
     metric_add(core->metrics, METRIC_core_messages, (int64_t)n);
-    core->last_message = core->now;
 }
 
 struct call_msg {

@@ -11,9 +11,7 @@
  * once (order restored), so a burst costs one wake-up. Messages from one sender to one core arrive
  * in order.
  *
- * A loop that exchanged messages in the last millisecond polls up to 20 us before it sleeps,
- * because waking a sleeping thread costs more than a point query; never with more runnable cores
- * than CPUs.
+ * A loop whose work comes in quick succession polls for a moment before it sleeps (idle_poll.h).
  *
  * Invariants
  * 1. Everything that hangs on a core (fibers, timers, sockets, listeners) is touched by its thread
@@ -120,7 +118,6 @@ struct core {
     size_t scheduler_san_bytes;
     void *scheduler_fiber;
     struct prng *shuffle; /* simulator only: disturbs the order of ready tasks */
-    mono_ns last_message;
     mono_ns turn_start;
     mono_ns stall_logged;
     struct core_stats stats;

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +18,6 @@
 #include "base/env_uv_int.h"
 #include "base/mem.h"
 #include "base/stack_int.h"
-
-enum { SPIN_NS = 20 * 1000, SPIN_AFTER_MESSAGE_NS = 1000 * 1000 };
 
 static struct env_uv *of(struct env *env)
 {
@@ -208,13 +207,14 @@ static void push_job(struct uv_queue *q, job_fn *fn, void *arg)
     pthread_mutex_lock(&q->lock);
     *q->tail = job;
     q->tail = &job->next;
-    if (q->idle_count)
-        pthread_cond_signal(&q->ready);
-    else if (q->thread_count < q->thread_max && !add_thread(q) && q->thread_count == 0) {
+    bool wakes = q->idle_count > 0;
+    if (!wakes && q->thread_count < q->thread_max && !add_thread(q) && q->thread_count == 0) {
         fprintf(stderr, "cairn: cannot start a worker thread: %s\n", strerror(errno));
         abort();
     }
     pthread_mutex_unlock(&q->lock);
+    if (wakes) /* only now: it may run at once on this CPU, and needs the lock first */
+        pthread_cond_signal(&q->ready);
 }
 
 static void wait_quiet(struct uv_queue *q)
@@ -314,23 +314,29 @@ static void arm_timer(struct uv_core *uc)
     uc->armed_at = at;
 }
 
-/* Looks at the inbox for a short while instead of sleeping at once. True if something came. */
-static bool spin(struct uv_core *uc)
+/* Notes what the turn tells about the load. */
+static bool take_turn(struct uv_core *uc)
 {
     struct core *core = uc->core;
-    if (!uc->spins || core->now - core->last_message > SPIN_AFTER_MESSAGE_NS)
+    const struct core_stats *stats = &core->stats;
+    uint64_t work = stats->switches + stats->messages, yields = stats->yields;
+    bool more = core_turn(core);
+    if (stats->switches + stats->messages != work)
+        idle_poll_note_work(&uc->idle, core->turn_start, core->now);
+    uc->has_long_work = stats->yields != yields;
+    return more;
+}
+
+/* True: once more around the loop instead of sleeping. */
+static bool keep_polling(struct uv_core *uc)
+{
+    struct env *env = uc->core->env;
+    if (!uc->may_poll || !idle_poll_is_worthwhile(&uc->idle, uc->core->now))
         return false;
-    mono_ns end = env_mono_ns(core->env) + SPIN_NS;
-    do {
-        for (int i = 0; i < 64; i++) {
-            if (atomic_load_explicit(&core->inbox, memory_order_relaxed))
-                return true;
-#if defined(__x86_64__)
-            __builtin_ia32_pause();
-#endif
-        }
-    } while (env_mono_ns(core->env) < end);
-    return false;
+    mono_ns offered = env_mono_ns(env);
+    sched_yield();
+    idle_poll_note_offer(&uc->idle, offered, env_mono_ns(env));
+    return true;
 }
 
 static void close_handle(uv_handle_t *handle, void *arg)
@@ -347,15 +353,13 @@ static void *run_core(void *arg)
     uv_watch_thread_init();
     uv_watch_add(of(core->env), uc);
     for (;;) {
-        bool more = core_turn(core);
+        bool more = take_turn(uc);
         if (core_should_end(core))
             break;
-        if (more) {
+        if (more || keep_polling(uc)) {
             uv_run(&uc->loop, UV_RUN_NOWAIT);
             continue;
         }
-        if (spin(uc))
-            continue;
         arm_timer(uc);
         if (!core_prepare_sleep(core))
             continue;
@@ -379,7 +383,8 @@ static int start_core(struct env *env, struct core *core, struct err *err)
     uc->core = core;
     core->env_core = uc;
     uint32_t cores = core->runtime->serving_count;
-    uc->spins = cores > 1 && core->index < cores && cores < of(env)->cpu_count;
+    /* Under a quota, time spent polling would be missing for work. */
+    uc->may_poll = core->index < cores && cores < of(env)->cpu_count && !of(env)->limits.cpus;
     int rc = uv_loop_init(&uc->loop);
     if (rc) {
         free(uc);

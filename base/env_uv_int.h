@@ -9,9 +9,10 @@
 #include "base/core.h"
 #include "base/env.h"
 #include "base/env_uv.h"
+#include "base/idle_poll.h"
 #include "base/log.h"
 
-enum { UV_SCRATCH_BYTES = 64 * 1024, PORTS_MAX = 64 };
+enum { UV_SCRATCH_BYTES = 64 * 1024, PORTS_MAX = 64, UV_HELD_MAX = 8 };
 
 struct uv_job {
     struct uv_job *next;
@@ -73,7 +74,12 @@ struct uv_core {
     mono_ns armed_at; /* 0 = not */
     pthread_t thread;
     pthread_t self; /* the same, as the thread itself knows it */
-    bool spins;
+    bool may_poll;
+    struct idle_poll idle;
+    bool has_long_work;                /* a fiber gave way in the last turn */
+    struct uv_sock *held[UV_HELD_MAX]; /* with a short write that waits for the turn's end */
+    uint32_t held_count;
+    struct core_defer held_defer;
     struct uv_core *watch_next;
     mono_ns reported_since; /* the stall whose place was printed */
     mono_ns watched_since;  /* what ran when the watchdog looked last, and what the thread had */

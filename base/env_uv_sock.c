@@ -17,6 +17,7 @@ enum {
     BACKLOG = 511,
     CLOSE_GRACE_NS = 1000 * 1000 * 1000,
     IOV_MAX_HERE = 64,
+    HELD_BYTES_MAX = 1024,
     PIECE_BYTES = 256 * 1024
 };
 
@@ -46,6 +47,7 @@ struct uv_sock {
     struct task *writer;
     size_t queued;
     int write_error;
+    struct buf held; /* written, and not given to the system yet; see may_hold */
     struct core_timer close_timer;
     struct list_node accept_link;
     char peer[64];
@@ -283,13 +285,57 @@ static int send_some(struct uv_sock *s, const struct file_iov *iov, int iov_coun
     return sent == total ? 0 : queue_rest(s, iov, iov_count, sent, total - sent);
 }
 
+static void send_held(struct core *core, struct core_defer *defer)
+{
+    struct uv_core *uc = uv_core_of(core);
+    for (uint32_t i = 0; i < uc->held_count; i++) {
+        struct uv_sock *s = uc->held[i];
+        struct file_iov iov = {s->held.data, s->held.len};
+        s->write_error = send_some(s, &iov, 1);
+        buf_done(&s->held);
+    }
+    uc->held_count = 0;
+}
+
+/* Before anything else is done with the socket. */
+static void settle_held(struct uv_sock *s)
+{
+    if (s->held.len)
+        send_held(s->core, NULL);
+}
+
+/* Each answer wakes a client, who may take the CPU and its caches from the next fiber. While short
+ * fibers stand in line, their answers leave together: when UV_HELD_MAX are there, or the turn ends.
+ * Nobody's answer waits for a fiber that is known to compute long. */
+static bool may_hold(const struct uv_sock *s, const struct file_iov *iov, int iov_count)
+{
+    const struct uv_core *uc = uv_core_of(s->core);
+    return s->core->current && (s->core->ready_count || uc->held_count) && !uc->has_long_work &&
+           !s->queued && iov_count == 1 && iov->len && iov->len <= HELD_BYTES_MAX;
+}
+
+static void hold(struct uv_sock *s, const struct file_iov *iov)
+{
+    struct uv_core *uc = uv_core_of(s->core);
+    buf_put(&s->held, iov->data, iov->len);
+    uc->held[uc->held_count++] = s;
+    core_defer(s->core, &uc->held_defer, send_held);
+    if (uc->held_count == UV_HELD_MAX)
+        send_held(s->core, NULL);
+}
+
 int uv_sock_queue(struct sock *sock, const struct file_iov *iov, int iov_count, struct err *err)
 {
     struct uv_sock *s = sock_of(sock);
+    settle_held(s);
     if (s->shut || s->closing)
         return set_uv(err, UV_ECONNABORTED, "send data to", s->peer);
     if (s->write_error)
         return set_uv(err, s->write_error, "send data to", s->peer);
+    if (may_hold(s, iov, iov_count)) {
+        hold(s, iov);
+        return 0;
+    }
     while (iov_count > 0) {
         int n = iov_count < IOV_MAX_HERE ? iov_count : IOV_MAX_HERE;
         int rc = send_some(s, iov, n);
@@ -429,6 +475,7 @@ void uv_sock_shutdown(struct sock *sock)
 void uv_sock_close(struct sock *sock)
 {
     struct uv_sock *s = sock_of(sock);
+    settle_held(s);
     s->ready_fn = NULL;
     s->closing = true;
     if (s->reading)
@@ -814,6 +861,7 @@ int uv_sock_move(struct task *task, struct sock *sock, struct core *to, struct s
     uv_os_fd_t fd;
     char peer[64];
     snprintf(peer, sizeof peer, "%s", s->peer);
+    settle_held(s);
     int rc = s->pending.len > s->pending_at || s->queued ? UV_EBUSY
                                                          : uv_fileno((uv_handle_t *)&s->tcp, &fd);
     int copy = rc ? -1 : dup(fd);

@@ -357,6 +357,59 @@ static void sockets_body(struct task *task, void *arg)
     rt_check(strstr(err.message, "connection refused") != NULL);
 }
 
+static void write_in_line(struct task *task, void *arg)
+{
+    char long_one[3000];
+    struct sock *s = arg;
+    memset(long_one, 'c', sizeof long_one);
+    rt_ok(sock_write(task, s, "a", 1, &err), &err);
+    rt_ok(sock_write(task, s, "b", 1, &err), &err);
+    rt_ok(sock_write(task, s, long_one, sizeof long_one, &err), &err);
+    rt_ok(sock_write(task, s, "d", 1, &err), &err);
+    sock_close(s);
+}
+
+static void write_once(struct task *task, void *arg)
+{
+    rt_ok(sock_write(task, arg, "e", 1, &err), &err);
+}
+
+/* Short writes of fibers that stand in line are held back: none is lost, late or out of order. */
+static void held_body(struct task *task, void *arg)
+{
+    enum { N = 2 * UV_HELD_MAX + 3 };
+    struct listener *l;
+    struct sock *near[N], *far[N];
+    char got[3003];
+    size_t n;
+    rt_ok(sock_listen(task, "127.0.0.1", 0, &l, &err), &err);
+    for (int i = 0; i < N; i++) {
+        rt_ok(sock_connect(task, "127.0.0.1", listener_port(l), &near[i], &err), &err);
+        rt_ok(listener_accept(task, l, &far[i], &err), &err);
+    }
+    for (int i = 0; i < N; i++)
+        task_spawn(task->core, TASK_TXN, "once", write_once, far[i]);
+    for (int i = 0; i < N; i++) {
+        read_exactly(task, near[i], got, 1);
+        rt_check(got[0] == 'e');
+    }
+    for (int i = 0; i < N; i++)
+        task_spawn(task->core, TASK_TXN, "in_line", write_in_line, far[i]);
+    for (int i = 0; i < N; i++) {
+        read_exactly(task, near[i], got, sizeof got);
+        rt_check(memcmp(got, "abc", 3) == 0 && memcmp(got + sizeof got - 2, "cd", 2) == 0);
+        rt_ok(sock_read(task, near[i], got, 1, &n, &err), &err);
+        rt_check(n == 0);
+        sock_close(near[i]);
+    }
+    listener_close(l);
+}
+
+static void test_held_writes(void **state)
+{
+    rt_test_run(held_body, NULL);
+}
+
 static void test_sockets(void **state)
 {
     rt_test_run(sockets_body, NULL);
@@ -517,6 +570,7 @@ int main(void)
         cmocka_unit_test(test_jobs),
         cmocka_unit_test(test_cores),
         cmocka_unit_test(test_sockets),
+        cmocka_unit_test(test_held_writes),
         cmocka_unit_test(test_ports),
         cmocka_unit_test(test_move),
         cmocka_unit_test(test_watchdog),
