@@ -147,13 +147,17 @@ static void write_tail(struct task *task, struct sealed_file *f)
         write_frames(task, f, NULL, 0);
 }
 
+static int finish_text(struct task *task, struct sealed_file *f, struct err *err)
+{
+    write_tail(task, f);
+    return f->writing ? tell_failure(f->writing, err) : 0;
+}
+
 static int sync_text(struct task *task, struct file *file, struct err *err)
 {
     struct sealed_file *f = sealed_of(file);
-    write_tail(task, f);
-    if (f->writing && tell_failure(f->writing, err))
-        return err->code;
-    return file_sync(task, f->below, err);
+    int rc = finish_text(task, f, err);
+    return rc ? rc : file_sync(task, f->below, err);
 }
 
 static int refuse_size(struct task *task, struct file *file, uint64_t size, struct err *err)
@@ -184,6 +188,11 @@ static const struct env_ops sealed_ops = {.file_close = close_file,
                                           .file_truncate = refuse_size,
                                           .file_allocate = refuse_size,
                                           .file_size = measure};
+
+int sealed_file_finish(struct task *task, struct file *file, struct err *err)
+{
+    return file->env->ops == &sealed_ops ? finish_text(task, sealed_of(file), err) : 0;
+}
 
 static struct sealed_file *wrap(struct file *take_file, const char *path, uint32_t key_number)
 {

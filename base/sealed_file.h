@@ -20,6 +20,8 @@ struct file *sealed_file_create(struct file *take_file, const char *path,
 int sealed_file_open(struct task *task, struct file *take_file, const char *path,
                      const struct seal_key *keys, uint32_t n_keys, struct file **out,
                      struct err *err) MUST_CHECK;
+/* What file_close would write without telling how it went. Any file: others hold nothing back. */
+int sealed_file_finish(struct task *task, struct file *file, struct err *err) MUST_CHECK;
 /* The number of the key that the file at `path` is under; 0: none, or there is no such file. */
 int sealed_file_key(struct task *task, const char *path, enum fs_result *result,
                     uint32_t *key_number, struct err *err) MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_temp.h"
 
 /* ---- schemas ---- */
 
@@ -130,8 +131,11 @@ struct lsm_version *lsm_version_edit(const struct lsm_version *old, struct lsm_f
         for (size_t i = 0; i < old->runs[r].n_files; i++)
             if (!is_removed(old->runs[r].files[i], remove, n_remove))
                 all[n++] = old->runs[r].files[i];
-    for (size_t i = 0; i < n_add; i++)
+    for (size_t i = 0; i < n_add; i++) {
         all[n++] = add[i];
+        if (add[i]->meta.number & LSM_TEMP_FILE) /* no manifest names it */
+            sst_file_mark_obsolete(add[i]->sst);
+    }
     sort_pointers((void **)all, n, compare_files, NULL, NULL);
     struct lsm_version *v = build_version(old->node, all, n);
     free(all);

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "storage/lsm/lsm_int.h"
+#include "storage/lsm/lsm_temp.h"
 
 enum { PATH_BYTES = 600 };
 
@@ -27,7 +28,8 @@ static enum sst_codec choose_codec(const struct lsm_out *out)
     const _Atomic uint32_t *level = out->node->config.level;
     if (!level || atomic_load(level) < LSM_LEVEL_COMPRESSED)
         return SST_CODEC_NONE;
-    return out->run == 0 && out->schema->home ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
+    bool stays = out->run == 0 && out->schema->home && !kv_is_temp(out->schema->id);
+    return stays ? SST_CODEC_ZSTD : SST_CODEC_LZ4;
 }
 
 /* Each column costs a block a hundred bytes, however few its rows: wide tables get larger ones. */
@@ -51,7 +53,8 @@ static bool is_read_by_ranges(const struct lsm_out *out)
 static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
 {
     char path[PATH_BYTES];
-    out->number = manifest_file_number(out->node->manifest);
+    bool is_temp = kv_is_temp(out->schema->id);
+    out->number = manifest_file_number(out->node->manifest) | (is_temp ? LSM_TEMP_FILE : 0);
     out->uid = lsm_new_uid(out->node);
     manifest_file_path(out->node->manifest, out->number, path, sizeof path);
     struct sst_builder_config config = {.schema = out->schema,
@@ -60,7 +63,8 @@ static int begin_file(struct task *task, struct lsm_out *out, struct err *err)
                                         .for_scans = out->large,
                                         .codec = choose_codec(out),
                                         .without_filter = is_read_by_ranges(out),
-                                        .without_hash = !out->is_compared};
+                                        .without_hash = !out->is_compared,
+                                        .without_sync = is_temp};
     return sst_builder_open(task, path, &config, &out->builder, err);
 }
 
@@ -124,7 +128,7 @@ int lsm_out_finish(struct task *task, struct lsm_out *out, struct err *err)
         if (code)
             return code;
     }
-    if (!out->n_files)
+    if (!out->n_files || kv_is_temp(out->schema->id))
         return 0;
     char dir[PATH_BYTES];
     int n = snprintf(dir, sizeof dir, "%s/sst", manifest_dir(out->node->manifest));

@@ -267,9 +267,12 @@ int scan_source_next(struct task *task, struct lsm_scan *scan, struct scan_sourc
         if (s->node)
             s->node = memtable_seek(s->mem, mem_node_key(s->node), s->node->key_len, HLC_MAX);
     } else {
+        enum { STEPS_MAX = 8 }; /* a row that was changed more often is searched past */
         const struct mem_node *n = mem_node_next(s->node);
-        while (n && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len) == 0)
-            n = mem_node_next(n);
+        for (int steps = 0; n && key_compare(mem_node_key(n), n->key_len, s->key, s->key_len) == 0;
+             steps++)
+            n = steps == STEPS_MAX ? memtable_seek(s->mem, s->key, s->key_len, 0)
+                                   : mem_node_next(n);
         s->node = n;
     }
     set_mem_key(s);

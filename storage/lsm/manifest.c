@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/sealed_file.h"
+#include "storage/lsm/lsm_temp.h"
 #include "storage/lsm/manifest_int.h"
 
 enum {
@@ -36,7 +37,11 @@ struct manifest_commit {
 
 void manifest_file_path(const struct manifest *m, uint64_t number, char *out, size_t size)
 {
-    int n = snprintf(out, size, "%s/sst/%016llx.sst", m->dir, (unsigned long long)number);
+    /* A start empties temp/ of what has digits for a name; those of statements begin with no 0. */
+    int n = number & LSM_TEMP_FILE
+                ? snprintf(out, size, "%s/temp/0%llu", m->dir,
+                           (unsigned long long)(number & ~LSM_TEMP_FILE))
+                : snprintf(out, size, "%s/sst/%016llx.sst", m->dir, (unsigned long long)number);
     assert(n > 0 && (size_t)n < size);
 }
 
@@ -543,12 +548,23 @@ static void start_lane(struct manifest *m)
         lane_post(m->lane, drain, m);
 }
 
+/* A flush or a compaction speaks of one tablet, and its first operation names it. */
+static bool is_of_temp_tablet(const struct manifest_edit *edit)
+{
+    struct buf_reader in = buf_reader_of(edit->body.data, edit->body.len);
+    return edit->body.len && buf_take_u8(&in) <= MF_FLUSHED && kv_is_temp(buf_take_varint(&in));
+}
+
 struct manifest_commit *manifest_commit_start(struct task *task, struct manifest *m,
                                               struct manifest_edit *take_edit)
 {
     struct manifest_commit *c = mem_zalloc(1, sizeof *c);
     c->edit = take_edit;
     c->task = task;
+    if (is_of_temp_tablet(take_edit)) { /* lsm_temp.h: nothing of it is kept */
+        c->ended = true;
+        return c;
+    }
     lock_take(&m->lock);
     c->manifest = m;
     *m->tail = c;

@@ -8,6 +8,7 @@
 #include "base/key.h"
 #include "base/mem.h"
 #include "base/row.h"
+#include "base/sealed_file.h"
 #include "base/sort.h"
 #include "storage/kv_schema.h"
 #include "storage/sst/enc_build.h"
@@ -824,7 +825,9 @@ static int write_end(struct task *task, struct sst_builder *b, struct err *err)
     write_props(b, &footer);
     sst_footer_write(&footer, buf_extend(&b->out, SST_FOOTER_BYTES));
     code = flush_out(task, b, 0, err);
-    return code ? code : file_sync(task, b->file, err);
+    if (code)
+        return code;
+    return (b->config.without_sync ? sealed_file_finish : file_sync)(task, b->file, err);
 }
 
 int sst_builder_finish(struct task *task, struct sst_builder *take_b, struct arena *arena,

@@ -29,6 +29,7 @@ struct sst_builder_config {
     enum sst_codec codec; /* of text and long values */
     bool without_filter;  /* every key may be in it */
     bool without_hash;    /* nobody compares it */
+    bool without_sync;    /* no later start reads it */
 };
 
 struct sst_row {

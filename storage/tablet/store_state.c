@@ -1,5 +1,6 @@
 /* store_state.c: what every part of a store may ask of it, from any core, and how one ends it. */
 #include "storage/tablet/store_int.h"
+#include "storage/tablet/store_lsm.h"
 
 /* ---- failing ---- */
 
@@ -52,6 +53,11 @@ struct hlc *store_hlc(struct store *store)
 uint64_t store_max_clock_offset_us(const struct store *store)
 {
     return store->config.max_clock_offset_us;
+}
+
+struct lsm_node *store_lsm_node(const struct store *store)
+{
+    return store->lsm;
 }
 
 bool store_is_throttling(const struct store *store)

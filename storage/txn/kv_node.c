@@ -129,6 +129,7 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->recover_unasked = config->recover_unasked;
     kv->n_cores = config->runtime->core_count;
     lock_init(&kv->sizes_lock);
+    temp_map_init(&kv->temps);
     kv->cores = mem_zalloc(kv->n_cores, sizeof *kv->cores);
     for (uint32_t i = 0; i < kv->n_cores; i++)
         kv->cores[i] = create_core(kv, config->runtime->cores[i]);
@@ -173,6 +174,7 @@ void kv_node_destroy(struct kv *kv)
 {
     assert(!atomic_load(&kv->background)); /* kv_node_stop waited for them */
     kv_sizes_done(kv);
+    temp_map_done(&kv->temps);
     for (uint32_t i = 0; i < kv->n_cores; i++) {
         intmap_done(&kv->cores[i]->txns);
         free(kv->cores[i]->free_slots);
@@ -187,6 +189,10 @@ void kv_node_destroy(struct kv *kv)
 void kv_place(struct kv *kv, const struct kv_schema *schema, node_id *nodes)
 {
     struct store_route route;
+    if (kv_is_temp(schema->id)) {
+        nodes[0] = kv->self;
+        return;
+    }
     for (uint32_t i = 0; i < schema->n_shards; i++)
         nodes[i] =
             store_route(kv->store, kv_group_of(kv, schema, i), &route) ? route.leader_node : 0;
@@ -218,6 +224,8 @@ static void pin_here(struct task *task, void *arg)
 static struct lsm_snapshot *pin_tablet(struct task *task, struct kv *kv,
                                        const struct kv_schema *schema, uint32_t shard)
 {
+    if (kv_is_temp(schema->id))
+        return temp_storage_pin(task, &kv->temps, schema->id, UINT32_MAX).snapshot;
     struct pinning p = {.store = kv->store,
                         .group = kv_group_of(kv, schema, shard),
                         .storage = schema->id,

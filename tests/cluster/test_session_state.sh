@@ -27,10 +27,6 @@ on() {
 }
 has_schemas() { [ "$(on "$1" -c "SELECT count(*) FROM pg_namespace WHERE nspname ~ '^pg_temp'")" = "$2" ]; }
 
-"$BUILD/tests/sql/slt" --url "$URLS" tests/sql/session/temporary.slt >"$DIR/slt" || cat "$DIR/slt"
-check "PostgreSQL's answers" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/slt")"
-eventually has_schemas 3 0
-
 on 1 -c 'CREATE TABLE kept (n int)' -c 'INSERT INTO kept VALUES (0)'
 open_session 3 1
 open_session 4 2

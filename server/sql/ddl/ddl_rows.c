@@ -7,20 +7,41 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/session/session_role.h"
+#include "storage/kv_level.h"
+#include "storage/kv_spread.h"
+#include "storage/kv_temp.h"
+#include "storage/tablet/store.h"
 
 uint16_t ddl_shards(const struct cat_relation *r)
 {
     return r->schema && r->schema->n_shards ? r->schema->n_shards : 1;
 }
 
+static int create_temp_storage(struct ddl *d, struct cat_object *table,
+                               const struct cat_index *index, storage_id home, storage_id *id,
+                               struct kv_schema **schema, struct err *err)
+{
+    struct session *s = d->s;
+    if (!s->temp.storages)
+        s->temp.storages = kv_temps_create(s->node->kv, &s->account);
+    *id = kv_temp_id_next(s->temp.storages);
+    *schema = phys_schema(table->relation, index, *id, home ? home : *id, 1, 1, table->arena);
+    kv_spread_lay_out(s->node->kv, *schema, KV_GROUP_FIRST, table->arena); /* it is not asked */
+    return kv_temp_create(d->txn, s->temp.storages, *schema, err);
+}
+
 static int create_storage(struct ddl *d, struct cat_object *table, const struct cat_index *index,
                           storage_id home, uint16_t n_shards, bool rewritten, storage_id *id,
                           struct kv_schema **schema, struct err *err)
 {
+    ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
+    if (home ? kv_is_temp(home)
+             : table->namespace_oid == d->view->temp_oid &&
+                   store_level(d->s->node->store) >= KV_LEVEL_LARGE)
+        return create_temp_storage(d, table, index, home, id, schema, err);
     int rc = kv_storage_id_next(d->task, d->s->node->kv, id, err);
     if (rc)
         return rc;
-    ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
     *schema =
         phys_schema(table->relation, index, *id, home ? home : *id, 1, n_shards, table->arena);
     ddl_lay_out(d, table, *schema);

@@ -15,6 +15,7 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "storage/kv_level.h"
 #include "storage/kv_spread.h"
+#include "storage/kv_temp.h"
 #include "storage/placement/steward.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
@@ -113,7 +114,7 @@ static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
     const struct cat_object *other;
     for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
         const struct cat_relation *r = other->relation;
-        if (!r || r->system || !r->schema)
+        if (!r || r->system || !r->schema || kv_is_temp(r->storage))
             continue;
         if (other->db_oid == table->db_oid)
             return r->schema->groups[0];
@@ -311,7 +312,7 @@ static bool names_tablets(const struct ast_list *options)
 int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                const struct ast_list *options, struct err *err)
 {
-    if (!names_tablets(options))
+    if (!names_tablets(options) || kv_is_temp(old->relation->storage)) /* which has one, here */
         return 0;
     struct cat_relation *r = new->relation;
     enum heat heat = d->s->is_background

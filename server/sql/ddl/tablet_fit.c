@@ -2,6 +2,7 @@
 
 #include "planner/catalog/physical.h"
 #include "raft/raft.h"
+#include "storage/kv_temp.h"
 
 int tablet_list_read(struct task *task, struct sql_node *node, struct arena *arena,
                      struct tablet_list *out, struct err *err)
@@ -33,7 +34,7 @@ static enum fit_trust trust_in(const struct store_group_status *g)
 struct tablet_fit tablet_fit_of(const struct tablet_list *all, const struct kv_schema *schema)
 {
     struct tablet_fit fit = {.trust = TRUST_LEADER, .newest = schema->version};
-    for (size_t i = 0; i < all->n; i++) {
+    for (size_t i = 0; i < all->n && !kv_is_temp(schema->id); i++) {
         const struct store_group_status *g = &all->groups[i];
         for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
             if (schema->groups[shard] != g->group_id)

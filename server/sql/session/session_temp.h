@@ -13,7 +13,8 @@ struct session_on_commit {
 struct session_temp {
     uint32_t oid; /* of its schema, which may have been rolled back; 0: none so far */
     bool committed;
-    bool is_first; /* pg_temp stands first in search_path: new objects go there */
+    bool is_first;             /* pg_temp stands first in search_path: new objects go there */
+    struct kv_temps *storages; /* of its tables; NULL: none so far */
     uint32_t n_on_commit;
     struct session_on_commit *on_commit;
 };

@@ -14,6 +14,7 @@
 #include "server/sql/statement/large_object.h"
 #include "server/sql/statement/large_store.h"
 #include "server/sql/statement/statement.h"
+#include "storage/kv_temp.h"
 
 static uint64_t memory_limit(const struct sql_node *node)
 {
@@ -241,6 +242,7 @@ void session_destroy(struct task *task, struct session *s)
     intmap_remove(&s->sql_core->by_pid, s->pid);
     if (s->temp.oid)
         core_call(task, s->node->runtime->cores[0], TASK_TXN, wake_sweeper, s->node);
+    kv_temps_destroy(s->temp.storages);
     free(s->temp.on_commit);
     for (size_t i = 0; i < s->prepared.entry_count; i++)
         if (s->prepared.entries[i].value)

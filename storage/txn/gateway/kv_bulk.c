@@ -92,6 +92,11 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
     uint32_t n = 0;
     int code = 0;
     txn->retry = KV_RETRY_NONE;
+    if (kv_is_temp(schema->id)) {
+        struct kv_write insert = *write;
+        insert.op = KV_INSERT;
+        return kv_temp_write(task, txn, &insert, false, results, err);
+    }
     if (!kv_storage_is_private(txn, schema))
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "bulk rows need a storage created by the same transaction");

@@ -39,6 +39,8 @@ static void use_group(struct kv_serial *serial, uint32_t group)
 
 void kv_serial_use(struct kv_txn *txn, const struct kv_schema *schema)
 {
+    if (kv_is_temp(schema->id))
+        return;
     for (uint32_t shard = 0; schema->id >= PLACE_SYSTEM_STORAGES && shard < schema->n_shards;
          shard++)
         use_group(txn->serial, kv_group_of(txn->kv, schema, shard));

@@ -414,6 +414,8 @@ int kv_commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct
         code = commit(task, txn, &ts, err);
         if (txn->serial && code != ERR_STATEMENT_COMPLETION_UNKNOWN) /* else upkeep ends it (V6) */
             kv_serial_end(task, txn, !code, ts);
+        if (txn->temps)
+            kv_temp_end(txn, !code);
         kv_txn_free(txn);
     }
     if (commit_ts)

@@ -46,7 +46,9 @@ static int cut_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cu
     }
     struct buf keys = {0};
     uint32_t *ends = arena_array(&scan->arena, uint32_t, n_wanted), n = 0;
-    int code = txn_scan_split(task, s->local, n_wanted, &keys, ends, &n, err);
+    int code = s->local ? txn_scan_split(task, s->local, n_wanted, &keys, ends, &n, err)
+                        : lsm_snapshot_split(task, s->temp.snapshot, s->spans, n_wanted, &keys,
+                                             ends, &n, err);
     if (!code || lsm_is_unreadable(code)) { /* the part will find a whole copy */
         cut_span(scan, cut, s, &keys, ends, code ? 0 : n);
         code = 0;
@@ -65,7 +67,7 @@ int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
     for (uint32_t i = 0; i < scan->n_streams; i++) {
         struct kv_stream *s = &scan->streams[i];
         int code = kv_stream_open(task, s, err);
-        if (code || !s->local || !txn_scan_may_split(s->local))
+        if (code || !(s->local ? txn_scan_may_split(s->local) : s->temp.rows && !s->spans->point))
             return code;
     }
     uint32_t each = n_wanted / scan->n_streams + 1;
@@ -99,7 +101,10 @@ int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part, stru
         .scan = scan, .spec = p->stream->spec, .group = p->stream->group, .opened = true};
     s->spec.spans = s->spans = arena_memdup(&scan->arena, p->spans, p->n_spans * sizeof *p->spans);
     s->spec.n_spans = p->n_spans;
-    int code = txn_scan_open_part(task, p->stream->local, &s->spec, &s->local, err);
+    int code =
+        p->stream->local
+            ? txn_scan_open_part(task, p->stream->local, &s->spec, &s->local, err)
+            : temp_scan_open_part(task, &s->temp, &p->stream->temp, s->spans, p->n_spans, err);
     if (code) {
         kv_scan_close(task, scan);
         return code;

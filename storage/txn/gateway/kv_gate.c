@@ -88,7 +88,8 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
     assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
     txn->retry = KV_RETRY_NONE;
-    if (kv_txn_private(txn, schema->home) || kv_gate_held(txn, schema->home, mode))
+    if (kv_is_temp(schema->id) || kv_txn_private(txn, schema->home) ||
+        kv_gate_held(txn, schema->home, mode))
         return 0;
     int code = strong ? kv_gates_known(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
@@ -130,7 +131,7 @@ int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema 
     struct txn_result result = {0};
     struct buf body = {0};
     int code = 0;
-    uint32_t n = list_groups(txn, schema, groups);
+    uint32_t n = kv_is_temp(schema->id) ? 0 : list_groups(txn, schema, groups);
     txn->retry = KV_RETRY_NONE;
     txn->seq++;
     buf_put_varint(&body, schema->home);

@@ -50,6 +50,8 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     assert(savepoint && savepoint <= txn->seq);
     txn->retry = KV_RETRY_NONE;
     int code = add_void(txn, savepoint, ++txn->seq, err);
+    if (txn->temps)
+        kv_temp_roll_back(txn, savepoint);
     struct kv_private **at = &txn->privates;
     while (*at && !code) {
         struct kv_private *p = *at;

@@ -364,9 +364,12 @@ int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, str
 void kv_scan_stats_get(const struct kv_scan *scan, struct kv_scan_stats *out)
 {
     *out = scan->stats;
-    for (uint32_t i = 0; i < scan->n_streams; i++)
+    for (uint32_t i = 0; i < scan->n_streams; i++) {
         if (scan->streams[i].local)
             txn_scan_stats_add(scan->streams[i].local, out);
+        if (scan->streams[i].temp.rows)
+            lsm_scan_stats_add(scan->streams[i].temp.rows, out);
+    }
     out->rows_out = scan->stats.rows_out;
     out->tablets = scan->n_streams;
 }

@@ -15,6 +15,7 @@
 #define CAIRN_STORAGE_TXN_KV_SCAN_H
 
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/temp_scan.h"
 #include "storage/txn/leader/txn_scan.h"
 
 /* One request and its answer. */
@@ -37,6 +38,7 @@ struct kv_stream {
     uint64_t limit; /* rows still wanted at most; 0 = no bound */
     struct txn_scan *local;
     uint64_t given, skip; /* rows the local scan gave; that many come again from elsewhere */
+    struct temp_scan temp; /* instead of `local` and all that is remote */
     /* remote */
     struct task *fetching; /* fills `next` */
     struct kv_fetch now, next;

@@ -285,6 +285,26 @@ static int next_unseen(struct task *task, struct kv_stream *s, struct batch **ou
     return code;
 }
 
+/* ---- of a temporary storage ---- */
+
+static int open_temp(struct task *task, struct kv_stream *s, struct err *err)
+{
+    const struct txn_scan_spec *of = &s->spec;
+    struct lsm_scan_spec spec = {.schema = of->schema,
+                                 .column_ids = of->column_ids,
+                                 .n_columns = of->n_columns,
+                                 .n_tests = of->n_tests,
+                                 .tests = of->tests,
+                                 .spans = of->spans,
+                                 .n_spans = of->n_spans,
+                                 .with_key = of->with_key,
+                                 .with_span = of->with_span,
+                                 .reverse = of->reverse};
+    struct temp_pin pin =
+        temp_storage_pin(task, &s->scan->kv->temps, of->schema->id, s->scan->read.read_seq);
+    return temp_scan_open(task, &s->temp, pin, &spec, err);
+}
+
 /* ---- both ----------------------------------------------------------------------------------- */
 
 /* Ordinals of the stream's spans to those of the scan's. */
@@ -305,7 +325,9 @@ static void map_ordinals(struct kv_stream *s, struct batch *batch, uint32_t firs
 int kv_stream_open(struct task *task, struct kv_stream *s, struct err *err)
 {
     bool local;
-    int code = s->opened ? 0 : open_local(task, s, &local, err);
+    int code = s->opened                        ? 0
+               : kv_is_temp(s->spec.schema->id) ? open_temp(task, s, err)
+                                                : open_local(task, s, &local, err);
     s->opened = !code;
     return code;
 }
@@ -317,6 +339,12 @@ int kv_stream_next(struct task *task, struct kv_stream *s, uint32_t rows_max, st
     int code = kv_stream_open(task, s, err);
     if (code)
         return code;
+    if (kv_is_temp(s->spec.schema->id)) {
+        code = s->temp.rows ? lsm_scan_next(task, s->temp.rows, rows_max, NULL, out, err) : 0;
+        if (!code && *out)
+            map_ordinals(s, *out, 0);
+        return code;
+    }
     bool left = !s->local;
     if (s->local && s->done)
         return 0;
@@ -339,6 +367,7 @@ void kv_stream_close(struct task *task, struct kv_stream *s)
     }
     if (s->local)
         close_local(s);
+    temp_scan_close(&s->temp);
     batch_destroy(s->batch);
     buf_done(&s->now.body);
     buf_done(&s->next.body);

@@ -42,6 +42,8 @@ void kv_txn_free(struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         assert(!txn->parts[i].asking); /* its answer would be written into freed memory */
     assert(txn->core->core == core_running());
+    if (txn->temps)
+        kv_temp_end(txn, false);
     if (txn->link_of_client)
         *txn->link_of_client = txn->next_of_client;
     if (txn->next_of_client)
@@ -64,7 +66,7 @@ bool kv_txn_wrote(const struct kv_txn *txn)
     for (uint32_t i = 0; i < txn->n_parts; i++)
         if (txn->parts[i].rows || txn->parts[i].incarnation || txn->parts[i].gated)
             return true;
-    return false;
+    return txn->temps != NULL;
 }
 
 enum kv_retry kv_txn_retry(const struct kv_txn *txn)
@@ -186,15 +188,6 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     if (code && !txn->retry) /* of requests in parallel the first to fail says why */
         kv_txn_fail(txn, result->retry);
     return code;
-}
-
-int kv_check_row_size(uint64_t size_bytes, struct err *err)
-{
-    const uint64_t most = GROUP_COMMAND_BYTES_MAX - (4 << 20);
-    if (size_bytes <= most)
-        return 0;
-    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "row is too big: size %llu, maximum size %llu",
-                   (unsigned long long)size_bytes, (unsigned long long)most);
 }
 
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id)
@@ -353,9 +346,11 @@ static uint32_t list_groups(const struct kv_txn *txn, bool all,
     uint32_t n = 0;
     for (uint32_t group = PLACE_SYSTEM_GROUP; all && group <= max; group++)
         add_group(groups, &n, group);
-    for (uint32_t i = 0; i < n_schemas; i++)
-        for (uint32_t shard = 0; shard < schemas[i]->n_shards && n < max; shard++)
+    for (uint32_t i = 0; i < n_schemas; i++) {
+        uint32_t n_shards = kv_is_temp(schemas[i]->id) ? 0 : schemas[i]->n_shards;
+        for (uint32_t shard = 0; shard < n_shards && n < max; shard++)
             add_group(groups, &n, kv_group_of(txn->kv, schemas[i], shard));
+    }
     assert(n <= max);
     return n;
 }
@@ -450,6 +445,8 @@ static void name_storages(struct kv_txn *txn, const struct kv_schema *const *sch
     for (uint32_t i = 0; i < n_schemas; i++) {
         uint8_t mode = modes ? modes[i] : KV_ACCESS_SHARE;
         assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE);
+        if (kv_is_temp(schemas[i]->id))
+            continue;
         if (i && schemas[i]->home == schemas[i - 1]->home && (!modes || mode <= modes[i - 1]))
             continue;
         buf_put_varint(&txn->named, schemas[i]->home);

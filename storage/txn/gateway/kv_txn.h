@@ -12,6 +12,8 @@
 #ifndef CAIRN_STORAGE_TXN_KV_TXN_H
 #define CAIRN_STORAGE_TXN_KV_TXN_H
 
+#include "storage/txn/entry/row_size.h"
+#include "storage/txn/gateway/kv_temp_int.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
@@ -28,8 +30,6 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;
 void kv_export_register(struct kv *kv);
-/* 54000 for a row that would not fit into one entry, with what may go there before it. */
-int kv_check_row_size(uint64_t size_bytes, struct err *err) MUST_CHECK;
 /* The storage, if this transaction made it. */
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id);
 /* Table locks closed with a sequence number >= since are no longer counted on. */

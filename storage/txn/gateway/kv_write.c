@@ -238,6 +238,8 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     txn->retry = KV_RETRY_NONE;
     if (code || !write->n_rows)
         return code;
+    if (kv_is_temp(write->schema->id))
+        return kv_temp_write(task, txn, write, flags & TXN_WRITE_UNCHANGED, results, err);
     struct kv_private *p = kv_txn_private(txn, write->schema->id);
     if (p)
         p->plain_rows = true;
@@ -375,6 +377,8 @@ int kv_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_request 
         return 0;
     if (request->n_rows > BATCH_ROWS)
         return err_set(err, ERR_INTERNAL_ERROR, "kv_lock of more than a batch of rows");
+    if (kv_is_temp(request->schema->id))
+        return kv_temp_lock(task, txn, request, results, err);
     arena_init(&arena, NULL);
     int code = split_rows(txn, request->schema, request->keys, request->n_rows, &arena, &shares);
     struct share_work work = {
@@ -463,6 +467,8 @@ static int check_nodes_know(const struct kv_txn *txn, const struct kv_schema *sc
 int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                      struct err *err)
 {
+    if (kv_is_temp(schema->id))
+        return kv_temp_alter(task, txn, schema, err);
     bool same_form = schema->version % KV_FORM_VERSIONS;
     uint8_t lock = same_form ? KV_SHARE : KV_ACCESS_EXCLUSIVE;
     if (same_form && kv_gate_held(txn, schema->home, KV_SHARE_UPDATE_EXCLUSIVE))
@@ -476,6 +482,10 @@ int kv_storage_alter(struct task *task, struct kv_txn *txn, const struct kv_sche
 int kv_storage_drop(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                     struct err *err)
 {
+    if (kv_is_temp(schema->id)) {
+        kv_temp_drop(txn, schema->id);
+        return 0;
+    }
     txn->drops = true;
     int code = kv_gate_close(task, txn, schema, KV_ACCESS_EXCLUSIVE, KV_WAIT, err);
     return code ? code : change_storage(task, txn, LOCK_OP_DROP, false, schema, err);

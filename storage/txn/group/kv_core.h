@@ -26,6 +26,7 @@
 #include "storage/txn/entry/txn_call.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/group/lent_snapshots.h"
+#include "storage/txn/group/temp_storage.h"
 
 enum txn_method {
     TXN_METHOD_CALL = 32, /* txn_call.h */
@@ -95,6 +96,7 @@ struct kv {
     _Atomic uint64_t oldest_read_at[TXN_NODES_MAX + 1]; /* local monotonic ns of it */
     struct lock sizes_lock;
     struct kv_sizes *sizes[PLACE_DATA_GROUPS_MAX + 2]; /* kv_size.h; by group, under the lock */
+    struct temp_map temps;
 };
 
 /* A transaction another waits for. */
@@ -189,7 +191,8 @@ struct kv_txn {
     const struct kv_hold *holds;
     struct kv_exported *exported; /* kv_export.c; the last one */
     struct kv_private *privates;
-    uint64_t written; /* kv_txn_table_bit of each table that it has written rows to */
+    struct temp_storage *temps; /* that it has changed */
+    uint64_t written;           /* kv_txn_table_bit of each table that it has written rows to */
     struct kv_gate *gates;
     struct buf named;        /* by the last kv_stmt_begin: as the body of TXN_OP_OPEN */
     struct buf named_groups; /* u32 each */

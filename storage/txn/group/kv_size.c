@@ -48,12 +48,17 @@ static void replace_sizes(struct kv *kv, uint32_t group, struct kv_sizes *take_s
     free(old);
 }
 
+static struct size size_by(uint64_t storage, uint16_t shard, struct lsm_stats s)
+{
+    return (struct size){storage,     shard,           s.rows_est,
+                         s.bytes_est, s.memtable_rows, s.memtable_bytes};
+}
+
 static struct size size_of(uint64_t storage, uint16_t shard, const struct lsm *lsm)
 {
     struct lsm_stats s;
     lsm_stats_get(lsm, &s);
-    return (struct size){storage,     shard,           s.rows_est,
-                         s.bytes_est, s.memtable_rows, s.memtable_bytes};
+    return size_by(storage, shard, s);
 }
 
 static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
@@ -180,6 +185,8 @@ static struct size find_noted(struct kv *kv, uint32_t group, uint64_t storage, u
 
 static struct size find_size(struct kv *kv, const struct kv_schema *schema, uint16_t shard)
 {
+    if (kv_is_temp(schema->id))
+        return size_by(schema->id, shard, temp_storage_size(&kv->temps, schema->id));
     uint32_t group = kv_group_of(kv, schema, shard);
     struct group *local = store_group(kv->store, group);
     if (!local || store_group_core(kv->store, group) != core_running())

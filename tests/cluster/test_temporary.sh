@@ -1,0 +1,65 @@
+#!/bin/sh
+# Temporary tables are their session's node's business alone: no request goes out for them, no log
+# is synced. Large ones lie in temp/, encrypted with the store, and go with session or process.
+. "$(dirname "$0")/common.sh"
+CORES=2
+start_cluster "$1"
+
+"$BUILD/tests/sql/slt" --url "$URLS" tests/sql/session/temporary*.slt >"$DIR/slt" || cat "$DIR/slt"
+check "PostgreSQL's answers" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/slt")"
+
+open_session() { # NODE: `say TEXT` sends it statements and prints what psql says to them
+    rm -f "$DIR/in"
+    mkfifo "$DIR/in"
+    psql -X -q -A -t "$(node_url "$1")" <"$DIR/in" >>"$DIR/out" 2>&1 &
+    exec 3>"$DIR/in"
+}
+say() {
+    : >"$DIR/out"
+    printf '%s\n\\echo .\n' "$1" >&3
+    eventually grep -q '^\.$\|connection to server was lost' "$DIR/out"
+    grep -v '^\.$' "$DIR/out"
+}
+traffic() {
+    for n in 1 2 3; do curl -s --noproxy '*' "http://$(node_http "$n")/metrics"; done |
+        awk '/^cairn_(log_syncs|rpc_requests_sent)_total/ { sum += $2 } END { print sum }'
+}
+# An idle cluster has some of both a second; whatever is replicated has at least two a statement.
+is_silent() { # NAME STATEMENTS
+    before=$(traffic) began=$(date +%s)
+    check "$1: runs" "" "$(say "$(for _ in $(seq 500); do echo "$2"; done)")"
+    beyond=$(($(traffic) - before - 20 * ($(date +%s) - began + 5)))
+    check "$1: requests and syncs beyond an idle cluster's" 0 $((beyond > 0 ? beyond : 0))
+}
+files() { find "$(node_store 1)/temp" -type f | wc -l; }
+has_no_files() { [ "$(files)" = 0 ]; }
+
+od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >"$DIR/key"
+chmod 600 "$DIR/key"
+stop_node 1
+start_node 1 --store-key "file:$DIR/key"
+wait_healthy
+open_session 1
+say "CREATE TEMP TABLE t (k int PRIMARY KEY, v int); CREATE INDEX ON t (v);"
+is_silent rows "INSERT INTO t VALUES (1, 1), (2, 2); UPDATE t SET v = 3 WHERE v = 1; DELETE FROM t;"
+
+fill="CREATE TEMP TABLE big AS SELECT g AS k, repeat('plain as day ' || g, 50) AS t
+      FROM generate_series(1, 120000) g;"
+say "$fill"
+check "a large one is in files" 1 $(($(files) > 0))
+check "that tell nothing" "" "$(grep -rl 'plain as day' "$(node_store 1)/temp")"
+check "and is read in lanes, after a rollback" "120000|7200060000" \
+    "$(say "BEGIN; DELETE FROM big WHERE k % 4 = 0; ROLLBACK; UPDATE big SET t = '' WHERE k = 4;
+            SET parallel_setup_cost = 0; SELECT count(t), sum(k) FROM big;")"
+exec 3>&-
+eventually has_no_files
+
+open_session 1
+say "$fill"
+kill_node 1
+exec 3>&-
+check "a killed node leaves files" 1 $(($(files) > 0))
+start_node 1 --store-key "file:$DIR/key"
+wait_healthy
+check "and removes them when it starts" 0 "$(files)"
+end_rounds
