@@ -39,6 +39,7 @@ txn forbid-in-memory 1500
 txn stale-lease-read 1500
 txn claim-unseen 3000
 txn adopts-void 300
+txn trail-unread 300
 txn stamps-unawaited 100
 txn marks-forgiven 200
 txn heir-releases 400

@@ -29,6 +29,7 @@ static const struct {
     {"lost-spill", TXN_FAULT_LOST_SPILL},
     {"spill-unseen", TXN_FAULT_SPILL_UNSEEN},
     {"claim-unseen", TXN_FAULT_CLAIM_UNSEEN},
+    {"trail-unread", TXN_FAULT_TRAIL_UNREAD},
     {"adopts-void", TXN_FAULT_ADOPTS_VOID},
     {"gates-in-memory", TXN_FAULT_GATES_IN_MEMORY},
     {"writers-passed", TXN_FAULT_WRITERS_PASSED},

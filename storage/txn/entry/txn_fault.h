@@ -33,6 +33,7 @@ enum txn_fault {
     TXN_FAULT_HEIR_RELEASES = 1 << 23, /* an heir that fails lets the parked locks go */
     TXN_FAULT_ADOPTS_VOID = 1 << 24,   /* an annex is adopted with rows that were rolled back */
     TXN_FAULT_ADOPTS_OUTDATED = 1 << 25, /* ... with rows that were written again */
+    TXN_FAULT_TRAIL_UNREAD = 1 << 26, /* a reading does not wait for its own rows that trail */
 };
 
 #endif

@@ -26,6 +26,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     lock_table_init(&g->locks);
     serial_table_init(&g->serial);
     wait_queue_init(&g->serial_news);
+    wait_queue_init(&g->claim_news);
     g->locks.waiter_woken = wake_waiter;
     g->locks.watch_woken = wake_watch;
     return g;
@@ -139,26 +140,20 @@ static void finish_proposal(struct group_proposal *base, enum group_outcome outc
     task_wake(p->task);
 }
 
-static int propose(struct task *task, struct txn_group *g, const struct buf *command,
-                   struct group_cut *cut, uint8_t *status, struct txn_answer *answer,
-                   struct err *err)
+/* Status OK: it was accepted. p has its callback, and perhaps a cut. */
+static int start_proposal(struct txn_group *g, const struct buf *command, struct group_proposal *p,
+                          uint8_t *status, struct err *err)
 {
-    struct proposing p = {
-        .base = {.bytes = command->data,
-                 .size_bytes = command->len,
-                 .cut = cut,
-                 .expected_term = g->term,
-                 .frees = txn_command_frees(command),
-                 .done = finish_proposal},
-        .task = task,
-        .answer = answer,
-    };
+    p->bytes = command->data;
+    p->size_bytes = command->len;
+    p->expected_term = g->term;
+    p->frees = txn_command_frees(command);
     assert(command->len >= TXN_COMMAND_HEADER);
     if (!g->leading) {
         *status = TXN_ELSEWHERE;
         return 0;
     }
-    switch (group_propose_start(g->group, &p.base)) {
+    switch (group_propose_start(g->group, p)) {
     case GROUP_PROPOSE_ACCEPTED:
         break;
     case GROUP_PROPOSE_NOT_LEADER:
@@ -174,32 +169,48 @@ static int propose(struct task *task, struct txn_group *g, const struct buf *com
         err_set(err, ERR_DISK_FULL, "could not write: the disk of node %u is full", g->kv->self);
         return err_hint(err, "Free some space there; writes go on by themselves.");
     }
-    while (!p.done)
-        task_park_always(task);
-    *status = p.decoded ? TXN_OK : p.outcome == GROUP_LOST ? TXN_ELSEWHERE : TXN_UNSURE;
+    *status = TXN_OK;
     return 0;
+}
+
+static void await_proposal(struct proposing *p, uint8_t *status)
+{
+    while (!p->done)
+        task_park_always(p->task);
+    *status = p->decoded ? TXN_OK : p->outcome == GROUP_LOST ? TXN_ELSEWHERE : TXN_UNSURE;
 }
 
 int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *command,
                       uint8_t *status, struct txn_answer *answer, struct err *err)
 {
-    return propose(task, g, command, NULL, status, answer, err);
+    struct proposing p = {.base = {.done = finish_proposal}, .task = task, .answer = answer};
+    int code = start_proposal(g, command, &p.base, status, err);
+    if (*status == TXN_OK)
+        await_proposal(&p, status);
+    return code;
 }
 
-int txn_propose_patiently(struct task *task, struct txn_group *g, const struct buf *command,
-                          uint8_t *status, struct txn_answer *answer, struct err *err)
+/* awaited: NULL, or what p is the base of: then its end is waited for. */
+static int propose_patiently(struct task *task, struct txn_group *g, const struct buf *command,
+                             struct group_proposal *p, struct proposing *awaited, uint8_t *status,
+                             struct err *err)
 {
     raft_term term = g->term;
     struct group_cut *cut =
         command->len > BUF_LONG ? group_cut_make(task, command->data, command->len) : NULL;
     int code = 0;
+    p->cut = cut;
     *status = TXN_BUSY;
     while (!code) {
         if (!txn_group_is_leading(g, term)) {
             *status = TXN_ELSEWHERE;
             break;
         }
-        code = propose(task, g, command, cut, status, answer, err);
+        code = start_proposal(g, command, p, status, err);
+        if (awaited && *status == TXN_OK) {
+            await_proposal(awaited, status);
+            awaited->done = false;
+        }
         /* A transfer of the lead may be given up, and then the locks stand. Sent away now, a write
          * would come back and meet the rows it has done already (L6). */
         bool may_pass = *status == TXN_BUSY || *status == TXN_ELSEWHERE;
@@ -209,4 +220,27 @@ int txn_propose_patiently(struct task *task, struct txn_group *g, const struct b
     }
     group_cut_done(cut);
     return code;
+}
+
+int txn_propose_patiently(struct task *task, struct txn_group *g, const struct buf *command,
+                          uint8_t *status, struct txn_answer *answer, struct err *err)
+{
+    struct proposing p = {.base = {.done = finish_proposal}, .task = task, .answer = answer};
+    return propose_patiently(task, g, command, &p.base, &p, status, err);
+}
+
+static void finish_behind(struct group_proposal *base, enum group_outcome outcome,
+                          const uint8_t *bytes, size_t len)
+{
+    struct txn_behind *behind = container_of(base, struct txn_behind, base);
+    struct txn_answer answer;
+    behind->done(behind, outcome == GROUP_APPLIED && txn_answer_decode(bytes, len, &answer) &&
+                             answer.verdict == TXN_DONE);
+}
+
+int txn_propose_behind(struct task *task, struct txn_group *g, const struct buf *command,
+                       struct txn_behind *behind, uint8_t *status, struct err *err)
+{
+    behind->base = (struct group_proposal){.done = finish_behind};
+    return propose_patiently(task, g, command, &behind->base, NULL, status, err);
 }

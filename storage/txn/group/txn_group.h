@@ -51,6 +51,7 @@ struct txn_group {
     struct read_cache *reads; /* NULL until something is read */
     struct serial_table serial;
     struct wait_queue serial_news; /* woken when one of `serial` ends or takes another stamp */
+    struct wait_queue claim_news;  /* woken when a claim that trailed its request has ended */
     uint64_t inherited;            /* incarnations below it came from the log; 0: all have ended */
     hlc_time read_floor;
     hlc_time young;               /* no storage appeared later, as far as a snapshot could tell */
@@ -100,6 +101,14 @@ int txn_group_propose(struct task *task, struct txn_group *g, const struct buf *
  * the disks. Waits out a transfer of the lead too: ELSEWHERE means that the locks are gone. */
 int txn_propose_patiently(struct task *task, struct txn_group *g, const struct buf *command,
                           uint8_t *status, struct txn_answer *answer, struct err *err) MUST_CHECK;
+/* The same, but it returns as soon as the log has taken the command: status OK. Then, and only
+ * then, behind->done is called once, later. `behind` is the caller's and lives until that. */
+struct txn_behind {
+    struct group_proposal base;
+    void (*done)(struct txn_behind *behind, bool is_done); /* applied, with the verdict TXN_DONE */
+};
+int txn_propose_behind(struct task *task, struct txn_group *g, const struct buf *command,
+                       struct txn_behind *behind, uint8_t *status, struct err *err) MUST_CHECK;
 
 /* txn_settle.c. A big transaction has committed: brings its rows home in the background. */
 void txn_settle_start(struct txn_group *g, const struct kv_txn_id *txn);

@@ -192,6 +192,7 @@ bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reade
     c->may_be_own = may_be_spilled(c, txn);
     c->may_be_committed = may_be_committed(c);
     c->term = c->g->term;
+    c->seq = c->call->seq;
     c->incarnation = txn->incarnation;
     for (uint32_t i = 0; i < c->n; i++)
         txn->spill_mask |= lock_spill_bit(c->storage, c->rows[i].shard);
@@ -203,16 +204,24 @@ bool txn_claim_begin(struct txn_claim *c, struct lock_txn *txn, struct buf_reade
 
 /* ---- into the side tablet ------------------------------------------------------------------- */
 
-static struct lock_txn *find_txn(const struct txn_claim *c)
+static struct lock_txn *find_claimant(const struct txn_claim *c, const struct kv_txn_id *id)
 {
     struct lock_txn *txn =
-        txn_group_is_leading(c->g, c->term) ? lock_table_txn(&c->g->locks, &c->call->txn) : NULL;
+        txn_group_is_leading(c->g, c->term) ? lock_table_txn(&c->g->locks, id) : NULL;
     return txn && txn->incarnation == c->incarnation ? txn : NULL;
 }
 
-static void put_rows(const struct txn_claim *c, struct txn_side_entry *e)
+static struct lock_txn *find_txn(const struct txn_claim *c)
 {
-    uint32_t seq = c->call->seq;
+    return find_claimant(c, &c->call->txn);
+}
+
+static void make_entry(const struct txn_claim *c, const struct lock_txn *txn,
+                       struct txn_side_entry *e)
+{
+    uint32_t seq = c->seq;
+    txn_side_entry_init(e, NULL, c->g, txn);
+    buf_reserve(&e->command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
     for (uint32_t i = 0; i < c->n; i++) {
         const struct txn_claim_row *row = c->sorted[i];
         const struct txn_spill_lock *own = &row->own;
@@ -231,6 +240,7 @@ static void put_rows(const struct txn_claim *c, struct txn_side_entry *e)
                                       .version = version,
                                       .is_first = !own->met});
     }
+    txn_side_entry_end(e);
 }
 
 static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *txn,
@@ -238,10 +248,7 @@ static int spill_rows(struct task *task, struct txn_claim *c, struct lock_txn *t
 {
     struct txn_side_entry e;
     struct txn_answer answer;
-    txn_side_entry_init(&e, NULL, c->g, txn);
-    buf_reserve(&e.command, c->call->body_len < CLAIM_BYTES ? 2 * c->call->body_len : CLAIM_BYTES);
-    put_rows(c, &e);
-    txn_side_entry_end(&e);
+    make_entry(c, txn, &e);
     uint32_t n = e.n_items;
     int code = n ? txn_propose_patiently(task, c->g, &e.command, &result->status, &answer, err) : 0;
     txn_side_entry_done(&e);
@@ -279,6 +286,14 @@ static bool has_kept_others_out(const struct txn_claim *c, const struct lock_txn
     return true;
 }
 
+static void lift_claim(const struct txn_claim *c, struct lock_txn *txn)
+{
+    assert(has_kept_others_out(c, txn));
+    txn->claim = NULL;
+    txn->spilling = false;
+    c->g->locks.moves++; /* who has seen the claim may not find all of it held */
+}
+
 int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
                   struct err *err)
 {
@@ -286,16 +301,116 @@ int txn_claim_end(struct task *task, struct txn_claim *c, int code, struct txn_r
     if (txn && !code && result->status == TXN_OK)
         code = spill_rows(task, c, txn, result, err);
     txn = find_txn(c);
-    if (txn) {
-        assert(has_kept_others_out(c, txn));
-        txn->claim = NULL;
-        txn->spilling = false;
-        c->g->locks.moves++; /* who has seen the claim may not find all of it held */
-    }
+    if (txn)
+        lift_claim(c, txn);
     if (txn && !code && result->status == TXN_OK)
         release_others(c, txn);
     else if (!txn && !code)
         txn_result_elsewhere(c->g, result);
     c->n = 0;
     return code;
+}
+
+/* ---- behind its request --------------------------------------------------------------------- */
+
+struct trailing {
+    struct txn_behind behind;
+    struct txn_claim claim;
+    struct kv_txn_id id;
+    struct buf keys;
+};
+
+static void free_trailing(struct trailing *t)
+{
+    t->claim.n = 0;
+    txn_claim_done(&t->claim);
+    buf_done(&t->keys);
+    free(t);
+}
+
+static void end_trailing(struct txn_behind *behind, bool is_done)
+{
+    struct trailing *t = container_of(behind, struct trailing, behind);
+    struct txn_group *g = t->claim.g;
+    struct lock_txn *txn = find_claimant(&t->claim, &t->id);
+    if (txn)
+        lift_claim(&t->claim, txn);
+    if (txn && is_done)
+        txn->spill_batches++;
+    else if (txn) /* its gateway believes in rows that may not be there (L3) */
+        txn->incarnation = g->locks.incarnation_next++;
+    free_trailing(t);
+    wait_queue_wake_all(&g->claim_news);
+}
+
+/* Takes the claim's rows over. Their keys are in the request, which ends. */
+static void take_claim(struct trailing *t, struct txn_claim *c)
+{
+    size_t bytes = 1;
+    for (uint32_t i = 0; i < c->n; i++)
+        bytes += c->rows[i].key_len;
+    uint8_t *at = buf_extend(&t->keys, bytes);
+    for (struct txn_claim_row *row = c->rows; row < c->rows + c->n; row++) {
+        row->key = memcpy(at, row->key, row->key_len);
+        row->data = NULL;
+        at += row->key_len;
+    }
+    t->id = c->call->txn;
+    t->claim = *c;
+    t->claim.call = NULL;
+    t->claim.trails = true;
+    c->rows = NULL;
+    c->sorted = NULL;
+    c->n = 0;
+}
+
+/* Nothing is left to do for it but the entry; and its gateway would hear if the locks were lost. */
+static bool may_trail(const struct txn_claim *c)
+{
+    for (uint32_t i = 0; i < c->n; i++)
+        if (!c->rows[i].kept || c->rows[i].op == LOCK_OP_NONE)
+            return false;
+    return c->call->incarnation != 0;
+}
+
+int txn_claim_end_last(struct task *task, struct txn_claim *c, int code, struct txn_result *result,
+                       struct err *err)
+{
+    struct lock_txn *txn = find_txn(c);
+    if (!txn || code || result->status != TXN_OK || !may_trail(c))
+        return txn_claim_end(task, c, code, result, err);
+    struct txn_side_entry e;
+    struct trailing *t = mem_zalloc(1, sizeof *t);
+    t->behind.done = end_trailing;
+    make_entry(c, txn, &e);
+    code = txn_propose_behind(task, c->g, &e.command, &t->behind, &result->status, err);
+    txn_side_entry_done(&e);
+    if (code || result->status != TXN_OK) {
+        free_trailing(t);
+        return txn_claim_end(task, c, code, result, err);
+    }
+    take_claim(t, c);
+    txn = find_claimant(&t->claim, &t->id);
+    if (txn)
+        txn->claim = &t->claim;
+    else
+        txn_result_elsewhere(c->g, result);
+    /* Entries leave at the end of the core's turn, and the caller may have much to do. */
+    struct err ignored; /* his next look tells him */
+    (void)!task_sleep(task, 1, &ignored);
+    return 0;
+}
+
+bool txn_claim_await(struct task *task, struct txn_group *g, const struct kv_txn_id *id,
+                     uint32_t before)
+{
+    bool waited = false;
+    while (!list_is_empty(&g->locks.spilled)) {
+        const struct lock_txn *txn = lock_table_txn(&g->locks, id);
+        if (!txn || !txn->claim || !txn->claim->trails || txn->claim->seq >= before)
+            break;
+        wait_queue_wait_always(task, &g->claim_news);
+        waited = true;
+    }
+    return waited;
 }

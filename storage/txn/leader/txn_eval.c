@@ -1,7 +1,7 @@
 /* The leader's answers, by the kind of the request; here those that need no rows. */
 #include <assert.h>
 
-#include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_claim.h"
 #include "storage/txn/leader/txn_park.h"
 #include "storage/txn/leader/txn_serial.h"
 
@@ -165,6 +165,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_change(task, g, call, result, err);
     case TXN_OP_COMMIT:
     case TXN_OP_PREPARE:
+        (void)txn_claim_await(task, g, &call->txn, UINT32_MAX);
         return txn_eval_commit(task, g, call, result, err);
     case TXN_OP_PROPOSE:
         return eval_propose(task, g, call, result, err);
@@ -182,6 +183,7 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         eval_cancel(g, call);
         return 0;
     case TXN_OP_UNLOCK:
+        (void)txn_claim_await(task, g, &call->txn, UINT32_MAX);
         return txn_eval_unlock(task, g, call, result, err);
     case TXN_OP_GATE:
         return txn_eval_gate(task, g, call, result, err);

@@ -160,8 +160,15 @@ static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, st
 
 static int end_claims(struct serving *s, int code, struct err *err)
 {
-    if (s->claim.n)
-        code = txn_claim_end(s->task, &s->claim, code, s->result, err);
+    if (!s->claim.n) {
+        txn_claim_done(&s->claim);
+        return code;
+    }
+    /* Where rows of the lock table are to be spilled next, they wait for it anyway. */
+    const struct lock_txn *txn = lock_table_txn(&s->g->locks, &s->call->txn);
+    code = txn && txn->bytes < s->g->kv->spill_bytes
+               ? txn_claim_end_last(s->task, &s->claim, code, s->result, err)
+               : txn_claim_end(s->task, &s->claim, code, s->result, err);
     txn_claim_done(&s->claim);
     return code;
 }
@@ -227,7 +234,7 @@ static int check_memory(struct serving *s, struct err *err)
 static int spill_if_big(struct serving *s, struct err *err)
 {
     const struct lock_txn *txn = lock_table_txn(&s->g->locks, &s->call->txn);
-    if (s->result->status != TXN_OK || !txn || txn->bytes < s->g->kv->spill_bytes)
+    if (s->result->status != TXN_OK || !txn || txn->bytes < s->g->kv->spill_bytes || txn->claim)
         return 0;
     return txn_spill(s->task, s->g, s->call, s->result, err);
 }
@@ -388,7 +395,13 @@ static int begin_serving(struct serving *s, struct buf_reader *in, struct err *e
     s->version = (uint32_t)buf_take_varint(in);
     s->claim = (struct txn_claim){.g = s->g, .call = s->call, .storage = s->storage};
     s->txn = txn_find_or_add(s->g, s->call, s->result, err);
-    return s->txn ? 0 : ERR_SERIALIZATION_FAILURE;
+    if (!s->txn)
+        return ERR_SERIALIZATION_FAILURE;
+    uint64_t incarnation = s->txn->incarnation;
+    raft_term term = s->g->term;
+    if (txn_claim_await(s->task, s->g, &s->call->txn, UINT32_MAX))
+        check_still_there(s, term, incarnation);
+    return 0;
 }
 
 /* Lets others go first now and then: a row takes some microseconds. False: somebody ended the

@@ -254,7 +254,7 @@ static int meet_one(struct task *task, struct txn_group *g, const struct kv_txn_
     uint64_t incarnation = txn->incarnation, moves = g->locks.moves;
     raft_term term = g->term;
     uint8_t claimed = txn_claim_mode(txn->claim, storage, shard, key, key_len);
-    uint32_t seq = txn->seq;
+    uint32_t seq = claimed ? txn->claim->seq : 0;
     int code = txn_spill_find(task, g, id, NULL, 0, storage, shard, key, key_len, &lock, err);
     *waited |= lock.waited;
     txn = txn_group_is_leading(g, term) ? lock_table_txn(&g->locks, id) : NULL;

@@ -7,7 +7,7 @@
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_side.h"
-#include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_claim.h"
 #include "storage/txn/leader/txn_serial.h"
 
 /* A provisional row of the reading transaction, copied. */
@@ -474,6 +474,8 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
     raft_term term = g->term;
     result->status = TXN_OK;
     result->retry = KV_RETRY_NONE;
+    if (read->has_writes && !(g->kv->faults & TXN_FAULT_TRAIL_UNREAD))
+        (void)txn_claim_await(task, g, &read->txn, read->read_seq);
     int code = txn_check_reading(task, g, read, result, err);
     if (!code && result->status == TXN_OK && hold && !has_locks(g, read, hold))
         return txn_fail_locks_lost(result, err);
