@@ -171,14 +171,14 @@ static void take_handed(struct task *task, void *arg)
         pgwire_accept(task->core, &h->node->sql, h->sock);
 }
 
-/* A Unix socket cannot be shared as a port is: its connections are dealt to the cores. */
+/* A Unix socket cannot be shared as a port is: its connections are dealt to who serves. */
 static void accept_local(struct task *task, void *arg)
 {
     struct node *node = arg;
     struct sock *sock;
     struct err err;
     for (uint32_t n = 0; node->local_listener; n++) {
-        struct core *to = node->runtime->cores[n % node->runtime->core_count];
+        struct core *to = node->runtime->cores[n % node->runtime->serving_count];
         struct handed handed = {.node = node};
         if (!listener_accept(task, node->local_listener, &sock, &err) &&
             !sock_move(task, sock, to, &handed.sock, &err))
