@@ -27,6 +27,8 @@ void *mem_zalloc(size_t count, size_t bytes)
 
 void *mem_resize(void *old, size_t bytes)
 {
+    if (!old) /* most buffers never grow, and realloc has no quick way for the first bytes */
+        return mem_alloc(bytes);
     return must_have(realloc(old, bytes ? bytes : 1), bytes);
 }
 

@@ -60,17 +60,44 @@ static int resolve_funcs(struct expr_exec *x, struct err *err)
     return 0;
 }
 
-/* An array a program's size decides on: cleared with pauses. */
-static void *make_cleared(struct arena *arena, size_t count, size_t bytes)
+/* A program's size decides how many bytes: cleared with pauses. */
+static char *make_cleared(struct arena *arena, size_t bytes)
 {
     enum { PIECE = 256 * 1024 };
-    char *out = arena_alloc(arena, count * bytes);
-    for (size_t at = 0, left = count * bytes, n; left; at += n, left -= n) {
+    char *out = arena_alloc(arena, bytes);
+    for (size_t at = 0, left = bytes, n; left; at += n, left -= n) {
         n = left < PIECE ? left : PIECE;
         memset(out + at, 0, n);
         compute_tick(COMPUTE_BYTES(n));
     }
     return out;
+}
+
+/* The execution and its arrays in one block, the one of narrow items last: a short statement makes
+ * several and runs each once. */
+static struct expr_exec *make_exec(struct arena *arena, const struct program_header *h)
+{
+    struct expr_exec *x;
+    size_t operands_max = 1;
+    for (uint32_t i = 0; i < h->n_instrs; i++)
+        if (program_instrs(h)[i].n_operands > operands_max)
+            operands_max = program_instrs(h)[i].n_operands;
+    size_t regs = sizeof *x, bufs = regs + (h->n_regs + 1) * sizeof *x->regs;
+    size_t funcs = bufs + (h->n_regs + 1) * sizeof *x->bufs;
+    size_t sites = funcs + (h->n_instrs + 1) * sizeof *x->funcs;
+    size_t scopes = sites + (h->n_sites + 1) * sizeof *x->sites;
+    size_t args = scopes + (h->depth_max + 1) * sizeof *x->scopes;
+    size_t arg_types = args + operands_max * sizeof *x->args;
+    char *block = make_cleared(arena, arg_types + operands_max * sizeof *x->arg_types);
+    x = (void *)block;
+    x->regs = (void *)(block + regs);
+    x->bufs = (void *)(block + bufs);
+    x->funcs = (void *)(block + funcs);
+    x->sites = (void *)(block + sites);
+    x->scopes = (void *)(block + scopes);
+    x->args = (void *)(block + args);
+    x->arg_types = (void *)(block + arg_types);
+    return x;
 }
 
 int expr_exec_create(struct arena *arena, const void *program, size_t len,
@@ -82,23 +109,12 @@ int expr_exec_create(struct arena *arena, const void *program, size_t len,
     if (rc)
         return rc;
     const struct program_header *h = program;
-    struct expr_exec *x = arena_new(arena, struct expr_exec);
+    struct expr_exec *x = make_exec(arena, h);
     x->program = h;
     x->arena = arena;
     if (env)
         x->env = *env;
     x->types = x->env.env ? x->env.env : x->env.host ? &x->env.host->env : &type_env_default;
-    x->regs = make_cleared(arena, h->n_regs + 1, sizeof *x->regs);
-    x->bufs = make_cleared(arena, h->n_regs + 1, sizeof *x->bufs);
-    x->funcs = make_cleared(arena, h->n_instrs + 1, sizeof *x->funcs);
-    x->sites = arena_array(arena, struct func_state *, h->n_sites + 1);
-    x->scopes = arena_array(arena, struct exec_scope, h->depth_max + 1);
-    uint32_t operands_max = 1;
-    for (uint32_t i = 0; i < h->n_instrs; i++)
-        if (program_instrs(h)[i].n_operands > operands_max)
-            operands_max = program_instrs(h)[i].n_operands;
-    x->args = make_cleared(arena, operands_max, sizeof *x->args);
-    x->arg_types = arena_array(arena, uint32_t, operands_max);
     rc = resolve_funcs(x, err);
     if (rc)
         return rc;

@@ -963,24 +963,18 @@ int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t
     return rc;
 }
 
+/* By hand: snprintf would be a fiftieth of a point query. */
 void portal_tag(const struct portal *p, uint64_t rows, char tag[96])
 {
-    uint64_t n = p->affected;
-    switch ((enum plan_command)p->plan->command) {
-    case PLAN_SELECT:
-        snprintf(tag, 96, "SELECT %llu", (unsigned long long)rows);
-        break;
-    case PLAN_INSERT:
-        snprintf(tag, 96, "INSERT 0 %llu", (unsigned long long)n);
-        break;
-    case PLAN_UPDATE:
-        snprintf(tag, 96, "UPDATE %llu", (unsigned long long)n);
-        break;
-    case PLAN_DELETE:
-        snprintf(tag, 96, "DELETE %llu", (unsigned long long)n);
-        break;
-    case PLAN_MERGE:
-        snprintf(tag, 96, "MERGE %llu", (unsigned long long)n);
-        break;
-    }
+    static const char *const words[] = {[PLAN_SELECT] = "SELECT ",
+                                        [PLAN_INSERT] = "INSERT 0 ",
+                                        [PLAN_UPDATE] = "UPDATE ",
+                                        [PLAN_DELETE] = "DELETE ",
+                                        [PLAN_MERGE] = "MERGE "};
+    char digits[21] = "", *first = digits + sizeof digits - 1;
+    uint64_t n = p->plan->command == PLAN_SELECT ? rows : p->affected;
+    do
+        *--first = (char)('0' + n % 10);
+    while (n /= 10);
+    stpcpy(stpcpy(tag, words[p->plan->command]), first);
 }

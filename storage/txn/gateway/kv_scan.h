@@ -21,7 +21,7 @@
 /* One request and its answer. */
 struct kv_fetch {
     int code;
-    struct err err;
+    struct err *err; /* in the scan's arena, from the first request on */
     uint8_t retry;
     struct buf body;
     struct txn_scan_answer answer;

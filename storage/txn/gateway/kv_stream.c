@@ -163,8 +163,10 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
         .body = request.data,
         .body_len = request.len,
     };
-    err_clear(&f->err);
-    f->code = txn_send(task, kv, &call, true, &result, &f->err);
+    if (!f->err)
+        f->err = arena_alloc(&s->scan->arena, sizeof *f->err);
+    err_clear(f->err);
+    f->code = txn_send(task, kv, &call, true, &result, f->err);
     f->retry = result.retry;
     s->scan->stats.remote_requests++;
     s->scan->stats.remote_bytes += request.len + result.body.len;
@@ -172,7 +174,7 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
     buf_done(&f->body);
     f->body = result.body;
     if (!f->code && !txn_scan_answer_decode(f->body.data, f->body.len, &f->answer))
-        f->code = err_set(&f->err, ERR_PROTOCOL_VIOLATION, "answer to a scan is malformed");
+        f->code = err_set(f->err, ERR_PROTOCOL_VIOLATION, "answer to a scan is malformed");
 }
 
 static void run_fetch(struct task *task, void *arg)
@@ -228,7 +230,7 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
         s->done = true;
         note_retry(s, s->now.retry);
         if (err)
-            *err = s->now.err;
+            *err = *s->now.err;
         return s->now.code;
     }
     add_stats(&s->scan->stats, &s->now.answer.stats);
