@@ -3056,8 +3056,8 @@ comment_stmt(A) ::= COMMENT(S) ON CAST LPAREN type_name AS type_name RPAREN IS c
     A = build_unsupported_stmt(ps, S.start, "COMMENT ON CAST"); }
 comment_stmt(A) ::= COMMENT(S) ON TRANSFORM FOR type_name LANGUAGE name IS comment_text. {
     A = build_unsupported_stmt(ps, S.start, "COMMENT ON TRANSFORM"); }
-comment_stmt(A) ::= COMMENT(S) ON LARGE OBJECT numeric_only IS comment_text. {
-    A = build_unsupported_stmt(ps, S.start, "COMMENT ON LARGE OBJECT"); }
+comment_stmt(A) ::= COMMENT(S) ON LARGE OBJECT numeric_only(N) IS comment_text(T). {
+    A = build_comment(ps, S.start, AST_OBJ_LARGE_OBJECT, N, T.text); }
 comment_opclass ::= CLASS.
 comment_opclass ::= FAMILY.
 object_type_name(A) ::= drop_type_name(B). { A = B; }

@@ -24,6 +24,8 @@ uint32_t acl_all(enum acl_kind kind)
         return ACL_EXECUTE;
     case ACL_OF_SCHEMA:
         return ACL_USAGE | ACL_CREATE;
+    case ACL_OF_LARGE_OBJECT:
+        return ACL_SELECT | ACL_UPDATE;
     case ACL_OF_PARAMETER:
         return ACL_SET | ACL_ALTER_SYSTEM;
     case ACL_OF_TABLESPACE:

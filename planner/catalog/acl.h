@@ -44,6 +44,7 @@ enum acl_kind {
     ACL_OF_DATABASE = 'd',
     ACL_OF_FUNCTION = 'f',
     ACL_OF_LANGUAGE = 'l',
+    ACL_OF_LARGE_OBJECT = 'L',
     ACL_OF_SCHEMA = 'n',
     ACL_OF_PARAMETER = 'p',
     ACL_OF_TABLESPACE = 't',
@@ -87,6 +88,11 @@ bool acl_subject_find(const struct catalog_view *v, enum acl_kind kind, uint32_t
 int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const char *name,
                        uint32_t *oid, struct err *err) MUST_CHECK;
 void acl_subject_parameter(const struct catalog_view *v, const char *name, struct acl_subject *out);
+/* Large objects are rows: the caller knows the owner, and gives it a name if it needs one. */
+void acl_subject_large(const struct catalog_view *v, uint32_t oid, uint32_t owner,
+                       struct acl_subject *out);
+/* The large object whose holder it is; 0: it is none. */
+uint32_t acl_holder_large(const struct cat_object *obj);
 enum { ACL_NAME_BYTES = 64 };
 void acl_holder_name(const struct acl_subject *subject, char out[ACL_NAME_BYTES]);
 void acl_default_name(uint32_t role, enum acl_kind kind, char out[ACL_NAME_BYTES]);

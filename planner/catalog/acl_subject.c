@@ -1,6 +1,7 @@
 /* acl_subject.c: what can be granted on, and the lists that built-in things begin with. */
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "planner/catalog/acl.h"
@@ -197,4 +198,19 @@ int acl_built_in_named(const struct catalog_view *v, enum acl_kind kind, const c
 void acl_subject_parameter(const struct catalog_view *v, const char *name, struct acl_subject *out)
 {
     describe_built_in(v, ACL_OF_PARAMETER, 0, "parameter", name, out);
+}
+
+void acl_subject_large(const struct catalog_view *v, uint32_t oid, uint32_t owner,
+                       struct acl_subject *out)
+{
+    describe_built_in(v, ACL_OF_LARGE_OBJECT, oid, "large object", "", out);
+    out->owner = owner;
+    out->is_built_in = false;
+}
+
+uint32_t acl_holder_large(const struct cat_object *obj)
+{
+    return obj->class_oid == CLASS_ACL_HOLDER && obj->name[0] == ACL_OF_LARGE_OBJECT
+               ? (uint32_t)strtoul(obj->name + 1, NULL, 10)
+               : 0;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/catalog_type.h"
@@ -689,6 +690,8 @@ void make_pg_depend(struct system_rows *rows)
 
 /* ---- pg_description ---- */
 
+enum { CLASS_LARGE_OBJECT = 2613 };
+
 static void add_description(struct system_rows *rows, uint32_t oid, uint32_t class_oid,
                             int32_t column, const char *text)
 {
@@ -729,6 +732,8 @@ void make_pg_description(struct system_rows *rows)
             continue;
         if (obj->comment && obj->relation && obj->relation->kind == 'c')
             add_description(rows, cat_object_type(obj), CLASS_TYPE, 0, obj->comment);
+        else if (obj->comment && acl_holder_large(obj))
+            add_description(rows, acl_holder_large(obj), CLASS_LARGE_OBJECT, 0, obj->comment);
         else if (obj->comment)
             add_description(rows, obj->oid, obj->class_oid, 0, obj->comment);
         for (uint32_t i = 0; i < obj->n_column_comments; i++)

@@ -33,6 +33,7 @@ struct index_build {
     struct buf end;        /* behind the last row that may lack one */
     /* BUILD_TABLES: those behind `table` have their turn. */
     uint32_t schema; /* OID; 0: all */
+    uint32_t root;   /* only the partitions of this table, and of `index` if that is not 0 */
     bool concurrently;
     /* BUILD_ANALYZE: `after` has the tables' OIDs, u32 each. */
     uint32_t n_analyzed;

@@ -66,6 +66,9 @@ int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out,
 int ddl_alter_default_privileges(struct ddl *d,
                                  const struct ast_alter_default_privileges_stmt *stmt,
                                  struct err *err) MUST_CHECK;
+/* GRANT or REVOKE on one of the statement's objects, which the caller has found and locked. */
+int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_subject *subject,
+                 struct err *err) MUST_CHECK;
 /* REVOKE ALL ... CASCADE, of an object or a holder; by a superuser, whoever has granted. */
 int ddl_revoke_all(struct ddl *d, const struct cat_object *obj, uint32_t role,
                    struct err *err) MUST_CHECK;

@@ -32,6 +32,8 @@ static enum acl_kind kind_of(enum ast_object_kind kind)
         return ACL_OF_SCHEMA;
     case AST_OBJ_LANGUAGE:
         return ACL_OF_LANGUAGE;
+    case AST_OBJ_LARGE_OBJECT:
+        return ACL_OF_LARGE_OBJECT;
     case AST_OBJ_PARAMETER:
         return ACL_OF_PARAMETER;
     case AST_OBJ_TABLESPACE:
@@ -307,8 +309,8 @@ static int change_subject(const struct grant *g, struct acl_subject *subject, st
         old ? cat_object_copy(old)
             : cat_object_create(CLASS_ACL_HOLDER, 0,
                                 subject->kind == ACL_OF_PARAMETER ? 0 : d->s->db_oid, name);
-    if (!old && subject->oid >= CATALOG_OID_FIRST) /* a table's row type */
-        copy->parent_oid = user_type_object(subject->oid);
+    if (!old && subject->kind == ACL_OF_TYPE && subject->oid >= CATALOG_OID_FIRST)
+        copy->parent_oid = user_type_object(subject->oid); /* a table's row type */
     if ((!old && ddl_oid(d, &copy->oid, err)) || change_lists(g, subject, copy, err)) {
         cat_object_unref(copy);
         return err->code;
@@ -505,6 +507,14 @@ int ddl_grant(struct ddl *d, const struct ast_grant_stmt *stmt, struct err *err)
             rc = err->code;
     }
     return rc;
+}
+
+int ddl_grant_on(struct ddl *d, const struct ast_grant_stmt *stmt, struct acl_subject *subject,
+                 struct err *err)
+{
+    struct grant g;
+    ddl_tag(d, stmt->is_grant ? "GRANT" : "REVOKE");
+    return read_statement(d, stmt, &g, err) ? err->code : change_subject(&g, subject, err);
 }
 
 /* ---- default privileges ---- */

@@ -49,6 +49,8 @@ static const char *describe(struct ddl *d, const struct cat_object *obj)
     if (obj->class_oid == CLASS_DEFAULT_ACL)
         return arena_printf(d->arena, "default privileges of role %s",
                             role_name(d->view, obj->owner));
+    if (acl_holder_large(obj))
+        return arena_printf(d->arena, "large object %u", acl_holder_large(obj));
     return obj->class_oid == CLASS_ACL_HOLDER ? "a built-in object" : ddl_describe(d, obj);
 }
 

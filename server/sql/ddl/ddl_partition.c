@@ -341,18 +341,6 @@ static int widen_vacuum(struct ddl *d, struct ast_vacuum_stmt *stmt, struct err 
     return 0;
 }
 
-static int check_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *err)
-{
-    const struct ast_range_var *rv = stmt->relation;
-    uint32_t at;
-    if (rv && (is_partitioned(catalog_view_relation(d->view, rv->schema, rv->name)) ||
-               is_partitioned(catalog_view_index(d->view, rv->schema, rv->name, &at)))) {
-        session_unsupported(err, "REINDEX of a partitioned table");
-        return err_hint(err, "Name its partitions, or their schema.");
-    }
-    return 0;
-}
-
 static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt, struct err *err)
 {
     const struct ast_create_stmt *create =
@@ -376,8 +364,6 @@ static int run(struct ddl *d, ddl_command *command, const struct ast_node *stmt,
         rc = widen_truncate(d, ast_to(truncate_stmt, stmt), err);
     if (ast_is(vacuum_stmt, stmt))
         rc = widen_vacuum(d, ast_to(vacuum_stmt, stmt), err);
-    if (ast_is(reindex_stmt, stmt))
-        rc = check_reindex(d, ast_to(reindex_stmt, stmt), err);
     if (ast_is(lock_stmt, stmt)) {
         d->nowait = ast_to(lock_stmt, stmt)->nowait;
         rc = widen_list(d, &ast_to(lock_stmt, stmt)->relations, KV_ACCESS_SHARE, err);

@@ -16,6 +16,7 @@
 
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/index_kind.h"
+#include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
@@ -239,26 +240,57 @@ static int begin_many(struct ddl *d, const struct ast_reindex_stmt *stmt, bool c
     return rc;
 }
 
+static int begin_partitions(struct ddl *d, const struct cat_object *table, uint32_t index,
+                            bool concurrently, struct err *err)
+{
+    if (session_forbid_block(d->s, index ? "REINDEX INDEX" : "REINDEX TABLE", err))
+        return err->code;
+    d->result->build = (struct index_build){
+        .step = BUILD_TABLES, .root = table->oid, .index = index, .concurrently = concurrently};
+    return 0;
+}
+
+/* Is it the root or lies below it? *index: its own that stands for the named one. */
+static bool is_under_root(const struct ddl *d, const struct cat_object *table,
+                          const struct cat_index **index)
+{
+    const struct index_build *b = &d->result->build;
+    const struct cat_object *parent = partition_parent(d->view, table);
+    uint32_t at;
+    if (table->oid == b->root) {
+        bool is_there = b->index && catalog_view_index_by_oid(d->view, b->index, &at);
+        *index = is_there ? &table->relation->indexes[at] : NULL;
+    } else if (parent && is_under_root(d, parent, index)) { /* PARTITION_DEPTH_MAX deep */
+        *index = *index ? partition_match_index(parent, *index, table) : NULL;
+    } else {
+        return false;
+    }
+    return *index || !b->index;
+}
+
 /* One that goes before its turn is none of them. */
 int ddl_reindex_next(struct ddl *d, struct err *err)
 {
     struct index_build *b = &d->result->build;
     const struct cat_object *obj;
+    const struct cat_index *index = NULL;
     uint64_t at = 0;
     do
         obj = catalog_view_next(d->view, CLASS_RELATION, &at);
     while (obj && (obj->oid <= b->table || obj->relation->kind != 'r' || obj->relation->system ||
                    temp_is_others(d->view, obj->namespace_oid) ||
-                   (b->schema && obj->namespace_oid != b->schema)));
+                   (b->schema && obj->namespace_oid != b->schema) ||
+                   (b->root && (is_partitioned(obj) || !is_under_root(d, obj, &index)))));
     if (!obj) {
         b->step = BUILD_NONE;
         return 0;
     }
-    uint32_t oid = obj->oid;
+    /* Beside writers an invalid index is built only when it is named itself. */
+    uint32_t oid = obj->oid, only = index && !b->concurrently ? index->oid : 0;
     d->changes_nothing = true;
     int rc = ddl_lock_object(d, oid, first_lock(b->concurrently), err);
     if (!rc)
-        rc = reindex_locked(d, oid, 0, b->concurrently, err);
+        rc = reindex_locked(d, oid, only, b->concurrently, err);
     if (!rc) /* else its turn comes again */
         b->table = oid;
     return rc;
@@ -296,5 +328,7 @@ int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *
     } else if (!rc) {
         rc = ddl_find(d, stmt->relation, "rm", first_lock(concurrently), false, &table, err);
     }
+    if (!rc && is_partitioned(table))
+        return begin_partitions(d, table, index, concurrently, err);
     return rc ? rc : reindex_locked(d, table->oid, index, concurrently, err);
 }

@@ -5,6 +5,7 @@
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_column_group.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_large.h"
 #include "server/sql/ddl/ddl_matview.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_policy.h"
@@ -281,7 +282,10 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     /* Binding marks names in the tree it is given: a tree of its own keeps the statement's good for
      * another run. */
     if (!rc)
-        rc = ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
+        rc = ddl_large_handles(stmt) ? ddl_large_run(&d, stmt, err)
+                                     : ddl_partition_run(&d, dispatch, ast_copy(&arena, stmt), err);
+    if (!rc)
+        rc = ddl_large_follow(&d, stmt, err);
     if (!rc)
         rc = ddl_reshape(&d, err);
     if (rc)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
@@ -312,6 +313,12 @@ static void answer_comment(struct host_answer *a)
     const struct cat_constraint *con;
     const struct cat_object *obj = catalog_view_object(a->view, oid);
     const char *text = NULL;
+    if (a->n_args > 1 && strcmp(arg_text(a, 1), "pg_largeobject") == 0) {
+        struct acl_subject large;
+        acl_subject_large(a->view, oid, 0, &large);
+        answer_text(a, large.lists ? large.lists->comment : NULL);
+        return;
+    }
     if (obj) {
         class_oid = obj->class_oid;
         text = obj->relation && obj->relation->kind == 'c' ? NULL : obj->comment;

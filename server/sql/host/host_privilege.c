@@ -214,13 +214,10 @@ static int answer_default(struct host_answer *a, struct err *err)
     uint32_t owner = arg_oid(a, 1);
     struct acl acl = {0};
     struct array_builder list;
-    if (letter && strchr("crsdflnptT", letter))
+    if (letter && strchr("crsdflLnptT", letter))
         acl = acl_default((enum acl_kind)letter, owner, a->arena);
-    else if (letter && strchr("LFS", letter)) /* large objects, foreign wrappers and servers */
-        acl_add(&acl,
-                &(struct acl_item){owner, owner,
-                                   letter == 'L' ? ACL_SELECT | ACL_UPDATE : ACL_USAGE, 0},
-                a->arena);
+    else if (letter && strchr("FS", letter)) /* foreign wrappers and servers */
+        acl_add(&acl, &(struct acl_item){owner, owner, ACL_USAGE, 0}, a->arena);
     else
         return err_set(err, ERR_INTERNAL_ERROR, "unrecognized objtype abbreviation: %c", letter);
     array_begin(&list, TYPE_ACLITEM);

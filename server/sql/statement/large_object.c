@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/stack.h"
+#include "planner/catalog/acl.h"
+#include "server/sql/ddl/ddl.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/large_store.h"
 
@@ -55,23 +57,54 @@ static int check_may_write(const struct session *s, struct err *err)
                             : 0;
 }
 
-/* It is there and the session's own; with `writes` it stays so. *owner: one whose object the
+/* What PostgreSQL asks of who opens it so. OWNS: no privilege will do. */
+enum { OWNS = 0, READS = ACL_SELECT, WRITES = ACL_SELECT | ACL_UPDATE };
+
+static bool is_allowed(const struct large_object *o, uint32_t owner, uint32_t needs)
+{
+    struct acl_subject subject;
+    acl_subject_large(&o->s->view, o->oid, owner, &subject);
+    if (needs == OWNS || !subject.lists)
+        return session_acts_as(o->s, owner);
+    return (acl_rights(&o->s->view, o->s->role_oid, &subject) & needs) == needs;
+}
+
+/* It is there and the session may use it; with `writes` it stays. *owner: one whose object the
  * session was let into before, or 0; afterwards whose it is. */
-static int use_object_of(const struct large_object *o, bool writes, uint32_t *owner,
+static int use_object_of(const struct large_object *o, bool writes, uint32_t needs, uint32_t *owner,
                          struct err *err)
 {
     uint32_t now;
     if ((writes && check_may_write(o->s, err)) || large_store_find(o, writes, &now, err) ||
-        session_require(o->s, now == *owner || session_acts_as(o->s, now), err,
-                        "permission denied for large object %u", o->oid))
+        session_require(o->s, now == *owner || is_allowed(o, now, needs), err,
+                        needs == OWNS ? "must be owner of large object %u"
+                                      : "permission denied for large object %u",
+                        o->oid))
         return err->code;
     *owner = now;
     return 0;
 }
 
-static int use_object(const struct large_object *o, bool writes, struct err *err)
+static int change_object(const struct large_object *o, uint32_t needs, struct err *err)
 {
-    return use_object_of(o, writes, &(uint32_t){0}, err);
+    return use_object_of(o, true, needs, &(uint32_t){0}, err);
+}
+
+/* Its privileges and its comment, if it has any (ddl/ddl_large.h). */
+static int drop_holder(struct call *c)
+{
+    struct acl_subject subject;
+    struct command_result result = {0};
+    acl_subject_large(&c->object.s->view, c->object.oid, 0, &subject);
+    if (!subject.lists)
+        return 0;
+    struct ast_drop_stmt *drop = ast_new(c->arena, drop_stmt);
+    struct ast_a_const *number = ast_new(c->arena, a_const);
+    number->kind = AST_CONST_INT;
+    number->ival = c->object.oid;
+    drop->kind = AST_OBJ_LARGE_OBJECT;
+    drop->objects = ast_list_add(c->arena, NULL, number);
+    return ddl_run(c->object.task, c->object.s, &drop->node, NULL, &result, c->err);
 }
 
 static int read_bytes(struct call *c, int64_t at, int64_t len)
@@ -139,7 +172,7 @@ static int open_object(struct call *c)
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
                        "invalid flags for opening a large object: %d", mode);
     /* Drivers open for both whatever they mean to do: only a change locks. */
-    if (use_object_of(&c->object, false, &owner, c->err))
+    if (use_object_of(&c->object, false, mode & MODE_WRITE ? WRITES : READS, &owner, c->err))
         return c->err->code;
     uint32_t i = find_free(s);
     s->txn.large->items[i] = (struct large_descriptor){c->object.oid, owner, mode & MODE_WRITE, 0};
@@ -149,7 +182,7 @@ static int open_object(struct call *c)
 /* After a read: an object that is gone must not look short, nor its OID lead into another's. */
 static int check_still_there(struct call *c, struct large_descriptor *d)
 {
-    return use_object_of(&c->object, false, &d->owner, c->err);
+    return use_object_of(&c->object, false, d->writes ? WRITES : READS, &d->owner, c->err);
 }
 
 static int seek(struct call *c, struct large_descriptor *d)
@@ -174,7 +207,7 @@ static int change(struct call *c, struct large_descriptor *d)
     if (!d->writes)
         return err_set(c->err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "large object descriptor %d was not opened for writing", c->args[0].u.i32);
-    if (use_object_of(&c->object, true, &d->owner, c->err))
+    if (use_object_of(&c->object, true, WRITES, &d->owner, c->err))
         return c->err->code;
     if (c->func != HOST_LOWRITE)
         return check_place(int_arg(c, 1), "truncation target", c->err) ||
@@ -222,6 +255,7 @@ static int call_descriptor(struct call *c)
 static int create_object(struct call *c)
 {
     if (check_may_write(c->object.s, c->err) || large_store_create(&c->object, c->err) ||
+        drop_holder(c) || /* of a namesake that went while a GRANT was being made known */
         (c->func == HOST_LO_FROM_BYTEA && write_bytes(c, 0, &c->args[1].u.bytes)))
         return c->err->code;
     return answer(c, c->object.oid);
@@ -230,7 +264,8 @@ static int create_object(struct call *c)
 static int unlink_object(struct call *c)
 {
     struct large_descriptors *all = c->object.s->txn.large;
-    if (use_object(&c->object, true, c->err) || large_store_remove(&c->object, c->err))
+    if (change_object(&c->object, OWNS, c->err) || large_store_remove(&c->object, c->err) ||
+        drop_holder(c))
         return c->err->code;
     for (uint32_t i = 0; all && i < all->n; i++, task_tick(c->object.task, 1))
         if (all->items[i].oid == c->object.oid)
@@ -245,10 +280,11 @@ static int get_bytes(struct call *c)
     int64_t at = is_part ? int_arg(c, 1) : 0, len = is_part ? int_arg(c, 2) : TYPE_BYTES_MAX;
     if (len < 0)
         return err_set(c->err, ERR_INVALID_PARAMETER_VALUE, "requested length cannot be negative");
-    if (use_object_of(&c->object, false, &owner, c->err) ||
+    if (use_object_of(&c->object, false, READS, &owner, c->err) ||
         check_place(at, "seek target", c->err) || read_bytes(c, at, len))
         return c->err->code;
-    return use_object_of(&c->object, false, &owner, c->err); /* each statement has its moment */
+    /* Each statement has its moment. */
+    return use_object_of(&c->object, false, READS, &owner, c->err);
 }
 
 static int run_call(void *arg)
@@ -269,7 +305,7 @@ static int run_call(void *arg)
         return get_bytes(c);
     case HOST_LO_PUT:
         c->out->u.bytes = view_of("", 0); /* void */
-        return use_object(&c->object, true, c->err)
+        return change_object(&c->object, WRITES, c->err)
                    ? c->err->code
                    : write_bytes(c, int_arg(c, 1), &c->args[2].u.bytes);
     default:
@@ -289,5 +325,5 @@ int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32
                       struct err *err)
 {
     struct large_object o = {task, s, oid};
-    return use_object(&o, true, err) ? err->code : large_store_give(&o, owner, err);
+    return change_object(&o, OWNS, err) ? err->code : large_store_give(&o, owner, err);
 }
