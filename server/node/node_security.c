@@ -8,6 +8,7 @@
 #include "base/rpc_guard.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
+#include "server/sql/login/revocation.h"
 
 enum { LOOK_EVERY_S = 10, WAIT_MS_MIN = 10, WAIT_MS_MAX = 320, COMPLAIN_MS = 5000 };
 #define MS UINT64_C(1000000)
@@ -165,6 +166,7 @@ void security_guard(struct node *node)
                                   .arg = &s->admission,
                                   .for_gone = {STORE_METHOD_LIVENESS, STORE_METHOD_PLACEMENT}};
     rpc_guard_set(node->rpc, &s->guard);
+    revocation_serve(node->rpc, &node->sql);
 }
 
 /* ---- getting the authority ---- */

@@ -127,12 +127,24 @@ said 2 'is not that of node 3'
 
 # A revoked one ends the connections that were made with it, and is known before the catalog is.
 certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/third"
-node_down 3
+certs create-node localhost,127.0.0.1 --certs "$DIR/drawer" --out "$DIR/second"
+node_down 2 3
+node_up 2 --join "$JOIN" --certs "$DIR/second"
 node_up 3 --join "$JOIN" --certs "$DIR/third"
+all_ready
 eventually at 1 status
 has "not the node's own" "this node's own" "$(at 1 cert revoke "$DIR/renewed/node.crt")"
 eventually at 1 cert revoke "$DIR/third/node.crt"
 for n in 1 2; do said $n 'certificate [0-9]* is revoked'; done
+
+# The last majority is kept. A certificate that was replaced may go, though connections were made with it.
+cp "$DIR/second/node.crt" "$DIR/replaced.crt"
+is_needed() { at 1 cert revoke "$DIR/replaced.crt" | grep 'too few nodes would be left'; }
+eventually is_needed
+cp "$DIR/renewed/node.crt" "$DIR/renewed/node.key" "$DIR/second"
+kill -HUP "$(cat "$DIR/n2.pid")"
+eventually at 1 cert revoke "$DIR/replaced.crt"
+eventually ask 2 'INSERT INTO u VALUES (2)'
 node_down 1 2
 node_up 2 --join "$JOIN" --certs "$DIR/own"
 said 2 'certificate [0-9]* is revoked'

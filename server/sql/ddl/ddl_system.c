@@ -5,6 +5,7 @@
 #include "planner/catalog/cluster_setting.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/login/login.h"
+#include "server/sql/login/revocation.h"
 #include "server/sql/session/audit.h"
 #include "storage/kv_level.h"
 
@@ -38,7 +39,7 @@ static int check_login_rules(struct ddl *d, const char *value, struct err *err)
 
 static int check_revoked(struct ddl *d, const char *value, struct err *err)
 {
-    int rc = login_check_revoked(d->s, value, err);
+    int rc = revocation_check(d->task, d->s, value, err);
     return rc || !*value ? rc
                          : kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE,
                                           "revoke a certificate", err);

@@ -193,28 +193,6 @@ int login_check_rules(struct session *s, const char *text, struct err *err)
     return err_hint(err, "If that is meant, set them through a node's Unix socket.");
 }
 
-int login_check_revoked(struct session *s, const char *serials, struct err *err)
-{
-    struct buf certificate = {0};
-    struct cert_facts own = {0};
-    if (!cert_serials_are_valid(serials)) {
-        err_set(err, ERR_INVALID_PARAMETER_VALUE,
-                "invalid value for parameter \"revoked_certificates\"");
-        return err_hint(err, "It lists serial numbers in decimal, as pg_stat_ssl shows them.");
-    }
-    if (s->node->login)
-        credentials_certificate(s->node->login->credentials, &certificate);
-    cert_describe(&certificate, 0, &own);
-    buf_done(&certificate);
-    if (cert_serials_have(serials, own.serial))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this node's own",
-                       own.serial);
-    if (s->login && cert_serials_have(serials, s->login->tls.serial))
-        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this session's own",
-                       s->login->tls.serial);
-    return 0;
-}
-
 /* ---- the verdict ---- */
 
 static uint64_t key_of(const struct sql_node *node, const struct login *login)

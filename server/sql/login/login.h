@@ -68,7 +68,6 @@ const char *login_rules(const struct catalog *catalog);
 const char *login_revoked(const struct catalog *catalog);
 /* For ALTER SYSTEM: 22023 for a text with a fault, and for one that would keep this session out. */
 MUST_CHECK int login_check_rules(struct session *s, const char *text, struct err *err);
-MUST_CHECK int login_check_revoked(struct session *s, const char *serials, struct err *err);
 /* What is stored for PASSWORD 'text', in the arena; NULL: nothing. A verifier is taken as it is. */
 MUST_CHECK int login_make_verifier(struct task *task, struct session *s, const char *text,
                                    struct arena *arena, const char **out, struct err *err);

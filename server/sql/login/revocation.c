@@ -1,0 +1,95 @@
+#include "server/sql/login/revocation.h"
+
+#include <string.h>
+
+#include "server/sql/login/login.h"
+#include "storage/tablet/store.h"
+
+enum { METHOD_SERIAL = 191 }; /* asks nothing; the answer is a serial number in decimal */
+#define ANSWER_NS UINT64_C(5000000000)
+
+static struct cert_facts describe_own(const struct sql_node *node)
+{
+    struct buf certificate = {0};
+    struct cert_facts own = {0};
+    if (node->login)
+        credentials_certificate(node->login->credentials, &certificate);
+    cert_describe(&certificate, 0, &own);
+    buf_done(&certificate);
+    return own;
+}
+
+static int serve_serial(struct task *task, void *node, const struct rpc_in *in, struct rpc_out *out,
+                        struct err *err)
+{
+    struct cert_facts own = describe_own(node);
+    buf_put_text(&out->payload, own.serial);
+    return 0;
+}
+
+void revocation_serve(struct rpc *rpc, struct sql_node *node)
+{
+    rpc_handle(rpc, METHOD_SERIAL, "certificate_serial", serve_serial, node);
+}
+
+/* Of the nodes that answer: *cut have a certificate of the list, *left another. */
+static void ask_nodes(struct task *task, struct sql_node *node, const char *serials, node_set *cut,
+                      node_set *left)
+{
+    struct rpc_call call = {.method = METHOD_SERIAL, .cls = RPC_STATEMENT, .timeout_ns = ANSWER_NS};
+    while ((call.to = node_set_next(store_nodes(node->store), call.to))) {
+        char serial[CERT_SERIAL_BYTES] = "";
+        struct rpc_reply reply;
+        struct err silent;
+        if (rpc_call(task, node->rpc, &call, &reply, &silent))
+            continue;
+        if (reply.payload_len && reply.payload_len < sizeof serial)
+            memcpy(serial, reply.payload, reply.payload_len);
+        rpc_reply_done(&reply);
+        *(cert_serials_have(serials, serial) ? cut : left) |= node_set_of(call.to);
+    }
+}
+
+/* A group that has lost its majority to other causes keeps no client's key from being revoked. */
+static bool can_spare(const struct store *store, node_set cut, node_set left)
+{
+    bool can = node_set_is_majority(left, store_nodes_counted(store));
+    for (uint32_t group = 1; can && group <= store_group_count(store); group++) {
+        node_set holders = store_group_holders(store, group);
+        can = !(holders & cut) || node_set_is_majority(left, holders);
+    }
+    return can;
+}
+
+static int check_nodes(struct task *task, struct sql_node *node, const char *serials,
+                       struct err *err)
+{
+    node_set cut = 0, left = 0;
+    ask_nodes(task, node, serials, &cut, &left);
+    if (task_check(task, err))
+        return err->code;
+    if (can_spare(node->store, cut, left))
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "too few nodes would be left: of %u, %u would be cut off and %u do not answer",
+            node_set_count(store_nodes(node->store)), node_set_count(cut),
+            node_set_count(store_nodes(node->store) & ~(cut | left)));
+    return err_hint(err, "Give the nodes new certificates first, and revoke the old ones then.");
+}
+
+int revocation_check(struct task *task, struct session *s, const char *serials, struct err *err)
+{
+    struct cert_facts own = describe_own(s->node);
+    if (!cert_serials_are_valid(serials)) {
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "invalid value for parameter \"revoked_certificates\"");
+        return err_hint(err, "It lists serial numbers in decimal, as pg_stat_ssl shows them.");
+    }
+    if (cert_serials_have(serials, own.serial))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this node's own",
+                       own.serial);
+    if (s->login && cert_serials_have(serials, s->login->tls.serial))
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "certificate %s is this session's own",
+                       s->login->tls.serial);
+    return *serials && s->node->login ? check_nodes(task, s->node, serials, err) : 0;
+}
