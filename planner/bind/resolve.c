@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "planner/bind/bind_access.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
@@ -359,6 +360,8 @@ int resolve_oper_name(struct binder *b, const char *name, struct expr *left, str
                 type_name(right->type, b->arena));
         return bind_error(b, at, err);
     }
+    if (!b->view->is_trusted)
+        bind_access_call(b, o->func);
     *out = expr_oper(b->arena, o, given[0], given[1]);
     (*out)->type =
         resolve_polymorphic(declared, left ? given : given + 1, left ? 2 : 1, (*out)->type);

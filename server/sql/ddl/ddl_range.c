@@ -5,6 +5,7 @@
 #include "planner/variable.h"
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_type.h"
+#include "server/sql/session/session_role.h"
 #include "storage/kv_level.h"
 
 enum { SUBTYPE, OPCLASS, COLLATION, CANONICAL, DIFFERENCE, MULTIRANGE, N_SAID };
@@ -75,7 +76,7 @@ static int find_difference(struct ddl *d, const struct ast_def_elem *said, uint3
         return err->code;
     *oid = found.oid;
     return found.result == TYPE_FLOAT8
-               ? 0
+               ? session_need(d->s, ACL_OF_FUNCTION, found.oid, ACL_EXECUTE, err)
                : err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                          "range subtype diff function must return type double precision");
 }

@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/ddl/ddl_collation.h"
+#include "server/sql/session/session_role.h"
 #include "types/search/dictionary.h"
 
 /* ---- the classes ---- */
@@ -203,7 +204,9 @@ static int read_dictionaries(struct ddl *d, const struct ast_list *names,
                        "a kind of token can have at most %d dictionaries", CHAIN_STEPS_MAX);
     for (uint32_t i = 0; i < ast_count(names); i++) {
         const char *schema, *name = ddl_last_name(names->items[i], &schema);
-        if (search_find(d->view, CLASS_TS_DICT, schema, name, &oids[i], err))
+        if ((schema && session_need(d->s, ACL_OF_SCHEMA, catalog_view_namespace(d->view, schema),
+                                    ACL_USAGE, err)) ||
+            search_find(d->view, CLASS_TS_DICT, schema, name, &oids[i], err))
             return err->code;
     }
     return 0;

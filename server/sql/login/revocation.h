@@ -12,7 +12,7 @@
 /* Before the node listens. */
 void revocation_serve(struct rpc *rpc, struct sql_node *node);
 /* For ALTER SYSTEM, of the whole list (cert.h): 22023 for one with a fault, or with this node's or
- * session's certificate; 55000 if the cluster, or a group of it, would be left without a majority. */
+ * session's certificate; 55000 if the cluster, or a group of it, would lose its majority. */
 MUST_CHECK int revocation_check(struct task *task, struct session *s, const char *serials,
                                 struct err *err);
 

@@ -6,6 +6,7 @@
 #include "planner/catalog/routine_def.h"
 #include "server/sql/routine/extra.h"
 #include "server/sql/routine/site.h"
+#include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 
@@ -178,7 +179,7 @@ static int read_do(struct session *s, const struct ast_do_stmt *stmt, const char
     if (!*body)
         return err_set(err, ERR_SYNTAX_ERROR, "no inline code specified");
     if (!language || strcmp(language, "plpgsql") == 0)
-        return 0;
+        return session_need(s, ACL_OF_LANGUAGE, LANGUAGE_PLPGSQL, ACL_USAGE, err);
     if (strcmp(language, "sql") == 0 || strcmp(language, "c") == 0 ||
         strcmp(language, "internal") == 0)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,

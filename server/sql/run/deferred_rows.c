@@ -3,6 +3,7 @@
 #include "executor/exec_run.h"
 #include "planner/fill.h"
 #include "server/sql/host/host.h"
+#include "server/sql/run/portal_access.h"
 #include "server/sql/run/run.h"
 
 static int give_keys(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -56,6 +57,8 @@ int deferred_rows_check(struct task *task, struct session *s, const struct cat_o
     arena_init(&arena, &s->account);
     cat_object_ref(table); /* it waits for others, and the view goes on meanwhile */
     int rc = run_check(task, s, &wish, &b, &arena, err);
+    if (rc)
+        portal_cut_detail_of(s, table, err);
     cat_object_unref(table);
     arena_done(&arena);
     batch_destroy(b);

@@ -15,6 +15,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/run/deferred_rows.h"
+#include "server/sql/run/portal_access.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/type.h"
@@ -255,6 +256,7 @@ static int report(struct session *s, const struct key *k, const struct foreign_w
         err_detail(err, "%s is not present in table \"%s\".", buf_text(&text), parent);
     }
     buf_done(&text);
+    portal_cut_detail_of(s, w->reverse ? k->parent : k->child, err);
     const char *schema = catalog_view_namespace_name(&s->view, k->child->namespace_oid);
     snprintf(err->schema_name, sizeof err->schema_name, "%s", schema ? schema : "");
     snprintf(err->table_name, sizeof err->table_name, "%s", child);

@@ -30,31 +30,40 @@ int portal_admit(struct session *s, const struct portal *p, struct err *err)
     return 0;
 }
 
+static bool is_violation(const struct err *err)
+{
+    return strncmp(err_sqlstate(err->code), "23", 2) == 0 ||
+           err->code == ERR_WITH_CHECK_OPTION_VIOLATION;
+}
+
 static bool hides_rows(const struct session *s, const struct cat_object *table)
 {
-    if (!table || !table->relation || !table->relation->schema)
-        return false;
     return policies_bind(&s->view, table, s->role_oid) ||
            (acl_is_enforced(&s->view) &&
             !acl_allows(&s->view, s->role_oid, ACL_OF_TABLE, table->oid, ACL_SELECT));
 }
 
+void portal_cut_detail_of(const struct session *s, const struct cat_object *table, struct err *err)
+{
+    if (!s->who.is_superuser && is_violation(err) && hides_rows(s, table))
+        err->detail[0] = 0;
+}
+
 void portal_cut_detail(const struct session *s, const struct cached_plan *plan, struct err *err)
 {
-    bool is_violation = strncmp(err_sqlstate(err->code), "23", 2) == 0;
-    if (s->who.is_superuser || !(is_violation || err->code == ERR_WITH_CHECK_OPTION_VIOLATION))
+    if (s->who.is_superuser || !is_violation(err))
         return;
     /* The table that the error names may be one that a foreign key's action has written. */
     const struct cat_object *named =
         *err->table_name ? catalog_view_relation(&s->view, err->schema_name, err->table_name)
                          : NULL;
-    bool hides = hides_rows(s, named);
+    bool hides = named && named->relation->schema && hides_rows(s, named);
     for (uint32_t i = 0; i < plan->n_depends; i++) {
         const struct cat_object *table = catalog_view_object(&s->view, plan->depends[i]);
         bool is_written = plan->locks[i] >= KV_ROW_EXCLUSIVE;
         if (table && table->relation && (is_written || !named || table->relation->partition_key.n))
-            hides |= hides_rows(s, table) ||
-                     (!table->relation->schema && policies_bind(&s->view, table, s->role_oid));
+            hides |= table->relation->schema ? hides_rows(s, table)
+                                             : policies_bind(&s->view, table, s->role_oid);
     }
     if (hides)
         err->detail[0] = 0;
