@@ -64,7 +64,7 @@ struct memtable {
     struct mem_node *head;                        /* no key; full height */
     struct mem_node *before[MEMTABLE_HEIGHT_MAX]; /* the last insertion's path (writer only) */
     struct prng prng;
-    uint64_t count;
+    _Atomic uint64_t count;
     uint64_t min_index, max_index; /* of the log; 0 = nothing written */
     hlc_time min_ts;
     _Atomic hlc_time max_ts;
