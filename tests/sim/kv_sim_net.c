@@ -148,13 +148,19 @@ static void arrive_request(struct sim *sim, struct sim_event *event)
     sim_on_core(&sim->nodes[m->to], start_handler, m);
 }
 
+/* In these worlds many requests outlive their connection, some their transaction too. */
+static bool has_stragglers(const struct sim *sim)
+{
+    return sim->config.seed % 4 == 1 && !sim->calm && !sim->config.no_nemesis;
+}
+
 /* The connection broke behind a request: the caller hears it at once, the request still arrives
  * some time later. */
 static bool outlives_connection(struct sim *sim, const struct rpc_call *call, uint32_t from,
                                 bool one_way)
 {
     return !one_way && !sim->calm && !sim->config.no_nemesis && call->to != from &&
-           prng_chance(&sim->rng, 0.01);
+           prng_chance(&sim->rng, has_stragglers(sim) ? 0.1 : 0.01);
 }
 
 static struct message *post_message(struct rpc *rpc, const struct rpc_call *call, bool one_way)
@@ -172,9 +178,10 @@ static struct message *post_message(struct rpc *rpc, const struct rpc_call *call
     m->method = call->method;
     m->one_way = one_way;
     buf_put(&m->request, call->msg, call->msg_len);
+    uint64_t late_ns = (has_stragglers(sim) && prng_chance(&sim->rng, 0.5) ? 1000 : 30) * SIM_MS;
     sim_at(sim, &m->event,
            sim->now_ns + (call->to == node->id ? 1000 : sim_delay(sim)) +
-               (one_way ? prng_below(&sim->rng, 30 * SIM_MS) : 0),
+               (one_way ? prng_below(&sim->rng, late_ns) : 0),
            arrive_request);
     return m;
 }

@@ -32,6 +32,18 @@ static void check_lock(struct client *c)
     kv_work_fail(c->w, "a table cannot be locked when all is calm again: %s", c->err.message);
 }
 
+static void check_made_tables(struct client *c)
+{
+    for (const struct made *m = c->w->made; m < c->w->made + c->w->n_made; m++) {
+        struct kv_rows rows = {0};
+        if (m->state == OP_COMMITTED && !m->dropping &&
+            (read_all(c, &m->table, &rows) || rows.n != m->rows))
+            kv_work_fail(c->w, "table %llu was made with %u rows and has %u",
+                         (unsigned long long)m->id, m->rows, rows.n);
+        kv_rows_done(&rows);
+    }
+}
+
 static void check_transfers(struct client *c, const struct kv_rows *accounts,
                             const struct kv_rows *journal)
 {
@@ -101,6 +113,7 @@ void kv_work_check_end(struct client *c)
     } else {
         check_transfers(c, &rows[0], &rows[1]);
         check_rest(c, &rows[2], &rows[3], &rows[4]);
+        check_made_tables(c);
         check_lock(c);
     }
     for (uint32_t i = 0; i < 5; i++)

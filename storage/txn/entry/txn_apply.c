@@ -654,7 +654,10 @@ static void apply_bulk(struct applying *a)
     bool known =
         group_state_get(a->group, key, key_len, &value, &len) && txn_bulk_decode(value, len, &old);
     bool drops = a->c->kind == TXN_BULK_DROP;
-    if (known ? !kv_txn_id_equal(&old.txn, &now.txn) || old.filling > now.filling : drops) {
+    /* Rows come behind their CREATE. Tombstones that take a filling back may come again, after the
+     * commit: they must not make a table that is in use look like an orphan. */
+    bool begins = !drops && item.op == LOCK_OP_CREATE;
+    if (known ? !kv_txn_id_equal(&old.txn, &now.txn) || old.filling > now.filling : !begins) {
         a->answer->verdict = TXN_STALE;
         return;
     }

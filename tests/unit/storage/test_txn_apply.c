@@ -598,6 +598,37 @@ static void test_annexes_are_adopted(void **state)
     free_group(g);
 }
 
+static uint8_t run_item(struct group *g, uint8_t kind, uint8_t op)
+{
+    struct buf entry = {0};
+    struct txn_command parsed;
+    struct txn_answer answer;
+    struct txn_command head = {
+        .kind = kind, .generation = 1, .txn = t1, .session = slot(1), .epoch = 3, .n_items = 1};
+    head.ts = kind == TXN_COMMIT ? 100 : 0;
+    txn_command_begin(&entry, &head, NULL);
+    struct txn_item row = {.storage = 9, .op = op, .key = (const uint8_t *)"k", .key_len = 1};
+    struct txn_item change = {.storage = 9, .op = op, .data = (const uint8_t *)"s", .data_len = 1};
+    change.mode = TXN_MADE_UNNOTED;
+    txn_item_put(&entry, op == LOCK_OP_DELETE ? &row : &change);
+    assert_true(txn_command_decode(entry.data, entry.len, &parsed));
+    txn_apply(&(struct group_apply){g}, 0, &parsed, entry.data, entry.len, &answer, NULL, NULL);
+    buf_done(&entry);
+    return answer.verdict;
+}
+
+static void test_filling_taken_back_after_commit(void **state)
+{
+    struct group *g = make_group();
+    assert_int_equal(run_item(g, TXN_BULK, LOCK_OP_CREATE), TXN_DONE);
+    assert_int_equal(run_item(g, TXN_BULK, LOCK_OP_DELETE), TXN_DONE);
+    assert_int_equal(run_item(g, TXN_COMMIT, LOCK_OP_CREATE), TXN_COMMITTED);
+    assert_int_equal(run_item(g, TXN_BULK, LOCK_OP_DELETE), TXN_STALE);
+    assert_int_equal(g->deletes, 1);
+    assert_int_equal(run_item(g, TXN_BULK_DROP, LOCK_OP_DROP), TXN_STALE);
+    free_group(g);
+}
+
 static void test_kept_locks(void **state)
 {
     struct group *g = make_group();
@@ -644,6 +675,7 @@ int main(void)
         cmocka_unit_test(test_spilled_rows_are_named),
         cmocka_unit_test(test_spilled_rows_go),
         cmocka_unit_test(test_annexes_are_adopted),
+        cmocka_unit_test(test_filling_taken_back_after_commit),
         cmocka_unit_test(test_kept_locks),
         cmocka_unit_test(test_hostile_bytes),
     };
