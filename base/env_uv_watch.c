@@ -113,9 +113,9 @@ static void *watch(void *arg)
         until.tv_sec += until.tv_nsec / 1000000000;
         until.tv_nsec %= 1000000000;
         pthread_cond_timedwait(&w->wake, &w->lock, &until);
-        mono_ns now = env_mono_ns(&env->env);
+        /* Only while cores run: before and after, the env's ops may be replaced (keyring.h). */
         for (struct uv_core *uc = w->cores; uc; uc = uc->watch_next)
-            look_at(env, uc, now);
+            look_at(env, uc, env_mono_ns(&env->env));
     }
     pthread_mutex_unlock(&w->lock);
     return NULL;
