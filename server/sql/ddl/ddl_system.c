@@ -78,7 +78,8 @@ static int store(struct ddl *d, const char *name, const char *value, struct err 
         if (strcmp(new->settings[i].name, name) != 0)
             list[n++] = new->settings[i];
     if (value)
-        list[n++] = (struct cat_setting){0, name, arena_strdup(new->arena, value)};
+        list[n++] = (struct cat_setting){0, arena_strdup(new->arena, name),
+                                         arena_strdup(new->arena, value)};
     new->settings = list;
     new->n_settings = n;
     return ddl_put(d, old, new, err);
