@@ -1,5 +1,6 @@
 #include "planner/planner.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/compute.h"
@@ -9,6 +10,7 @@
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/coerce_user.h"
+#include "planner/catalog/relkind.h"
 #include "planner/cost/choice.h"
 #include "planner/opt/advice.h"
 #include "planner/opt/opt.h"
@@ -98,6 +100,15 @@ static int plan_bound(struct binder *b, struct query *q, struct arena *arena, st
     return unless_over(rc, err);
 }
 
+/* Nothing else inserts into a materialized view, and it goes by the OID. */
+static bool is_refresh(const struct catalog_view *view, const struct ast_node *stmt)
+{
+    const char *name = ast_is(insert_stmt, stmt) ? ast_to(insert_stmt, stmt)->relation->name : "";
+    const struct cat_object *obj =
+        name[0] == 1 ? catalog_view_object(view, (uint32_t)strtoul(name + 1, NULL, 10)) : NULL;
+    return obj && obj->relation && cat_relkind(obj->relation) == 'm';
+}
+
 int plan_statement(const struct ast_node *stmt, const struct planner_options *options,
                    struct arena *arena, struct plan *out, struct err *err)
 {
@@ -105,6 +116,8 @@ int plan_statement(const struct ast_node *stmt, const struct planner_options *op
     struct query *q;
     bind_init(&b, options, arena);
     b.bind_writer = bind_rule_writer;
+    b.is_refresh = is_refresh(b.view, stmt);
+    b.view_depth = b.is_refresh;
     int rc = bind_statement(&b, NULL, stmt, &q, err);
     const struct cat_object **rules;
     if (!rc && options->for_cursor)

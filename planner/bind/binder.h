@@ -37,6 +37,7 @@ struct binder {
     uint32_t *locks;   /* enum kv_table_lock of each */
     uint32_t n_depends, cap_depends;
     uint32_t view_depth;
+    bool is_refresh;           /* of a materialized view: all of the statement is bound text */
     uint32_t as_role;          /* whose privileges count: a view's owner; 0: the current user's */
     const struct err *refusal; /* the first privilege found missing (bind_access.h) */
     bool has_guards;           /* leak.h */

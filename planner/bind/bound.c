@@ -14,6 +14,7 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
+#include "planner/catalog/bound_again.h"
 #include "planner/catalog/bound_sql.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/text_search.h"
@@ -177,7 +178,10 @@ int bind_make_bound(const struct binder *b, const struct ast_node *tree,
     if (args.rc)
         return args.rc;
     ast_walk((struct ast_node *)tree, b->arena, join_casts, NULL);
-    *bound = ast_print(b->arena, tree);
+    struct ast_node *stored = ast_copy(b->arena, tree); /* `tree` may be bound again */
+    if (!ast_is(select_stmt, stored))
+        bound_unqualify(b->view, b->arena, stored);
+    *bound = ast_print(b->arena, stored);
     return 0;
 }
 

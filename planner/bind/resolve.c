@@ -383,9 +383,10 @@ int resolve_compiled_oper(struct binder *b, const struct ast_list *name, struct 
                           struct expr *right, const struct ast_node *at, struct expr **out,
                           struct err *err)
 {
-    if (ast_count(name) > 1 && !has_operator(b, ast_string_at(name, 0), last_name(name))) {
-        err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s.%s",
-                ast_string_at(name, 0), last_name(name));
+    const char *schema = ast_count(name) > 1 ? ast_string_at(name, ast_count(name) - 2) : NULL;
+    if (schema && !has_operator(b, schema, last_name(name))) {
+        err_set(err, ERR_UNDEFINED_FUNCTION, "operator does not exist: %s.%s", schema,
+                last_name(name));
         return bind_error(b, at, err);
     }
     return resolve_oper_name(b, last_name(name), left, right, at, out, err);

@@ -497,11 +497,13 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
 }
 
 /* As for functions (choose_as_stored); and the server's own statements compare keys, some of them
- * as another role. */
-static bool means_compiled(const struct binder *b, const struct ast_list *name)
+ * as another role, and read bound text again (bound_again.h). */
+static bool means_compiled(const struct binder *b, const struct ast_list *name,
+                           const struct ast_node *at)
 {
-    return ast_count(name) == 1 &&
-           (b->view_depth || (b->view->is_trusted && strcmp(ast_string_at(name, 0), "=") == 0));
+    bool is_written = at && ast_is(a_expr, at) && ast_to(a_expr, at)->kind == AST_EXPR_OP;
+    bool is_own = !is_written || strcmp(ast_string_at(name, 0), "=") == 0;
+    return ast_count(name) == 1 && (b->view_depth || (b->view->is_trusted && is_own));
 }
 
 /* A user's is chosen if it takes exactly these types, if none that is compiled in fits, or if it
@@ -522,9 +524,9 @@ static int choose_operator(struct binder *b, const struct ast_list *name, struct
     both[0] = left;
     both[1] = right;
     *args = (struct call_args){.items = both + !left, .n = left ? 2 : 1};
-    bool is_users = has_exact(b, all, args) && !means_compiled(b, name);
+    bool is_users = has_exact(b, all, args) && !means_compiled(b, name, at);
     int rc = is_users ? 0 : resolve_compiled_oper(b, name, left, right, at, out, err);
-    if (!rc && !is_users && !means_compiled(b, name) &&
+    if (!rc && !is_users && !means_compiled(b, name, at) &&
         hides_compiled(b, all, oper_info((*out)->oper))) {
         memcpy(args->items, (*out)->args, args->n * sizeof(struct expr *));
         is_users = true;
@@ -548,11 +550,25 @@ static int refuse_operator(struct binder *b, const struct ast_node *at, struct e
     return bind_error(b, at, err);
 }
 
+/* In stored text: its schema; its OID where a closer match could be made there later. */
+static const char *spell_place(struct binder *b, const struct cat_object *oper, uint32_t left,
+                               uint32_t right)
+{
+    const struct cat_function *f = oper->function;
+    left = left == TYPE_UNKNOWN ? right : left;
+    right = right == TYPE_UNKNOWN ? left : right;
+    bool is_exact =
+        f->params[f->n_params - 1].type == right && (!left || f->params[0].type == left);
+    return is_exact ? catalog_view_namespace_name(b->view, oper->namespace_oid)
+                    : arena_printf(b->arena, "\x01%u", oper->oid);
+}
+
 int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *left,
                  struct expr *right, const struct ast_node *at, struct expr **out, struct err *err)
 {
     const struct cat_object *oper;
     struct call_args args;
+    uint32_t left_type = left ? left->type : 0, right_type = right->type;
     int rc = choose_operator(b, name, left, right, at, &oper, &args, out, err);
     if (rc || !oper)
         return rc;
@@ -563,8 +579,7 @@ int resolve_oper(struct binder *b, const struct ast_list *name, struct expr *lef
         return refuse_operator(b, at, err); /* with ESCAPE it could not be named */
     if (bind_stores(b) && ast_count(e->args) <= 2) {
         e->kind = AST_EXPR_OP; /* LIKE has no place for a schema */
-        e->name = ast_name_list(b->arena, catalog_view_namespace_name(b->view, oper->namespace_oid),
-                                oper->name);
+        e->name = ast_name_list(b->arena, spell_place(b, oper, left_type, right_type), oper->name);
     }
     return bind_function_by_oid(b, oper->function->calls, &args, at, out, err);
 }

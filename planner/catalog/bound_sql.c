@@ -5,6 +5,7 @@
 
 #include "parser/ast_print.h"
 #include "parser/parser.h"
+#include "planner/catalog/bound_again.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
@@ -313,6 +314,12 @@ static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *na
                : name;
 }
 
+/* SQL for the server keeps the OID where the name could lead to another's closer match. */
+static bool stays_pinned(const struct unmark_args *a, const struct cat_object *routine)
+{
+    return !a->view->env && search_path_has_rival(a->view, routine);
+}
+
 static void name_routine(struct unmark_args *a, struct ast_func_call *call)
 {
     const char *mark = ast_string_at(call->name, 0);
@@ -328,7 +335,7 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
                                        ? NULL
                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
                                    arena_strdup(a->arena, obj->name));
-    if (obj && obj->function)
+    if (obj && obj->function && !stays_pinned(a, obj))
         call->name = ast_name_list(a->arena,
                                    routine_is_visible(a->view, obj)
                                        ? NULL
@@ -341,10 +348,13 @@ static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
     const char *mark = ast_count(e->name) == 2 ? ast_string_at(e->name, 0) : "";
     if (e->kind == AST_EXPR_OP)
         e->name = name_built_in(a, e->name);
-    if (mark[0] == 1)
-        e->name = ast_name_list(
-            a->arena, catalog_builtin_qualifier(a->view, (uint32_t)strtoul(mark + 1, NULL, 10)),
-            ast_string_at(e->name, 1));
+    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
+    if (oid && !(obj && stays_pinned(a, obj)))
+        e->name = ast_name_list(a->arena,
+                                obj ? catalog_view_namespace_name(a->view, obj->namespace_oid)
+                                    : catalog_builtin_qualifier(a->view, oid),
+                                ast_string_at(e->name, 1));
 }
 
 static void name_collation(struct unmark_args *a, struct ast_collate_clause *clause)
@@ -451,6 +461,8 @@ static int unmark(const struct catalog_view *view, const char *bound, uint32_t t
     }
     if (is_query)
         ast_walk(tree, arena, find_plain, &args);
+    if (!view->env) /* for the server */
+        bound_qualify(view, arena, tree);
     ast_walk(tree, arena, unmark_node, &args);
     if (is_query && args.table)
         tree = view_name_columns(arena, tree, args.table);

@@ -22,10 +22,33 @@ uint32_t search_path_ahead(const struct catalog_view *v)
     return count_before(v, OID_PG_CATALOG);
 }
 
-bool search_path_hides_routine(const struct catalog_view *v, const char *name)
+static bool has_routine(const struct catalog_view *v, uint32_t n_schemas, const char *name)
 {
-    for (uint32_t i = search_path_ahead(v); i-- > 0;)
+    for (uint32_t i = 0; i < n_schemas; i++)
         if (catalog_view_next_named(v, CLASS_PROC, v->search_path[i], name, &(uint64_t){0}))
             return true;
+    return false;
+}
+
+bool search_path_hides_routine(const struct catalog_view *v, const char *name)
+{
+    return has_routine(v, search_path_ahead(v), name);
+}
+
+bool search_path_has_routine(const struct catalog_view *v, const char *name)
+{
+    return has_routine(v, v->n_search_path, name);
+}
+
+bool search_path_has_rival(const struct catalog_view *v, const struct cat_object *routine)
+{
+    const struct cat_object *other;
+    for (uint32_t i = 0; i <= v->n_search_path; i++) {
+        uint32_t schema = i < v->n_search_path ? v->search_path[i] : routine->namespace_oid;
+        uint64_t at = 0;
+        while ((other = catalog_view_next_named(v, CLASS_PROC, schema, routine->name, &at)))
+            if (other->owner != routine->owner)
+                return true;
+    }
     return false;
 }

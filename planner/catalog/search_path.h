@@ -15,5 +15,9 @@ bool search_path_precedes(const struct catalog_view *v, uint32_t schema, uint32_
 uint32_t search_path_ahead(const struct catalog_view *v);
 /* Has one of these a function or operator of that name, whatever it takes? */
 bool search_path_hides_routine(const struct catalog_view *v, const char *name);
+/* Has any schema of the path? A closer match there wins wherever pg_catalog stands. */
+bool search_path_has_routine(const struct catalog_view *v, const char *name);
+/* Has another role put one of the routine's name on the path, or into its schema? */
+bool search_path_has_rival(const struct catalog_view *v, const struct cat_object *routine);
 
 #endif

@@ -160,6 +160,13 @@ ask 1 'ALTER ROLE dumped CONNECTION LIMIT 0'
 is_limited() { try 'user=dumped password=pencil' && grep 'too many connections for role' "$DIR/why"; }
 eventually is_limited
 
+# The node's own statements do not go by a path that a database's owner has set.
+ask 1 'CREATE DATABASE pathed'
+ask 1 'ALTER DATABASE pathed SET search_path = public, pg_catalog'
+in_pathed() { sql -w -h 127.0.0.1 -p "$PORT" -U cairn pathed -c "$1" 2>&1; }
+in_pathed 'CREATE DOMAIN bytea AS pg_catalog.bytea CHECK (false)'
+check "a type of the owner's" 7 "$(in_pathed "SELECT lo_from_bytea(7, 'a')")"
+
 wait $silent
 check 'who says nothing is dropped' 'cairn_strangers_dropped_total 1' \
     "$(curl -s --noproxy '*' "http://$(http_of 1)/metrics" | grep '^cairn_strangers_dropped')"

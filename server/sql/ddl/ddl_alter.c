@@ -5,6 +5,7 @@
 
 #include "base/row.h"
 #include "parser/ast_print.h"
+#include "planner/catalog/bound_again.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
@@ -141,7 +142,7 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
         *sql = spell_domain_default(d, c);
     if (*sql || !c->default_expr)
         return 0;
-    int rc = parse_expression(c->default_expr, strlen(c->default_expr), d->arena, &parsed, err);
+    int rc = bound_read_again(d->view, c->default_expr, d->arena, &parsed, err);
     if (!rc)
         rc = bind_default(&d->po, parsed, c, d->arena, &bound, &tree, err);
     if (rc || !(expr_traits(tree) & EXPR_HAS_VOLATILE))

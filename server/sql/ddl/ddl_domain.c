@@ -5,6 +5,7 @@
 
 #include "base/utf8.h"
 #include "parser/ast_print.h"
+#include "planner/catalog/bound_again.h"
 #include "server/sql/ddl/ddl_type.h"
 
 enum { DOMAINS_DEEP_MAX = 32 };
@@ -216,9 +217,11 @@ static int validate_column(struct ddl *d, const struct demand *demand,
 {
     bool any = false;
     const char *value = "\"" CAT_DOMAIN_VALUE "\"";
-    const char *fails = demand->check
-                            ? arena_printf(d->arena, "NOT (%s)", demand->check)
-                            : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
+    struct ast_node *check = NULL;
+    if (demand->check && bound_read_again(d->view, demand->check, d->arena, &check, err))
+        return err->code;
+    const char *fails = check ? arena_printf(d->arena, "NOT (%s)", ast_print(d->arena, check))
+                              : arena_printf(d->arena, "pg_catalog.num_nulls(%s) = 1", value);
     const char *sql = arena_printf(
         d->arena, "SELECT 1 FROM (SELECT %s AS %s FROM ONLY \"\x01%u\") v WHERE %s LIMIT 1",
         ast_print_name(d->arena, c->name), value, table->oid, fails);

@@ -186,7 +186,7 @@ int large_store_owned(struct task *task, struct session *s, uint32_t db_oid, uin
     struct err failure;
     (void)snprintf(
         sql, sizeof sql,
-        "SET search_path = ''; DO $$ BEGIN IF EXISTS (SELECT FROM" OBJECTS
+        "DO $$ BEGIN IF EXISTS (SELECT FROM" OBJECTS
         "WHERE lomowner = '%u') THEN RAISE dependent_objects_still_exist; END IF; END $$",
         role);
     if (own_session_run_for(task, s->node, db_oid, sql, "0", &failure, err))

@@ -78,7 +78,9 @@ int own_session_run_for(struct task *task, struct sql_node *node, uint32_t db_oi
                                    "default_transaction_isolation",
                                    "read committed",
                                    "default_transaction_read_only",
-                                   "off"};
+                                   "off",
+                                   "search_path", /* not what the database's owner has set */
+                                   ""};
     uint64_t number;
     struct catalog *catalog = node_catalog_get(node->catalog, &number);
     const struct cat_object *role = catalog_find(catalog, OID_ROLE_CAIRN),
