@@ -8,6 +8,7 @@
 #include "storage/wal/wal_int.h"
 
 enum { PATH_BYTES = 512, CHUNK_KEEP_MAX = 1 << 20, PIECE_BYTES = 4 << 20, CUT_BYTES = 1024 };
+enum { DENIED_NS = 250000000 }; /* whoever waits for room asks again within that */
 enum { PAGE_BYTES = 4096, FILL_PAGES_MAX = 64, FILL_SHARE = 256, FILL_AFTER_CHUNKS = 16 };
 
 void wal_path(const struct wal *wal, const char *name, char *out, size_t size)
@@ -128,19 +129,34 @@ static uint64_t write_bytes(const struct wal *wal, const struct wal_write *w)
     return bytes;
 }
 
-/* Segments the write may still have to begin; each needs a spare that is there already. */
-static bool has_room(struct wal *wal, uint64_t bytes)
+/* Segments the write may still have to begin. */
+static uint64_t count_segments(const struct wal *wal, uint64_t bytes)
 {
     uint64_t left = wal->tail_limit - wal->tail_offset;
     if (bytes + WAL_REC_BYTES <= left)
-        return true;
+        return 0;
     uint64_t usable = wal->config.segment_bytes - WAL_HEADER_BYTES - WAL_REC_BYTES;
-    uint64_t need = 1 + (bytes - (left < bytes ? left : 0)) / usable;
+    return 1 + (bytes - (left < bytes ? left : 0)) / usable;
+}
+
+/* Each of them needs a spare that is there already. */
+static bool has_room(struct wal *wal, uint64_t bytes)
+{
+    uint64_t need = count_segments(wal, bytes);
+    if (!need)
+        return true;
     if (wal->spares_ready >= wal->spares_taken + need)
         return true;
-    wal->spares_wanted = (uint32_t)need;
+    wal->spares_wanted = need > wal->spares_wanted ? (uint32_t)need : wal->spares_wanted;
     wal->small_segment = 0;
     return false;
+}
+
+static enum wal_append_result explain_no_room(const struct wal *wal, uint64_t bytes)
+{
+    bool denied = wal->spares_denied && count_segments(wal, bytes) >= wal->spares_denied &&
+                  env_mono_ns(wal->env) < wal->denied_until;
+    return wal->disk_full || denied ? WAL_DISK_FULL : WAL_BUSY;
 }
 
 bool wal_begin_segment(struct wal *wal, uint64_t size_bytes)
@@ -190,11 +206,12 @@ bool wal_is_short(struct wal *wal)
 enum wal_append_result wal_expect(struct wal *wal, uint64_t bytes)
 {
     enum wal_append_result result = WAL_ACCEPTED;
-    uint64_t most = wal->config.segment_bytes / 4 * 3;
     bytes += wal->config.segment_bytes / 16;
     lock_take(&wal->lock);
-    if (!has_room(wal, bytes < most ? bytes : most)) {
-        result = wal->disk_full ? WAL_DISK_FULL : WAL_BUSY;
+    if (has_room(wal, bytes)) {
+        wal->long_promises += count_segments(wal, bytes) > 1;
+    } else {
+        result = explain_no_room(wal, bytes);
         wal_start_lane_job(wal); /* makes spares */
     }
     lock_give(&wal->lock);
@@ -285,7 +302,7 @@ enum wal_append_result wal_append(struct wal *wal, struct wal_write *write)
         result = WAL_BUSY;
         wal->stats.refused_busy++;
     } else if (!has_room(wal, bytes)) {
-        result = wal->disk_full ? WAL_DISK_FULL : WAL_BUSY;
+        result = explain_no_room(wal, bytes);
         wal_start_lane_job(wal); /* makes spares */
     } else {
         encode_write(wal, write);
@@ -558,14 +575,31 @@ static int recycle_segments(struct task *task, struct wal *wal, struct err *err)
     return 0;
 }
 
-/* The last one first: their numbers stay without a gap. */
-static int drop_spares(struct task *task, struct wal *wal, struct err *err)
+/* What the lane had when it set out to make several spares, and found no room for them all. */
+struct before_spares {
+    uint32_t ready;
+    uint64_t long_promises;
+};
+
+/* One is always kept ahead; more may have been promised to a shorter command meanwhile. */
+static bool has_surplus(const struct wal *wal, const struct before_spares *before)
+{
+    if (!before)
+        return wal_is_shrinking(wal) && wal->spares_ready > wal->spares_taken;
+    return wal->spares_ready > before->ready && wal->spares_ready > wal->spares_taken + 1 &&
+           wal->long_promises == before->long_promises;
+}
+
+/* Those made in vain since `before`, or (NULL) all of a log that shrinks. The last one first: their
+ * numbers stay without a gap. */
+static int drop_spares(struct task *task, struct wal *wal, const struct before_spares *before,
+                       struct err *err)
 {
     for (;;) {
         char path[PATH_BYTES];
         enum fs_result result;
         lock_take(&wal->lock);
-        bool drops = wal_is_shrinking(wal) && wal->spares_ready > wal->spares_taken;
+        bool drops = has_surplus(wal, before);
         wal->spares_ready -= drops;
         uint64_t number = wal->spare_first + wal->spares_ready;
         lock_give(&wal->lock);
@@ -583,7 +617,7 @@ static int keep_house(struct task *task, struct wal *wal, struct err *err)
 {
     int code = recycle_segments(task, wal, err);
     if (!code)
-        code = drop_spares(task, wal, err);
+        code = drop_spares(task, wal, NULL, err);
     if (!code)
         code = wal_wipe_spares(task, wal, err);
     if (code)
@@ -592,15 +626,18 @@ static int keep_house(struct task *task, struct wal *wal, struct err *err)
     uint32_t want = is_spare_due(wal);
     want = wal->spares_wanted > want ? wal->spares_wanted : want;
     wal->spares_wanted = 0;
+    struct before_spares before = {wal->spares_ready, wal->long_promises};
     lock_give(&wal->lock);
     if (!want)
         return 0;
     code = wal_make_spares(task, wal, want, err);
     if (code == ERR_DISK_FULL) {
         lock_take(&wal->lock);
-        wal->disk_full = true;
+        wal->disk_full = wal->spares_ready <= wal->spares_taken;
+        wal->spares_denied = wal->disk_full ? 0 : wal->spares_ready - wal->spares_taken + 1;
+        wal->denied_until = env_mono_ns(wal->env) + DENIED_NS;
         lock_give(&wal->lock);
-        return 0;
+        return drop_spares(task, wal, &before, err);
     }
     if (!code) { /* what is wanted is there, made now or before */
         lock_take(&wal->lock);

@@ -186,8 +186,8 @@ bool wal_shrink(struct wal *wal);
  * and reads go on: take no commands. */
 bool wal_is_short(struct wal *wal);
 /* Before many bytes are promised to the log: what wal_append would say to them now, with some room
- * left over for raft's own entries. WAL_BUSY: a spare is being made. It looks no further ahead than
- * three quarters of a segment, which only a small one or a full disk lacks for long. */
+ * left over for raft's own entries. WAL_BUSY: spares are being made. Where the disk has no room for
+ * all that these bytes need, it gets back what was made for them. */
 enum wal_append_result wal_expect(struct wal *wal, uint64_t bytes);
 /* Eight times log_bytes_max: nothing more is kept for followers that lag behind. */
 enum { WAL_LONG_TIMES = 8 };

@@ -101,6 +101,9 @@ struct wal {
     uint32_t spares_ready;    /* named, allocated files */
     uint32_t spares_taken;    /* of those: promised to segments not yet made */
     uint32_t spares_wanted;   /* a write waits for this many */
+    uint32_t spares_denied;   /* the disk had room for some, not for this many; 0: nothing known */
+    mono_ns denied_until;     /* after that it is tried again */
+    uint64_t long_promises;   /* how often wal_expect has counted on several */
     uint64_t spare_first;     /* names spare-<n> in use: [first, first + ready) */
     struct wal_cached *cache; /* ring of cache_cap */
     uint32_t cache_head, cache_tail, cache_cap;

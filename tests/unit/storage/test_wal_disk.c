@@ -653,6 +653,34 @@ static void test_shrink_full(void **state)
     rt_test_run(body_shrink_full, NULL);
 }
 
+/* Raft cannot take a command back: all of it must fit, or it holds up what would free room. */
+static void body_long_full(struct task *task, void *arg)
+{
+    enum { SEGMENT = 64 << 10 };
+    struct wal *wal;
+    wrap_ops(task->env);
+    ops.file_allocate = allocate_within;
+    capacity_bytes = UINT64_MAX;
+    open_log(task, "full", &wal);
+    put(task, wal, 1, 1, true);
+    uint64_t before = used_bytes(task);
+    capacity_bytes = before + 4 * SEGMENT + SEGMENT / 2;
+    rt_check(expect(task, wal, 8 * SEGMENT, WAL_BUSY) == WAL_DISK_FULL && !wal_is_short(wal));
+    put(task, wal, 1, 2, true);
+    put(task, wal, 1, 3, true); /* the lane has come round */
+    rt_check(used_bytes(task) <= before + SEGMENT);
+    rt_check(expect(task, wal, 3 * SEGMENT, WAL_BUSY) == WAL_ACCEPTED);
+    capacity_bytes = 0;
+    for (uint64_t i = 4; i < 4 + 3 * SEGMENT / ENTRY_BYTES; i++)
+        put(task, wal, 1, i, true);
+    wal_close(task, wal);
+}
+
+static void test_long_full(void **state)
+{
+    rt_test_run(body_long_full, NULL);
+}
+
 /* ---- zeros ahead of short commits ---- */
 
 static struct {
@@ -705,6 +733,7 @@ int main(void)
         cmocka_unit_test(test_busy),     cmocka_unit_test(test_full),
         cmocka_unit_test(test_full_cut), cmocka_unit_test(test_sector),
         cmocka_unit_test(test_shrink),   cmocka_unit_test(test_shrink_full),
+        cmocka_unit_test(test_long_full),
         cmocka_unit_test(test_fill),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
