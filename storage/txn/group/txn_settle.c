@@ -16,11 +16,10 @@
 #include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_fault.h"
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/group/txn_group.h"
+#include "storage/txn/group/txn_side.h"
 
 /* An entry of this size is applied in one turn of the core. */
 enum { SETTLE_ENTRY_BYTES = 224 * 1024, SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };
-enum { ADOPTED_SPILLS = 2 }; /* the least size of an annex that is adopted, in spill_bytes */
 
 struct settling {
     struct txn_group *g;
@@ -261,18 +260,13 @@ static int look_for_outdated(struct task *task, struct settling *s, uint16_t n, 
     return code;
 }
 
-/* A small one costs less in the log than as files of its own. */
 static int judge_annex(struct task *task, struct settling *s, uint16_t n, bool *adopted,
                        struct err *err)
 {
     struct txn_annex annex = txn_annex_get(&s->held, n);
     struct lsm *lsm = find_spilled(s, n);
-    struct lsm_stats stats = {0};
-    if (lsm)
-        lsm_stats_get(lsm, &stats);
     *adopted = false;
-    if (has_void_rows(s, &annex) ||
-        (!stats.files && stats.memtable_bytes < ADOPTED_SPILLS * s->g->kv->spill_bytes))
+    if (!lsm || !txn_side_is_large(s->g->kv, lsm) || has_void_rows(s, &annex))
         return 0;
     return look_for_outdated(task, s, n, adopted, err);
 }

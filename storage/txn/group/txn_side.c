@@ -20,6 +20,13 @@ struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn
     return n ? group_tablet(g->group, txn->spill, n) : NULL;
 }
 
+bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm)
+{
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    return stats.files || stats.memtable_bytes >= 2 * kv->spill_bytes;
+}
+
 void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn_group *g,
                          const struct lock_txn *txn)
 {

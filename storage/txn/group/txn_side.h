@@ -13,6 +13,9 @@
 struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
                            uint16_t shard);
 
+/* An annex is worth files of its own; a small one costs less in the log. */
+bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm);
+
 /* What a transaction did to a row. */
 struct txn_side_row {
     uint64_t storage;

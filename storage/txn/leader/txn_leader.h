@@ -118,6 +118,10 @@ int txn_check_schema(struct task *task, struct txn_group *g, struct txn_use *use
 int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
                  uint64_t deadline_ns, bool *ended, hlc_time *outcome_ts,
                  struct err *err) MUST_CHECK;
+/* Before all of a tablet is read at ts. Where it is about to adopt an annex, waiting a moment for
+ * that takes less than merging the two row by row. The reading is right either way. */
+void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage, uint16_t shard,
+                       const struct kv_read *read);
 /* Waits for a lock that lock_acquire did not give. 0: granted; else the error. result->status
  * ELSEWHERE when the leadership ended meanwhile (returns 0). */
 int txn_wait_lock(struct task *task, struct txn_group *g, const struct txn_call *call,

@@ -2,8 +2,11 @@
  * an open outcome is found out, a running transaction is told to the waiter's gateway. */
 #include <assert.h>
 
+#include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
+
+#define ADOPTION_NS (500 * TXN_MS)
 
 static uint64_t wait_tick_ns(const struct kv *kv)
 {
@@ -140,4 +143,36 @@ int txn_wait_end(struct task *task, struct txn_group *g, struct lock_txn *other,
     assert(!*ended || watch.outcome_ts <= hlc_last(g->kv->hlc)); /* whoever looks now sees it */
     *outcome_ts = watch.outcome_ts;
     return 0;
+}
+
+/* As far as sizes tell, little more than a flush is left to do for it (B10). */
+static bool is_about_to_adopt(const struct txn_group *g, const struct lock_txn *txn,
+                              uint64_t storage, uint16_t shard)
+{
+    const struct lsm *annex = txn_side_annex(g, txn, storage, shard);
+    const struct lsm *side = group_tablet(g->group, txn->spill, 0);
+    return annex && side && txn_side_is_large(g->kv, annex) && !txn_side_is_large(g->kv, side);
+}
+
+void txn_wait_adoption(struct task *task, struct txn_group *g, uint64_t storage, uint16_t shard,
+                       const struct kv_read *read)
+{
+    list_each(struct lock_txn, t, &g->locks.spilled, spill_link)
+    {
+        if (!t->settling || t->outcome_ts > read->read_ts ||
+            !is_about_to_adopt(g, t, storage, shard))
+            continue;
+        /* From its commit on: one that takes long keeps nobody waiting again and again. */
+        uint64_t now_us = hlc_wall_us(g->kv->hlc), at_us = hlc_micros(t->outcome_ts);
+        uint64_t age_ns = now_us > at_us ? (now_us - at_us) * 1000 : 0;
+        if (age_ns >= ADOPTION_NS)
+            continue;
+        uint64_t until = env_mono_ns(g->kv->env) + ADOPTION_NS - age_ns;
+        bool ended;
+        hlc_time ts;
+        struct err ignored; /* the reading finds out */
+        until = read->deadline_ns && read->deadline_ns < until ? read->deadline_ns : until;
+        (void)!txn_wait_end(task, g, t, until, &ended, &ts, &ignored);
+        return;
+    }
 }
