@@ -88,6 +88,15 @@ void *op_alloc(struct exec *x, size_t bytes)
     return arena_zalloc(&x->arena, bytes);
 }
 
+struct spool *exec_spool(struct exec *x, uint32_t slot)
+{
+    if (slot >= x->n_spools)
+        return NULL;
+    if (!x->spools[slot])
+        x->spools[slot] = op_alloc(x, sizeof *x->spools[slot]);
+    return x->spools[slot];
+}
+
 struct op *op_original(const struct op *op)
 {
     const struct op *top = op->x->env.lane_of;

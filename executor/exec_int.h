@@ -74,6 +74,7 @@ struct exec_subplan {
     struct op *root; /* built when first asked */
     struct memo *memo;
     struct in_set *set; /* PLAN_SUB_IN */
+    uint64_t n_asked, n_known; /* PLAN_SUB_MANY */
 };
 
 struct exec {
@@ -246,6 +247,18 @@ void in_set_close(struct in_set *set);
 int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct vec *args,
                       uint32_t n_args, const uint16_t *sel, uint32_t n, struct vec *out,
                       struct arena *arena, uint32_t *failed, struct err *err);
+/* many: 1 + a PLAN_SUB_MANY's number; 0: none. False too once it has left too much open. */
+bool may_ask_many(const struct exec *x, uint32_t many, uint32_t n_rows);
+/* args: FLAT, of which rows[0..n) ask. *out: a row for each in FLAT vectors, the caller's; NULL:
+ * all is left open. No value's error comes from here: the plan for one row finds it in its turn. */
+int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32_t *rows,
+             uint32_t n, struct batch **out, struct err *err) MUST_CHECK;
+
+/* column: PLAN_MANY_KNOWN or PLAN_MANY_HAS_ROW. */
+static inline bool many_says(const struct batch *answers, uint32_t column, uint32_t row)
+{
+    return ((const bool *)answers->cols[column].data)[row];
+}
 
 /* ---- constructors, one an operator ---- */
 #define PLAN_OP(name, struct_name)                                                                 \

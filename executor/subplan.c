@@ -166,15 +166,132 @@ static bool is_useless(const struct memo *m)
     return m && m->asked >= MEMO_TRIAL && m->known * MEMO_TRIAL < m->asked * MEMO_KNOWN_LEAST;
 }
 
-static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *args, uint32_t n_args,
-                    uint32_t row, uint64_t hash, struct arena *arena, struct datum *out,
-                    struct err *err)
+/* ---- many rows at once ---- */
+
+enum { ROWS_LEAST = 3, TRIAL_ROWS = 64 };
+
+bool may_ask_many(const struct exec *x, uint32_t many, uint32_t n_rows)
 {
+    if (!many || many > x->plan->head->subplans.n || n_rows < ROWS_LEAST)
+        return false;
+    const struct exec_subplan *s = &x->subplans[many - 1];
+    return s->n_asked < TRIAL_ROWS || s->n_known >= s->n_asked / 4;
+}
+
+static int run_many(struct exec *x, struct exec_subplan *s, struct batch *asking,
+                    struct batch **out, struct err *err)
+{
+    struct spool *spool = exec_spool(x, s->plan->slot);
+    struct batch_list list = {.batches = &asking, .n = 1};
+    if (bug_if(!spool, err))
+        return err->code;
+    int rc = s->root ? 0 : op_create(x, s->plan->root, &s->root, err);
+    if (rc)
+        return rc;
+    spool->working = &list;
+    op_rewind(s->root);
+    rc = op_next(s->root, BATCH_ROWS, out, err);
+    spool->working = NULL;
+    return rc;
+}
+
+static bool is_value_error(const struct err *err)
+{
+    return strncmp(err_sqlstate(err->code), "22", 2) == 0;
+}
+
+int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32_t *rows,
+             uint32_t n, struct batch **out, struct err *err)
+{
+    struct exec_subplan *s = &x->subplans[many - 1];
+    struct batch *asking = batch_for(x, s->plan->outer.n), *b = NULL;
+    asking->n_rows = n;
+    for (uint32_t c = 0; c < asking->n_cols; c++)
+        vec_gather(&asking->cols[c], &args[c], rows, n, false, asking->arena);
+    int rc = run_many(x, s, asking, &b, err);
+    batch_destroy(asking);
+    s->n_asked += n;
+    *out = NULL;
+    if (rc || !b || batch_count(b) < n || b->n_rows > n) {
+        batch_destroy(b);
+        return rc && !is_value_error(err) ? rc : 0;
+    }
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_flatten(&b->cols[c], NULL, 0, b->arena);
+    for (uint32_t i = 0; i < n; i++)
+        s->n_known += many_says(b, PLAN_MANY_KNOWN, i);
+    *out = b;
+    return 0;
+}
+
+/* The rows of one call. */
+struct asking {
+    const struct vec *args;
+    const uint16_t *sel;
+    uint32_t n;
+    const uint64_t *hashes;
+    struct batch *answers; /* of the subplan for many; NULL: none */
+    uint32_t *answer_of;   /* by asking row; UINT32_MAX: the memo had it */
+};
+
+static uint32_t row_of(const struct exec_subplan *s, const struct asking *a, uint32_t i)
+{
+    return s->plan->outer.n == 0 ? 0 : a->sel ? a->sel[i] : i;
+}
+
+static int ask_together(struct exec *x, struct exec_subplan *s, struct asking *a,
+                        struct arena *arena, struct err *err)
+{
+    uint32_t *rows = arena_array(arena, uint32_t, a->n), n = 0;
+    bool added, has_memo = s->memo && !is_useless(s->memo);
+    a->answer_of = arena_array(arena, uint32_t, a->n);
+    for (uint32_t i = 0; i < a->n; i++) {
+        rows[n] = row_of(s, a, i);
+        bool is_known = has_memo && row_table_find(&s->memo->table, a->args, rows[n], a->hashes[i],
+                                                   false, &added) != UINT32_MAX;
+        a->answer_of[i] = is_known ? UINT32_MAX : n++;
+    }
+    return may_ask_many(x, s->plan->many, n)
+               ? ask_many(x, s->plan->many, a->args, rows, n, &a->answers, err)
+               : 0;
+}
+
+static int ask_row(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
+                   struct arena *scratch, struct arena *arena, struct datum *out, struct err *err)
+{
+    uint32_t n_args = s->plan->outer.n, at = a->answers ? a->answer_of[i] : UINT32_MAX;
+    if (at != UINT32_MAX && many_says(a->answers, PLAN_MANY_KNOWN, at)) {
+        uint32_t column = s->plan->kind == PLAN_SUB_EXISTS ? PLAN_MANY_HAS_ROW : PLAN_MANY_VALUES;
+        struct datum d = vec_datum(&a->answers->cols[column], at);
+        *out = compute_copy_datum(&d, arena);
+        return 0;
+    }
+    struct datum *values = arena_array(scratch, struct datum, n_args + 1),
+                 *before = arena_array(scratch, struct datum, n_args + 1);
+    for (uint32_t k = 0; k < n_args; k++) {
+        uint32_t slot = plan_list_get(&x->plan->plan, s->plan->outer, k);
+        before[k] = x->outer[slot];
+        values[k] = vec_datum(&a->args[k], row_of(s, a, i));
+    }
+    exec_set_slots(x, s->plan->outer, values);
+    /* The cost model learns nothing from a subplan's times, and clocks are dear here. */
+    bool timing = x->timing;
+    x->timing = x->env.timing;
+    int rc = ask(s, arena, out, err);
+    x->timing = timing;
+    exec_set_slots(x, s->plan->outer, before);
+    return rc;
+}
+
+static int ask_once(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
+                    struct arena *arena, struct datum *out, struct err *err)
+{
+    uint32_t n_args = s->plan->outer.n;
     struct memo *m = s->plan->memoise && !is_useless(s->memo) ? memo_of(x, s, n_args) : NULL;
     uint32_t entry = UINT32_MAX;
     if (m) {
         bool added, room = m->table.n < MEMO_MAX;
-        entry = row_table_find(&m->table, args, row, hash, room, &added);
+        entry = row_table_find(&m->table, a->args, row_of(s, a, i), a->hashes[i], room, &added);
         m->asked += !room;
         m->known += !room && entry != UINT32_MAX;
         if (entry != UINT32_MAX && !added) {
@@ -182,20 +299,7 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct vec *ar
             return 0;
         }
     }
-    struct datum *values = arena_array(arena, struct datum, n_args + 1),
-                 *before = arena_array(arena, struct datum, n_args + 1);
-    for (uint32_t k = 0; k < n_args; k++) {
-        uint32_t slot = plan_list_get(&x->plan->plan, s->plan->outer, k);
-        before[k] = x->outer[slot];
-        values[k] = vec_datum(&args[k], row);
-    }
-    exec_set_slots(x, s->plan->outer, values);
-    /* The cost model learns nothing from a subplan's times, and clocks are dear here. */
-    bool timing = x->timing;
-    x->timing = x->env.timing;
-    int rc = ask(s, entry != UINT32_MAX ? &m->arena : arena, out, err);
-    x->timing = timing;
-    exec_set_slots(x, s->plan->outer, before);
+    int rc = ask_row(x, s, a, i, arena, entry != UINT32_MAX ? &m->arena : arena, out, err);
     if (m && entry != UINT32_MAX) {
         if (rc) {
             /* A failed answer is no answer: the entry would hold garbage for an equal row. */
@@ -376,20 +480,17 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
         *failed = 0;
         return ask_set(x, s, flat, sel, n, out, arena, err);
     }
-    const uint64_t *hashes = hash_args(s, flat, sel, n, arena);
-    for (uint32_t i = 0; i < n; i++) {
+    struct asking a = {flat, sel, n, hash_args(s, flat, sel, n, arena)};
+    int rc = may_ask_many(x, s->plan->many, n) ? ask_together(x, s, &a, arena, err) : 0;
+    uint32_t type = is_bool ? TYPE_BOOL : is_array ? TYPE_BYTEA : col->type_oid;
+    *failed = 0;
+    for (uint32_t i = 0; !rc && i < n; i++) {
         struct datum d;
-        uint32_t row = n_args == 0 ? 0 : sel ? sel[i] : i;
-        int rc = ask_once(x, s, flat, n_args, row, hashes[i], arena, &d, err);
-        if (rc) {
-            *failed = i;
-            return rc;
-        }
-        vec_put_value(out, row,
-                      is_bool    ? TYPE_BOOL
-                      : is_array ? TYPE_BYTEA
-                                 : col->type_oid,
-                      &d, arena);
+        *failed = i;
+        rc = ask_once(x, s, &a, i, arena, &d, err);
+        if (!rc)
+            vec_put_value(out, row_of(s, &a, i), type, &d, arena);
     }
-    return 0;
+    batch_destroy(a.answers);
+    return rc;
 }

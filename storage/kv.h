@@ -230,9 +230,9 @@ struct kv_test {
 struct kv_span {
     const uint8_t *start;
     const uint8_t *end;
-    uint32_t start_len;
-    uint32_t end_len;
+    uint32_t start_len, end_len;
     bool point;
+    bool wants_one; /* scans may leave out all rows behind the first that they give of it */
 };
 
 enum kv_lock_mode {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/op/apply_first.h"
 #include "executor/op/apply_memo.h"
 
 struct apply_op {
@@ -10,6 +11,7 @@ struct apply_op {
     const struct plan_apply *plan;
     struct program condition;
     struct batch *left;
+    struct batch *answers; /* for its live rows, by the subplan for many; NULL: none */
     uint32_t at; /* live row being served; its inner plan is open when `open` */
     bool open, matched;
     uint32_t n_left, n_right;
@@ -64,13 +66,60 @@ static struct batch *pair_up(struct apply_op *a, struct batch *inner)
     return b;
 }
 
+static void drop_left(struct apply_op *a)
+{
+    batch_destroy(a->left);
+    batch_destroy(a->answers);
+    a->left = a->answers = NULL;
+}
+
 static void end_row(struct apply_op *a)
 {
     a->open = false;
-    if (++a->at == batch_count(a->left)) {
-        batch_destroy(a->left);
-        a->left = NULL;
+    if (++a->at == batch_count(a->left))
+        drop_left(a);
+}
+
+static int ask_together(struct apply_op *a, struct err *err)
+{
+    struct exec *x = a->op.x;
+    uint32_t n = batch_count(a->left), n_args = a->plan->outer_from.n;
+    if (!may_ask_many(x, a->plan->many, n))
+        return 0;
+    uint32_t *rows = arena_array(a->left->arena, uint32_t, n);
+    struct vec *args = arena_array(a->left->arena, struct vec, n_args);
+    for (uint32_t i = 0; i < n; i++)
+        rows[i] = batch_row(a->left, i);
+    for (uint32_t k = 0; k < n_args; k++)
+        args[k] = a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, k)];
+    return ask_many(x, a->plan->many, args, rows, n, &a->answers, err);
+}
+
+static bool is_answered(const struct apply_op *a, uint32_t at)
+{
+    return a->answers && at < a->answers->n_rows && many_says(a->answers, PLAN_MANY_KNOWN, at);
+}
+
+/* The next outer rows, as far as they are. */
+static struct batch *serve_answered(struct apply_op *a)
+{
+    struct batch *b = batch_for(a->op.x, a->n_left + a->n_right);
+    uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
+    for (; is_answered(a, a->at); a->at++) {
+        left[n] = batch_row(a->left, a->at);
+        right[n] = a->at;
+        n += a->plan->join_type == PLAN_JOIN_LEFT ||
+             many_says(a->answers, PLAN_MANY_HAS_ROW, a->at);
     }
+    b->n_rows = n;
+    for (uint32_t c = 0; c < a->n_left; c++)
+        vec_gather(&b->cols[c], &a->left->cols[c], left, n, true, b->arena);
+    for (uint32_t c = 0; c < a->n_right; c++)
+        vec_gather(&b->cols[a->n_left + c], &a->answers->cols[PLAN_MANY_VALUES + c], right, n, true,
+                   b->arena);
+    if (a->at == batch_count(a->left))
+        drop_left(a);
+    return b;
 }
 
 static int serve_row(struct apply_op *a, uint32_t rows_max, struct batch **out, struct err *err)
@@ -135,6 +184,12 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
                 vec_flatten(&a->left->cols[c], a->left->sel, a->left->n_sel, a->left->arena);
             a->at = 0;
             a->open = false;
+            if ((rc = ask_together(a, err)))
+                return rc;
+        }
+        if (is_answered(a, a->at)) {
+            *out = serve_answered(a);
+            return 0;
         }
         int rc = serve_row(a, rows_max, out, err);
         if (rc)
@@ -173,8 +228,7 @@ static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, stru
 static void rewind_apply(struct op *op)
 {
     struct apply_op *a = (struct apply_op *)op;
-    batch_destroy(a->left);
-    a->left = NULL;
+    drop_left(a);
     a->open = false;
     apply_memo_clear(&a->memo); /* the inner plan may read values from further out */
 }
@@ -183,6 +237,8 @@ static const struct op_vtable apply_vtable = {next_apply, rewind_apply, rewind_a
 
 int op_plan_apply(struct exec *x, const struct plan_apply *plan, struct op **out, struct err *err)
 {
+    if (plan->takes_first)
+        return apply_first_open(x, plan, out, err);
     int rc = op_new(x, &plan->op, sizeof(struct apply_op), &apply_vtable, out, err);
     if (rc)
         return rc;

@@ -50,7 +50,7 @@ struct lookup_op {
     bool *matched;
     uint32_t at, cursor;
     bool row_started, left_done;
-    uint64_t asked; /* keys, since it was started */
+    uint64_t taken, asked; /* outer rows and keys, since it was started */
     struct whole whole;
 };
 
@@ -371,12 +371,20 @@ static void lengthen_left(struct lookup_op *l)
     row_store_clear(&rows);
 }
 
+/* Under a LIMIT as many as it wants, then half of all so far. */
+static uint32_t count_wanted(const struct lookup_op *l, uint32_t rows_max)
+{
+    uint32_t most = op_want(l->op.child[0], rows_max);
+    uint64_t expected = l->op.rows_expected, portion = l->taken ? l->taken / 2 + 4 : expected;
+    return expected && portion < most ? (uint32_t)portion : most;
+}
+
 static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
 {
     if (!l->whole.slots)
         batch_list_clear(&l->found);
     arena_reset(&l->arena);
-    int rc = op_next(l->op.child[0], op_want(l->op.child[0], rows_max), &l->left, err);
+    int rc = op_next(l->op.child[0], count_wanted(l, rows_max), &l->left, err);
     if (rc)
         return rc;
     if (!l->left) {
@@ -385,6 +393,7 @@ static int load_left(struct lookup_op *l, uint32_t rows_max, struct err *err)
     }
     lengthen_left(l);
     uint32_t live = batch_count(l->left), n_wants = 0;
+    l->taken += live;
     struct want *wants = arena_array(&l->arena, struct want, live + 1);
     l->ordinal = arena_array(&l->arena, int32_t, live + 1);
     l->matched = arena_array(&l->arena, bool, live + 1);
@@ -562,7 +571,7 @@ static void rewind_lookup(struct op *op)
     batch_destroy(l->left);
     l->left = NULL;
     l->left_done = false;
-    l->asked = 0;
+    l->taken = l->asked = 0;
     arena_reset(&l->whole.arena);
     l->whole.slots = NULL;
     l->whole.is_tried = false;

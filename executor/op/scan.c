@@ -203,6 +203,29 @@ static int add_span_each(struct scan_op *s, const struct span_programs *p, struc
     return rc;
 }
 
+static struct kv_span span_at(const struct span_bytes *s, const uint8_t *base)
+{
+    return (struct kv_span){.start = base + s->start,
+                            .start_len = s->start_len,
+                            .end = s->has_end ? base + s->end : NULL,
+                            .end_len = s->end_len,
+                            .point = s->point};
+}
+
+int scan_make_span(struct op *op, struct arena *arena, struct kv_span *out, bool *is_empty,
+                   struct err *err)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    struct span_bytes made = {0};
+    buf_reset(&s->bytes);
+    int rc = make_span(s, s->spans, NULL, &made, is_empty, err);
+    if (rc || *is_empty)
+        return rc;
+    *out = span_at(&made, arena_memdup(arena, s->bytes.data, s->bytes.len));
+    *is_empty = out->end && key_compare(out->start, out->start_len, out->end, out->end_len) >= 0;
+    return 0;
+}
+
 static int make_spans(struct scan_op *s, struct err *err)
 {
     uint32_t n = s->plan->spans.n;
@@ -234,11 +257,7 @@ static int make_spans(struct scan_op *s, struct err *err)
         /* Equal values of an IN list give equal spans: one is enough. */
         if (i && compare_spans(&all[i], &all[i - 1], NULL) == 0)
             continue;
-        spans[kept++] = (struct kv_span){.start = all[i].base + all[i].start,
-                                         .start_len = all[i].start_len,
-                                         .end = all[i].has_end ? all[i].base + all[i].end : NULL,
-                                         .end_len = all[i].end_len,
-                                         .point = all[i].point};
+        spans[kept++] = span_at(&all[i], all[i].base);
     }
     s->spec.spans = kept ? spans : NULL;
     s->spec.n_spans = kept;
@@ -282,6 +301,17 @@ static int make_tests(struct scan_op *s, struct err *err)
     s->spec.tests = tests;
     s->spec.n_tests = (uint16_t)n_all;
     return 0;
+}
+
+int scan_make_spec(struct op *op, struct kv_scan_spec *out, bool *is_empty, struct err *err)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    arena_reset(&s->arena);
+    s->empty = false;
+    int rc = make_tests(s, err);
+    *out = s->spec;
+    *is_empty = s->empty;
+    return rc;
 }
 
 static int open_scan(struct scan_op *s, struct err *err)
@@ -387,11 +417,12 @@ static int filter_held(struct scan_op *s, uint32_t rows_max, struct batch **out,
     return 0;
 }
 
-static void add_stats(struct scan_op *s)
+void scan_count(struct op *op, const struct kv_scan *scan)
 {
     struct kv_scan_stats stats;
-    kv_scan_stats_get(s->scan, &stats);
-    struct plan_actual *a = &s->op.actual;
+    kv_scan_stats_get(scan, &stats);
+    struct plan_actual *a = &op->actual;
+    a->executed = true;
     a->scanned += stats.versions_seen > stats.rows_out ? stats.versions_seen : stats.rows_out;
     a->blocks_read += stats.blocks_read;
     a->blocks_pruned += stats.blocks_pruned;
@@ -407,7 +438,7 @@ static void close_scan(struct scan_op *s)
 {
     if (!s->scan)
         return;
-    add_stats(s);
+    scan_count(&s->op, s->scan);
     kv_scan_close(s->op.x->env.task, s->scan);
     s->scan = NULL;
 }

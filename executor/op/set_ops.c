@@ -153,15 +153,6 @@ int op_plan_setop(struct exec *x, const struct plan_setop *plan, struct op **out
 
 /* ---- WITH, CTE_SCAN ---- */
 
-struct spool *exec_spool(struct exec *x, uint32_t slot)
-{
-    if (slot >= x->n_spools)
-        return NULL;
-    if (!x->spools[slot])
-        x->spools[slot] = op_alloc(x, sizeof *x->spools[slot]);
-    return x->spools[slot];
-}
-
 struct with_op {
     struct op op;
     uint16_t slot;

@@ -101,16 +101,6 @@ static struct expr *ask(struct planner *p, uint8_t kind, struct query *q)
     return e;
 }
 
-static struct expr *make_case(struct planner *p, struct expr *when, struct expr *then,
-                              struct expr *otherwise)
-{
-    struct expr *e = expr_new(p->arena, EXPR_CASE, TYPE_BOOL, -1, 3);
-    e->args[0] = when;
-    e->args[1] = then;
-    e->args[2] = otherwise;
-    return e;
-}
-
 /* A null among the values makes an unknown of the answer that no value contradicts. */
 static struct expr *quantify(const struct comparison *c, bool all, struct expr *compared)
 {

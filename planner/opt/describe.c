@@ -388,6 +388,8 @@ static void describe_join(struct planner *p, const struct pnode *n, struct buf *
         buf_printf(title, "Lookup%s Join using %s on %s", join_name(n->join_type),
                    n->index ? n->index->name : "row id", n->rel->object->name);
         add_line(p, details, "Lookup Key", n->left_keys, n->n_keys, ", ");
+    } else if (n->takes_first) {
+        buf_put_text(title, "First Row of Each");
     } else {
         buf_printf(title, "%s%s%s", n->kind == PLAN_OP_APPLY ? "Apply" : "Nested Loop",
                    join_name(n->join_type), n->join_type ? " Join" : "");

@@ -4,6 +4,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit_index.h"
+#include "planner/opt/many.h"
 
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err);
 
@@ -585,11 +586,14 @@ static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
 static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
                       struct err *err)
 {
-    struct plan_apply a = {.join_type = n->join_type, .memoise = is_worth_a_memo(p, n)};
+    struct plan_apply a = {.join_type = n->join_type,
+                           .memoise = is_worth_a_memo(p, n),
+                           .takes_first = n->takes_first};
+    const struct query *lateral = lateral_query(p, n);
     uint32_t *slots = arena_array(p->arena, uint32_t, n->n_params + 1),
              *from = arena_array(p->arena, uint32_t, n->n_params + 1);
     emit_base(p, n, kids, &a.op);
-    int rc = 0;
+    int rc = lateral ? emit_many(p, lateral, false, n->child[0]->rows, &a.many, err) : 0;
     for (uint32_t i = 0; rc == 0 && i < n->n_params; i++) {
         slots[i] = n->params[i].slot;
         rc = column_of(n->child[0], n->params[i].from, &from[i], err);

@@ -11,7 +11,7 @@
 
 enum { CALLS_MAX = 8 };
 
-static bool is_extreme(const struct expr *call)
+bool is_extreme(const struct expr *call)
 {
     const struct agg_info *agg = agg_info(call->func);
     return agg && agg->sort_oper && call->n_args == 1 && !call->agg->filter &&
@@ -61,6 +61,14 @@ int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *
     return rc;
 }
 
+int plan_extreme(struct planner *p, struct rel *rel, struct expr *const *terms, uint32_t n_terms,
+                 const struct expr *call, struct pnode **out, struct err *err)
+{
+    struct expr_order by = {.expr = call->args[0],
+                            .desc = oper_strategy(agg_info(call->func)->sort_oper) == STRATEGY_GT};
+    return plan_first_by_index(p, rel, terms, n_terms, by, out, err);
+}
+
 struct pnode *plan_first_of(struct planner *p, struct pnode *rows, struct expr_order by)
 {
     return take_first(p, node_sort(p, rows, &by, 1, limit_of_one(p), NULL));
@@ -103,37 +111,46 @@ static struct pnode *append_row(struct planner *p, struct pnode *rows, struct pn
     return row;
 }
 
-int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
-                  struct pnode **rows, struct err *err)
+struct rel *find_only_table(struct planner *p, const struct query *q, struct expr ***terms,
+                            uint32_t *n_terms)
 {
-    struct expr *values[CALLS_MAX], **where = NULL;
-    uint32_t n_where = 0, cap = 0;
     const struct join_node *from = q->from;
     struct expr *of_views = NULL;
+    uint32_t cap = 0;
     /* The WHERE of the innermost view stands first: it may be a guard (leak.h). */
     for (; from && !from->is_leaf && !from->right; from = from->left)
         if (from->on)
             of_views =
                 of_views ? expr_and(p->arena, (struct expr *[]){from->on, of_views}, 2) : from->on;
-    split_terms(p->arena, of_views, &where, &n_where, &cap);
     struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
     if (!rel || rel->kind != REL_TABLE || rel->partitioned || rel->object->relation->system ||
-        !rel->object->relation->n_indexes || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
+        !rel->object->relation->n_indexes)
+        return NULL;
+    *terms = NULL;
+    *n_terms = 0;
+    split_terms(p->arena, of_views, terms, n_terms, &cap);
+    split_terms(p->arena, q->where, terms, n_terms, &cap);
+    return rel;
+}
+
+int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
+                  struct pnode **rows, struct err *err)
+{
+    struct expr *values[CALLS_MAX], **where;
+    uint32_t n_where;
+    struct rel *rel = find_only_table(p, q, &where, &n_where);
+    if (!rel || q->n_group || q->n_sets || n == 0 || n > CALLS_MAX)
         return 0;
     for (uint32_t i = 0; i < n; i++) {
         if (!is_extreme(calls[i]))
             return 0;
         values[i] = calls[i]->args[0];
     }
-    split_terms(p->arena, q->where, &where, &n_where, &cap);
     struct pnode *found = NULL, *first = NULL;
     bool possible = may_be_asked_again(where, n_where);
     int rc = 0;
     for (uint32_t i = 0; i < n && possible; i++) {
-        struct expr_order by = {.expr = values[i],
-                                .desc = oper_strategy(agg_info(calls[i]->func)->sort_oper) ==
-                                        STRATEGY_GT};
-        rc = plan_first_by_index(p, rel, where, n_where, by, &first, err);
+        rc = plan_extreme(p, rel, where, n_where, calls[i], &first, err);
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;
     }

@@ -70,6 +70,16 @@ static bool count_call(const struct expr *e, void *cost, bool *stop)
     }
 }
 
+struct expr *make_case(struct planner *p, struct expr *when, struct expr *then,
+                       struct expr *otherwise)
+{
+    struct expr *e = expr_new(p->arena, EXPR_CASE, then->type, then->typmod, 3);
+    e->args[0] = when;
+    e->args[1] = then;
+    e->args[2] = otherwise ? otherwise : expr_const_null(p->arena, then->type, then->typmod);
+    return e;
+}
+
 bool is_for_all(const struct expr *e)
 {
     return !(expr_traits(e) &

@@ -82,6 +82,7 @@ struct pnode {
         **right_keys; /* hash keys; lookup: left_keys are values of the leading key parts */
     uint32_t n_params;
     struct query_param *params; /* APPLY: slots fed from left columns */
+    bool takes_first;           /* APPLY: plan_apply's */
 
     /* SORT, LIMIT, DISTINCT, AGGREGATE, WINDOW */
     uint32_t n_sort;
@@ -195,6 +196,9 @@ struct expr *replace_slots(struct planner *p, struct expr *e, const struct query
  * among equals. It shows where one of them fails. */
 /* Elements of an array; ten, when they are not known. */
 uint32_t count_items(const struct expr *array);
+/* otherwise may be NULL. */
+struct expr *make_case(struct planner *p, struct expr *when, struct expr *then,
+                       struct expr *otherwise);
 /* Reads no row: it decides for all of them, and before what a row may ask. */
 bool is_for_all(const struct expr *e);
 struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t n);
@@ -281,6 +285,13 @@ enum opclass_strategy flip_strategy(enum opclass_strategy s); /* of value op col
 /* extremes.c: *rows, all that q's aggregate calls are computed from, become the few that decide. */
 int plan_extremes(struct planner *p, const struct query *q, struct expr *const *calls, uint32_t n,
                   struct pnode **rows, struct err *err);
+/* The one table with an index that q reads, and all its conditions; else NULL. */
+struct rel *find_only_table(struct planner *p, const struct query *q, struct expr ***terms,
+                            uint32_t *n_terms);
+bool is_extreme(const struct expr *call); /* a plain min or max */
+/* plan_first_by_index for it. */
+int plan_extreme(struct planner *p, struct rel *rel, struct expr *const *terms, uint32_t n_terms,
+                 const struct expr *call, struct pnode **out, struct err *err) MUST_CHECK;
 /* Of rel's rows that pass the terms one with the least value (desc: the greatest), not null; NULL:
  * no index has that order. */
 int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *terms,
@@ -305,6 +316,7 @@ void lower_having(struct planner *p, struct query *q);
 /* select.c: outs of the result: the visible targets first, junk after when keep_junk. */
 int plan_query(struct planner *p, struct query *q, bool keep_junk, struct pnode **out,
                struct err *err);
+struct expr_order *sort_keys(struct planner *p, const struct query *q);
 /* Does another value of the column make another key of the row, which KEY SHARE on rel keeps? Those
  * of the table's own key are out of the question: a row has them for ever. */
 bool rel_locks_column(const struct rel *rel, int32_t attnum);
@@ -340,6 +352,9 @@ struct plan_col emit_col(const struct planner *p, const struct expr *e);
 void recheck_terms(struct planner *p, const struct query *q, struct expr ***terms, uint32_t *n);
 int map_expr(struct planner *p, const struct pnode *left, const struct pnode *right, struct expr *e,
              struct expr **out, struct err *err);
+/* Completes *sub, of q's plan `root`, and adds it to the statement's. */
+int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
+                 struct plan_subplan *sub, uint32_t *index, struct err *err) MUST_CHECK;
 void describe_node(struct planner *p, const struct pnode *n, struct buf *title,
                    struct buf *details);
 void expr_print(struct planner *p, const struct expr *e, struct buf *out);

@@ -116,15 +116,6 @@ static bool sort_for_calls(struct planner *p, const struct collect *calls, struc
     return false;
 }
 
-static struct expr *guarded(struct planner *p, struct expr *filter, struct expr *e)
-{
-    struct expr *c = expr_new(p->arena, EXPR_CASE, e->type, e->typmod, 3);
-    c->args[0] = filter;
-    c->args[1] = e;
-    c->args[2] = expr_const_null(p->arena, e->type, e->typmod);
-    return c;
-}
-
 /* FILTER comes before the arguments: what could fail or be missed there is computed only for rows
  * that pass. The calls by new names; parents go on knowing them by the old ones. */
 static struct expr **guard_calls(struct planner *p, struct expr **calls, uint32_t n,
@@ -144,9 +135,9 @@ static struct expr **guard_calls(struct planner *p, struct expr **calls, uint32_
         out[i] = expr_clone(p->arena, calls[i]);
         for (uint32_t k = 0; k < out[i]->n_args; k++)
             if (out[i]->args[k]->op != EXPR_CONST)
-                out[i]->args[k] = guarded(p, agg->filter, out[i]->args[k]);
+                out[i]->args[k] = make_case(p, agg->filter, out[i]->args[k], NULL);
         for (uint32_t k = 0; k < agg->n_order; k++)
-            out[i]->agg->order[k].expr = guarded(p, agg->filter, agg->order[k].expr);
+            out[i]->agg->order[k].expr = make_case(p, agg->filter, agg->order[k].expr, NULL);
     }
     return out;
 }
@@ -702,7 +693,7 @@ static void mark_join_rel(struct planner *p, const struct join_node *j)
 
 /* ---- ORDER BY, DISTINCT, LIMIT ---- */
 
-static struct expr_order *sort_keys(struct planner *p, const struct query *q)
+struct expr_order *sort_keys(struct planner *p, const struct query *q)
 {
     struct expr_order *keys = arena_array(p->arena, struct expr_order, q->n_sort + 1);
     for (uint32_t i = 0; i < q->n_sort; i++)

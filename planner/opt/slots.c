@@ -7,6 +7,7 @@
 #include "base/stack.h"
 #include "planner/opt/decided.h"
 #include "planner/opt/exists.h"
+#include "planner/opt/many.h"
 #include "types/expr/expr.h"
 
 enum { SLOT_REL = 0xfffffff0 };
@@ -87,34 +88,46 @@ static struct sub_link *make_set(struct planner *p, const struct sub_link *link,
     return query_traits(p->b, set->query) & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) ? NULL : set;
 }
 
-static int add_subplan(struct planner *p, const struct sub_link *link, uint32_t *index,
-                       struct err *err)
+int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
+                 struct plan_subplan *sub, uint32_t *index, struct err *err)
 {
-    struct pnode *root;
-    int rc = plan_query(p, link->query, false, &root, err);
-    plan_off off;
     uint32_t pipeline = p->pipeline;
     bool fragment = p->in_fragment;
     p->pipeline = p->n_pipelines++;
-    if (rc == 0)
-        rc = emit_node(p, narrow_plan(p, root), &off, err);
+    p->in_fragment |= sub->kind == PLAN_SUB_MANY; /* nothing of it travels */
+    int rc = emit_node(p, narrow_plan(p, root), &sub->root, err);
     p->pipeline = pipeline;
     p->in_fragment = fragment;
     if (rc)
         return rc;
-    uint32_t *slots = arena_array(p->arena, uint32_t, link->query->n_params + 1);
-    for (uint32_t i = 0; i < link->query->n_params; i++)
-        slots[i] = link->query->params[i].slot;
-    struct plan_subplan sub = {.root = off,
-                               .kind = link->kind,
-                               .memoise = !(query_traits(p->b, link->query) & EXPR_HAS_VOLATILE) &&
-                                          !link->query->reads_varying,
-                               .outer = plan_put_list(&p->pb, slots, link->query->n_params)};
+    uint32_t *slots = arena_array(p->arena, uint32_t, q->n_params + 1);
+    for (uint32_t i = 0; i < q->n_params; i++)
+        slots[i] = q->params[i].slot;
+    sub->outer = plan_put_list(&p->pb, slots, q->n_params);
     p->subplans =
         bind_grow(p->b, p->subplans, p->n_subplans, &p->cap_subplans, sizeof *p->subplans);
     *index = p->n_subplans;
-    p->subplans[p->n_subplans++] = plan_put(&p->pb, &sub, sizeof sub);
+    p->subplans[p->n_subplans++] = plan_put(&p->pb, sub, sizeof *sub);
     return 0;
+}
+
+static int add_subplan(struct planner *p, const struct sub_link *link, double asked,
+                       uint32_t *index, struct err *err)
+{
+    struct query *q = link->query;
+    struct pnode *root;
+    struct plan_subplan sub = {
+        .kind = link->kind,
+        .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) && !q->reads_varying};
+    int rc = plan_query(p, q, false, &root, err);
+    if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
+        rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, err);
+    return rc ? rc : emit_subplan(p, q, root, &sub, index, err);
+}
+
+static double count_asking(const struct map_args *a)
+{
+    return a->left ? fmax(a->left->rows, a->left->scanned) : 1;
 }
 
 /* a->e with other arguments. */
@@ -134,7 +147,7 @@ static int map_subplan(struct map_args *a, const struct sub_link *link, struct e
     uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_params : a->e->n_args;
     int rc = map_args_of(a, args, n, out);
     (*out)->op = EXPR_SUBPLAN;
-    return rc ? rc : add_subplan(a->p, link, &(*out)->index, a->err);
+    return rc ? rc : add_subplan(a->p, link, count_asking(a), &(*out)->index, a->err);
 }
 
 /* An EXISTS over joins is planned for its first row. */
@@ -157,7 +170,7 @@ static int map_subquery(struct map_args *a)
     struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
     if (set)
         return map_subplan(a, set, tests, a->out);
-    double asked = a->left ? fmax(a->left->rows, a->left->scanned) : 1;
+    double asked = count_asking(a);
     struct expr *decided = decide_by_extreme(a->p, link, asked);
     if (decided)
         return map_expr(a->p, a->left, a->right, decided, a->out, a->err);

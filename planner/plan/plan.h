@@ -145,13 +145,20 @@ enum plan_subplan_kind {
     PLAN_SUB_ARRAY,
     PLAN_SUB_IN, /* x IN (subquery) that reads nothing outside: the inner plan gives its columns,
                     run once; x is the arguments, of the same types */
+    /* Another subplan's or an APPLY's answers for a batch of outer rows, which it reads from a
+     * spool: a row for each, or fewer where it gives up (planner/opt/many.h). */
+    PLAN_SUB_MANY,
 };
+/* Its columns: whether the answer is known, and if it is a row; then that row's, else nulls. */
+enum { PLAN_MANY_KNOWN, PLAN_MANY_HAS_ROW, PLAN_MANY_VALUES };
 struct plan_subplan {
     plan_off root;
     uint16_t kind;
     bool memoise;           /* deterministic: equal outer parameters may reuse the answer */
     struct plan_list outer; /* $outer slot numbers it reads that its caller sets, in the order of
                                the caller's arguments */
+    uint32_t many;          /* 1 + the number of its PLAN_SUB_MANY; 0 = none */
+    uint32_t slot;          /* MANY: the spool */
 };
 
 /* An output column of an operator. */

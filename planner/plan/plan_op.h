@@ -268,6 +268,8 @@ struct plan_apply {
     struct plan_op op;
     uint16_t join_type; /* INNER, LEFT, SEMI, ANTI, SINGLE */
     bool memoise;
+    bool takes_first;            /* in a PLAN_SUB_MANY: LEFT, to the first row of a SCAN's span */
+    uint32_t many;               /* as plan_subplan's */
     struct plan_list outer;      /* $outer slots set ... */
     struct plan_list outer_from; /* ... from these columns of children[0] */
     plan_off condition;          /* over left ++ right */

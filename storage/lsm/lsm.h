@@ -201,6 +201,7 @@ struct lsm_scan_spec {
     bool with_ts;   /* one more: INT64, the version's timestamp */
     bool with_row;  /* tombstones too, and two more: BYTES as lsm_get gives them, BOOL deleted */
     bool reverse;   /* descending key order */
+    bool may_cut;   /* kv_span.wants_one counts: the reader hides none of the rows */
     hlc_time ts;
     hlc_time
         /* > ts: versions in (ts, limit] of keys in the spans are noticed. 0 = no */

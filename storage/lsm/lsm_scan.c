@@ -6,6 +6,7 @@
 #include "storage/kv_schema.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
+enum { TRIED_MAX = 4 };  /* keys, for a span's first row, one by one */
 
 /* ---- opening ---- */
 
@@ -147,6 +148,7 @@ static void append_row(struct lsm_scan *scan, const struct scan_row *row)
     }
     scan->pending[scan->n_pending] = *row;
     scan->pending[scan->n_pending++].span = scan->span_at;
+    scan->has_enough = scan->span.wants_one;
     if (row->block)
         scan_pin_block(scan, row->block);
 }
@@ -443,8 +445,12 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
     int code = scan_source_load(task, scan, s, err);
     if (code)
         return code;
+    if (scan->span.wants_one && !scan->spec.n_tests && ++scan->n_tried < TRIED_MAX)
+        return merge_key(task, scan, err); /* how far the stretch goes is of no interest */
     uint32_t lo = 0, hi = 0;
     find_stretch(scan, s, limit, &lo, &hi);
+    if (scan->span.wants_one)
+        return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
     /* A short block too is tested at once. */
     bool is_whole = scan->spec.n_tests && hi - lo == s->block->n_rows;
     if (scan->spec.reverse || scan->spec.with_row || (hi - lo < SLICE_ROWS_MIN && !is_whole))
@@ -524,6 +530,9 @@ static int begin_span(struct task *task, struct lsm_scan *scan, struct err *err)
     if (!scan->span.start)
         scan->span.start = nothing;
     scan->in_span = true;
+    scan->span.wants_one &= scan->spec.may_cut;
+    scan->has_enough = false;
+    scan->n_tried = 0;
     for (size_t i = 0; i < scan->n_sources; i++) {
         scan->sources[i].ended = false;
         int code = scan_source_seek(task, scan, &scan->sources[i], err);
@@ -571,7 +580,7 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
     int code = 0;
     for (uint32_t keys = 0; !code && keys < STEP_KEYS && scan->n_pending < rows_max; keys++) {
         struct limit limit;
-        struct scan_source *s = choose_source(scan, &limit);
+        struct scan_source *s = scan->has_enough ? NULL : choose_source(scan, &limit);
         if (!s) {
             *ended = !next_span(scan);
             return 0;

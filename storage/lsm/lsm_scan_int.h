@@ -84,6 +84,8 @@ struct lsm_scan {
     uint32_t span_at;
     bool in_span;
     bool points;
+    bool has_enough;  /* kv_span.wants_one: that one is there */
+    uint32_t n_tried; /* keys, for it */
     struct kv_span span; /* the current one, `everything` included */
     hlc_time uncertain;
     struct scan_row *pending;

@@ -439,6 +439,7 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
         .with_key = spec->with_key || merged,
         .with_span = spec->with_span || merged,
         .reverse = spec->reverse,
+        .may_cut = !merged,
         .ts = read->read_ts,
         .uncertain_limit = limit > read->read_ts ? limit : 0,
     };

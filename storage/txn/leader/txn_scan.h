@@ -18,7 +18,7 @@
  *     request := read (sized, kv_read_encode) shard (varint)
  *                flags (u8: 1 reverse, 2 with_key, 4 with_span) rows_max (varint) schema (sized)
  *                columns: n, id x n; tests: n, (id op n values as a row) x n;
- *                spans: n, (flags: 1 point, 2 open end; start end sized) x n
+ *                spans: n, (flags: 1 point, 2 open end, 4 wants one; start end sized) x n
  *     answer  := u8 done, resume span (varint), resume key (sized; empty: span not begun),
  *                counters, n batches, batch (sized) x n
  */

@@ -12,6 +12,7 @@ enum {
     SCAN_WITH_SPAN = 4,
     SPAN_POINT = 1,
     SPAN_OPEN = 2,
+    SPAN_WANTS_ONE = 4, /* who does not know it gives all rows, as he may */
     SCAN_ANSWER_BYTES = 512 * 1024, /* an answer ends behind the batch that passes it */
     SCAN_ANSWER_TURNS = 64,         /* or after so many batches */
     SCAN_ANSWER_MAX = 64 << 20,     /* a batch is cut behind the row that passes it */
@@ -56,7 +57,8 @@ void txn_scan_request_encode(const struct kv_read *read, const struct txn_scan_s
     buf_put_varint(out, spec->n_spans);
     for (uint32_t i = 0; i < spec->n_spans; i++) {
         const struct kv_span *span = &spec->spans[i];
-        buf_put_u8(out, (uint8_t)((span->point ? SPAN_POINT : 0) | (span->end ? 0 : SPAN_OPEN)));
+        buf_put_u8(out, (uint8_t)((span->point ? SPAN_POINT : 0) | (span->end ? 0 : SPAN_OPEN) |
+                                  (span->wants_one ? SPAN_WANTS_ONE : 0)));
         buf_put_sized(out, span->start, span->start_len);
         buf_put_sized(out, span->end, span->end ? span->end_len : 0);
     }
@@ -91,6 +93,7 @@ static void take_span(struct buf_reader *in, struct kv_span *span)
     span->start_len = (uint32_t)start_len;
     span->end_len = (uint32_t)end_len;
     span->point = flags & SPAN_POINT;
+    span->wants_one = flags & SPAN_WANTS_ONE;
     if (flags & SPAN_OPEN) {
         span->end = NULL;
         span->end_len = 0;

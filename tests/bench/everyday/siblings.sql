@@ -79,3 +79,39 @@ select b.id, s.total from buyer b left join (select buyer_id, sum(cents) total f
 b.id where b.id = 77;
 --: left_then_inner
 select count(*), sum(v.ms) from purchase p left join visit v on v.id = p.id join buyer b on b.id = p.buyer_id where b.town = 7;
+--: anti_limit the first rows without a partner
+select id from purchase p where not exists (select 1 from refund r where r.purchase_id = p.id) order by id desc limit 20;
+--: anti_left_limit
+select p.id from purchase p left join refund r on r.purchase_id = p.id where r.id is null order by p.id desc limit 20;
+--: notin_limit
+select id from purchase where id not in (select purchase_id from refund) order by id desc limit 20;
+--: two_exists
+select id from buyer b where exists (select 1 from purchase p where p.buyer_id = b.id and status = 1) and not exists (select 1
+from visit v where v.buyer_id = b.id and ms > 4000) order by id desc limit 20;
+--: ex_ineq EXISTS by an inequality
+select count(*) from buyer b where exists (select 1 from refund r where r.purchase_id < b.id);
+--: ex_ineq2
+select count(*) from campaign c where exists (select 1 from purchase p where p.made > c.ends);
+--: ex_ineq4
+select count(*) from refund r where not exists (select 1 from refund s where s.purchase_id > r.purchase_id);
+--: latest_sc the latest row of each of many
+select sum((select ms from visit v where v.buyer_id = b.id order by seen desc limit 1)) from buyer b where b.id <= 10000;
+--: latest_max
+select max((select max(seen) from visit v where v.buyer_id = b.id)) from buyer b where b.id <= 10000;
+--: latest_lat_all
+select count(*), sum(v.ms) from buyer b left join lateral (select ms from visit v where v.buyer_id = b.id order by seen desc limit
+1) v on true;
+--: latest_asof
+select sum((select ms from visit v where v.buyer_id = p.buyer_id and v.seen <= p.made order by seen desc limit 1)) from purchase p
+where p.id between 300000 and 310000;
+--: left_unused_view LEFT JOINs that nobody reads
+select sum(cents) from (select p.*, b.name, v.page from purchase p left join buyer b on b.id = p.buyer_id left join visit v on
+v.id = p.id) s;
+--: left_unused_group
+select count(*) from buyer b left join (select buyer_id, sum(cents) from purchase group by buyer_id) s on s.buyer_id = b.id;
+--: left_distinct
+select distinct d.pid from (select p.id pid, b.name, r.id rid from purchase p left join buyer b on b.id = p.buyer_id left join
+refund r on r.purchase_id = p.id) d order by d.pid limit 20;
+--: anti_indexed
+select id from buyer b where not (exists (select 1 as a from purchase u where u.status = 4 and u.cents < 9000 and u.buyer_id =
+b.id limit 1)) order by id limit 20;

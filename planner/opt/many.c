@@ -1,0 +1,267 @@
+#include "planner/opt/many.h"
+
+#include <math.h>
+
+#include "types/type/user_type.h"
+
+enum { ASKED_LEAST = 8 };
+
+/* Of the first entries, those that are expected to pass the rest of WHERE. */
+#define SHARE_LEAST 0.25
+
+struct many {
+    struct planner *p;
+    const struct query *q;
+    struct rel *rel;
+    struct expr **terms;
+    uint32_t n_terms;
+    struct query_param *params; /* fed by the columns of the batch that asks */
+    struct expr *call;          /* its min or max */
+    bool is_refused;
+    struct expr *found, *passes; /* the span has an entry; whose row is the answer */
+    const struct pnode *scan, *lookup;
+};
+
+static bool has_plain_shape(const struct planner *p, const struct query *q)
+{
+    const struct expr *limit = q->limit;
+    return q->n_params && !q->set && !q->has_window && !q->has_srf && !q->distinct && !q->n_group &&
+           !q->n_sets && !q->having && !q->offset && !q->with_ties && !q->n_ctes && !q->locks &&
+           !q->reads_varying && p->opt->unnest && !p->b->has_guards &&
+           (!limit || (limit->op == EXPR_CONST && !limit->value.null && limit->value.u.i64 > 0)) &&
+           !(query_traits(p->b, q) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS));
+}
+
+static bool find_call(const struct expr *e, void *arg, bool *stop)
+{
+    struct many *m = arg;
+    if (e->op != EXPR_AGG)
+        return true;
+    m->is_refused |= m->call && !expr_equal(m->call, e);
+    m->call = (struct expr *)e;
+    return false;
+}
+
+/* A column of the table's key, which every index has, tells a row from none. */
+static struct expr *test_found(const struct many *m)
+{
+    struct planner *p = m->p;
+    struct phys_part *key;
+    phys_key(m->rel->object->relation, NULL, p->arena, &key);
+    for (uint32_t i = 0; i < m->rel->n_columns; i++) {
+        const struct rel_column *c = &m->rel->columns[i];
+        if (c->attnum != key->attnum || type_is_record(c->type))
+            continue;
+        struct expr *e = expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1);
+        e->sub = 1;
+        e->args[0] = expr_column(p->arena, m->rel->number, i, c->type, c->typmod);
+        p->used[m->rel->number][i / 64] |= (uint64_t)1 << (i % 64);
+        return e;
+    }
+    return NULL;
+}
+
+/* The rows of one outer row, the wanted one first; NULL: no index has them so. */
+static int plan_one(const struct many *m, bool is_exists, struct pnode **out, struct err *err)
+{
+    struct planner *p = m->p;
+    const struct query *q = m->q;
+    if (m->call) {
+        int rc = plan_extreme(p, m->rel, m->terms, m->n_terms, m->call, out, err);
+        *out = !rc && *out ? (*out)->child[0] : NULL;
+        return rc;
+    }
+    uint32_t n_order = is_exists ? 0 : q->n_sort;
+    struct expr *limit = p->limit, *offset = p->offset;
+    struct datum one = datum_i64(1);
+    p->limit = expr_const(p->arena, TYPE_INT8, -1, &one);
+    p->offset = NULL;
+    int rc = plan_rel(p, m->rel, m->terms, m->n_terms, sort_keys(p, q), n_order, out, err);
+    p->limit = limit;
+    p->offset = offset;
+    *out = rc || (n_order && !(*out)->n_order) ? NULL : *out;
+    return rc;
+}
+
+/* Is it one span of one tablet, another for each outer key? */
+static bool read_way(struct many *m, const struct pnode *one)
+{
+    const struct pnode *n = one->kind == PLAN_OP_FILTER ? one->child[0] : one;
+    m->lookup = follows_entries(n) ? n : NULL;
+    const struct pnode *scan = m->scan = m->lookup ? n->child[0] : n;
+    if (scan->kind != PLAN_OP_SCAN || scan->n_spans != 1 || scan->spans->each ||
+        scan->spans->n_eq < scan->schema->n_hash_parts || one->rows < SHARE_LEAST * scan->fetched)
+        return false;
+    uint32_t traits = 0;
+    for (uint32_t k = 0; k < scan->spans->n_eq; k++)
+        traits |= scan->spans->eq[k] ? expr_traits(scan->spans->eq[k]) : 0;
+    return traits & EXPR_HAS_OUTER;
+}
+
+static bool is_unique(const struct pnode *scan)
+{
+    const struct cat_index *x = scan->index;
+    bool unique = x && (x->primary || x->unique) && scan->spans->n_eq >= x->n_keys;
+    for (uint32_t k = 0; unique && k < x->n_keys; k++)
+        unique = scan->spans->eq[k] != NULL;
+    return unique;
+}
+
+/* ---- the plan ---- */
+
+static struct pnode *make_arguments(struct many *m, double rows)
+{
+    struct planner *p = m->p;
+    struct pnode *n = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    m->params = arena_array(p->arena, struct query_param, m->q->n_params);
+    n->slot = p->b->n_ctes++;
+    n->rows = rows;
+    n->n_outs = m->q->n_params;
+    n->outs = arena_array(p->arena, struct expr *, n->n_outs);
+    for (uint32_t i = 0; i < n->n_outs; i++) {
+        const struct query_param *own = &m->q->params[i];
+        n->outs[i] = expr_new(p->arena, EXPR_OUTER, own->from->type, own->from->typmod, 0);
+        n->outs[i]->index = own->slot;
+        m->params[i] = (struct query_param){own->slot, n->outs[i]};
+    }
+    node_price(p, n);
+    return n;
+}
+
+/* Only what is the same for all outer rows is asked of its entries. */
+static struct pnode *make_entries(const struct many *m)
+{
+    struct pnode *n = arena_memdup(m->p->arena, m->scan, sizeof *n);
+    n->n_terms = n->n_tests = 0;
+    n->tests = arena_array(m->p->arena, struct ptest, m->scan->n_tests + 1);
+    for (uint32_t i = 0; i < m->scan->n_tests; i++)
+        if (!(expr_traits(m->scan->tests[i].value) & EXPR_HAS_OUTER))
+            n->tests[n->n_tests++] = m->scan->tests[i];
+    n->rows = n->scanned = n->fetched = 1;
+    node_price(m->p, n);
+    return n;
+}
+
+static struct pnode *make_first_rows(struct many *m, double asked)
+{
+    struct planner *p = m->p;
+    struct pnode *l = make_arguments(m, asked), *r = make_entries(m);
+    struct pnode *n = node_new(p, PLAN_OP_APPLY, l, r);
+    n->join_type = PLAN_JOIN_LEFT;
+    n->takes_first = true;
+    n->params = m->params;
+    n->n_params = l->n_outs;
+    n->n_outs = l->n_outs + r->n_outs;
+    n->outs = arena_array(p->arena, struct expr *, n->n_outs);
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        n->outs[i] = i < l->n_outs ? l->outs[i] : r->outs[i - l->n_outs];
+    node_price(p, n);
+    if (!m->lookup)
+        return n;
+    n = make_lookup(p, n, m->rel, m->lookup->index, m->lookup->left_keys, m->lookup->n_keys, true,
+                    PLAN_JOIN_LEFT);
+    n->scanned = n->rows;
+    node_price(p, n);
+    return n;
+}
+
+/* The call becomes the row's value, an outer value the very column that make_arguments names. */
+static struct expr *take_row(struct expr *e, void *arg, struct err *err)
+{
+    const struct many *m = arg;
+    if (e->op == EXPR_AGG)
+        return make_case(m->p, m->passes, e->args[0], NULL);
+    if (e->op != EXPR_OUTER)
+        return e;
+    for (uint32_t i = 0; i < m->q->n_params; i++)
+        if (m->params[i].slot == e->index)
+            return m->params[i].from;
+    return e;
+}
+
+static struct expr *test_terms(const struct many *m)
+{
+    struct planner *p = m->p;
+    struct expr **all = order_terms(p, m->terms, m->n_terms),
+                *no = expr_const_bool(p->arena, false);
+    uint32_t n = m->n_terms;
+    if (m->call) {
+        all[n] = expr_clone(p->arena, m->found);
+        all[n++]->args[0] = m->call->args[0];
+    }
+    return make_case(p, m->found,
+                     make_case(p, expr_and(p->arena, all, n), expr_const_bool(p->arena, true), no),
+                     no);
+}
+
+static int make_answers(struct many *m, struct pnode *rows, bool is_exists, struct pnode **out,
+                        struct err *err)
+{
+    struct planner *p = m->p;
+    struct expr **outs = arena_array(p->arena, struct expr *, PLAN_MANY_VALUES + m->q->n_targets);
+    struct expr *yes = expr_const_bool(p->arena, true);
+    uint32_t n = PLAN_MANY_VALUES;
+    int rc = expr_rewrite(p->arena, test_terms(m), take_row, m, &m->passes, err);
+    if (rc)
+        return rc;
+    struct expr *is_known = outs[PLAN_MANY_KNOWN] =
+        is_unique(m->scan) ? yes : make_case(p, m->found, m->passes, yes);
+    outs[PLAN_MANY_HAS_ROW] = m->call ? yes : m->passes;
+    for (uint32_t i = 0; !rc && !is_exists && i < m->q->n_targets && !m->q->targets[i].junk; i++) {
+        struct expr *value = m->q->targets[i].expr;
+        rc = expr_rewrite(p->arena, value, take_row, m, &value, err);
+        outs[n++] = make_case(p, m->call ? is_known : m->passes, value, NULL);
+    }
+    *out = rc ? NULL : node_project(p, node_with(p, rows, &m->passes, 1), outs, n);
+    return rc;
+}
+
+static int plan_many(struct planner *p, const struct query *q, bool is_exists, double asked,
+                     struct pnode **root, struct err *err)
+{
+    struct many m = {.p = p, .q = q};
+    struct pnode *one;
+    *root = NULL;
+    if (asked < ASKED_LEAST || !has_plain_shape(p, q) ||
+        !(m.rel = find_only_table(p, q, &m.terms, &m.n_terms)))
+        return 0;
+    for (uint32_t i = 0; q->has_agg && i < q->n_targets; i++)
+        expr_walk(q->targets[i].expr, find_call, &m);
+    if (m.is_refused || (q->has_agg && (!m.call || !is_extreme(m.call))) ||
+        (m.call && type_is_record(m.call->type)) || !(m.found = test_found(&m)))
+        return 0;
+    int rc = plan_one(&m, is_exists, &one, err);
+    if (rc || !one || !read_way(&m, one) ||
+        !(is_exists || m.call || limit_value(q->limit, NULL) == 1 || is_unique(m.scan)))
+        return rc;
+    return make_answers(&m, make_first_rows(&m, asked), is_exists, root, err);
+}
+
+int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
+              uint32_t *many, struct err *err)
+{
+    struct pnode *root;
+    int rc = plan_many(p, q, is_exists, fmin(asked, BATCH_ROWS), &root, err);
+    *many = 0;
+    if (rc || !root)
+        return rc;
+    struct plan_subplan sub = {.kind = PLAN_SUB_MANY, .slot = p->b->n_ctes - 1};
+    rc = emit_subplan(p, q, root, &sub, many, err);
+    ++*many;
+    return rc;
+}
+
+const struct query *lateral_query(const struct planner *p, const struct pnode *apply)
+{
+    const struct pnode *inner = apply->child[1];
+    if (apply->n_terms || apply->join_type > PLAN_JOIN_LEFT || !inner->own || !inner->n_outs ||
+        inner->outs[0]->op != EXPR_COLUMN || inner->outs[0]->rel >= p->b->n_rels)
+        return NULL;
+    const struct rel *rel = p->b->rels[inner->outs[0]->rel];
+    bool is_whole = rel->kind == REL_SUBQUERY && rel->query->n_params == apply->n_params;
+    for (uint32_t i = 0; is_whole && i < apply->n_params; i++)
+        is_whole = rel->query->params[i].slot == apply->params[i].slot;
+    for (uint32_t i = 0; is_whole && i < inner->n_outs; i++)
+        is_whole = inner->outs[i]->op == EXPR_COLUMN && inner->outs[i]->index == i;
+    return is_whole ? rel->query : NULL;
+}

@@ -1,0 +1,22 @@
+/* many.h: a second plan for a subquery that wants one row of an index for each outer row, which
+ * answers a batch of them at once (PLAN_SUB_MANY):
+ *
+ *     ... WHERE a = $outer ORDER BY b DESC LIMIT 1      the latest row
+ *     max(b) ... WHERE a = $outer AND b <= $outer       or its value
+ *     EXISTS (... WHERE a = $outer), WHERE key = $outer
+ *
+ * It takes the first entry of each outer row's span and looks its row up. Where that fails the rest
+ * of WHERE, the answer is left open and the plan for one row goes on searching.
+ */
+#ifndef CAIRN_PLANNER_OPT_MANY_H
+#define CAIRN_PLANNER_OPT_MANY_H
+
+#include "planner/opt/opt.h"
+
+/* *many: 1 + the subplan's number; 0: the query is none such, or too few rows ask it. */
+int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
+              uint32_t *many, struct err *err) MUST_CHECK;
+/* The query of an APPLY that is a LATERAL subquery and nothing else; else NULL. */
+const struct query *lateral_query(const struct planner *p, const struct pnode *apply);
+
+#endif
