@@ -815,6 +815,8 @@ int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, s
     if (!scan->n_own && !scan->n_sides)
         return next_lsm_batch(task, scan, rows_max, out, retry, err);
     uint32_t rows = rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
+    if (scan->all_points && scan->spec.n_spans && scan->spec.n_spans < rows)
+        rows = scan->spec.n_spans; /* the output is cleared for so many */
     struct merging m = {.task = task, .scan = scan, .out = make_output(scan, rows)};
     aim_decoding(scan, m.out);
     int code = fill_merged(task, &m, rows, retry, err);
