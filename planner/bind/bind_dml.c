@@ -89,7 +89,9 @@ int bind_dml_target(struct binder *b, const struct ast_range_var *rv, const char
             bind_access_through(b, view, *out, verb);
         return rc;
     }
-    if (cat_relkind(obj->relation) == 'm' && rv->name[0] != 1) { /* REFRESH goes by its OID */
+    /* REFRESH goes by its OID, as its owner. */
+    if (cat_relkind(obj->relation) == 'm' &&
+        (rv->name[0] != 1 || !role_acts_as(b->view, b->view->role_oid, obj->owner))) {
         err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"", obj->name);
         return bind_error(b, &rv->node, err);
     }

@@ -116,13 +116,18 @@ static int has_rows(struct ddl *d, const struct cat_object *table, bool *any, st
 }
 
 /* As an assignment to the column it is checked too. */
-static const char *spell_domain_default(struct ddl *d, const struct cat_column *c)
+static int spell_domain_default(struct ddl *d, const struct cat_column *c, const char **sql,
+                                struct err *err)
 {
+    struct ast_node *tree;
     const struct cat_object *domain = catalog_domain(d->view, c->domain_oid);
     const char *bound = c->default_expr;
     if (!bound && domain && domain->oid == c->domain_oid)
         bound = domain->type->base.default_expr;
-    return bound ? bound : "NULL";
+    if (bound_read_again(d->view, bound ? bound : "NULL", d->arena, &tree, err))
+        return err->code;
+    *sql = ast_print(d->arena, tree);
+    return 0;
 }
 
 /* The column's value for each row there is, when one value will not do for all: SQL, or "" when it
@@ -139,7 +144,7 @@ static int find_row_value(struct ddl *d, const struct cat_column *c, const char 
         *sql =
             arena_printf(d->arena, "pg_catalog.nextval(%u::pg_catalog.regclass)", c->sequence_oid);
     if (!*sql && c->domain_oid)
-        *sql = spell_domain_default(d, c);
+        return spell_domain_default(d, c, sql, err);
     if (*sql || !c->default_expr)
         return 0;
     int rc = bound_read_again(d->view, c->default_expr, d->arena, &parsed, err);
