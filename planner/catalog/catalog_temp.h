@@ -5,8 +5,8 @@
  *
  *     n = the session's node * 10,000,000,000 + the schema's OID
  *
- * so that no name comes twice, and the name tells which node must know the session. Its session
- * (catalog_view.temp_oid) also calls it pg_temp.
+ * Its session (catalog_view.temp_oid) also calls it pg_temp, and alone has it in its catalog. Those
+ * of others are met only where a version up to level 8 has stored them: the name tells which node.
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_TEMP_H
 #define CAIRN_PLANNER_CATALOG_CATALOG_TEMP_H

@@ -11,7 +11,6 @@ look() {
 }
 has_lines() { [ "$(wc -l <"$DIR/rounds")" -ge "$1" ]; }
 await_round() { eventually has_lines $(($(wc -l <"$DIR/rounds") + 2)); }
-has_temporary() { [ "$(q "SELECT count(*) FROM pg_class WHERE relname = 'scratch'")" = "$1" ]; }
 new_cluster() {
     stop_cluster
     rm -rf "$DIR/nodes"
@@ -27,8 +26,8 @@ check 'and dumped' 1 "$(grep -c '^CREATE TRIGGER noted' "$DIR/before")"
 mkfifo "$DIR/session"
 sql "$(node_url 1)" <"$DIR/session" &
 exec 3>"$DIR/session"
-echo 'CREATE TEMP TABLE scratch AS SELECT generate_series(1, 1000) i;' >&3
-eventually has_temporary 1
+echo "CREATE TEMP TABLE scratch AS SELECT generate_series(1, 1000) i; SELECT 1 \g $DIR/made" >&3
+eventually test -s "$DIR/made"
 : >"$DIR/rounds"
 "$BUILD/cairnctl" backup archive "$BAK" --every 0.05 --pace 100 --json --url "$(node_http 1)" >>"$DIR/rounds" 3>&- &
 archive=$!
@@ -67,7 +66,7 @@ ends 5 'it uses "citext"' restore "$BAK" --table booking
 
 new_cluster 3
 ends 0 'restored as of' restore "$BAK"
-eventually has_temporary 0
+check 'nothing temporary' 0 "$(q "SELECT count(*) FROM pg_class WHERE relname = 'scratch'")"
 check 'all of it' '' "$(look | diff "$DIR/before" -)"
 
 new_cluster 1

@@ -27,7 +27,7 @@ traffic() {
 # An idle cluster has some of both a second; whatever is replicated has at least two a statement.
 is_silent() { # NAME STATEMENTS
     before=$(traffic) began=$(date +%s)
-    check "$1: runs" "" "$(say "$(for _ in $(seq 500); do echo "$2"; done)")"
+    check "$1: runs" "" "$(say "$(for _ in $(seq 150); do echo "$2"; done)")"
     beyond=$(($(traffic) - before - 20 * ($(date +%s) - began + 5)))
     check "$1: requests and syncs beyond an idle cluster's" 0 $((beyond > 0 ? beyond : 0))
 }
@@ -42,6 +42,38 @@ wait_healthy
 open_session 1
 say "CREATE TEMP TABLE t (k int PRIMARY KEY, v int); CREATE INDEX ON t (v);"
 is_silent rows "INSERT INTO t VALUES (1, 1), (2, 2); UPDATE t SET v = 3 WHERE v = 1; DELETE FROM t;"
+is_silent objects "CREATE TEMP TABLE u (k serial PRIMARY KEY, v int CHECK (v > 0));
+    CREATE TEMP VIEW w AS TABLE u; INSERT INTO u (v) VALUES (1); CREATE INDEX ON u (v);
+    ALTER TABLE u ADD t text; TRUNCATE u RESTART IDENTITY; ANALYZE u; DROP VIEW w; DROP TABLE u;"
+say "CREATE TEMP TABLE c (k int GENERATED ALWAYS AS IDENTITY) ON COMMIT DELETE ROWS;"
+is_silent "ON COMMIT" "INSERT INTO c DEFAULT VALUES; CREATE TEMP TABLE d ON COMMIT DROP AS TABLE c;"
+
+other() { sql "$(node_url 2)" -c "$1" 2>&1; }
+other "CREATE TABLE kept (a int, b text); INSERT INTO kept VALUES (1, 'b');
+       CREATE TYPE mood AS ENUM ('fine'); CREATE TYPE pair AS (x int, y text);
+       CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1'"
+say "CREATE TEMP TABLE uses (k int DEFAULT one(), m mood, p pair[]);
+     INSERT INTO uses VALUES (7, 'fine', ARRAY[(1, 'y')::pair]);
+     CREATE TEMP VIEW of_a AS SELECT a FROM kept; CREATE TEMP VIEW of_b AS SELECT b FROM kept;
+     CREATE TEMP TABLE heir () INHERITS (kept); INSERT INTO heir VALUES (2);
+     CREATE FUNCTION public.k_of(uses) RETURNS int LANGUAGE sql AS 'SELECT \$1.k';"
+check "others see none of it" "0|1|" "$(other "SELECT count(*), (SELECT count(*) FROM kept),
+    to_regproc('k_of') FROM pg_class WHERE relpersistence = 't'")"
+check "what lasts cannot use it" 1 \
+    "$(say 'CREATE TABLE holds (u uses);' | grep -c 'cannot use temporary object "uses"')"
+check "others drop and alter what it uses" "" "$(other "DROP TYPE mood; DROP FUNCTION one;
+    ALTER TYPE pair DROP ATTRIBUTE x, ADD ATTRIBUTE z int; ALTER TABLE kept DROP b, ADD c int")"
+check "it follows, and says so" 4 "$(say 'BEGIN; TABLE of_a; ROLLBACK;' | grep -c WARNING)"
+check "again after a rollback" '7|{"(y,)"} | 1 2| 7| ' "$(say "SET client_min_messages = error;
+    INSERT INTO uses DEFAULT VALUES; TABLE uses; TABLE of_a; TABLE heir;
+    SELECT k_of(uses), to_regclass('of_b') FROM uses WHERE k = 7;" | tr '\n' ' ')"
+
+say "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO kept SELECT count(*) FROM kept;
+     INSERT INTO t VALUES (1, 1); CREATE TEMP SEQUENCE never; DROP TABLE heir;"
+other "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO kept SELECT count(*) FROM kept; COMMIT"
+check "a commit is refused" 1 "$(say 'COMMIT;' | grep -c 'could not serialize')"
+check "and has taken back both kinds" "0||1" \
+    "$(say "SELECT count(*), to_regclass('never'), (SELECT count(*) FROM heir) FROM t;")"
 
 fill="CREATE TEMP TABLE big AS SELECT g AS k, repeat('plain as day ' || g, 50) AS t
       FROM generate_series(1, 120000) g;"

@@ -121,7 +121,7 @@ int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uin
     return rc;
 }
 
-static int report_name_taken(const struct cat_object *obj, const char *name, struct err *err)
+int catalog_store_refuse_name(const struct cat_object *obj, const char *name, struct err *err)
 {
     switch (obj->class_oid) {
     case CLASS_RELATION:
@@ -157,7 +157,7 @@ static int write_name(struct task *task, struct kv_txn *txn, const struct cat_ob
     buf_done(&full);
     if (rc)
         return rc;
-    return add && result == KV_ROW_EXISTS ? report_name_taken(obj, name, err) : 0;
+    return add && result == KV_ROW_EXISTS ? catalog_store_refuse_name(obj, name, err) : 0;
 }
 
 static bool has_name(const struct cat_object *obj, uint32_t namespace_oid, const char *name)

@@ -29,6 +29,9 @@ int catalog_store_lock(struct task *task, struct kv *kv, struct kv_txn *txn, uin
 int catalog_store_write(struct task *task, struct kv_txn *txn, const struct cat_object *old,
                         const struct cat_object *new, struct err *err) MUST_CHECK;
 
+/* What that says when a name of the object is taken. Returns the code. */
+int catalog_store_refuse_name(const struct cat_object *obj, const char *name, struct err *err);
+
 /* How what is stored differs from a version of the catalog. */
 struct catalog_news {
     struct catalog_change *changes;

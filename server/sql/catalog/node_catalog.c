@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
 #include "server/sql/session/session.h"
 #include "storage/tablet/store.h"
@@ -30,39 +29,6 @@ struct catalog *node_catalog_get(struct node_catalog *nc, uint64_t *number)
     *number = nc->number;
     lock_give(&nc->lock);
     return c;
-}
-
-bool node_catalog_is_alike(const struct node_catalog *nc, uint64_t a, uint64_t b, uint32_t temp_oid)
-{
-    uint64_t older = a < b ? a : b, newer = a < b ? b : a;
-    if (a == b)
-        return true;
-    return newer <= node_catalog_number(nc) && older >= nc->shared_at &&
-           (!temp_oid || older >= nc->temp_at[temp_oid % NODE_CATALOG_TEMP_SLOTS]);
-}
-
-/* The temporary schema that the object is, or is a relation of; 0: anybody may name it. */
-static uint32_t find_temp_schema(const struct catalog *c, const struct cat_object *obj)
-{
-    const struct cat_object *schema = obj->relation ? catalog_find(c, obj->namespace_oid) : obj;
-    return schema && schema->class_oid == CLASS_NAMESPACE && temp_is_schema_name(schema->name)
-               ? schema->oid
-               : 0;
-}
-
-/* Before the swap, so that who sees its number sees this too. */
-static void note_concerned(struct node_catalog *nc, const struct catalog *next,
-                           const struct catalog_change *news, uint32_t n)
-{
-    for (uint32_t i = 0; i < n; i++) {
-        const struct catalog *c = news[i].object ? next : nc->current;
-        const struct cat_object *obj = c ? catalog_find(c, news[i].oid) : NULL;
-        uint32_t schema = obj ? find_temp_schema(c, obj) : 0;
-        if (schema)
-            nc->temp_at[schema % NODE_CATALOG_TEMP_SLOTS] = nc->number + 1;
-        else if (obj) /* else it was made and dropped by one transaction */
-            nc->shared_at = nc->number + 1;
-    }
 }
 
 static void swap_locked(struct node_catalog *nc, struct catalog *next)
@@ -108,12 +74,8 @@ void node_catalog_apply(struct node_catalog *nc, const struct catalog_change *ch
     lock_take(&nc->lock);
     uint32_t n_news = pick_news(nc, changes, n, version, news);
     hlc_time at = catalog_version(nc->current);
-    if (n_news) {
-        struct catalog *next =
-            catalog_apply(nc->current, news, n_news, version > at ? version : at);
-        note_concerned(nc, next, news, n_news);
-        swap_locked(nc, next);
-    }
+    if (n_news)
+        swap_locked(nc, catalog_apply(nc->current, news, n_news, version > at ? version : at));
     lock_give(&nc->lock);
     free(news);
 }
@@ -139,7 +101,6 @@ static void put_read(struct task *task, struct node_catalog *nc, const struct ca
         lock_take(&nc->lock);
         done = nc->number == number;
         if (done) {
-            nc->shared_at = number + 1;
             swap_locked(nc, catalog_ref(next));
             nc->read_ts = read->version > nc->read_ts ? read->version : nc->read_ts;
             if (read_at_us > nc->read_at_us)

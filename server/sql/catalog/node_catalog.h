@@ -9,7 +9,6 @@
  *    was read anew: plans and statements under way go by that.
  * 3. A change that arrives late never undoes a newer one: what was read whole includes every commit
  *    up to its timestamp, and an object dropped here does not come back.
- * 4. A change of one session's temporary relations leaves every other session its plans.
  */
 #ifndef CAIRN_SERVER_SQL_NODE_CATALOG_H
 #define CAIRN_SERVER_SQL_NODE_CATALOG_H
@@ -21,7 +20,7 @@
 
 struct sql_node;
 
-enum { NODE_CATALOG_DROPPED = 256, NODE_CATALOG_TEMP_SLOTS = 1021 };
+enum { NODE_CATALOG_DROPPED = 256 };
 
 struct node_catalog {
     struct lock lock;
@@ -31,9 +30,6 @@ struct node_catalog {
     hlc_time read_ts;                       /* and its timestamp */
     uint32_t dropped[NODE_CATALOG_DROPPED]; /* the last OIDs dropped, a ring */
     uint32_t n_dropped;
-    /* The number of the last swap that was everybody's business, and of the last that was that of a
-     * temporary schema alone, by the remainder of its OID. */
-    _Atomic uint64_t shared_at, temp_at[NODE_CATALOG_TEMP_SLOTS];
 };
 
 struct node_catalog *node_catalog_create(void);
@@ -48,9 +44,6 @@ static inline uint64_t node_catalog_read_at(const struct node_catalog *nc)
 {
     return atomic_load_explicit(&nc->read_at_us, memory_order_acquire);
 }
-/* Do statements mean the same under these two numbers, to the session of this temporary schema? */
-bool node_catalog_is_alike(const struct node_catalog *nc, uint64_t a, uint64_t b,
-                           uint32_t temp_oid);
 /* current := current + changes, at `version`, as far as they are news. */
 void node_catalog_apply(struct node_catalog *nc, const struct catalog_change *changes, uint32_t n,
                         hlc_time version);

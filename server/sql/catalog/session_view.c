@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
-#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
@@ -70,23 +70,6 @@ static void leave_catalog(struct session *s)
     s->seen = seen;
 }
 
-/* Without its temporary tables a session's statements might mean others of the same names. */
-static int find_temp_schema(struct session *s, struct err *err)
-{
-    if (catalog_view_object(&s->view, s->temp.oid)) {
-        s->view.temp_oid = s->temp.oid;
-        return 0;
-    }
-    if (!s->temp.committed)
-        return 0;
-    s->view_number = 0;
-    s->terminate = true;
-    s->client->ops->terminate(s->client);
-    err_set(err, ERR_ADMIN_SHUTDOWN, "the temporary objects of this session were dropped");
-    return err_hint(err, "The other nodes did not hear of this one for too long, or somebody "
-                         "dropped the session's schema.");
-}
-
 static int follow_role(struct session *s, struct err *err)
 {
     char on[8];
@@ -104,7 +87,7 @@ static int follow_role(struct session *s, struct err *err)
                    "the role of this session was dropped");
 }
 
-int session_view_refresh(struct task *task, struct session *s, struct err *err)
+int session_view_take(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
     int rc = catalog_lease_hold(task, s->node, err);
@@ -112,25 +95,22 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
         rc = advisory_check(task, s, err);
     if (rc)
         return rc;
-    uint64_t number = node_catalog_number(s->node->catalog);
+    uint64_t number = own_catalog_number(s);
     bool same = s->view_settings == s->settings && s->view_role == s->role_oid &&
                 s->view.overlay == t->overlay &&
                 s->view_changes == catalog_overlay_stamp(t->overlay);
-    if (same && s->view_number == number)
+    if (same && s->view_number == number && number != UINT64_MAX)
         return 0;
-    struct catalog *c = node_catalog_get(s->node->catalog, &number);
+    struct catalog *c = own_catalog_get(s, &number);
     if (!c)
         return err_set(err, ERR_CANNOT_CONNECT_NOW, "the catalog is not loaded yet");
     leave_catalog(s);
-    if (same && node_catalog_is_alike(s->node->catalog, s->view_number, number, s->temp.oid)) {
-        s->view.catalog = c;
-        s->view_number = number;
-        return 0;
-    }
     s->view = (struct catalog_view){
         .catalog = c, .overlay = t->overlay, .db_oid = s->db_oid, .role_oid = s->role_oid};
-    if (follow_role(s, err) || (s->temp.oid && find_temp_schema(s, err)))
+    if (follow_role(s, err))
         return err->code;
+    if (s->temp.oid && catalog_view_object(&s->view, s->temp.oid))
+        s->view.temp_oid = s->temp.oid;
     struct path_walk walk = {.s = s};
     s->temp.is_first = false;
     session_settings_list(s->settings->s.search_path, add_schema, &walk);
@@ -143,6 +123,29 @@ int session_view_refresh(struct task *task, struct session *s, struct err *err)
     s->view_changes = catalog_overlay_stamp(t->overlay);
     s->view_stamp++;
     return 0;
+}
+
+/* Not in the midst of DDL, and only within a transaction, which the work is part of. */
+static bool has_to_follow(const struct session *s)
+{
+    const struct own_catalog *own = s->temp.catalog;
+    return own && own->n_users && own->fitted_number != own->node_number &&
+           own->fitted_stamp != s->view_stamp && !s->keeps_seen && s->txn.settings &&
+           s->txn.block != TXN_FAILED;
+}
+
+int session_view_refresh(struct task *task, struct session *s, struct err *err)
+{
+    int rc = session_view_take(task, s, err);
+    while (!rc && has_to_follow(s)) {
+        uint64_t stamp = s->view_stamp;
+        rc = s->above->follow_shared(task, s, err);
+        if (rc)
+            return rc;
+        s->temp.catalog->fitted_stamp = stamp;
+        rc = session_view_take(task, s, err);
+    }
+    return rc;
 }
 
 uint64_t session_view_key(const struct session *s)

@@ -9,10 +9,12 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/host/sequence.h"
 
 /* ---- names and look-ups ---- */
 
@@ -368,6 +370,8 @@ static const struct cat_object *find_seen(const struct ddl *d, uint32_t db_oid, 
 int ddl_own(struct ddl *d, uint32_t oid, struct err *err)
 {
     const struct cat_object *known;
+    if (own_catalog_find(d->s, oid)) /* it has no row */
+        return 0;
     /* What this transaction made or changed is its own. */
     while (!is_own(d, oid) && (known = catalog_find(d->view->catalog, oid)) &&
            find_seen(d, known->db_oid, oid) == known) {
@@ -433,7 +437,10 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
         rc = ddl_access_admit(d, old, take_new, err);
     if (!rc && take_new)
         rc = ddl_admit(d, old, take_new, err);
-    if (!rc)
+    bool is_kept = false;
+    if (!rc && d->s->temp.oid)
+        rc = ddl_temp_keep(d, old, take_new, &is_kept, err);
+    if (!rc && !is_kept)
         rc = catalog_store_write(d->task, d->txn, old, take_new, err);
     if (rc) {
         cat_object_unref(take_new);
@@ -466,7 +473,19 @@ int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts, s
     arena_init(&arena, NULL);
     struct catalog_change *changes;
     uint32_t n = catalog_overlay_changes(s->txn.overlay, &arena, &changes);
-    int rc = ddl_node_publish(task, s, changes, n, commit_ts, err);
+    struct catalog_change *own = arena_array(&arena, struct catalog_change, n + 1);
+    uint32_t n_own = 0, n_shared = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        if (own_catalog_find(s, changes[i].oid))
+            own[n_own++] = changes[i];
+        else
+            changes[n_shared++] = changes[i];
+    }
+    int rc = n_shared ? ddl_node_publish(task, s, changes, n_shared, commit_ts, err) : 0;
+    if (n_own) {
+        sequence_commit_own(s);
+        own_catalog_commit(s, own, n_own);
+    }
     arena_done(&arena);
     return rc;
 }

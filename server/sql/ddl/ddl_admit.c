@@ -48,7 +48,7 @@ static int check_type_name(struct ddl *d, const struct cat_object *new, struct e
                          "name that doesn't conflict with any existing type.");
 }
 
-static bool has_same_row(const struct cat_relation *a, const struct cat_relation *b)
+bool ddl_has_same_row(const struct cat_relation *a, const struct cat_relation *b)
 {
     for (uint32_t i = 0; a->n_columns == b->n_columns && i < a->n_columns; i++) {
         const struct cat_column *x = &a->columns[i], *y = &b->columns[i];
@@ -121,8 +121,9 @@ static int check_row_type(struct ddl *d, const struct cat_object *old, const str
     bool named = !old || old->namespace_oid != new->namespace_oid || strcmp(old->name, new->name);
     if (named && check_type_name(d, new, err))
         return err->code;
-    return !old || has_same_row(old->relation, new->relation) ? 0
-                                                              : check_row_change(d, old, new, err);
+    return !old || ddl_has_same_row(old->relation, new->relation)
+               ? 0
+               : check_row_change(d, old, new, err);
 }
 
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,

@@ -55,5 +55,7 @@ int ddl_drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use,
 /* Before `new` is stored: every node can read it, and nobody drops what it has begun to use. */
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
               struct err *err) MUST_CHECK;
+/* Their columns have the same names and types. */
+bool ddl_has_same_row(const struct cat_relation *a, const struct cat_relation *b);
 
 #endif

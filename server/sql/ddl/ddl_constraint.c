@@ -110,7 +110,7 @@ static int add_key_constraint(struct ddl *d, struct cat_object *table, struct ca
 {
     int rc = take_constraint_name(d, table, x->name, err);
     if (!rc)
-        rc = ddl_oid(d, &x->constraint_oid, err);
+        rc = ddl_oid_in(d, table->namespace_oid, &x->constraint_oid, err);
     if (rc)
         return rc;
     struct cat_constraint *con = ddl_append_constraint(table);
@@ -255,7 +255,7 @@ static int add_key(struct ddl *d, struct cat_object *table, const struct ast_con
     x->nulls_not_distinct = c->nulls_not_distinct;
     x->n_include = ast_count(c->including);
     x->include = include;
-    rc = ddl_oid(d, &x->oid, err);
+    rc = ddl_oid_in(d, table->namespace_oid, &x->oid, err);
     if (!rc)
         rc = fill_keys(d, table, x, columns, n, err);
     if (!rc)
@@ -312,7 +312,7 @@ static int add_check(struct ddl *d, struct cat_object *table, const struct ast_c
     if (!rc)
         rc = take_constraint_name(d, table, name, err);
     if (!rc)
-        rc = ddl_oid(d, &oid, err);
+        rc = ddl_oid_in(d, table->namespace_oid, &oid, err);
     if (rc)
         return rc;
     struct cat_constraint *con = ddl_append_constraint(table);
@@ -551,7 +551,7 @@ static int add_foreign(struct ddl *d, struct cat_object *table, const struct ast
     if (!rc)
         rc = check_types(d, table, parent, name, columns, ref, n, err);
     if (!rc)
-        rc = ddl_oid(d, &oid, err);
+        rc = ddl_oid_in(d, table->namespace_oid, &oid, err);
     if (rc)
         return rc;
     struct cat_constraint *con = ddl_append_constraint(table);

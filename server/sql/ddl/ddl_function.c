@@ -427,7 +427,7 @@ static int define(struct ddl *d, const struct ast_create_function_stmt *stmt,
         read_all(d, stmt, routine, err) || find_replaced(d, routine, stmt->replace, old, err))
         return err->code;
     if (!*old)
-        return ddl_oid(d, &routine->oid, err);
+        return ddl_oid_in(d, routine->namespace_oid, &routine->oid, err);
     routine->oid = (*old)->oid;
     routine->owner = (*old)->owner;
     acl_store(routine, 0, acl_stored(*old, 0));

@@ -111,7 +111,7 @@ int ddl_shape_index(struct ddl *d, struct cat_object *table, const struct ast_in
     ddl_index_set_form(x);
     x->name =
         arena_strdup(table->arena, stmt->name ? stmt->name : ddl_name_index(d, table, x, label));
-    return ddl_oid(d, &x->oid, err);
+    return ddl_oid_in(d, table->namespace_oid, &x->oid, err);
 }
 
 int ddl_copy_index(struct ddl *d, const struct cat_object *from, const struct cat_index *x,

@@ -80,6 +80,10 @@ struct ddl_node {
 };
 
 int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err) MUST_CHECK;
+/* For what lies in that schema, or belongs to something there. In the temporary one it is not the
+ * cluster's: it is from DDL_OID_OWN_FIRST on, and comes again. */
+enum { DDL_OID_OWN_FIRST = 120 << 20 };
+int ddl_oid_in(struct ddl *d, uint32_t namespace_oid, uint32_t *oid, struct err *err) MUST_CHECK;
 /* Refuses what no relation's column can be, as record. */
 int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err) MUST_CHECK;
 /* A strong lock on every live node; weak modes here only. Waits. Afterwards the view is fresh, and

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/host/sequence.h"
 #include "storage/placement/placement.h"
@@ -292,10 +293,10 @@ static int take_oid_range(struct task *task, struct sql_node *node, uint32_t *fi
             return rc;
         int64_t next = found ? value.u.i64 : CATALOG_OID_FIRST + 16;
         struct datum after = datum_i64(next + OID_RANGE);
-        if (after.u.i64 > USER_TYPE_ENUM) { /* the bits above tell types apart */
+        if (after.u.i64 > DDL_OID_OWN_FIRST) {
             row_update_cancel(task, &u);
             return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the cluster has used up its %d OIDs",
-                           USER_TYPE_ENUM);
+                           DDL_OID_OWN_FIRST);
         }
         bool again;
         rc = row_update_end(task, &u, &after, &again, err);
@@ -328,4 +329,28 @@ int ddl_oid(struct ddl *d, uint32_t *oid, struct err *err)
         dn->oid_end = first + OID_RANGE;
         lock_give(&dn->oid_lock);
     }
+}
+
+static bool is_in_use(const struct ddl *d, uint32_t oid)
+{
+    const struct cat_constraint *constraint;
+    uint32_t at;
+    return catalog_view_object(d->view, oid) || own_catalog_find(d->s, oid) ||
+           own_catalog_find(d->s, oid | USER_TYPE_ENUM) ||
+           catalog_view_index_by_oid(d->view, oid, &at) ||
+           catalog_view_constraint(d->view, oid, &constraint);
+}
+
+int ddl_oid_in(struct ddl *d, uint32_t namespace_oid, uint32_t *oid, struct err *err)
+{
+    enum { N_OWN = USER_TYPE_ENUM - DDL_OID_OWN_FIRST }; /* the bits above tell types apart */
+    if (namespace_oid != d->s->temp.oid)
+        return ddl_oid(d, oid, err);
+    for (uint32_t tries = 0; tries < N_OWN; tries++) {
+        *oid = DDL_OID_OWN_FIRST + (uint32_t)(atomic_fetch_add(&d->s->node->own_oids, 1) % N_OWN);
+        if (!is_in_use(d, *oid))
+            return 0;
+        task_tick(d->task, 10);
+    }
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "the session has %d temporary objects", N_OWN);
 }

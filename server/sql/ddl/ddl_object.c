@@ -151,7 +151,7 @@ int ddl_create_view(struct ddl *d, const struct ast_view_stmt *stmt, struct err 
                        stmt->relation->name);
     rc = find_replaced(d, stmt->relation, ns, &old, err);
     if (!rc && !old)
-        rc = ddl_oid(d, &oid, err);
+        rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)
         return rc;
     struct cat_object *obj =

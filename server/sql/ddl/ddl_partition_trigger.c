@@ -68,7 +68,7 @@ static int put_copy(struct ddl *d, const struct cat_object *was, const struct ca
         return err_set(err, ERR_DUPLICATE_OBJECT,
                        "trigger \"%s\" for relation \"%s\" already exists", trigger->name,
                        table->name);
-    if (!own && ddl_oid(d, &oid, err))
+    if (!own && ddl_oid_in(d, table->namespace_oid, &oid, err))
         return err->code;
     struct cat_object *copy = cat_object_copy(trigger);
     struct cat_trigger *t = copy->trigger;

@@ -99,7 +99,8 @@ static int define(struct ddl *d, const struct ast_policy_stmt *stmt, const struc
     obj->n_uses = policy->n_columns = 0;
     if (read_condition(d, table, stmt->using_expr, &policy->using_query, obj, err) ||
         read_condition(d, table, stmt->with_check, &policy->check_query, obj, err) ||
-        ddl_need_level(d, "create a policy", err) || (!obj->oid && ddl_oid(d, &obj->oid, err)))
+        ddl_need_level(d, "create a policy", err) ||
+        (!obj->oid && ddl_oid_in(d, table->namespace_oid, &obj->oid, err)))
         return err->code;
     return touch_table(d, obj, err);
 }

@@ -144,3 +144,17 @@ int ddl_reshape(struct ddl *d, struct err *err)
         rc = reshape_type(d, r->old, err);
     return rc;
 }
+
+int ddl_reshape_table(struct ddl *d, const struct cat_object *table, const struct cat_object *old,
+                      struct err *err)
+{
+    const struct cat_object **holders, *now = catalog_view_object(d->view, old->oid);
+    uint32_t n = catalog_type_holders(d->view, now, d->arena, &holders);
+    const char *sources = list_sources(d, old->relation, now->relation);
+    bool holds = false;
+    for (uint32_t i = 1; i < n; i++)
+        holds |= holders[i]->oid == table->oid;
+    int rc = holds ? admit_holder(d, table, holders, n, err) : 0;
+    return rc || !holds ? rc
+                        : rewrite_holder(d, table, cat_object_type(now), sources, holders, n, err);
+}

@@ -29,13 +29,13 @@ static int make_twin(struct ddl *d, const struct cat_object *table, struct cat_o
 {
     struct cat_object *twin = cat_object_copy(table);
     struct cat_relation *r = twin->relation;
-    int rc = ddl_oid(d, &twin->oid, err);
+    int rc = ddl_oid_in(d, table->namespace_oid, &twin->oid, err);
     twin->owner = 0; /* it is gone before anybody could ask */
     twin->name = arena_printf(twin->arena, "pg_retype_%u", table->oid);
     for (uint32_t i = 0; i < r->n_indexes && !rc; i++) {
         r->indexes[i].name = arena_printf(twin->arena, "pg_retype_%u_%u", table->oid, i);
         r->indexes[i].constraint_oid = 0;
-        rc = ddl_oid(d, &r->indexes[i].oid, err);
+        rc = ddl_oid_in(d, table->namespace_oid, &r->indexes[i].oid, err);
     }
     for (uint32_t i = 0; i < r->n_columns; i++) {
         struct cat_column *c = &r->columns[i];

@@ -7,10 +7,8 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_spread.h"
 #include "server/sql/session/session_role.h"
-#include "storage/kv_level.h"
 #include "storage/kv_spread.h"
 #include "storage/kv_temp.h"
-#include "storage/tablet/store.h"
 
 uint16_t ddl_shards(const struct cat_relation *r)
 {
@@ -35,9 +33,7 @@ static int create_storage(struct ddl *d, struct cat_object *table, const struct 
                           struct kv_schema **schema, struct err *err)
 {
     ddl_stamp_keys(d, index ? index : phys_primary(table->relation));
-    if (home ? kv_is_temp(home)
-             : table->namespace_oid == d->view->temp_oid &&
-                   store_level(d->s->node->store) >= KV_LEVEL_LARGE)
+    if (table->namespace_oid == d->s->temp.oid)
         return create_temp_storage(d, table, index, home, id, schema, err);
     int rc = kv_storage_id_next(d->task, d->s->node->kv, id, err);
     if (rc)

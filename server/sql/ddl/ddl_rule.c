@@ -91,7 +91,7 @@ int ddl_create_rule(struct ddl *d, const struct ast_rule_stmt *stmt, struct err 
     if (!rc && !(old && stmt->replace))
         rc = check_name(d, obj, relation->oid, stmt->name, err);
     if (!rc && !old)
-        rc = ddl_oid(d, &obj->oid, err);
+        rc = ddl_oid_in(d, relation->namespace_oid, &obj->oid, err);
     if (!rc && old) {
         obj->rule->enabled = old->rule->enabled;
         obj->comment = old->comment ? arena_strdup(obj->arena, old->comment) : NULL;

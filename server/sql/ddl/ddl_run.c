@@ -14,6 +14,7 @@
 #include "server/sql/ddl/ddl_search.h"
 #include "server/sql/ddl/ddl_table_option.h"
 #include "server/sql/ddl/ddl_type.h"
+#include "storage/kv_temp.h"
 
 bool ddl_handles(const struct ast_node *stmt)
 {
@@ -245,9 +246,12 @@ int ddl_begin(struct ddl *d, struct err *err)
     const struct kv_schema *schemas[] = {catalog_storage_schema(CATALOG_OBJECT),
                                          catalog_storage_schema(CATALOG_NAME)};
     struct kv_read read;
+    /* Rows of the catalog are read at their latest, and those of temporary objects not at all: its
+     * leader is asked here only for a snapshot that stays. */
+    uint32_t n = s->txn.isolation == KV_READ_COMMITTED ? 0 : 2;
     /* LOCK TABLE takes no snapshot: REPEATABLE READ is to see what the lock has waited for. */
     if (!d->changes_nothing)
-        rc = kv_stmt_begin(d->task, d->txn, schemas, 2, NULL, &read, err);
+        rc = kv_stmt_begin(d->task, d->txn, schemas, n, NULL, &read, err);
     if (rc)
         return rc;
     d->seq = kv_savepoint(d->txn);
@@ -290,6 +294,8 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
         rc = ddl_reshape(&d, err);
     if (rc)
         catalog_type_name_error(d.view, err);
+    else if (s->temp.storages) /* a loop may make and drop tables without end */
+        kv_temp_forget_since(d.txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
     ddl_access_end(&d, stmt, rc, err);
     ddl_done(&d);
     return rc;

@@ -283,7 +283,7 @@ static int put_sequence(struct ddl *d, struct cat_object *obj, const struct seq_
 int ddl_make_sequence(struct ddl *d, const struct cat_object *table, struct cat_column *column,
                       const struct ast_list *options, uint32_t *oid, struct err *err)
 {
-    int rc = ddl_oid(d, oid, err);
+    int rc = ddl_oid_in(d, table->namespace_oid, oid, err);
     if (rc)
         return rc;
     const char *name = named_in(options);
@@ -319,7 +319,7 @@ int ddl_create_sequence(struct ddl *d, const struct ast_create_seq_stmt *stmt, s
                        "relation \"%s\" already exists, skipping", stmt->relation->name);
         return 0;
     }
-    rc = ddl_oid(d, &oid, err);
+    rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)
         return rc;
     struct cat_object *obj = new_sequence(d, oid, ns, stmt->relation->name, TYPE_INT8);

@@ -433,7 +433,7 @@ int ddl_create_table(struct ddl *d, const struct ast_create_stmt *stmt, struct e
         rc = check_exists(d, ns, stmt->relation->name, stmt->if_not_exists, &exists, err);
     if (rc || exists)
         return rc;
-    rc = ddl_oid(d, &oid, err);
+    rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)
         return rc;
     struct cat_object *table = ddl_new_relation(d, 'r', oid, ns, stmt->relation->name);
@@ -522,7 +522,7 @@ int ddl_create_table_as(struct ddl *d, const struct ast_node *query,
         rc = check_exists(d, ns, into->relation->name, if_not_exists, &exists, err);
     if (rc || exists)
         return rc;
-    rc = ddl_oid(d, &oid, err);
+    rc = ddl_oid_in(d, ns, &oid, err);
     if (rc)
         return rc;
     ast_to(select_stmt, query)->into = NULL;

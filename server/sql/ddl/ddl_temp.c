@@ -1,11 +1,16 @@
 /* What DDL asks while it makes or changes an object. What the session asks: ddl_temp_end.c. */
 #include "server/sql/ddl/ddl_temp.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/mem.h"
+#include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_use.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
-#include "storage/kv_level.h"
 
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)
 {
@@ -18,10 +23,7 @@ int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)
         *oid = s->temp.oid;
         return 0;
     }
-    int rc =
-        kv_level_known(d->task, s->node->kv, KV_LEVEL_OBJECTS, "create a temporary object", err);
-    if (!rc)
-        rc = ddl_oid(d, oid, err);
+    int rc = ddl_oid_in(d, s->temp.oid, oid, err);
     if (rc)
         return rc;
     const char *name = temp_schema_name(d->arena, kv_self(s->node->kv), *oid);
@@ -124,4 +126,103 @@ int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "cannot move objects into or out of temporary schemas");
     return new &&new->relation && v->temp_oid ? check_ties(d, new, err) : 0;
+}
+
+/* ---- kept by the session ---- */
+
+static const struct cat_object *find_own(const struct ddl *d, uint32_t oid)
+{
+    const struct cat_object *extension = catalog_extension(d->view, oid);
+    oid = extension ? extension->oid : oid;
+    return own_catalog_find(d->s, oid) ? catalog_view_object(d->view, oid) : NULL;
+}
+
+/* Sequences stand in a default's text as quoted OIDs. */
+static const struct cat_object *find_drawn_from(const struct ddl *d, const char *text)
+{
+    for (const char *at = text; at && (at = strchr(at, '\'')); at++) {
+        char *end;
+        unsigned long oid = strtoul(at + 1, &end, 10);
+        const struct cat_object *own =
+            *end == '\'' && oid <= UINT32_MAX ? find_own(d, (uint32_t)oid) : NULL;
+        if (own && own->relation && own->relation->sequence)
+            return own;
+    }
+    return NULL;
+}
+
+/* One of the session's own objects that it cannot be without; NULL: none. */
+static const struct cat_object *find_own_used(const struct ddl *d, const struct cat_object *obj)
+{
+    struct cat_use *uses;
+    const struct cat_object *own = find_own(d, obj->namespace_oid);
+    if (!own)
+        own = find_own(d, obj->parent_oid);
+    for (uint32_t i = cat_uses_list(obj, d->arena, &uses); !own && i-- > 0;)
+        own = find_own(d, uses[i].oid);
+    for (uint32_t i = 0; !own && obj->relation && i < obj->relation->n_columns; i++)
+        own = find_drawn_from(d, obj->relation->columns[i].default_expr);
+    return own;
+}
+
+static const char *name_at(const struct cat_object *obj, uint32_t i)
+{
+    if (!i)
+        return obj->name;
+    return obj->relation && i <= obj->relation->n_indexes ? obj->relation->indexes[i - 1].name
+                                                          : NULL;
+}
+
+/* For shared objects the catalog's rows of names see to this. */
+static int check_names(const struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct cat_object *other;
+    const char *name;
+    for (uint32_t i = 0; (name = name_at(obj, i)); i++) {
+        bool is_taken = false;
+        for (uint32_t k = 0; k < i; k++)
+            is_taken |= strcmp(name_at(obj, k), name) == 0;
+        for (uint64_t at = 0; (other = catalog_view_next_named(d->view, obj->class_oid,
+                                                               obj->namespace_oid, name, &at));)
+            is_taken |= other->oid != obj->oid && (!obj->signature || !other->signature ||
+                                                   strcmp(obj->signature, other->signature) == 0);
+        if (is_taken)
+            return catalog_store_refuse_name(obj, name, err);
+    }
+    return 0;
+}
+
+/* Until the commit it is not looked at for what others do: so they wait. */
+static int lock_used(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    struct cat_use *uses;
+    for (uint32_t i = cat_uses_list(obj, d->arena, &uses); i-- > 0;)
+        if (ddl_lock_object(d, uses[i].oid, KV_ACCESS_SHARE, err))
+            return err->code;
+    return 0;
+}
+
+int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                  bool *is_kept, struct err *err)
+{
+    struct session *s = d->s;
+    uint32_t oid = old ? old->oid : new->oid;
+    *is_kept = oid == s->temp.oid || own_catalog_find(s, oid);
+    if (!new)
+        return 0;
+    const struct cat_object *used = *is_kept ? NULL : find_own_used(d, new);
+    if (!*is_kept && !used)
+        return 0;
+    bool has_rows = new->relation &&new->relation->kind == 'r';
+    if (used && (old || (has_rows && new->namespace_oid != s->temp.oid))) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "\"%s\" is not temporary and cannot use temporary object \"%s\"", new->name,
+                used->name);
+        return err_detail(err, "Other sessions do not know the temporary objects of this one.");
+    }
+    *is_kept = true;
+    if ((!old && mem_check(&s->account, err)) || check_names(d, new, err) || lock_used(d, new, err))
+        return err->code;
+    own_catalog_add(s, oid);
+    return 0;
 }

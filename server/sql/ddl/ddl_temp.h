@@ -1,10 +1,11 @@
 /* ddl_temp.h: a session's temporary schema (planner/catalog/catalog_temp.h): made with its first
- * object, emptied by DISCARD, and what ON COMMIT asks for. When the session is gone,
- * statement/temp_sweep.c drops it.
+ * object, emptied by DISCARD, and what ON COMMIT asks for. Objects lie in catalog/own_catalog.h,
+ * rows in storage/kv_temp.h: all goes with the session's memory.
  *
  * Invariants
- * 1. session.temp.oid is set before the schema can be committed: the sweeper leaves it alone.
- * 2. Nothing that lasts is a view of, or has a foreign key to or from, a temporary relation.
+ * 1. Nothing that lasts is a view of, or has a foreign key to or from, a temporary relation.
+ * 2. Nor does it use a temporary object in any other way. A new object that does, a function of a
+ *    temporary table's row say, is the session's own too, in whichever schema; a table is refused.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_TEMP_H
 #define CAIRN_SERVER_SQL_DDL_TEMP_H
@@ -19,8 +20,10 @@ struct ddl;
 int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* The transaction's last work: ON COMMIT DROP and DELETE ROWS. */
 int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* It has ended, either way; what it has committed is in the node's catalog. */
+/* It has ended, either way; what it has committed is in the catalogs. */
 void ddl_temp_end(struct session *s);
+/* session_above.follow_shared: ddl_temp_follow.c. */
+int ddl_temp_follow(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 /* ---- for this folder ---- */
 
@@ -37,5 +40,12 @@ int ddl_temp_view(struct ddl *d, const struct ast_view_stmt **stmt, struct err *
 /* Of every change, before it is stored; either object may be NULL. */
 int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                    struct err *err) MUST_CHECK;
+/* Then. *is_kept: by the session, instead of being stored. */
+int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                  bool *is_kept, struct err *err) MUST_CHECK;
+/* DDL that no statement asked for, and that tells of no CASCADE. */
+int ddl_temp_run(struct task *task, struct session *s,
+                 int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,
+                 struct err *err) MUST_CHECK;
 
 #endif

@@ -1,11 +1,12 @@
 /* ddl_temp_end.c: temporary objects that end, or lose their rows, before their session does. */
-#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "storage/kv_temp.h"
 
-/* DDL that no statement asked for, and that says nothing. */
-static int run_quietly(struct task *task, struct session *s,
-                       int (*work)(struct ddl *d, struct err *err), struct err *err)
+int ddl_temp_run(struct task *task, struct session *s,
+                 int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,
+                 struct err *err)
 {
     struct arena arena;
     struct command_result result = {0};
@@ -13,12 +14,12 @@ static int run_quietly(struct task *task, struct session *s,
     struct ddl d = {.task = task, .s = s, .arena = &arena, .quiet = true, .result = &result};
     int rc = ddl_begin(&d, err);
     if (!rc)
-        rc = work(&d, err);
+        rc = work(&d, arg, err);
     ddl_done(&d);
     return rc;
 }
 
-static int drop_all(struct ddl *d, struct err *err)
+static int drop_all(struct ddl *d, const void *arg, struct err *err)
 {
     const struct cat_object *obj;
     int rc = 0;
@@ -37,71 +38,93 @@ int ddl_temp_discard(struct task *task, struct session *s, struct err *err)
     uint64_t at = 0;
     if (!s->view.temp_oid || !catalog_view_next_dependant(&s->view, s->view.temp_oid, &at))
         return 0;
-    return run_quietly(task, s, drop_all, err);
+    return ddl_temp_run(task, s, drop_all, NULL, err);
 }
 
-/* Emptying costs a change of the catalog: it is done only after a transaction that locked the table
- * for writing, or made it. */
+/* It may have rows if the transaction has made it, or locked it for writing. */
 static bool is_due(const struct session *s, const struct session_on_commit *table)
 {
     uint32_t held = object_modes_held(s->txn.locks, table->oid);
-    return table->drops || !table->committed || held >> KV_ROW_EXCLUSIVE;
+    return !table->committed || held >> KV_ROW_EXCLUSIVE;
 }
 
-static int empty_tables(struct ddl *d, struct err *err)
+static bool is_listed(const struct session_temp *t, uint32_t oid)
 {
-    const struct session_temp *t = &d->s->temp;
-    struct ast_truncate_stmt all = {0};
-    bool due = false;
-    for (uint32_t i = 0; i < t->n_on_commit; i++) {
-        const struct cat_object *table = catalog_view_object(d->view, t->on_commit[i].oid);
-        if (!table)
-            continue;
-        struct ast_range_var *rv = ast_new(d->arena, range_var);
-        rv->schema = "pg_temp";
-        rv->name = table->name;
-        all.relations = ast_list_add(d->arena, all.relations, rv);
-        due |= is_due(d->s, &t->on_commit[i]);
-    }
-    int rc = due ? ddl_truncate(d, &all, err) : 0;
-    if (rc != ERR_FEATURE_NOT_SUPPORTED)
-        return rc;
-    err_set(err, ERR_FEATURE_NOT_SUPPORTED, "unsupported ON COMMIT and foreign key combination");
-    return err_detail(err, "A table references one that is emptied at commit, and is not itself.");
+    for (uint32_t i = 0; i < t->n_on_commit; i++)
+        if (t->on_commit[i].oid == oid)
+            return true;
+    return false;
 }
 
-static int end_tables(struct ddl *d, struct err *err)
+static int check_emptied(struct session *s, struct err *err)
+{
+    const struct session_temp *t = &s->temp;
+    for (uint32_t i = 0; i < t->n_on_commit; i++) {
+        const struct cat_object *table = catalog_view_object(&s->view, t->on_commit[i].oid);
+        for (uint32_t k = 0; table && k < table->relation->n_referenced_by; k++) {
+            uint32_t oid = table->relation->referenced_by[k];
+            const struct cat_object *child = catalog_view_object(&s->view, oid);
+            if (!child || is_listed(t, oid))
+                continue;
+            err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                    "unsupported ON COMMIT and foreign key combination");
+            return err_detail(err,
+                              "Table \"%s\" references \"%s\", but they do not have the same ON "
+                              "COMMIT setting.",
+                              child->name, table->name);
+        }
+    }
+    return 0;
+}
+
+static int drop_tables(struct ddl *d, const void *arg, struct err *err)
 {
     const struct session_temp *t = &d->s->temp;
     int rc = 0;
     for (uint32_t i = 0; !rc && i < t->n_on_commit; i++)
         if (t->on_commit[i].drops && catalog_view_object(d->view, t->on_commit[i].oid))
             rc = ddl_drop_cascading(d, t->on_commit[i].oid, err);
-    return rc ? rc : empty_tables(d, err);
+    return rc;
 }
 
 int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
 {
-    for (uint32_t i = 0; i < s->temp.n_on_commit; i++)
-        if (is_due(s, &s->temp.on_commit[i]))
-            return run_quietly(task, s, end_tables, err);
-    return 0;
+    struct session_temp *t = &s->temp;
+    bool drops = false;
+    for (uint32_t i = 0; i < t->n_on_commit; i++) {
+        drops |= t->on_commit[i].drops;
+        t->empties |= !t->on_commit[i].drops && is_due(s, &t->on_commit[i]);
+    }
+    if (drops && ddl_temp_run(task, s, drop_tables, NULL, err))
+        return err->code;
+    if (!t->empties)
+        return 0;
+    return session_view_take(task, s, err) ? (int)err->code : check_emptied(s, err);
+}
+
+static void empty_table(struct session *s, const struct cat_relation *r)
+{
+    kv_temp_empty(s->temp.storages, r->storage);
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        kv_temp_empty(s->temp.storages, r->indexes[i].storage);
 }
 
 void ddl_temp_end(struct session *s)
 {
     struct session_temp *t = &s->temp;
-    if (!t->oid || !s->txn.overlay)
-        return;
-    uint64_t number;
     uint32_t n = 0;
-    struct catalog *now = node_catalog_get(s->node->catalog, &number);
-    t->committed |= catalog_find(now, t->oid) != NULL;
+    if (!t->oid)
+        return;
+    own_catalog_end(s);
     for (uint32_t i = 0; i < t->n_on_commit; i++) {
+        const struct own_object *own = own_catalog_find(s, t->on_commit[i].oid);
+        if (!own)
+            continue;
+        if (t->empties) /* in place: plans stay */
+            empty_table(s, own->object->relation);
         t->on_commit[i].committed = true;
-        if (catalog_find(now, t->on_commit[i].oid))
-            t->on_commit[n++] = t->on_commit[i];
+        t->on_commit[n++] = t->on_commit[i];
     }
     t->n_on_commit = n;
-    catalog_unref(now);
+    t->empties = false;
 }

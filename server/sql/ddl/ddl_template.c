@@ -4,6 +4,7 @@
 #include "planner/catalog/catalog_renumber.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/role.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_fill.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_whole.h"
@@ -71,6 +72,8 @@ struct copying {
 static bool is_temporary(const struct ddl *d, const struct cat_object *obj)
 {
     const struct catalog *catalog = d->view->catalog;
+    if (own_catalog_find(d->s, obj->oid))
+        return true;
     for (; obj; obj = catalog_find(catalog, obj->parent_oid)) {
         const struct cat_object *schema =
             obj->class_oid == CLASS_NAMESPACE ? obj : catalog_find(catalog, obj->namespace_oid);

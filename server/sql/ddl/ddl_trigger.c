@@ -213,7 +213,7 @@ int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt
     if (!rc && old && (!stmt->replace || old->trigger->is_constraint))
         rc = check_name(d, obj, table->oid, stmt->name, err);
     if (!rc && !old)
-        rc = ddl_oid(d, &obj->oid, err);
+        rc = ddl_oid_in(d, table->namespace_oid, &obj->oid, err);
     if (!rc)
         rc = touch_table(d, table->oid, err);
     if (!rc)

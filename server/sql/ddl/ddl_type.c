@@ -50,7 +50,7 @@ int ddl_place_type(struct ddl *d, const struct ast_list *name, uint32_t *namespa
         err->position = 0;
     if (!rc && is_taken(d, *namespace_oid, place.name))
         rc = err_set(err, ERR_DUPLICATE_OBJECT, "type \"%s\" already exists", place.name);
-    return rc ? rc : ddl_oid(d, oid, err);
+    return rc ? rc : ddl_oid_in(d, *namespace_oid, oid, err);
 }
 
 int ddl_new_type(struct ddl *d, const struct ast_list *name, char kind, struct cat_object **out,

@@ -53,6 +53,9 @@ int ddl_alter_composite(struct ddl *d, const struct ast_alter_table_stmt *stmt,
                         struct err *err) MUST_CHECK;
 /* At the end of a statement: values follow the row types that it has changed. */
 int ddl_reshape(struct ddl *d, struct err *err) MUST_CHECK;
+/* The same for one table, whose values of a row type have the fields that `old` had. */
+int ddl_reshape_table(struct ddl *d, const struct cat_object *table, const struct cat_object *old,
+                      struct err *err) MUST_CHECK;
 /* Do the checks and foreign keys of a column still hold, now that it has other values? */
 int ddl_check_retyped(struct ddl *d, uint32_t oid, int32_t attnum, struct err *err) MUST_CHECK;
 /* Of a composite type that is locked. */

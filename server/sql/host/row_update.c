@@ -3,6 +3,7 @@
 #include "base/key.h"
 #include "base/task.h"
 #include "server/sql/catalog/catalog_store.h"
+#include "server/sql/catalog/own_catalog.h"
 
 static void make_key(const struct row_update *u, struct buf *out)
 {
@@ -61,6 +62,11 @@ static int begin_within(struct task *task, struct row_update *u, struct datum *v
 int row_update_begin(struct task *task, struct row_update *u, struct datum *values, bool *found,
                      struct err *err)
 {
+    if (u->memory) {
+        *found = u->memory->found;
+        memcpy(values, u->memory->columns, u->n_columns * sizeof *values);
+        return 0;
+    }
     if (u->within)
         return begin_within(task, u, values, found, err);
     const struct kv_schema *schema = catalog_storage_schema(u->storage);
@@ -88,7 +94,7 @@ int row_update_begin(struct task *task, struct row_update *u, struct datum *valu
 
 void row_update_cancel(struct task *task, struct row_update *u)
 {
-    if (!u->within)
+    if (!u->within && !u->memory)
         kv_abort(task, u->txn);
     u->txn = NULL;
 }
@@ -96,6 +102,13 @@ void row_update_cancel(struct task *task, struct row_update *u)
 int row_update_end(struct task *task, struct row_update *u, const struct datum *values, bool *again,
                    struct err *err)
 {
+    *again = false;
+    if (u->memory) {
+        u->memory->found = values != NULL;
+        if (values)
+            memcpy(u->memory->columns, values, u->n_columns * sizeof *values);
+        return 0;
+    }
     struct buf key = {0};
     make_key(u, &key);
     struct bytes_view view = view_of(key.data, (uint32_t)key.len);
@@ -113,7 +126,6 @@ int row_update_end(struct task *task, struct row_update *u, const struct datum *
                              .columns = values ? columns : NULL,
                              .read_ts = u->within ? HLC_MAX : 0};
     uint8_t result = KV_ROW_OK;
-    *again = false;
     int rc = kv_write(task, u->txn, &write, &result, err);
     if (u->within) {
         *again = !rc && result == KV_ROW_EXISTS;

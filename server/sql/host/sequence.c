@@ -7,6 +7,7 @@
 #include "base/task.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/host/sequence_loan.h"
 #include "server/sql/lock/object_lock.h"
 
@@ -175,6 +176,21 @@ struct sequence_row {
     struct row_update update;
 };
 
+/* The last first; the list is never changed, so that a savepoint keeps a pointer. */
+struct sequence_held {
+    const struct sequence_held *older;
+    uint32_t oid;
+    struct own_values *values; /* of a temporary one: as the transaction has them */
+};
+
+static struct own_values *find_values(struct session *s, uint32_t oid)
+{
+    for (const struct sequence_held *held = s->txn.sequences; held; held = held->older)
+        if (held->oid == oid)
+            return held->values;
+    return &own_catalog_add(s, oid)->values;
+}
+
 static void init_row(struct sequence_row *row, struct session *s, const struct cat_object *obj,
                      struct kv_txn *within)
 {
@@ -190,13 +206,9 @@ static void init_row(struct sequence_row *row, struct session *s, const struct c
                                       .options = session_kv_options(s)};
     /* Who alters the sequence is waited for at the object's lock: this one is only for a turn. */
     row->update.options.lock_timeout_ns = 0;
+    if (obj->namespace_oid == s->temp.oid)
+        row->update.memory = find_values(s, obj->oid);
 }
-
-/* The last first; never changed, so that a savepoint keeps a pointer. */
-struct sequence_held {
-    const struct sequence_held *older;
-    uint32_t oid;
-};
 
 static bool is_held(const struct session *s, uint32_t oid)
 {
@@ -212,11 +224,24 @@ static void hold_row(struct task *task, struct sequence_row *row, struct session
 {
     end_loan(task, s, find_memory(s, obj->oid));
     init_row(row, s, obj, session_kv(s));
-    if (is_held(s, obj->oid))
+    if (is_held(s, obj->oid) && !row->update.memory)
         return;
     struct sequence_held *held = arena_new(&s->txn.arena, struct sequence_held);
     *held = (struct sequence_held){.older = s->txn.sequences, .oid = obj->oid};
+    if (row->update.memory) /* a rollback returns to those before */
+        held->values = row->update.memory =
+            arena_memdup(&s->txn.arena, row->update.memory, sizeof *held->values);
     s->txn.sequences = held;
+}
+
+void sequence_commit_own(struct session *s)
+{
+    struct intmap seen;
+    intmap_init(&seen);
+    for (const struct sequence_held *held = s->txn.sequences; held; held = held->older)
+        if (held->values && !intmap_put(&seen, held->oid, &seen))
+            own_catalog_add(s, held->oid)->values = *held->values;
+    intmap_done(&seen);
 }
 
 /* Another name, owner or comment leaves the values outside of the transaction. */
@@ -316,7 +341,8 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
     if (!m->loan) {
         struct sequence_row row;
         init_row(&row, s, obj, changer);
-        if (m->n_draws >= SINGLY_MAX && n < FEW && !changer && borrow(task, s, &row, obj, m, err))
+        bool is_shared = !changer && !row.update.memory;
+        if (m->n_draws >= SINGLY_MAX && n < FEW && is_shared && borrow(task, s, &row, obj, m, err))
             return err->code;
         m->n_draws += m->n_draws < SINGLY_MAX;
         if (!m->loan)

@@ -47,6 +47,8 @@ int sequence_restart(struct task *task, struct session *s, const struct cat_obje
                      int64_t next, struct err *err) MUST_CHECK;
 int sequence_remove(struct task *task, struct session *s, const struct cat_object *obj,
                     struct err *err) MUST_CHECK;
+/* It has committed: what these did to temporary sequences, whose rows are in memory, stays. */
+void sequence_commit_own(struct session *s);
 void sequence_session_done(struct session *s);
 void sequence_discard(struct session *s); /* DISCARD SEQUENCES */
 

@@ -15,8 +15,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/lock/object_mark.h"
 #include "storage/tablet/store.h"
 
@@ -362,21 +362,13 @@ static int confirm(struct asking *a, bool *stood, struct err *err)
     return rc;
 }
 
-/* A session's temporary table has no other users to ask the nodes for. Who may drop it with its
- * schema meets the gate. */
-static bool is_private_table(const struct session *s, uint32_t oid, const struct kv_schema *table)
-{
-    return table && temp_is_own(&s->view, oid);
-}
-
 /* One round. *stood false: somebody may have begun to use it before the gates were closed. */
 static int lock_once(struct asking *a, const struct kv_schema *table, bool *stood, struct err *err)
 {
     struct kv_txn *txn = session_kv(a->s);
     uint32_t seq = kv_savepoint(txn);
     /* Who only keeps others like himself out has no users to wait for. */
-    bool marks =
-        (!table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE) && !is_private_table(a->s, a->oid, table);
+    bool marks = !table || a->mode != KV_SHARE_UPDATE_EXCLUSIVE;
     struct object_wait wait;
     int rc = 0;
     memset(a->nodes, 0, sizeof a->nodes);
@@ -415,6 +407,10 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
     *held = is_held(l, oid, storage, mode);
     if (*held)
         return 0;
+    if (own_catalog_find(s, oid)) { /* nobody else knows it */
+        object_remember(s, oid, mode)->storage = storage;
+        return 0;
+    }
     int rc = kv_gates_known(s->node->kv, err);
     if (rc)
         return rc;
@@ -426,8 +422,7 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
                        .nowait = nowait};
     uint32_t at = l->n;
     object_remember(s, oid, mode)->waits = true;
-    if (!is_private_table(s, oid, table))
-        l->id = a.id;
+    l->id = a.id;
     object_awaits(s, oid, mode);
     for (bool stood = false; !rc && !stood;)
         rc = lock_once(&a, table, &stood, err);
@@ -458,7 +453,7 @@ void object_unlock_to(struct task *task, struct session *s, uint32_t n)
     struct object_locks *l = s->txn.locks;
     while (l && l->n > n) {
         const struct object_hold *h = &l->held[--l->n];
-        if (h->mode > KV_ROW_EXCLUSIVE && l->id.number)
+        if (h->mode > KV_ROW_EXCLUSIVE && l->id.number && !own_catalog_find(s, h->oid))
             forget(task, s, h->oid, h->mode);
     }
 }

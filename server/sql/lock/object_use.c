@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/sql/catalog/catalog_lease.h"
-#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/lock/object_mark.h"
 #include "storage/tablet/store.h"
@@ -134,11 +134,10 @@ int object_gate_wait(struct task *task, struct session *s, uint32_t n, struct er
 
 static bool is_stale(struct session *s, const uint32_t *oids, uint32_t n)
 {
-    struct node_catalog *nc = s->node->catalog;
     uint64_t number;
-    if (node_catalog_number(nc) == s->view_number)
+    if (own_catalog_number(s) == s->view_number)
         return false;
-    struct catalog *now = node_catalog_get(nc, &number);
+    struct catalog *now = own_catalog_get(s, &number);
     bool stale = false;
     for (uint32_t i = 0; i < n && !stale; i++)
         stale = catalog_find(now, oids[i]) != catalog_find(s->view.catalog, oids[i]);
@@ -240,7 +239,6 @@ int object_use(struct task *task, struct session *s, const uint32_t *oids, const
 int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t mode,
                    struct cat_object **out, struct err *err)
 {
-    struct node_catalog *nc = s->node->catalog;
     struct object_mark met;
     while (object_marks_any(&s->node->locks->marks) && meets(s, oid, mode, &met)) {
         int rc = wait_for_turn(task, s, oid, mode, err);
@@ -250,8 +248,8 @@ int object_use_now(struct task *task, struct session *s, uint32_t oid, uint8_t m
     if (!object_modes_cover(object_modes_held(s->txn.locks, oid), mode))
         object_remember(s, oid, mode);
     uint64_t number;
-    struct catalog *now = node_catalog_number(nc) == s->view_number ? catalog_ref(s->view.catalog)
-                                                                    : node_catalog_get(nc, &number);
+    struct catalog *now = own_catalog_number(s) == s->view_number ? catalog_ref(s->view.catalog)
+                                                                  : own_catalog_get(s, &number);
     const struct cat_object *obj = catalog_find(now, oid);
     *out = obj ? cat_object_ref(obj) : NULL;
     catalog_unref(now);

@@ -14,7 +14,6 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
-#include "server/sql/catalog/node_catalog.h"
 #include "server/sql/run/cost_models.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
@@ -116,8 +115,7 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     struct cached_plan *p = hashmap_get(&cache->by_key, key->data, key->len);
     if (!p)
         return NULL;
-    if (!node_catalog_is_alike(s->node->catalog, p->catalog_number, s->view_number, s->temp.oid) ||
-        !plan_holds(s, p)) {
+    if (p->catalog_number != s->view_number) {
         forget(cache, p);
         return NULL;
     }

@@ -80,7 +80,7 @@ struct sql_node {
     struct object_node *locks; /* server/sql/lock */
     struct ddl_node *ddl;      /* server/sql/ddl/ddl_node.c */
     struct task *sweeper;      /* statement/temp_sweep.h; core 0's */
-    _Atomic bool temp_left;    /* a session with a temporary schema has ended */
+    _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/own_catalog.h) */
     struct notify_node *notify; /* server/sql/notify */
     struct login_node *login;   /* server/sql/login; NULL: --insecure */
     struct zone_cache *zones;
@@ -269,7 +269,7 @@ struct session {
     struct catalog_seen *seen; /* between session_views_keep and _drop: what `view` was before */
     bool keeps_seen;
     uint64_t view_stamp;  /* rises whenever view is made anew */
-    uint64_t view_number; /* node_catalog_number, settings and role it was made of */
+    uint64_t view_number; /* own_catalog_number, settings and role it was made of */
     struct session_settings *view_settings; /* counted */
     uint32_t view_role;
     uint64_t view_changes; /* catalog_overlay_stamp then */
@@ -360,6 +360,9 @@ struct kv_txn_options session_kv_options(struct session *s);
 /* Refreshes s->view: newest catalog, overlay, search path. Call before looking at it in a new
  * statement. */
 int session_view_refresh(struct task *task, struct session *s, struct err *err) MUST_CHECK;
+/* The same for who looks up no object and must not begin the transaction: what others have done to
+ * the session's temporary objects is left for the next refresh. */
+int session_view_take(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* Of a fresh view: the same number as long as statements mean the same and are planned alike. */
 uint64_t session_view_key(const struct session *s);
 struct trigger_host *session_triggers(struct session *s);

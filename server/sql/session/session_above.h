@@ -36,6 +36,8 @@ struct session_above {
                        bool *owns, struct err *err);
     int (*large_pass_on)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
                          struct err *err);
+    /* ddl/ddl_temp.h */
+    int (*follow_shared)(struct task *task, struct session *s, struct err *err);
     /* The value of a SET as one text. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,
                         struct buf *out, struct err *err);

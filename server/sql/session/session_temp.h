@@ -11,10 +11,11 @@ struct session_on_commit {
     bool committed; /* the transaction that made it has ended */
 };
 struct session_temp {
-    uint32_t oid; /* of its schema, which may have been rolled back; 0: none so far */
-    bool committed;
-    bool is_first;             /* pg_temp stands first in search_path: new objects go there */
-    struct kv_temps *storages; /* of its tables; NULL: none so far */
+    uint32_t oid;  /* of its schema, which may have been rolled back; 0: none so far */
+    bool is_first; /* pg_temp stands first in search_path: new objects go there */
+    bool empties;  /* the commit under way deletes the rows of `on_commit` */
+    struct own_catalog *catalog; /* catalog/own_catalog.h; NULL: it has no objects */
+    struct kv_temps *storages;   /* of its tables; NULL: none so far */
     uint32_t n_on_commit;
     struct session_on_commit *on_commit;
 };

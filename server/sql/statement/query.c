@@ -139,7 +139,7 @@ static bool is_rollback(struct task *task, struct session *s, const char *text, 
 static int refresh_view(struct task *task, struct session *s, const char *text, size_t len,
                         struct err *err)
 {
-    int rc = s->txn.block == TXN_FAILED ? 0 : session_view_refresh(task, s, err);
+    int rc = s->txn.block == TXN_FAILED ? 0 : session_view_take(task, s, err);
     bool cut_off = rc == ERR_CANNOT_CONNECT_NOW || rc == ERR_SYSTEM_ERROR ||
                    rc == ERR_ADMIN_SHUTDOWN; /* it began to stop while it waited for others */
     return cut_off && txn_in_block(s) && is_rollback(task, s, text, len) ? 0 : rc;

@@ -5,6 +5,8 @@
 
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
+#include "server/sql/catalog/own_catalog.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/run/portal_key.h"
@@ -162,6 +164,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .settle_triggers = triggers_settle,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
+                                           .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .large_call = large_object_call,
                                            .large_give = large_object_give,
@@ -220,14 +223,6 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     return 0;
 }
 
-static void wake_sweeper(struct task *task, void *arg)
-{
-    struct sql_node *node = arg;
-    atomic_store(&node->temp_left, true);
-    if (node->sweeper)
-        task_wake(node->sweeper);
-}
-
 void session_destroy(struct task *task, struct session *s)
 {
     task_cancel_clear(task);
@@ -240,8 +235,7 @@ void session_destroy(struct task *task, struct session *s)
     notify_session_done(s);
     list_remove(&s->link);
     intmap_remove(&s->sql_core->by_pid, s->pid);
-    if (s->temp.oid)
-        core_call(task, s->node->runtime->cores[0], TASK_TXN, wake_sweeper, s->node);
+    own_catalog_destroy(s);
     kv_temps_destroy(s->temp.storages);
     free(s->temp.on_commit);
     for (size_t i = 0; i < s->prepared.entry_count; i++)

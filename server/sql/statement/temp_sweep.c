@@ -15,7 +15,6 @@ struct sweep {
     struct sql_node *node;
     mono_ns heard[NODE_SET_MAX + 1]; /* when each node was last alive */
     node_set gone;                   /* whose schemas are this node's to drop */
-    struct intmap used;              /* OIDs of the schemas that sessions here have */
     bool failed;
 };
 
@@ -37,20 +36,12 @@ static node_set find_gone(struct sweep *w)
     return first == store_node_id(store) ? gone : 0;
 }
 
-static void list_used(struct task *task, void *arg)
-{
-    struct sweep *w = arg;
-    list_each(struct session, s, &sql_core_of(task->core)->sessions, link) if (s->temp.oid)
-        intmap_put(&w->used, s->temp.oid, w);
-}
-
 static bool is_left_behind(const struct sweep *w, const struct cat_object *schema)
 {
     if (!temp_is_schema_name(schema->name))
         return false;
     node_id owner = temp_schema_node(schema->name);
-    return owner == store_node_id(w->node->store) ? !intmap_get(&w->used, schema->oid)
-                                                  : node_set_has(w->gone, owner);
+    return owner == store_node_id(w->node->store) || node_set_has(w->gone, owner);
 }
 
 /* It gives way to whoever uses what a temporary view reads, and comes again. */
@@ -71,19 +62,14 @@ static int drop_schemas(struct task *task, struct sweep *w, uint32_t db_oid, str
     return rc;
 }
 
-/* The catalog is taken before the sessions are asked: a schema in it was its session's by then. */
 static int sweep(struct task *task, struct sweep *w, uint64_t *number, struct err *err)
 {
-    struct runtime *runtime = w->node->runtime;
     struct catalog *catalog = node_catalog_get(w->node->catalog, number);
     const struct cat_object *schema;
     struct buf names = {0};
     uint32_t db_oid = 0, n = 0, most = w->failed ? 1 : DROPS_MAX; /* one may be what fails */
     int rc = 0;
     w->failed = false;
-    intmap_init(&w->used);
-    for (uint32_t i = 0; i < runtime->core_count; i++)
-        core_call(task, runtime->cores[i], TASK_BACKGROUND, list_used, w);
     for (uint64_t at = 0; !rc && (schema = catalog_next_of(catalog, CLASS_NAMESPACE, &at));) {
         task_tick(task, 10);
         if (!is_left_behind(w, schema))
@@ -99,7 +85,6 @@ static int sweep(struct task *task, struct sweep *w, uint64_t *number, struct er
     if (!rc && n)
         rc = drop_schemas(task, w, db_oid, &names, err);
     buf_done(&names);
-    intmap_done(&w->used);
     catalog_unref(catalog);
     return rc;
 }
@@ -111,13 +96,10 @@ static void keep_sweeping(struct task *task, void *arg)
     uint64_t swept = 0;
     while (task_park(task, env_mono_ns(task->env) + LOOK_NS) != PARK_CANCELED) {
         node_set gone = find_gone(&w);
-        bool news = atomic_exchange(&w.node->temp_left, false) || w.failed || gone != w.gone ||
-                    swept != node_catalog_number(w.node->catalog);
+        bool news = w.failed || gone != w.gone || swept != node_catalog_number(w.node->catalog);
         w.gone = gone;
         if (news && sweep(task, &w, &swept, &err))
             return;
-        if (atomic_load(&w.node->temp_left))
-            task_wake(task); /* that was said while it waited for something else */
     }
 }
 

@@ -1,10 +1,9 @@
-/* temp_sweep.h: drops the temporary schemas (planner/catalog/catalog_temp.h) of sessions that are
- * gone, however they went.
+/* temp_sweep.h: drops the temporary schemas (planner/catalog/catalog_temp.h) that versions up to
+ * level 8 have left in the shared catalog, or in a backup.
  *
- * A node drops those with its own number that none of its sessions has: when a session ends, and
- * after a restart. Those of a node that has left the cluster, or has been silent for ten seconds,
- * are dropped by the living node with the lowest number. Should their session still be there, it
- * ends with its next statement (catalog/session_view.c).
+ * A node drops those with its own number: they are of an earlier life. Those of a node that has
+ * left the cluster, or has been silent for ten seconds, are dropped by the living node with the
+ * lowest number.
  */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_TEMP_SWEEP_H
 #define CAIRN_SERVER_SQL_STATEMENT_TEMP_SWEEP_H

@@ -564,7 +564,8 @@ static int execute(struct task *task, struct utility_run *u, struct err *err)
     const char *tag = NULL;
     int rc = 0;
     if (s->txn.block != TXN_FAILED && !ast_is(transaction_stmt, u->node))
-        rc = session_view_refresh(task, s, err);
+        rc = ast_is(variable_set_stmt, u->node) ? session_view_take(task, s, err)
+                                                : session_view_refresh(task, s, err);
     if (rc)
         return rc;
     switch (ast_tag_of(u->node)) {

@@ -44,7 +44,9 @@ storage_id kv_temp_id_next(struct kv_temps *temps)
 void kv_temp_empty(struct kv_temps *temps, storage_id id)
 {
     struct temp_storage *t = temp_storage_find(&temps->kv->temps, id);
-    assert(t && !t->changed);
+    if (!t)
+        return;
+    assert(!t->changed);
     temp_rows_empty(&t->rows);
 }
 
