@@ -11,6 +11,7 @@
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
 #include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_alter_pass.h"
 #include "server/sql/ddl/ddl_column_group.h"
 #include "server/sql/ddl/ddl_index.h"
 #include "server/sql/ddl/ddl_inherit.h"
@@ -890,39 +891,6 @@ static int change_table(struct ddl *d, const struct cat_object *old,
     }
 }
 
-/* Commands run in PostgreSQL's order, whatever the one they are written in: what goes, new types,
- * what comes. */
-enum pass { PASS_DROP, PASS_TYPE, PASS_ADD, PASS_ATTRIBUTE, PASS_KEY, PASS_CONSTRAINT, PASS_MISC };
-
-static enum pass pass_of(const struct ast_alter_table_cmd *cmd)
-{
-    switch (cmd->kind) {
-    case AST_AT_DROP_COLUMN:
-    case AST_AT_DROP_DEFAULT:
-    case AST_AT_DROP_EXPRESSION:
-    case AST_AT_DROP_IDENTITY:
-    case AST_AT_DROP_NOT_NULL:
-    case AST_AT_DROP_CONSTRAINT:
-        return PASS_DROP;
-    case AST_AT_ALTER_TYPE:
-        return PASS_TYPE;
-    case AST_AT_ADD_COLUMN:
-        return PASS_ADD;
-    case AST_AT_SET_NOT_NULL:
-        return PASS_ATTRIBUTE;
-    case AST_AT_ADD_CONSTRAINT: {
-        const struct ast_constraint *c = ast_to(constraint, cmd->def);
-        bool key = c->kind == AST_CONSTR_PRIMARY || c->kind == AST_CONSTR_UNIQUE;
-        return key ? PASS_KEY : PASS_CONSTRAINT;
-    }
-    case AST_AT_SET_DEFAULT:
-    case AST_AT_ADD_IDENTITY:
-        return PASS_CONSTRAINT;
-    default:
-        return PASS_MISC;
-    }
-}
-
 static int run_pass(struct ddl *d, uint32_t oid, const struct ast_alter_table_stmt *stmt,
                     enum pass pass, struct err *err)
 {
@@ -932,7 +900,7 @@ static int run_pass(struct ddl *d, uint32_t oid, const struct ast_alter_table_st
         return ddl_alter_types(d, obj, stmt, err);
     for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
         const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
-        if (pass_of(cmd) == pass)
+        if (ddl_alter_pass(stmt, cmd, d->arena) == pass)
             rc = run_command(d, catalog_view_object(d->view, oid), cmd, err);
     }
     return rc;
