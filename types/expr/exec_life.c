@@ -84,8 +84,8 @@ static struct expr_exec *make_exec(struct arena *arena, const struct program_hea
             operands_max = program_instrs(h)[i].n_operands;
     size_t regs = sizeof *x, bufs = regs + (h->n_regs + 1) * sizeof *x->regs;
     size_t funcs = bufs + (h->n_regs + 1) * sizeof *x->bufs;
-    size_t sites = funcs + (h->n_instrs + 1) * sizeof *x->funcs;
-    size_t scopes = sites + (h->n_sites + 1) * sizeof *x->sites;
+    size_t sites = funcs + (h->n_instrs + 1) * sizeof(struct func_info *);
+    size_t scopes = sites + (h->n_sites + 1) * sizeof(struct func_state *);
     size_t args = scopes + (h->depth_max + 1) * sizeof *x->scopes;
     size_t arg_types = args + operands_max * sizeof *x->args;
     char *block = make_cleared(arena, arg_types + operands_max * sizeof *x->arg_types);
