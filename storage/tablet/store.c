@@ -96,6 +96,8 @@ static struct store *create_store(struct env *env, struct store_dir *dir,
     store->log = config->log;
     store->rpc = config->rpc;
     store->node = dir->identity.node_id;
+    store->boot_epoch = dir->identity.boot_epoch;
+    memcpy(store->cluster_id, dir->identity.cluster_id, sizeof store->cluster_id);
     wait_queue_init(&store->roster_news);
     mutex_init(&store->adopting);
     store->boot_us = store_now_us(store);

@@ -95,7 +95,9 @@ struct store {
     struct wal *wal;
     struct lsm_node *lsm;
     struct hlc hlc;
-    uint32_t node;
+    /* Copies for every core: core 0 overwrites the identity as a whole. */
+    uint32_t node, boot_epoch;
+    uint8_t cluster_id[16];
     /* Of the roster; written by core 0, the version last. */
     _Atomic uint32_t n_nodes, level, roster_version;
     _Atomic node_set known, serving, counted, leaving;

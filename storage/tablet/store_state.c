@@ -32,12 +32,12 @@ uint32_t store_node_id(const struct store *store)
 
 uint32_t store_boot_epoch(const struct store *store)
 {
-    return store->dir->identity.boot_epoch;
+    return store->boot_epoch;
 }
 
 const uint8_t *store_cluster_id(const struct store *store)
 {
-    return store->dir->identity.cluster_id;
+    return store->cluster_id;
 }
 
 struct env *store_env(const struct store *store)
