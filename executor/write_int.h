@@ -26,7 +26,7 @@ struct target_index {
     struct program *exprs; /* by key position; absent where a column */
     struct program predicate;
     struct exclusion *exclusion; /* NULL = none */
-    struct item_list *gathered;  /* entries that are not written yet; NULL = none so far */
+    struct postings *gathered;  /* entries that are not written yet; NULL = none so far */
 };
 
 struct target {
@@ -87,8 +87,11 @@ void target_note_keys(struct target *t, uint32_t index, const struct bytes_view 
                          uint32_t n);
 
 /* write_item.c: inverted indexes. Lists hold the keys of entries. */
-int target_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
-                   struct item_list *out, struct err *err);
+int target_postings(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                    struct postings *out, struct err *err);
+/* And clears them. */
+int target_write_postings(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                          struct postings *entries, struct err *err);
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
                          const struct item_list *entries, struct err *err);
 int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,

@@ -4,14 +4,16 @@
 
 #include "base/compute.h"
 #include "executor/item_key.h"
-#include "executor/key_sort.h"
+#include "executor/postings.h"
 #include "executor/write_int.h"
 #include "types/index/index_class.h"
 
+/* Entries go to one of the two. */
 struct entry_maker {
+    struct item_list *keys;
+    struct postings *postings;
     struct item_list items; /* of one value */
     struct buf key;
-    struct item_list *out;
 };
 
 static int add_entries(struct entry_maker *m, const struct plan_item_source *source, uint8_t number,
@@ -20,19 +22,24 @@ static int add_entries(struct entry_maker *m, const struct plan_item_source *sou
     arena_reset(m->items.arena);
     m->items = (struct item_list){.arena = m->items.arena};
     int rc = item_way_of(source->class_oid)->items(source->type_oid, value, &m->items, err);
-    item_list_sort(&m->items);
+    if (m->keys)
+        item_list_sort(&m->items);
     for (uint32_t i = 0; !rc && i < m->items.n; i++) {
-        buf_reset(&m->key);
-        item_key_put(&m->key, number, &m->items.items[i]);
-        buf_put(&m->key, view_data(row_key), row_key->len);
-        item_list_push(m->out, view_copy(m->out->arena, m->key.data, (uint32_t)m->key.len));
+        if (m->keys) {
+            buf_reset(&m->key);
+            item_key_put(&m->key, number, &m->items.items[i]);
+            buf_put(&m->key, view_data(row_key), row_key->len);
+            item_list_push(m->keys, view_copy(m->keys->arena, m->key.data, (uint32_t)m->key.len));
+        } else {
+            postings_add_item(m->postings, number, &m->items.items[i]);
+        }
         rc = compute_check(1, err);
     }
     return rc;
 }
 
-int target_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
-                   struct item_list *out, struct err *err)
+static int make_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                        struct entry_maker m, struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
     const struct plan_list sources = t->indexes[index].plan->items;
@@ -40,15 +47,17 @@ int target_entries(struct target *t, uint32_t index, struct batch *rows, const b
     struct index_input in = {0};
     arena_init(&arena, t->x->env.account);
     arena_init(&of_value, t->x->env.account);
-    struct entry_maker m = {.items.arena = &of_value, .out = out};
+    m.items.arena = &of_value;
     struct bytes_view *row_keys = arena_array(&arena, struct bytes_view, rows->n_rows + 1);
     int rc = target_keys(t, 0, rows, pick, row_keys, &arena, err);
     if (!rc)
         rc = target_compute(t, index, rows, pick, &in, &arena, err);
-    for (uint32_t k = 0; !rc && k < sources.n; k++) {
-        const struct plan_item_source *source =
-            plan_at(bytes, plan_list_get(bytes, sources, k), struct plan_item_source);
-        for (uint32_t i = 0; !rc && i < in.n; i++) {
+    for (uint32_t i = 0; !rc && i < in.n; i++) {
+        if (m.postings)
+            postings_add_row(m.postings, &row_keys[in.rows[i]]);
+        for (uint32_t k = 0; !rc && k < sources.n; k++) {
+            const struct plan_item_source *source =
+                plan_at(bytes, plan_list_get(bytes, sources, k), struct plan_item_source);
             struct datum value = vec_datum(&in.exprs[k], in.rows[i]);
             if (!value.null)
                 rc = add_entries(&m, source, (uint8_t)k, &value, &row_keys[in.rows[i]], err);
@@ -62,12 +71,19 @@ int target_entries(struct target *t, uint32_t index, struct batch *rows, const b
     return rc;
 }
 
+int target_postings(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                    struct postings *out, struct err *err)
+{
+    return make_entries(t, index, rows, pick, (struct entry_maker){.postings = out}, err);
+}
+
+enum { REQUEST_ROWS = 4 * BATCH_ROWS }; /* in a big transaction each waits for the log */
+
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
                          const struct item_list *entries, struct err *err)
 {
     static const struct vec no_columns;
     struct exec *x = t->x;
-    enum { REQUEST_ROWS = 4 * BATCH_ROWS }; /* in a big transaction each waits for the log */
     uint8_t results[REQUEST_ROWS];
     int rc = compute_check(0, err); /* their sorting may have broken off */
     for (uint32_t at = 0; !rc && at < entries->n; at += REQUEST_ROWS) {
@@ -78,8 +94,6 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
                                  entries->n - at < REQUEST_ROWS ? entries->n - at : REQUEST_ROWS,
                              .keys = entries->items + at,
                              .columns = op == KV_PUT ? &no_columns : NULL};
-        for (uint32_t i = 0; i < w.n_rows; i++) /* sorted, they lie all over the memory */
-            __builtin_prefetch(view_data(&w.keys[i]), 0, 2);
         rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, results, err)
                   : kv_write(x->env.task, x->env.txn, &w, results, err);
         x->wrote = true;
@@ -100,47 +114,34 @@ static bool pick_some(const struct batch *rows, const bool *pick, uint32_t from,
     return any;
 }
 
-/* Those of one row differ, so all do. */
-static int sort_entries(struct item_list *entries, struct err *err)
+struct writing {
+    struct target *t;
+    uint32_t index;
+    uint8_t op;
+    bool bulk;
+};
+
+static int write_keys(void *ctx, const struct item_list *keys, struct err *err)
 {
-    enum { FEW = 256 };
-    if (entries->n <= FEW) {
-        item_list_sort(entries);
-        return 0;
-    }
-    struct key_ref *refs = arena_alloc(entries->arena, 2 * sizeof *refs * entries->n);
-    struct bytes_view *sorted = (struct bytes_view *)(refs + entries->n); /* first the spare */
-    _Static_assert(sizeof *sorted <= sizeof *refs, "one takes the other's place");
-    for (uint32_t i = 0; i < entries->n; i++)
-        refs[i] = (struct key_ref){.row = i};
-    int rc = key_sort(refs, refs + entries->n, entries->n, &entries->items, err);
-    for (uint32_t i = 0; !rc && i < entries->n; i++) {
-        sorted[i] = entries->items[refs[i].row];
-        if (i % BATCH_ROWS == BATCH_ROWS - 1)
-            rc = compute_check(BATCH_ROWS / 8, err);
-    }
-    entries->items = sorted;
+    const struct writing *w = ctx;
+    return target_write_entries(w->t, w->index, w->op, w->bulk, keys, err);
+}
+
+int target_write_postings(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                          struct postings *entries, struct err *err)
+{
+    struct writing w = {t, index, op, bulk};
+    int rc = postings_write(entries, REQUEST_ROWS, write_keys, &w, err);
+    postings_clear(entries);
     return rc;
 }
 
-static int write_list(struct target *t, uint32_t index, uint8_t op, bool bulk,
-                      struct item_list *entries, struct err *err)
-{
-    int rc = sort_entries(entries, err);
-    if (!rc)
-        rc = target_write_entries(t, index, op, bulk, entries, err);
-    arena_reset(entries->arena);
-    *entries = (struct item_list){.arena = entries->arena};
-    return rc;
-}
-
-static struct item_list *gathered_of(struct target *t, uint32_t index)
+static struct postings *gathered_of(struct target *t, uint32_t index)
 {
     struct target_index *ix = &t->indexes[index];
     if (!ix->gathered) {
         ix->gathered = op_alloc(t->x, sizeof *ix->gathered);
-        ix->gathered->arena = op_alloc(t->x, sizeof(struct arena));
-        arena_init(ix->gathered->arena, t->x->env.account);
+        postings_init(ix->gathered, t->x->env.account);
     }
     return ix->gathered;
 }
@@ -153,21 +154,19 @@ int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batc
     const struct mem_account *account = t->x->env.account;
     uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
     room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
-    struct arena arena;
-    struct item_list own = {.arena = &arena};
-    struct item_list *entries = t->gathers && op == KV_PUT ? gathered_of(t, index) : &own;
+    struct postings own, *entries = t->gathers && op == KV_PUT ? gathered_of(t, index) : &own;
     bool some[BATCH_ROWS];
     int rc = 0;
-    arena_init(&arena, t->x->env.account);
+    postings_init(&own, t->x->env.account);
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
         if (pick_some(rows, pick, from, some))
-            rc = target_entries(t, index, rows, some, entries, err);
-        if (!rc && entries->arena->total_bytes >= room)
-            rc = write_list(t, index, op, bulk, entries, err);
+            rc = target_postings(t, index, rows, some, entries, err);
+        if (!rc && 2 * entries->arena.total_bytes >= room) /* writing takes as much again */
+            rc = target_write_postings(t, index, op, bulk, entries, err);
     }
-    if (!rc && own.n)
-        rc = write_list(t, index, op, bulk, &own, err);
-    arena_done(&arena);
+    if (!rc)
+        rc = target_write_postings(t, index, op, bulk, &own, err);
+    postings_clear(&own);
     return rc;
 }
 
@@ -176,7 +175,7 @@ int target_write_gathered(struct target *t, bool bulk, struct err *err)
     int rc = 0;
     for (uint32_t i = 0; !rc && i < t->n_indexes; i++)
         if (t->indexes[i].gathered)
-            rc = write_list(t, i, KV_PUT, bulk, t->indexes[i].gathered, err);
+            rc = target_write_postings(t, i, KV_PUT, bulk, t->indexes[i].gathered, err);
     return rc;
 }
 
@@ -184,7 +183,7 @@ void target_drop_gathered(struct target *t)
 {
     for (uint32_t i = 0; t->indexes && i < t->n_indexes; i++)
         if (t->indexes[i].gathered)
-            arena_done(t->indexes[i].gathered->arena);
+            postings_clear(t->indexes[i].gathered);
 }
 
 /* Both are sorted. */
@@ -216,9 +215,9 @@ int target_compare_items(struct target *t, uint32_t index, struct batch *old,
         struct item_list was = {.arena = &arena}, is = {.arena = &arena};
         if (!pick_some(old, pick, from, some))
             continue;
-        rc = target_entries(t, index, old, some, &was, err);
+        rc = make_entries(t, index, old, some, (struct entry_maker){.keys = &was}, err);
         if (!rc)
-            rc = target_entries(t, index, new_rows, some, &is, err);
+            rc = make_entries(t, index, new_rows, some, (struct entry_maker){.keys = &is}, err);
         item_list_sort(&was);
         item_list_sort(&is);
         if (!rc && !(rc = compute_check(0, err)))

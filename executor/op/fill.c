@@ -9,6 +9,7 @@
 #include "base/compute.h"
 #include "executor/exclusion.h"
 #include "executor/key_sort.h"
+#include "executor/postings.h"
 
 enum {
     RUN_BYTES_MAX = 1 << 30,
@@ -73,20 +74,18 @@ static int add_entries(struct target *t, uint32_t index, struct batch *rows, str
 
 /* ---- runs ---- */
 
-static int write_items(struct fill_op *f, uint32_t index, struct arena *arena, struct err *err)
+static int write_items(struct fill_op *f, uint32_t index, struct err *err)
 {
-    struct item_list entries = {.arena = arena};
+    struct postings entries;
     uint64_t bytes_max = f->run_bytes_max < ITEMS_BYTES_MAX ? f->run_bytes_max : ITEMS_BYTES_MAX;
     int rc = 0;
+    postings_init(&entries, f->op.x->env.account);
     for (uint32_t b = 0; !rc && b < f->run.n; b++) {
-        rc = target_entries(&f->target, index, f->run.batches[b], NULL, &entries, err);
-        if (rc || (b + 1 < f->run.n && arena->total_bytes < bytes_max))
-            continue;
-        item_list_sort(&entries);
-        rc = target_write_entries(&f->target, index, KV_PUT, true, &entries, err);
-        arena_reset(arena);
-        entries = (struct item_list){.arena = arena};
+        rc = target_postings(&f->target, index, f->run.batches[b], NULL, &entries, err);
+        if (!rc && (b + 1 == f->run.n || 2 * entries.arena.total_bytes >= bytes_max))
+            rc = target_write_postings(&f->target, index, KV_PUT, true, &entries, err);
     }
+    postings_clear(&entries);
     return rc;
 }
 
@@ -226,7 +225,7 @@ static int write_run(struct fill_op *f, bool only_in_order, struct err *err)
         struct arena arena;
         arena_init(&arena, t->x->env.account);
         rc = t->indexes[i].plan->items.n
-                 ? write_items(f, i, &arena, err)
+                 ? write_items(f, i, err)
                  : write_ordered(f, i, only_in_order ? &held : NULL, &arena, err);
         arena_done(&arena);
     }
