@@ -567,6 +567,14 @@ static bool has_stretch(struct lsm_scan *scan, const struct scan_source *s,
            (!s->block || !limit->of_source || scan->keys_alone >= KEYS_ALONE);
 }
 
+/* Where sources have stood on the same keys for a while, they may do so for long. */
+static bool is_tied_long(struct lsm_scan *scan, const struct limit *limit)
+{
+    enum { KEYS_TIED = 8 };
+    scan->keys_tied = limit->tie && !scan->spec.reverse ? scan->keys_tied + 1 : 0;
+    return scan->keys_tied && scan->keys_tied % KEYS_TIED == 0;
+}
+
 static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_max, bool *ended,
                        struct mem_account *account, struct batch **out, struct err *err)
 {
@@ -587,7 +595,8 @@ static int step_ranges(struct task *task, struct lsm_scan *scan, uint32_t rows_m
         }
         if (has_stretch(scan, s, &limit))
             return take_stretch(task, scan, s, &limit, rows_max, account, out, err);
-        code = merge_key(task, scan, err);
+        code = is_tied_long(scan, &limit) ? scan_pass_hidden(task, scan, err)
+                                          : merge_key(task, scan, err);
         if (task->core)
             task_tick(task, 2);
     }

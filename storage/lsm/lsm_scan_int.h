@@ -2,6 +2,7 @@
  *
  *     lsm_scan.c         spans, choosing the next stretch, rows one by one
  *     lsm_scan_source.c  cursors over memtables and runs, forward and backward
+ *     lsm_scan_hide.c    passing rows of a run that a newer one hides, many at a time
  *     lsm_scan_batch.c   batches: slices of a block as they lie, or rows gathered from many places
  *
  * A source stands on a key: all sources of a snapshot (memtables newest first, then runs newest
@@ -81,6 +82,7 @@ struct lsm_scan {
     size_t n_sources;
     const struct scan_source *last_first;
     uint32_t keys_alone; /* steps in a row in which that one stood first alone */
+    uint32_t keys_tied;  /* ... in which several stood first */
     uint32_t span_at;
     bool in_span;
     bool points;
@@ -120,6 +122,11 @@ int scan_source_skip_block(struct task *task, struct lsm_scan *scan, struct scan
 void scan_source_done(struct scan_source *s);
 /* The tests' results on the loaded block, computed once. */
 void scan_source_mask(struct lsm_scan *scan, struct scan_source *s);
+
+/* ---- lsm_scan_hide.c ---- */
+/* Of the sources that stand first, older ones go past what the newest one's block hides, which may
+ * be nothing. Forward. */
+int scan_pass_hidden(struct task *task, struct lsm_scan *scan, struct err *err) MUST_CHECK;
 
 /* ---- lsm_scan_batch.c ---- */
 void scan_pin_block(struct lsm_scan *scan, struct sst_block *block);

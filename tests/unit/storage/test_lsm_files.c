@@ -377,6 +377,41 @@ static void body_adopt(struct task *task, void *arg)
     lsm_node_close(task, node);
 }
 
+/* Runs with the same keys over long stretches, and with gaps in them. */
+static void body_hidden(struct task *task, void *arg)
+{
+    struct err err;
+    struct lsm_node *node;
+    struct row_of r = {0};
+    int64_t first, last;
+    open_in(task, "n", &node);
+    struct lsm *lsm = lsm_create(node, task_core(task), (struct tablet_id){1, 0}, 1, &schema);
+    fill(lsm, 0, 3000, 3, 1);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    fill(lsm, 0, 1500, 5, 2);
+    fill(lsm, 1501, 3100, 5, 2);
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    for (int64_t k = 100; k < 2000; k++) {
+        struct lsm_write gone = *make(&r, k, 7);
+        gone.op = LSM_DELETE;
+        gone.row = NULL;
+        if (k % 700)
+            lsm_write(NULL, lsm, 3, &gone);
+    }
+    rt_ok(lsm_flush(task, lsm, &err), &err);
+    rt_check(count_all(task, lsm, 4) == 3000 && count_all(task, lsm, 6) == 3100);
+    rt_check(count_all(task, lsm, 7) == 3100 - 1900 + 2);
+    struct lsm_snapshot *s = lsm_snapshot_take(lsm);
+    make(&r, 1401, 0);
+    struct kv_span part = {
+        .start = (const uint8_t *)"", .end = r.key.data, .end_len = (uint32_t)r.key.len};
+    rt_check(count_rows(task, s, 7, &part, &first, &last) == 102 && first == 0 && last == 1400);
+    lsm_snapshot_release(s);
+    row_done(&r);
+    lsm_close(task, lsm);
+    lsm_node_close(task, node);
+}
+
 static void body_split(struct task *task, void *arg)
 {
     struct err err;
@@ -700,6 +735,11 @@ static void test_adopt(void **state)
     rt_test_run(body_adopt, NULL);
 }
 
+static void test_hidden(void **state)
+{
+    rt_test_run(body_hidden, NULL);
+}
+
 static void test_split(void **state)
 {
     rt_test_run(body_split, NULL);
@@ -739,7 +779,7 @@ int main(void)
         cmocka_unit_test(test_drop),   cmocka_unit_test(test_drop_full),
         cmocka_unit_test(test_budget), cmocka_unit_test(test_cores),
         cmocka_unit_test(test_mend),   cmocka_unit_test(test_ordered),
-        cmocka_unit_test(test_adopt),
+        cmocka_unit_test(test_adopt),  cmocka_unit_test(test_hidden),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
