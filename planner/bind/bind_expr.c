@@ -765,20 +765,28 @@ static int bind_name_char(struct binder *b, struct scope *s, const struct ast_a_
     return rc;
 }
 
-/* h['key'] of an hstore, p[0] and p[1] of a point. */
+/* The function that gives its numbered parts; NULL: it is no such shape. */
+static const char *shape_part_of(uint32_t type)
+{
+    if (type == TYPE_BOX || type == TYPE_LSEG || type == TYPE_LINE)
+        return "cairn_shape_part";
+    return type == TYPE_POINT ? "cairn_point_coordinate" : NULL;
+}
+
+/* h['key'] of an hstore; p[0] of a point, a box, a segment or a line. */
 static int bind_keyed_part(struct binder *b, struct scope *s, const struct ast_a_indices *x,
                            struct expr **e, struct err *err)
 {
     struct expr *args[2] = {*e};
-    bool is_point = (*e)->type == TYPE_POINT;
+    const char *part = shape_part_of((*e)->type);
     int rc = bind_expr(b, s, x->upper, &args[1], err);
     if (rc == 0)
-        rc = coerce_to(b, args[1], is_point ? TYPE_INT4 : TYPE_TEXT, -1, COERCE_ASSIGNMENT,
-                       &args[1], err);
+        rc = coerce_to(b, args[1], part ? TYPE_INT4 : TYPE_TEXT, -1, COERCE_ASSIGNMENT, &args[1],
+                       err);
     if (rc)
         return rc;
-    return is_point ? call_named(b, "cairn_point_coordinate", args, 2, NULL, e, err)
-                    : resolve_oper_name(b, "->", args[0], args[1], &x->node, e, err);
+    return part ? call_named(b, part, args, 2, NULL, e, err)
+                : resolve_oper_name(b, "->", args[0], args[1], &x->node, e, err);
 }
 
 /* (t).a is stored as t.a: a row's fields are called as the table's columns are now. */
@@ -818,7 +826,7 @@ static int bind_indirection(struct binder *b, struct scope *s, const struct ast_
             rc = bind_jsonb_part(b, s, x, e, &e, err);
             continue;
         }
-        if ((e->type == TYPE_HSTORE || e->type == TYPE_POINT) && !x->is_slice) {
+        if ((e->type == TYPE_HSTORE || shape_part_of(e->type)) && !x->is_slice) {
             rc = bind_keyed_part(b, s, x, &e, err);
             continue;
         }

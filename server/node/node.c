@@ -19,6 +19,7 @@
 #include "server/sql/run/calibration.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/session/activity.h"
+#include "server/sql/session/session_txid.h"
 #include "server/sql/statement/grow_tables.h"
 #include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
@@ -317,6 +318,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     }
     node->ddl_ready = !rc;
     activity_serve(&node->sql);
+    session_txids_open(&node->sql);
     encryption_serve(node->encryption);
     http_serve_nodes(&node->sql);
     notify_open(&node->sql);
@@ -649,6 +651,7 @@ static void stop_all(struct task *task, struct node *node)
     if (node->ddl_ready)
         ddl_node_done(&node->sql);
     notify_close(&node->sql);
+    session_txids_close(&node->sql);
     steward_destroy(node->sql.steward);
     if (node->placement)
         placement_destroy(node->placement);

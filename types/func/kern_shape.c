@@ -157,6 +157,16 @@ ROW_KERNEL(point_coordinate)
     uint32_t i = (uint32_t)r->arg[1].u.i32;
     return i < s.n_numbers ? give_f64(r, shape_number(&s, i)) : give_null(r);
 }
+ROW_KERNEL(shape_corner)
+{
+    struct shape s = shape_at(r, 0);
+    uint32_t i = (uint32_t)r->arg[1].u.i32;
+    if (i >= shape_points(&s))
+        return give_null(r);
+    struct point corner = shape_point(&s, i);
+    buf_put(r->text, &corner, sizeof corner);
+    return give_text(r);
+}
 ROW_KERNEL(shape_center)
 {
     struct shape s = shape_at(r, 0);

@@ -415,6 +415,15 @@ static int export_snapshot(struct task *task, struct host_answer *a, struct err 
     return 0;
 }
 
+static int answer_txid_status(struct task *task, struct host_answer *a, struct err *err)
+{
+    const char *status;
+    if (session_txid_status(task, a->host->session, (uint64_t)a->args[0].u.i64, &status, err))
+        return err->code;
+    answer_text(a, status);
+    return 0;
+}
+
 static int wait_call(struct task *task, struct expr_host *host, enum host_func func,
                      const struct datum *args, uint32_t n_args, struct arena *arena,
                      struct datum *out, struct err *err)
@@ -473,6 +482,9 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
     case HOST_PG_TABLESPACE_SIZE_NAME: /* storage knows databases, no places */
         answer_null(&a);
         return 0;
+    case HOST_TXID_STATUS:
+    case HOST_PG_XACT_STATUS:
+        return answer_txid_status(task, &a, err);
     case HOST_PG_EXPORT_SNAPSHOT:
         return export_snapshot(task, &a, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:

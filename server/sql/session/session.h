@@ -90,6 +90,7 @@ struct sql_node {
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
+    struct txid_book *txids;
     _Atomic uint32_t next_session;
     _Atomic uint32_t n_sessions;
     uint64_t boot_us; /* wall clock at start: pg_postmaster_start_time */

@@ -1,26 +1,105 @@
 #include "server/sql/session/session_txid.h"
 
-#include "storage/tablet/node_set.h"
+#include "base/rpc.h"
+#include "storage/tablet/store.h"
 
 #define EPOCH_US UINT64_C(1577836800000000)
 
-enum { TICK_US = 32 };
+enum { TICK_US = 32, METHOD_FATE = 172 };
+/* PostgreSQL's own, which count as committed. */
+enum { TXID_BOOTSTRAP = 1, TXID_FROZEN = 2 };
+
+static uint64_t tick_now(struct sql_node *node)
+{
+    uint64_t wall = env_wall_us(node->env);
+    return wall > EPOCH_US ? (wall - EPOCH_US) / TICK_US : 0;
+}
 
 int64_t session_txid(struct session *s)
 {
     struct sql_node *node = s->node;
     if (s->txn.txid)
         return (int64_t)s->txn.txid;
-    uint64_t wall = env_wall_us(node->env), now = wall > EPOCH_US ? (wall - EPOCH_US) / TICK_US : 0;
-    uint64_t last = atomic_load(&node->last_txid_tick), tick;
+    uint64_t now = tick_now(node), last = atomic_load(&node->last_txid_tick), tick;
     do
         tick = now > last ? now : last + 1;
     while (!atomic_compare_exchange_weak(&node->last_txid_tick, &last, tick));
     s->txn.txid = tick * NODE_SET_MAX + kv_self(node->kv) - 1;
+    txid_book_begin(node->txids, s->txn.txid);
     return (int64_t)s->txn.txid;
 }
 
 bool session_has_txid(const struct session *s)
 {
     return s->txn.txid || (s->txn.kv && kv_txn_wrote(s->txn.kv));
+}
+
+void session_txid_end(struct session *s, enum txid_fate fate)
+{
+    if (s->txn.txid)
+        txid_book_end(s->node->txids, s->txn.txid, fate);
+    s->txn.txid = 0;
+}
+
+/* ---- what became of one: le64 txid, answered by u8 enum txid_fate ---- */
+
+static int serve_fate(struct task *task, void *book, const struct rpc_in *in, struct rpc_out *out,
+                      struct err *err)
+{
+    if (in->msg_len != sizeof(uint64_t) || !out)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed question about a transaction");
+    buf_put_u8(&out->msg, txid_book_find(book, load_le64(in->msg)));
+    return 0;
+}
+
+static int ask_fate(struct task *task, struct sql_node *node, node_id giver, uint64_t txid,
+                    enum txid_fate *fate, struct err *err)
+{
+    uint8_t msg[sizeof txid];
+    struct rpc_reply reply;
+    struct rpc_call call = {.to = giver,
+                            .method = METHOD_FATE,
+                            .cls = RPC_STATEMENT,
+                            .msg = msg,
+                            .msg_len = sizeof msg};
+    store_le64(msg, txid);
+    if (rpc_call(task, node->rpc, &call, &reply, err))
+        return err_hint(err, "Only node %u knows what became of this transaction.", giver);
+    *fate = reply.msg_len == 1 && reply.msg[0] <= TXID_NOT_GIVEN ? reply.msg[0] : TXID_UNKNOWN;
+    rpc_reply_done(&reply);
+    return 0;
+}
+
+int session_txid_status(struct task *task, struct session *s, uint64_t txid, const char **status,
+                        struct err *err)
+{
+    static const char *const words[] = {
+        [TXID_OPEN] = "in progress", [TXID_COMMITTED] = "committed", [TXID_ABORTED] = "aborted"};
+    struct sql_node *node = s->node;
+    node_id giver = (node_id)(txid % NODE_SET_MAX) + 1;
+    enum txid_fate fate = txid / NODE_SET_MAX > tick_now(node) ? TXID_NOT_GIVEN : TXID_UNKNOWN;
+    if (txid == TXID_BOOTSTRAP || txid == TXID_FROZEN)
+        fate = TXID_COMMITTED;
+    else if (giver == kv_self(node->kv))
+        fate = txid_book_find(node->txids, txid);
+    else if (node_set_has(store_nodes(node->store), giver) &&
+             ask_fate(task, node, giver, txid, &fate, err))
+        return err->code;
+    if (fate == TXID_NOT_GIVEN)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "transaction ID %llu is in the future",
+                       (unsigned long long)txid);
+    *status = words[fate];
+    return 0;
+}
+
+void session_txids_open(struct sql_node *node)
+{
+    node->txids = txid_book_create(tick_now(node) * NODE_SET_MAX);
+    rpc_handle(node->rpc, METHOD_FATE, "txid_fate", serve_fate, node->txids);
+}
+
+void session_txids_close(struct sql_node *node)
+{
+    txid_book_destroy(node->txids);
+    node->txids = NULL;
 }

@@ -14,6 +14,7 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/session_park.h"
+#include "server/sql/session/session_txid.h"
 #include "server/sql/statement/statement.h"
 
 /* ---- ends ---- */
@@ -103,6 +104,9 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
                !rc                                      ? NOTIFY_COMMITTED
                : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? NOTIFY_UNKNOWN
                                                         : NOTIFY_ABORTED);
+    session_txid_end(s, !rc                                      ? TXID_COMMITTED
+                        : rc == ERR_STATEMENT_COMPLETION_UNKNOWN ? TXID_UNKNOWN
+                                                                 : TXID_ABORTED);
     end_transaction(task, s, !rc);
     return rc;
 }
@@ -124,6 +128,7 @@ void txn_abort(struct task *task, struct session *s)
     sequence_abort(task, s);
     abort_storage(task, s);
     notify_end(task, s, NOTIFY_ABORTED);
+    session_txid_end(s, TXID_ABORTED);
     end_transaction(task, s, false);
 }
 
@@ -173,6 +178,7 @@ void txn_fail(struct task *task, struct session *s)
         return;
     abort_storage(task, s);
     ddl_end(task, s); /* nobody waits for the ROLLBACK */
+    session_txid_end(s, TXID_ABORTED);
 }
 
 void session_fail(struct task *task, struct session *s)
@@ -276,6 +282,8 @@ static int prepare_block(struct task *task, struct session *s,
     if (!rc) {
         portal_drop_since(task, s, 0, true);
         rc = session_park(task, s, stmt->name, err);
+        if (!rc || rc == ERR_STATEMENT_COMPLETION_UNKNOWN)
+            session_txid_end(s, TXID_UNKNOWN);
     }
     if (rc)
         txn_abort(task, s);
