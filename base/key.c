@@ -242,10 +242,26 @@ bool key_prefix_end(struct buf *key)
     return true;
 }
 
+/* memcmp. Most keys are a number or two: their first and last words, which may overlap, are all. */
+static int compare_bytes(const uint8_t *a, const uint8_t *b, size_t len)
+{
+    uint64_t x, y;
+    if (len < 4 || len > 16)
+        return len ? memcmp(a, b, len) : 0;
+    if (len < 8) {
+        x = (uint64_t)load_be32(a) << 32 | load_be32(a + len - 4);
+        y = (uint64_t)load_be32(b) << 32 | load_be32(b + len - 4);
+    } else {
+        size_t at = load_be64(a) == load_be64(b) ? len - 8 : 0;
+        x = load_be64(a + at);
+        y = load_be64(b + at);
+    }
+    return (x > y) - (x < y);
+}
+
 int key_compare(const void *a, size_t a_len, const void *b, size_t b_len)
 {
-    size_t len = a_len < b_len ? a_len : b_len;
-    int cmp = len ? memcmp(a, b, len) : 0;
+    int cmp = compare_bytes(a, b, a_len < b_len ? a_len : b_len);
     if (cmp != 0)
         return cmp;
     return (a_len > b_len) - (a_len < b_len);

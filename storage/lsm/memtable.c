@@ -70,13 +70,8 @@ static struct mem_node *next_at(const struct mem_node *n, int level)
 /* The node against (key, ts): keys ascending, timestamps descending. */
 static int compare_node(const struct mem_node *n, const void *key, uint32_t key_len, hlc_time ts)
 {
-    uint32_t len = n->key_len < key_len ? n->key_len : key_len;
-    int cmp = memcmp(mem_node_key(n), key, len);
-    if (cmp != 0)
-        return cmp;
-    if (n->key_len != key_len)
-        return n->key_len < key_len ? -1 : 1;
-    return (n->ts < ts) - (n->ts > ts);
+    int cmp = key_compare(mem_node_key(n), n->key_len, key, key_len);
+    return cmp ? cmp : (n->ts < ts) - (n->ts > ts);
 }
 
 /* What is looked for. */

@@ -103,9 +103,9 @@ static int lock_row(struct serving *s, uint16_t shard, const uint8_t *key, uint3
     int met = meet_spilled(s, shard, key, key_len, &spilled, err);
     if (met || s->result->status != TXN_OK)
         return met;
-    const struct lock_row *before = lock_table_find(locks, s->storage, shard, key, key_len);
-    *fresh = !before || !lock_held(before, s->txn);
+    uint64_t held = s->txn->lock_count;
     bool granted = lock_acquire(locks, s->txn, s->storage, shard, key, key_len, mode, &at);
+    *fresh = granted ? s->txn->lock_count > held : !lock_held(at, s->txn);
     if (!granted) {
         s->lsm_known = false;
         int code = txn_wait_lock(s->task, s->g, s->call, s->txn, at, mode, s->wait, &granted,
@@ -254,6 +254,8 @@ static int mark_span(struct serving *s, struct kv_span span, hlc_time met, struc
 static int mark_row(struct serving *s, const uint8_t *key, uint32_t key_len, hlc_time met,
                     struct err *err)
 {
+    if (s->call->isolation != KV_SERIALIZABLE)
+        return 0;
     return mark_span(s, (struct kv_span){.start = key, .start_len = key_len, .point = true}, met,
                      err);
 }
