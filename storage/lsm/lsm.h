@@ -200,6 +200,7 @@ struct lsm_scan_spec {
     bool with_span; /* one more: INT32 ordinal of the span */
     bool with_ts;   /* one more: INT64, the version's timestamp */
     bool with_row;  /* tombstones too, and two more: BYTES as lsm_get gives them, BOOL deleted */
+    const bool *row_columns; /* with_row: of the schema's, those its rows must have; NULL: all */
     bool reverse;   /* descending key order */
     bool may_cut;   /* kv_span.wants_one counts: the reader hides none of the rows */
     hlc_time ts;

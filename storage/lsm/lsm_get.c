@@ -123,7 +123,8 @@ static void describe(const struct lsm_found *found, struct lsm_version_info *inf
 
 /* Appends a row in row format from a block. */
 static int append_block_row(struct task *task, const struct lsm_found *f,
-                            const struct kv_schema *schema, struct buf *row, struct err *err)
+                            const struct kv_schema *schema, const bool *wanted, struct buf *row,
+                            struct err *err)
 {
     struct arena arena;
     arena_init(&arena, NULL);
@@ -134,8 +135,10 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
      * table. */
     for (uint16_t i = 0; code == 0 && i < f->block->n_cols; i++) {
         const struct enc_chunk *c = &f->block->cols[i];
+        if (c->column_id >= SST_COLUMN_MOVED)
+            break;
         int at = kv_schema_column(schema, c->column_id);
-        if (at < 0 || sst_schema_in_key(schema, (uint16_t)at))
+        if (at < 0 || (wanted && !wanted[at]) || sst_schema_in_key(schema, (uint16_t)at))
             continue;
         struct datum d = enc_get(c, f->row);
         if (enc_is_blob(c, f->row)) {
@@ -153,14 +156,14 @@ static int append_block_row(struct task *task, const struct lsm_found *f,
 }
 
 int lsm_found_append(struct task *task, const struct lsm_found *f, const struct kv_schema *schema,
-                     struct buf *row, struct err *err)
+                     const bool *wanted, struct buf *row, struct err *err)
 {
     if (f->node) {
         buf_put(row, mem_node_row(f->node), f->node->row_len);
         return 0;
     }
     if (!lsm_found_deleted(f))
-        return append_block_row(task, f, schema, row, err);
+        return append_block_row(task, f, schema, wanted, row, err);
     struct datum moved =
         f->block->moved ? enc_get(f->block->moved, f->row) : datum_null(PHYS_BYTES);
     if (!moved.null)
@@ -189,7 +192,7 @@ int lsm_get(struct task *task, struct lsm *lsm, const void *key, uint32_t key_le
     int code = 0;
     if (row && info->found) {
         struct lsm_schema *schema = lsm_schema_ref(snapshot ? snapshot->schema : lsm->schema);
-        code = lsm_found_append(task, &found, schema->schema, row, err);
+        code = lsm_found_append(task, &found, schema->schema, NULL, row, err);
         lsm_schema_unref(schema); /* others ran, if the row is long */
     }
     lsm_found_done(&found);

@@ -44,8 +44,9 @@ static inline bool lsm_block_has_blobs(const struct sst_block *b)
 int lsm_find(struct task *task, const struct lsm_snapshot *s, const void *key, uint32_t key_len,
              hlc_time ts, struct sst_reads *reads, struct lsm_found *out,
              struct err *err) MUST_CHECK;
-/* Its row in row format; of a tombstone the key it moved to. */
+/* Its row in row format; of a tombstone the key it moved to. wanted: for each column of the schema
+ * whether the row must have it; NULL: all. */
 int lsm_found_append(struct task *task, const struct lsm_found *f, const struct kv_schema *schema,
-                     struct buf *row, struct err *err) MUST_CHECK;
+                     const bool *wanted, struct buf *row, struct err *err) MUST_CHECK;
 
 #endif

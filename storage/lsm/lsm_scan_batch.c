@@ -522,7 +522,7 @@ static int gather_rows(struct task *task, struct lsm_scan *scan, struct batch *b
             continue;
         }
         buf_reset(&row);
-        code = lsm_found_append(task, &f, scan->spec.schema, &row, err);
+        code = lsm_found_append(task, &f, scan->spec.schema, scan->spec.row_columns, &row, err);
         *view = view_copy_slowly(task, b->arena, row.data, (uint32_t)row.len);
         task_tick(task, 1u + r->block->n_cols / 4u);
     }

@@ -216,23 +216,23 @@ int txn_spill_scan_open(struct task *task, struct lsm_snapshot *take_snapshot, u
     return start_scan(task, scan, out, err);
 }
 
-int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot,
-                         const struct kv_schema *schema, uint64_t storage, uint16_t shard,
-                         const struct kv_span *spans, uint32_t n_spans, bool reverse,
+int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot, uint64_t storage,
+                         uint16_t shard, const struct lsm_scan_spec *rows,
                          const struct txn_spill_read *read, struct txn_spill_scan **out,
                          struct err *err)
 {
     hlc_time ts;
     struct txn_spill_scan *scan = create_scan(take_snapshot, read, &ts);
     scan->found = (struct txn_spill_found){.storage = storage, .shard = shard};
-    scan->spec = (struct lsm_scan_spec){.schema = schema,
-                                        .spans = spans,
-                                        .n_spans = n_spans,
+    scan->spec = (struct lsm_scan_spec){.schema = rows->schema,
+                                        .spans = rows->spans,
+                                        .n_spans = rows->n_spans,
                                         .with_key = true,
                                         .with_span = true,
                                         .with_ts = true,
                                         .with_row = true,
-                                        .reverse = reverse,
+                                        .row_columns = rows->row_columns,
+                                        .reverse = rows->reverse,
                                         .ts = ts};
     return start_scan(task, scan, out, err);
 }

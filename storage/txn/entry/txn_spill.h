@@ -87,11 +87,10 @@ int txn_spill_scan_open(struct task *task, struct lsm_snapshot *take_snapshot, u
                         uint64_t storage, uint16_t shard, const struct kv_span *spans,
                         uint32_t n_spans, bool reverse, const struct txn_spill_read *read,
                         struct txn_spill_scan **out, struct err *err) MUST_CHECK;
-/* The same for the annex of (storage, shard), whose spans and schema are borrowed. Rows may lack
- * the columns that the schema does not have. */
-int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot,
-                         const struct kv_schema *schema, uint64_t storage, uint16_t shard,
-                         const struct kv_span *spans, uint32_t n_spans, bool reverse,
+/* The same for the annex of (storage, shard). Of `rows` count the schema, row_columns, the spans
+ * and their direction; what it points to is borrowed. */
+int txn_spill_annex_open(struct task *task, struct lsm_snapshot *take_snapshot, uint64_t storage,
+                         uint16_t shard, const struct lsm_scan_spec *rows,
                          const struct txn_spill_read *read, struct txn_spill_scan **out,
                          struct err *err) MUST_CHECK;
 /* The row the scan stands at, NULL at the end; stays there until txn_spill_scan_next. */

@@ -202,10 +202,11 @@ static int open_annex(struct task *task, struct settling *s, uint16_t n, struct 
     struct lsm *lsm = code || !from->newer ? NULL : find_spilled(s, n);
     if (!lsm)
         return code;
-    const struct kv_schema *schema =
-        kv_schema_copy(group_tablet_schema(s->g->group, s->held.storage, n), &s->arena);
-    return txn_spill_annex_open(task, lsm_snapshot_take(lsm), schema, annex.storage, annex.shard,
-                                &everything, 1, false, &s->read, &from->rows, err);
+    const struct kv_schema *schema = group_tablet_schema(s->g->group, s->held.storage, n);
+    struct lsm_scan_spec rows = {
+        .schema = kv_schema_copy(schema, &s->arena), .spans = &everything, .n_spans = 1};
+    return txn_spill_annex_open(task, lsm_snapshot_take(lsm), annex.storage, annex.shard, &rows,
+                                &s->read, &from->rows, err);
 }
 
 /* Through the log: annex n, or the side tablet (0). *all: its rows are home. */

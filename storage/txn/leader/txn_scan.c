@@ -134,15 +134,20 @@ static bool matters(const struct txn_group *g, const struct kv_read *read, hlc_t
            (txn->prep_ts <= read->read_ts || txn->outcome_ts <= raise_limit(g, read, limit));
 }
 
+/* wanted: lsm_scan_spec.row_columns */
 static int open_side(struct task *task, struct side *side, const struct txn_scan_spec *spec,
-                     struct err *err)
+                     const bool *wanted, struct err *err)
 {
     struct lsm_snapshot *snapshot = side->snapshot;
+    struct lsm_scan_spec rows = {.schema = spec->schema,
+                                 .spans = spec->spans,
+                                 .n_spans = spec->n_spans,
+                                 .row_columns = wanted,
+                                 .reverse = spec->reverse};
     side->snapshot = NULL;
     if (!side->storage)
-        return txn_spill_annex_open(task, snapshot, spec->schema, spec->schema->id, spec->shard,
-                                    spec->spans, spec->n_spans, spec->reverse, &side->read,
-                                    &side->scan, err);
+        return txn_spill_annex_open(task, snapshot, spec->schema->id, spec->shard, &rows,
+                                    &side->read, &side->scan, err);
     return txn_spill_scan_open(task, snapshot, side->storage, spec->schema->id, spec->shard,
                                spec->spans, spec->n_spans, spec->reverse, &side->read, &side->scan,
                                err);
@@ -192,7 +197,7 @@ static int look_at_spilled(struct task *task, struct txn_group *g, const struct 
     uint32_t n = pin_spilled(g, found, spec, all, sides);
     int code = 0;
     for (uint32_t i = 0; i < n && !code && !row; i++) {
-        code = open_side(task, &sides[i], spec, err);
+        code = open_side(task, &sides[i], spec, NULL, err);
         if (!code)
             code = txn_spill_scan_at(task, sides[i].scan, &row, err);
     }
@@ -416,6 +421,21 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
         scan->snapshot = lsm_snapshot_take(lsm);
 }
 
+/* Of the schema's columns, those that are handed out or tested. */
+static const bool *list_wanted(struct txn_scan *scan)
+{
+    const struct txn_scan_spec *spec = &scan->spec;
+    bool *wanted = arena_array(&scan->arena, bool, spec->schema->n_columns);
+    for (uint32_t i = 0; i < (uint32_t)spec->n_columns + spec->n_tests; i++) {
+        int at = i < spec->n_columns
+                     ? scan->columns[i]
+                     : kv_schema_column(spec->schema, spec->tests[i - spec->n_columns].column_id);
+        if (at >= 0)
+            wanted[at] = true;
+    }
+    return wanted;
+}
+
 static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_read *read,
                     hlc_time limit, struct err *err)
 {
@@ -423,8 +443,9 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
     bool merged = scan->n_own > 0 || scan->n_sides > 0;
     if (merged)
         init_columns(scan);
+    const bool *wanted = scan->n_sides ? list_wanted(scan) : NULL;
     for (uint32_t i = 0; i < scan->n_sides; i++) {
-        int code = open_side(task, &scan->sides[i], spec, err);
+        int code = open_side(task, &scan->sides[i], spec, wanted, err);
         if (code)
             return code;
     }
