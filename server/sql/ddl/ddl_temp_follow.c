@@ -73,12 +73,12 @@ static struct concern *find_concern(const struct catalog_view *v, const struct o
         for (uint32_t c = 0; now && now->relation && c < now->relation->n_columns; c++)
             reach_type(&reached, &now->relation->columns[c]);
         if (now && was && now->relation && !ddl_has_same_row(was->relation, now->relation))
-            buf_put(&altered, &was, sizeof was);
+            buf_put(&altered, &was, sizeof(const struct cat_object *));
     }
     struct concern *concern = has_lost || altered.len ? arena_new(arena, struct concern) : NULL;
     if (concern) {
         concern->oid = own->object->oid;
-        concern->n_altered = (uint32_t)(altered.len / sizeof *concern->altered);
+        concern->n_altered = (uint32_t)(altered.len / sizeof(const struct cat_object *));
         concern->altered = altered.len ? arena_memdup(arena, altered.data, altered.len) : NULL;
     }
     intmap_done(&reached);
@@ -195,7 +195,7 @@ static int follow_fields(struct ddl *d, const struct cat_object *table,
     for (uint32_t i = 0; i < was->relation->n_columns; i++)
         is_retyped |= !has_same_type(&was->relation->columns[i], &now->relation->columns[i]);
     if (!is_retyped)
-        return table->relation->schema ? ddl_reshape_table(d, table, was, err) : 0;
+        return ddl_reshape_table(d, table, was, err);
     struct cat_use *lost = arena_array(d->arena, struct cat_use, table->relation->n_columns + 1);
     uint32_t n_lost = 0;
     for (uint32_t i = 0; i < table->relation->n_columns; i++)
@@ -219,6 +219,8 @@ static int follow(struct ddl *d, const struct concern *c, struct err *err)
             continue;
         if (obj->relation->view_query)
             return bind_verify(&d->po, obj, d->arena, err);
+        if (!obj->relation->schema) /* a composite type has no values */
+            return 0;
         rc = leave(d, obj, now, err);
         if (!rc)
             rc = follow_fields(d, catalog_view_object(d->view, c->oid), c->altered[i], now, err);
@@ -242,7 +244,8 @@ static int follow_all(struct ddl *d, const void *concerns, struct err *err)
         const struct cat_object *obj = catalog_view_object(d->view, c->oid);
         if (!obj)
             continue;
-        session_act_as(d->s, obj->owner ? obj->owner : d->acting);
+        /* Its owner too may have been dropped. */
+        session_act_as(d->s, catalog_view_object(d->view, obj->owner) ? obj->owner : d->acting);
         int rc = follow(d, c, err);
         obj = catalog_view_object(d->view, c->oid);
         if (rc && is_lasting(rc) && obj)

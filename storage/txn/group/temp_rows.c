@@ -282,8 +282,8 @@ int temp_rows_write(struct task *task, struct temp_rows *r, const struct kv_writ
     arena_init(&arena, NULL);
     bool has_values = write->op == KV_INSERT || write->op == KV_PUT;
     /* A row that the statement has read is gone only if this transaction has deleted one. */
-    struct writing w = {task, r, write, only_live && r->deleted_ts >= r->base, seq};
-    w.only_live |= only_live && !has_values;
+    struct writing w = {task, r, write, only_live && (r->deleted_ts >= r->base || !has_values)};
+    w.seq = seq;
     w.values = kv_row_columns(write->schema, has_values ? write->columns : NULL, &arena);
     w.row.task = task;
     int code = 0;
