@@ -1,5 +1,6 @@
 #include "server/sql/catalog/own_catalog.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -94,7 +95,8 @@ static bool uses_others(const struct session *s, const struct cat_object *obj)
 static const struct cat_object *keep_object(struct session *s, const struct cat_object *changed,
                                             struct catalog *shared)
 {
-    struct own_object *o = own_catalog_find(s, changed->oid);
+    struct own_object *o = intmap_get(&s->temp.catalog->objects, changed->oid);
+    assert(o); /* own_catalog_add came before the change */
     struct cat_object *copy = cat_object_copy(changed);
     copy->version = hlc_now(store_hlc(s->node->store));
     clear_object(s, o);

@@ -165,20 +165,19 @@ static const struct cat_object *find_own_used(const struct ddl *d, const struct 
     return own;
 }
 
+/* Its own, then those of its indexes. */
 static const char *name_at(const struct cat_object *obj, uint32_t i)
 {
-    if (!i)
-        return obj->name;
-    return obj->relation && i <= obj->relation->n_indexes ? obj->relation->indexes[i - 1].name
-                                                          : NULL;
+    return i ? obj->relation->indexes[i - 1].name : obj->name;
 }
 
 /* For shared objects the catalog's rows of names see to this. */
 static int check_names(const struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     const struct cat_object *other;
-    const char *name;
-    for (uint32_t i = 0; (name = name_at(obj, i)); i++) {
+    uint32_t n = 1 + (obj->relation ? obj->relation->n_indexes : 0);
+    for (uint32_t i = 0; i < n; i++) {
+        const char *name = name_at(obj, i);
         bool is_taken = false;
         for (uint32_t k = 0; k < i; k++)
             is_taken |= strcmp(name_at(obj, k), name) == 0;
