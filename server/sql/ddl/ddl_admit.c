@@ -91,6 +91,16 @@ static void note_reshaped(struct ddl *d, const struct cat_object *old)
     (*at)->old = old;
 }
 
+/* Does a function take or give its rows? */
+static bool is_in_signature(const struct ddl *d, const struct cat_object *relation)
+{
+    const struct cat_object *user;
+    for (uint64_t at = 0; (user = catalog_view_next_dependant(d->view, relation->oid, &at));)
+        if (user->function)
+            return true;
+    return false;
+}
+
 static int check_row_change(struct ddl *d, const struct cat_object *old,
                             const struct cat_object *new, struct err *err)
 {
@@ -99,7 +109,7 @@ static int check_row_change(struct ddl *d, const struct cat_object *old,
     if (find_holding(new->relation, holders, n))
         return err_set(err, ERR_INVALID_TABLE_DEFINITION,
                        "composite type %s cannot be made a member of itself", new->name);
-    if (n > 1 || new->relation->kind == 'c')
+    if (n > 1 || new->relation->kind == 'c' || is_in_signature(d, new))
         note_reshaped(d, old);
     for (uint32_t i = keeps_values(old->relation, new->relation) ? n : 1; i < n; i++) {
         const struct cat_relation *r = holders[i]->relation;

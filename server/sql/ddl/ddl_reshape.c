@@ -26,13 +26,25 @@ static int verify(struct ddl *d, const struct cat_object *changed, const struct 
     return rc;
 }
 
+/* Who calls a function that gives such rows reads their fields, too. */
+static int verify_callers(struct ddl *d, const struct cat_object *changed, uint32_t function,
+                          struct err *err)
+{
+    const struct cat_object *user;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (user = catalog_view_next_dependant(d->view, function, &at));)
+        rc = verify(d, changed, user, err);
+    return rc;
+}
+
 static int verify_users(struct ddl *d, const struct cat_object *changed, uint32_t holder,
                         struct err *err)
 {
     const struct cat_object *user;
     int rc = 0;
     for (uint64_t at = 0; !rc && (user = catalog_view_next_dependant(d->view, holder, &at));)
-        rc = verify(d, changed, user, err);
+        rc = user->function ? verify_callers(d, changed, user->oid, err)
+                            : verify(d, changed, user, err);
     return rc;
 }
 
