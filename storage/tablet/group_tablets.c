@@ -211,10 +211,17 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
 
 static int flush_patiently(struct task *task, struct group *group, struct lsm *lsm, struct err *err)
 {
-    int rc;
-    while ((rc = lsm_flush(task, lsm, err)) == ERR_DISK_FULL && !group->stopped)
+    struct store *store = group->store;
+    for (bool told = false;; told = true) {
+        int rc = lsm_flush(task, lsm, err);
+        if (rc != ERR_DISK_FULL || group->stopped || atomic_load(&store->stopping))
+            return rc;
+        if (!told && store->log)
+            log_event(store->log, LOG_WARN, "adoption_waits_for_room", LOG_U64("group", group->id),
+                      LOG_U64("storage", lsm_id(lsm).storage));
+        group_resign_full(group); /* elected meanwhile, it would never begin to serve */
         group_pause(task, group, FULL_WAIT_MS);
-    return rc;
+    }
 }
 
 /* No other command runs meanwhile, and no snapshot is put in place: the two tablets stay. */
