@@ -258,6 +258,36 @@ static inline bool store_datum(struct vec *v, uint32_t at, const struct datum *d
     return true;
 }
 
+/* Mostly the next column is the wanted one, and has a value: that goes straight into its place.
+ * False: nothing was taken. */
+static inline bool take_in_place(struct row_reader *r, uint32_t id, struct vec *v, uint32_t at)
+{
+    const uint8_t *p = r->at;
+    if (r->end - p < 3 || id >= 0x80 || p[0] != id || (p[1] & ~TAG_DEC) != v->kind)
+        return false;
+    struct buf_reader in = {.at = p + (p[1] & TAG_DEC ? 3 : 2), .end = r->end};
+    if (v->kind == PHYS_INT32) {
+        int64_t x;
+        if (!take_integer(&in, INT32_MIN, INT32_MAX, &x))
+            return false;
+        ((int32_t *)v->data)[at] = (int32_t)x;
+    } else if (v->kind == PHYS_INT64) {
+        ((int64_t *)v->data)[at] = unzigzag(varint_take(&in));
+    } else if (v->kind == PHYS_BYTES) {
+        struct bytes_view *view = (struct bytes_view *)v->data + at;
+        uint64_t len = varint_take(&in);
+        const uint8_t *data = buf_take(&in, len);
+        if (in.bad || len > UINT32_MAX)
+            return false;
+        *view = (struct bytes_view){0};
+        set_view(view, data, (uint32_t)len);
+    } else {
+        return false;
+    }
+    r->at = in.bad ? p : in.at;
+    return !in.bad;
+}
+
 FLATTENED bool row_decode(const struct row_columns *columns, uint32_t at, const void *row,
                           size_t len, struct arena *arena)
 {
@@ -265,6 +295,10 @@ FLATTENED bool row_decode(const struct row_columns *columns, uint32_t at, const 
     struct row_reader r;
     bool ok = row_reader_init(&r, row, len);
     while (ok && c < end) {
+        if ((c + 1 == end || c[1].id != c->id) && take_in_place(&r, c->id, c->to, at)) {
+            c++;
+            continue;
+        }
         uint32_t id = 0;
         struct datum value;
         int got = take_column(&r, &id, &value);

@@ -18,6 +18,7 @@
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
+#include "types/expr/plain.h"
 
 struct op;
 
@@ -38,7 +39,8 @@ struct op_vtable {
 };
 
 struct program {
-    struct expr_exec *exec; /* NULL: absent */
+    struct expr_exec *exec; /* NULL: absent, or plain */
+    struct expr_plain plain;
     uint32_t traits;
     struct program *next; /* of the execution: for new outer values */
 };
@@ -134,6 +136,14 @@ void *op_alloc(struct exec *x, size_t bytes);
 
 /* ---- programs ---- */
 int program_open(struct exec *x, plan_off at, struct program *out, struct err *err);
+/* For programs_eval alone: a column as it is gets no execution. */
+int program_open_column(struct exec *x, plan_off at, struct program *out, struct err *err);
+/* For program_scalar alone: a parameter or an outer value gets none. */
+int program_open_value(struct exec *x, plan_off at, struct program *out, struct err *err);
+static inline bool program_is_absent(const struct program *p)
+{
+    return !p->exec && !p->plain.op;
+}
 void program_done(struct program *p);
 /* One of the programs an operator runs: what it means for the operator's traits. */
 void op_runs(struct op *op, const struct program *p);

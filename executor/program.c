@@ -32,6 +32,27 @@ int program_open(struct exec *x, plan_off at, struct program *out, struct err *e
     return 0;
 }
 
+static struct expr_plain read_plain(const struct exec *x, plan_off at)
+{
+    uint32_t len = 0;
+    const void *code = at ? plan_program_code(&x->plan->plan, at, &len) : NULL;
+    return code ? expr_program_plain(code, len) : (struct expr_plain){0};
+}
+
+int program_open_column(struct exec *x, plan_off at, struct program *out, struct err *err)
+{
+    *out = (struct program){.plain = read_plain(x, at)};
+    return out->plain.op == EXPR_COLUMN ? 0 : program_open(x, at, out, err);
+}
+
+int program_open_value(struct exec *x, plan_off at, struct program *out, struct err *err)
+{
+    struct expr_plain plain = read_plain(x, at);
+    uint32_t n = plain.op == EXPR_PARAM ? x->env.n_params : plain.op == EXPR_OUTER ? x->n_outer : 0;
+    *out = (struct program){.plain = plain};
+    return plain.index < n && plain.type != TYPE_NUMERIC ? 0 : program_open(x, at, out, err);
+}
+
 void op_runs(struct op *op, const struct program *p)
 {
     op->pure &= program_pure(p);
@@ -63,7 +84,10 @@ void exec_set_outer(struct exec *x)
 int program_scalar(struct exec *x, struct program *p, struct arena *arena, struct datum *out,
                    struct err *err)
 {
-    return expr_eval_scalar(x->env.task, p->exec, out, arena, err);
+    if (p->exec)
+        return expr_eval_scalar(x->env.task, p->exec, out, arena, err);
+    *out = (p->plain.op == EXPR_PARAM ? x->env.params : x->outer)[p->plain.index];
+    return 0;
 }
 
 int program_filter(struct exec *x, struct program *p, struct batch *b, uint32_t rows_max,
@@ -144,6 +168,13 @@ int programs_eval(struct exec *x, const struct program *programs, uint32_t n, co
     for (uint32_t c = 0; c < n; c++) {
         struct err first;
         uint32_t before = *n_ok;
+        if (programs[c].plain.op) {
+            if (bug_if(programs[c].plain.index >= b->n_cols, err)) {
+                *n_ok = 0;
+                return err->code;
+            }
+            cols[c] = expr_plain_column(programs[c].plain, b);
+        }
         if (!programs[c].exec)
             continue;
         if (in_turn && (programs[c].traits & EXPR_IN_TURN)) {

@@ -207,8 +207,8 @@ int op_plan_project(struct exec *x, const struct plan_project *plan, struct op *
     p->programs = op_alloc(x, sizeof *p->programs * (p->n + 1));
     p->types = op_alloc(x, sizeof *p->types * (p->n + 1));
     for (uint32_t i = 0; rc == 0 && i < p->n; i++) {
-        rc =
-            program_open(x, plan_list_get(&x->plan->plan, plan->programs, i), &p->programs[i], err);
+        rc = program_open_column(x, plan_list_get(&x->plan->plan, plan->programs, i),
+                                 &p->programs[i], err);
         op_runs(&p->op, &p->programs[i]);
         p->types[i] = cols[i].type_oid;
         here |= (p->programs[i].traits & EXPR_IN_TURN) != 0;

@@ -134,9 +134,9 @@ static int make_span(struct scan_op *s, const struct span_programs *p, const str
     *empty = false;
     for (uint32_t k = 0; rc == 0 && !*empty && k < p->n_eq; k++) {
         bool null = false;
-        rc = item && k + 1 == p->each ? key_put(&key, s->key[k], item, err)
-             : !p->eq[k].exec         ? key_put_null(&key, s->key[k])
-                                      : put_bound(s, &p->eq[k], s->key[k], &key, &null, err);
+        rc = item && k + 1 == p->each       ? key_put(&key, s->key[k], item, err)
+             : program_is_absent(&p->eq[k]) ? key_put_null(&key, s->key[k])
+                                            : put_bound(s, &p->eq[k], s->key[k], &key, &null, err);
         *empty = null;
     }
     if (rc == 0 && !*empty) {
@@ -503,7 +503,7 @@ static int open_span_programs(struct scan_op *s, const struct plan_span *p,
     if (bug_if((p->low || p->high) && p->eq.n >= s->plan->key.n, err))
         return err->code;
     for (uint32_t k = 0; k < p->eq.n; k++) {
-        int rc = program_open(x, plan_list_get(&x->plan->plan, p->eq, k), &out->eq[k], err);
+        int rc = program_open_value(x, plan_list_get(&x->plan->plan, p->eq, k), &out->eq[k], err);
         if (rc)
             return rc;
     }

@@ -287,6 +287,34 @@ int targets_assign(struct frame *f, const struct pl_target *targets, const struc
     return rc;
 }
 
+static bool takes_as_it_is(const struct slot *slot, const struct routine_column *column)
+{
+    return !slot->is_row && !slot->domain && slot->value.type == column->type &&
+           (slot->value.typmod < 0 || slot->value.typmod == column->typmod);
+}
+
+struct slot **targets_in_place(struct frame *f, const struct pl_target *targets,
+                               const struct row *row, struct arena *arena)
+{
+    struct slot **slots = arena_array(arena, struct slot *, row->n + 1);
+    struct slot *first = &f->slots[targets->var];
+    if (!f->typed_key)
+        return NULL;
+    if (first->is_row && !targets->next && !targets->steps) {
+        if (first->keeps_shape ? first->shape->n != row->n : first->shape != row->shape)
+            return NULL;
+        for (uint32_t i = 0; i < row->n; i++)
+            if (!takes_as_it_is(slots[i] = &first->fields[i], &row->columns[i]))
+                return NULL;
+        return slots;
+    }
+    for (uint32_t i = 0; i < row->n; i++, targets = targets->next)
+        if (!targets || targets->steps || f->routine->pl.vars[targets->var].not_null ||
+            !takes_as_it_is(slots[i] = &f->slots[targets->var], &row->columns[i]))
+            return NULL;
+    return targets ? NULL : slots;
+}
+
 /* ---- values that statements need ---- */
 
 int evaluate_as(struct frame *f, const struct pl_sql *sql, uint32_t type, struct datum *out,

@@ -237,7 +237,7 @@ static int run_for_numbers(struct frame *f, const struct pl_stmt *loop, struct e
 static int run_row(struct frame *f, struct sink *sink, const struct row *row, struct err *err)
 {
     bool more = false;
-    int rc = targets_assign(f, sink->stmt->into, row, err);
+    int rc = row ? targets_assign(f, sink->stmt->into, row, err) : 0;
     if (!rc)
         rc = run_turn(f, sink->stmt, &more, err);
     frame_clear_scratch(f);

@@ -241,6 +241,10 @@ int target_assign(struct frame *f, const struct pl_target *target, const struct 
 /* To one record, or column by column to a list of scalars. */
 int targets_assign(struct frame *f, const struct pl_target *targets, const struct row *row,
                    struct err *err) MUST_CHECK;
+/* After that: the slots that take such a row's columns as they are, by slot_put alone, while
+ * frame.epoch stays. NULL: there is more to it. */
+struct slot **targets_in_place(struct frame *f, const struct pl_target *targets,
+                               const struct row *row, struct arena *arena);
 /* The value of an expression as one of a built-in type. */
 int evaluate_as(struct frame *f, const struct pl_sql *sql, uint32_t type, struct datum *out,
                 struct err *err) MUST_CHECK;
@@ -295,7 +299,8 @@ static inline int frame_sync(struct frame *f, struct err *err)
 
 /* What becomes of a statement's rows. */
 struct sink {
-    /* Each of them; NULL: the first is kept. Setting `stop` ends the statement. */
+    /* Each of them; NULL: the first is kept. Setting `stop` ends the statement. With a `stmt`, a
+     * loop, the row may be NULL: it is in the loop's variables already. */
     int (*row)(struct frame *f, struct sink *sink, const struct row *row, struct err *err);
     const struct pl_stmt *stmt;
     uint64_t rows_max; /* of a SELECT; 0: all */

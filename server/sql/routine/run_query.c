@@ -67,6 +67,48 @@ static inline void read_value(const struct vec *v, uint32_t row, struct datum *o
         *out = vec_datum(v, row);
 }
 
+static inline int put_in_place(struct frame *f, const struct batch *batch, uint32_t row,
+                               struct slot **slots, uint32_t n, struct err *err)
+{
+    for (uint32_t c = 0; c < n; c++) {
+        const struct vec *v = &batch->cols[c];
+        struct datum value;
+        bool is_short =
+            v->form == VEC_FLAT && !slots[c]->table && !vec_is_null(v, row) &&
+            (v->kind != PHYS_BYTES || ((const struct bytes_view *)v->data)[row].len <= VIEW_INLINE);
+        read_value(v, row, is_short ? &slots[c]->value.datum : &value);
+        if (!is_short && slot_put(f, slots[c], &value, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* A loop's rows from *at on, for as long as they can go straight into its variables. */
+static int loop_in_place(struct delivery *d, const struct batch *batch, uint32_t *at,
+                         struct err *err)
+{
+    struct frame *f = d->f;
+    struct sink *sink = d->sink;
+    struct slot *first = &f->slots[sink->stmt->into->var];
+    uint32_t n = d->portal->shape.n, i = *at;
+    struct row row = {n, d->columns, NULL, d->shape};
+    struct slot **slots = targets_in_place(f, sink->stmt->into, &row, batch->arena);
+    const char *running = f->running;
+    int rc = 0;
+    f->running = NULL;
+    for (uint64_t epoch = f->epoch;
+         slots && i < batch_count(batch) && !rc && !sink->stop && f->epoch == epoch; i++) {
+        sink->rows++;
+        first->value.datum.null &= !first->is_row;
+        rc = put_in_place(f, batch, batch_row(batch, i), slots, n, err);
+        if (!rc)
+            rc = sink->row(f, sink, NULL, err);
+    }
+    f->running = running;
+    *at = i;
+    return rc;
+}
+
 static int take_batch(void *ctx, struct batch *batch, struct err *err)
 {
     struct delivery *d = ctx;
@@ -86,12 +128,15 @@ static int take_batch(void *ctx, struct batch *batch, struct err *err)
         if (batch->cols[c].form == VEC_ENCODED)
             vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
     int rc = 0;
-    for (uint32_t i = 0; i < n && !rc && !sink->stop; i++) {
+    for (uint32_t next = 0; next < n && !rc && !sink->stop;) {
+        uint32_t i = next++;
         if (sink->rows++ && !sink->row)
             continue;
         for (uint32_t c = 0; c < n_columns; c++)
             read_value(&batch->cols[c], batch_row(batch, i), &values[c]);
         rc = hand_on(d, values, err);
+        if (!rc && !i && n > 1 && sink->stmt)
+            rc = loop_in_place(d, batch, &next, err);
     }
     d->columns = NULL;
     d->sink_failed = rc != 0;
