@@ -340,6 +340,12 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
         uint32_t row = j->cursors[at];
         if (warms && at % WARM_CHAINS == 0)
             warm_chains(table, j->cursors + at, live - at);
+        if (row == NO_ROW && j->keeps_order && j->type == PLAN_JOIN_LEFT) {
+            if (n == max)
+                break;
+            p->left[n] = at;
+            p->right[n++] = NO_ROW;
+        }
         for (; row != NO_ROW && n < max && steps < 8 * BATCH_ROWS; steps++) {
             p->left[n] = at;
             p->right[n] = row;

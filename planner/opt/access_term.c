@@ -59,9 +59,8 @@ static bool is_value(const struct reader *r, const struct expr *e)
         return is_known_before(r->p, e);
     struct relset rels = relset_of(e);
     /* A key that can fail is computed for every left row, as for a hash join. */
-    uint32_t may_not_fail = relset_empty(&rels) ? EXPR_FALLIBLE : 0;
-    return relset_subset(&rels, r->left) &&
-           !(expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | may_not_fail));
+    uint32_t may_not_fail = relset_empty(&rels) ? EXPR_FALLIBLE | EXPR_HAS_SUBQUERY : 0;
+    return relset_subset(&rels, r->left) && !(expr_traits(e) & (EXPR_HAS_VOLATILE | may_not_fail));
 }
 
 static bool read_subject(const struct reader *r, const struct expr *e, struct bound *out)

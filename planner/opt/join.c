@@ -127,6 +127,18 @@ static int plan_leaf(struct planner *p, struct rel *rel, struct expr **terms, ui
     return 0;
 }
 
+/* Planning changes a subquery, and gives the same both times. */
+static int plan_once(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                     struct unit *out, struct err *err)
+{
+    struct unit **made = &p->subqueries[rel->number];
+    int rc = *made ? 0 : plan_leaf(p, rel, terms, n_terms, NULL, 0, out, err);
+    if (!*made)
+        *made = arena_memdup(p->arena, out, sizeof *out);
+    *out = **made;
+    return rc;
+}
+
 /* ---- a group of inner joins ---- */
 
 static void add_term(struct planner *p, struct group *g, struct expr *e)
@@ -319,6 +331,26 @@ static int plan_group(struct planner *p, struct group *g, struct join_node **nod
 
 /* ---- outer, semi and anti joins ---- */
 
+/* Statistics of a column know nothing of the nulls that a LEFT JOIN makes: `filter` passes the left
+ * rows without a partner where it asks for those. */
+static void count_padded(struct planner *p, const struct unit *l, struct unit r,
+                         struct join_ask ask, struct pnode *filter)
+{
+    double share = 1;
+    bool asks_null = false;
+    for (uint32_t i = 0; i < filter->n_terms; i++) {
+        struct expr *term = filter->terms[i];
+        bool is_one = term->op == EXPR_IS_NULL && !term->sub && term->args[0]->op == EXPR_COLUMN &&
+                      reads_only(term, &r.rels);
+        asks_null |= is_one;
+        share *= is_one ? 1 : term_selectivity(p, term);
+    }
+    ask.type = PLAN_JOIN_ANTI;
+    r.tests = &ask;
+    if (asks_null)
+        filter->rows = fmax(filter->rows, l->node->rows * share * share_tested(p, l, &r));
+}
+
 static int plan_outer(struct planner *p, struct join_node *j, struct expr **terms, uint32_t n_terms,
                       const struct expr_order *order, uint32_t n_order, struct unit *out,
                       struct err *err)
@@ -347,6 +379,8 @@ static int plan_outer(struct planner *p, struct join_node *j, struct expr **term
         rc = join_units(p, &l, &r, &ask, out, err);
     if (rc == 0)
         filter_unit(p, out, above, n_above);
+    if (rc == 0 && n_above && j->type == PLAN_JOIN_LEFT)
+        count_padded(p, &l, r, ask, out->node);
     return rc;
 }
 
@@ -385,6 +419,8 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
         relset_add_join(&out->rels, from);
         return 0;
     }
+    if (from->is_leaf && p->subqueries && p->b->rels[from->rel]->kind == REL_SUBQUERY)
+        return plan_once(p, p->b->rels[from->rel], terms, n_terms, out, err);
     if (from->is_leaf)
         return plan_leaf(p, p->b->rels[from->rel], terms, n_terms, order, n_order, out, err);
     if (from->type != PLAN_JOIN_INNER && !is_movable(p, from))
@@ -392,13 +428,28 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
     return plan_top(p, from, terms, n_terms, order, n_order, out, err);
 }
 
-bool has_tables_only(const struct planner *p, const struct join_node *j, uint32_t *n)
+/* kinds: a bit for each enum rel_kind. */
+static bool has_few_of(const struct planner *p, const struct join_node *j, uint32_t kinds,
+                       uint32_t *n)
 {
     if (!j || ++*n >= 2 * DP_MAX)
         return false;
-    if (j->is_leaf)
-        return p->b->rels[j->rel]->kind == REL_TABLE;
-    return has_tables_only(p, j->left, n) && (!j->right || has_tables_only(p, j->right, n));
+    const struct rel *rel = j->is_leaf ? p->b->rels[j->rel] : NULL;
+    if (rel)
+        return (kinds >> rel->kind & 1) && !(rel->kind == REL_SUBQUERY && rel->query->n_params);
+    return has_few_of(p, j->left, kinds, n) && (!j->right || has_few_of(p, j->right, kinds, n));
+}
+
+bool has_tables_only(const struct planner *p, const struct join_node *j, uint32_t *n)
+{
+    return has_few_of(p, j, 1 << REL_TABLE, n);
+}
+
+/* Beside the table that leads in an order there may be other things. */
+static bool may_plan_twice(const struct planner *p, const struct join_node *from, bool has_order)
+{
+    uint32_t n = 0, others = has_order ? 1 << REL_SUBQUERY | 1 << REL_VALUES : 0;
+    return !from->is_leaf && has_few_of(p, from, 1 << REL_TABLE | others, &n);
 }
 
 int plan_from(struct planner *p, struct join_node *from, struct expr **terms, uint32_t n_terms,
@@ -414,11 +465,15 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
     }
     struct expr *limit = p->limit, *offset = p->offset;
     struct unit all = {0}, first = {0};
-    uint32_t n_tables = 0;
+    struct unit **subqueries = p->subqueries; /* these are of the FROM around */
+    bool was_cut_short = p->is_cut_short;
+    double unread = p->unread, unread_in_order = p->unread_in_order;
     double taken = limit_value(limit, offset);
     if (!from->is_leaf)
         p->limit = p->offset = NULL; /* a join may need any share of its inputs */
-    bool twice = !from->is_leaf && taken > 0 && has_tables_only(p, from, &n_tables);
+    bool twice = taken > 0 && may_plan_twice(p, from, n_order > 0);
+    p->subqueries = twice ? arena_array(p->arena, struct unit *, p->b->n_rels) : NULL;
+    p->unread = 0;
     p->is_cut_short = twice;
     int rc = plan_top(p, from, terms, n_terms, order, n_order, &all, err);
     *out = all.node;
@@ -438,7 +493,10 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
         if (!rc && first.leads && cost_of_part(first.node, taken) < cost_of_part(sorted, taken))
             *out = first.node;
     }
-    p->is_cut_short = false;
+    p->is_cut_short = was_cut_short;
+    p->subqueries = subqueries;
+    p->unread = unread;
+    p->unread_in_order = unread_in_order;
     p->limit = limit;
     p->offset = offset;
     return rc;

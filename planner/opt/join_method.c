@@ -21,8 +21,8 @@ bool reads_only(const struct expr *e, const struct relset *of)
     return relset_subset(&s, of);
 }
 
-bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
-                 const struct relset *right, struct expr **l, struct expr **r)
+static bool read_key(struct planner *p, struct expr *term, const struct relset *left,
+                     const struct relset *right, struct expr **l, struct expr **r)
 {
     if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
         oper_strategy(term->oper) != STRATEGY_EQ)
@@ -40,7 +40,7 @@ bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left
     }
     /* A key that can fail is computed for every row its own side's terms leave, as in PostgreSQL.
      */
-    if ((expr_traits(a) | expr_traits(b)) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+    if ((expr_traits(a) | expr_traits(b)) & EXPR_HAS_VOLATILE)
         return false;
     if (a->type != b->type) {
         struct expr *pair[2] = {a, b};
@@ -54,6 +54,12 @@ bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left
     *l = a;
     *r = b;
     return true;
+}
+
+bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
+                 const struct relset *right, struct expr **l, struct expr **r)
+{
+    return !(expr_traits(term) & EXPR_HAS_SUBQUERY) && read_key(p, term, left, right, l, r);
 }
 
 struct join_terms {
@@ -80,6 +86,14 @@ static void sort_terms(struct planner *p, struct expr **terms, uint32_t n,
         } else {
             out->rest[out->n_rest++] = terms[i];
         }
+    }
+    /* ON b.id = (SELECT ... a.id): without another key it would be asked of all pairs. */
+    for (uint32_t i = 0; i < n && !out->n_hash; i++) {
+        if (!(expr_traits(terms[i]) & EXPR_HAS_SUBQUERY) ||
+            !read_key(p, terms[i], left, right, out->hash_left, out->hash_right))
+            continue;
+        out->n_hash = 1;
+        memmove(out->rest + i, out->rest + i + 1, (--out->n_rest - i) * sizeof *out->rest);
     }
 }
 
@@ -409,12 +423,25 @@ static bool may_plan_again(const struct planner *p, const struct unit *l, const 
            !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
+/* Do few rows ask whether a table has any value beyond theirs? Each ends at the first, and passes
+ * over the blocks that have none. */
+static bool ends_early(const struct unit *l, const struct unit *r, const struct join_ask *ask)
+{
+    enum { ROWS_MAX = 8 };
+    struct expr_order ignored;
+    return (ask->type == PLAN_JOIN_SEMI || ask->type == PLAN_JOIN_ANTI) && r->rel && !r->n_terms &&
+           l->node->rows <= ROWS_MAX && ask->n_terms == 1 &&
+           is_decided_by_extreme(*ask->terms, 0, &ignored) &&
+           (*ask->terms)->args[0]->op == EXPR_COLUMN && (*ask->terms)->args[1]->op == EXPR_COLUMN;
+}
+
 /* The table is planned as if the values of the left row were parameters. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
                                 const struct join_ask *ask, double rows)
 {
+    bool is_short = ends_early(l, r, ask);
     if (ask->type == PLAN_JOIN_FULL ||
-        !(r->rel ? may_bound_index(r->rel, ask) : may_plan_again(p, l, r, ask)))
+        !(r->rel ? is_short || may_bound_index(r->rel, ask) : may_plan_again(p, l, r, ask)))
         return NULL;
     struct unit fed = {0};
     struct outer_values values = {.p = p, .rel = r->rel ? r->rel : r->again, .fed = &fed};
@@ -433,6 +460,8 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
                   : plan_again(p, r->again, all, n, &fed.node, &ignored);
     p->limit = limit;
     p->offset = offset;
+    if (!rc && is_short)
+        fed.node->cost = cost_of_part(fed.node, BATCH_ROWS);
     if (rc || fed.node->cost + price_marks(p, rows_covered(fed.node)) >= unit_score(r)) {
         p->b->n_outer = slots;
         return NULL;
@@ -584,16 +613,41 @@ static double find_excess(struct planner *p, const struct unit *l, const struct 
     return fmin((1 + l->excess) * (1 + r->excess) * skew - 1, EXCESS_MAX);
 }
 
-/* Is it small whatever its conditions let through? Then a hash join needs no disk for it. */
-static bool surely_fits(struct planner *p, const struct unit *u)
+/* Whatever the conditions let through. */
+static double count_at_most(struct planner *p, const struct pnode *n)
+{
+    switch (n->kind) {
+    case PLAN_OP_SCAN:
+    case PLAN_OP_KEY_SCAN:
+        return rel_known(p, n->rel)->rows;
+    case PLAN_OP_VALUES:
+        return n->n_rows;
+    case PLAN_OP_LIMIT:
+        if (n->limit && n->limit->op == EXPR_CONST && !n->with_ties && limit_value(n->limit, NULL))
+            return fmin(limit_value(n->limit, NULL), count_at_most(p, n->child[0]));
+        return count_at_most(p, n->child[0]);
+    case PLAN_OP_LOOKUP_JOIN:
+        return n->full_key ? count_at_most(p, n->child[0]) : HUGE_VAL;
+    case PLAN_OP_AGGREGATE:
+        return n->n_sets ? HUGE_VAL : count_at_most(p, n->child[0]);
+    case PLAN_OP_FILTER:
+    case PLAN_OP_PROJECT:
+    case PLAN_OP_SORT:
+    case PLAN_OP_DISTINCT:
+    case PLAN_OP_EITHER:
+        return count_at_most(p, n->child[0]);
+    default:
+        return HUGE_VAL;
+    }
+}
+
+/* Then a hash join needs no disk for it. */
+static bool surely_fits(struct planner *p, const struct pnode *n)
 {
     enum { BYTES_MAX = 64 << 20, ROW_BYTES = 32, SHARE_OF_LIMIT = 16 };
     const struct mem_account *a = p->arena->account;
     double most = a && a->limit_bytes ? (double)a->limit_bytes / SHARE_OF_LIMIT : BYTES_MAX;
-    if (!u->rel)
-        return false;
-    double rows = u->node->kind == PLAN_OP_LIMIT ? 1 : rel_known(p, u->rel)->rows;
-    return rows * ((double)u->node->work.width + ROW_BYTES) < fmin(most, BYTES_MAX);
+    return count_at_most(p, n) * ((double)n->work.width + ROW_BYTES) < fmin(most, BYTES_MAX);
 }
 
 static void offer_led_by(struct choice *c, const struct unit *l, const struct unit *r,
@@ -602,9 +656,10 @@ static void offer_led_by(struct choice *c, const struct unit *l, const struct un
     const struct join_ask *a = c->ask;
     if (!a->null_aware)
         offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    /* The others give rows without a partner behind those that have one. */
-    if ((a->type != PLAN_JOIN_INNER && a->type != PLAN_JOIN_SEMI && a->type != PLAN_JOIN_ANTI) ||
-        !surely_fits(c->p, r))
+    /* Rows whose partners all fail the rest of the condition are found out late. */
+    bool pads_late = a->type == PLAN_JOIN_LEFT && (!t->n_hash || t->n_rest);
+    if (pads_late || a->type == PLAN_JOIN_FULL || a->type == PLAN_JOIN_SINGLE ||
+        !surely_fits(c->p, r->node))
         return;
     struct pnode *n = t->n_hash ? hash_join(c->p, l, r, t, a->type)
                                 : nested_join(c->p, l, r, a->terms, a->n_terms, t, a->type);

@@ -153,6 +153,7 @@ struct planner {
     bool is_cut_short;
     double unread;
     double unread_in_order; /* the same, of rows that come in the LIMIT's order */
+    struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
     struct planned_join planned;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
     struct {

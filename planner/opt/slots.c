@@ -127,7 +127,8 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
 
 static double count_asking(const struct map_args *a)
 {
-    return a->left ? fmax(a->left->rows, a->left->scanned) : 1;
+    const struct pnode *n = a->left;
+    return !n ? 1 : n->n_terms || a->right ? fmax(n->rows, n->scanned) : n->rows;
 }
 
 /* a->e with other arguments. */

@@ -227,7 +227,8 @@ struct plan_hash_join {
     struct plan_op op;
     uint16_t join_type;
     bool null_aware;
-    bool keeps_order;            /* of children[0], in INNER, SEMI and ANTI: nothing goes to disk */
+    /* That of children[0], so nothing goes to disk. INNER, SEMI, ANTI; LEFT without residual. */
+    bool keeps_order;
     struct plan_list left_keys;  /* column numbers of children[0] */
     struct plan_list right_keys; /* of children[1]; equal types pairwise */
     plan_off residual; /* program over left ++ right columns; part of the join condition */

@@ -115,3 +115,13 @@ refund r on r.purchase_id = p.id) d order by d.pid limit 20;
 --: anti_indexed
 select id from buyer b where not (exists (select 1 as a from purchase u where u.status = 4 and u.cents < 9000 and u.buyer_id =
 b.id limit 1)) order by id limit 20;
+--: latest_join a subquery as the key of a join
+select count(*), sum(v.ms) from buyer b join visit v on v.id = (select id from visit w where w.buyer_id = b.id order by seen desc
+limit 1) where b.id < 5000;
+--: left_null_star in order, past what has no index
+select p.id, r.id from purchase p left join refund r on r.purchase_id = p.id where r.id is null order by p.id desc limit 20;
+--: join_values_lim
+select p.id, s.n from purchase p join (values (1, 'new'), (2, 'paid')) s (k, n) on s.k = p.status order by p.made desc, p.id desc
+limit 20;
+--: in_group_lim
+select id from purchase where id not in (select purchase_id from refund group by 1) order by id desc limit 20;
