@@ -54,6 +54,14 @@ static const struct kv_schema *find_schema(const struct txn_group *g,
                                     : group_tablet_schema(g->group, row->storage, row->shard);
 }
 
+/* ROLLBACK TO gives a table back and leaves its annex. Where somebody has changed the table since,
+ * the annex's files would drop the new columns. One that begins in this entry is not there yet. */
+static bool is_outdated(const struct txn_side_entry *e, uint16_t n, const struct kv_schema *schema)
+{
+    const struct kv_schema *own = group_tablet_schema(e->g->group, e->held.storage, n);
+    return own && kv_version_form(own->version) != kv_version_form(schema->version);
+}
+
 /* Sees to it that the last head written is the row's. False: the row is not for an annex. */
 static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
 {
@@ -69,6 +77,8 @@ static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
     if (!schema || !(txn_command_flags(&e->command) & TXN_ANNEXES))
         return false;
     uint16_t known = txn_annex_find(&e->held, row->storage, row->shard);
+    if (known && is_outdated(e, known, schema))
+        return false;
     head.n = known ? known : (uint16_t)(e->held.n_annexes + 1);
     if (!txn_annexes_note(&e->held, &e->annexes, &head))
         return false;

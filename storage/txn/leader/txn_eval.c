@@ -127,7 +127,8 @@ static void eval_cancel(struct txn_group *g, const struct txn_call *call)
 }
 
 /* A request its gateway gave up on goes on here while its entry is on its way, with rows of the
- * transaction in its hands: the next one has to come again. Nobody needs what it waits for. */
+ * transaction in its hands: the next one has to come again. Nobody needs what it waits for.
+ * One that arrives late may also find the commit spilling them. */
 static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
 {
     static const uint32_t ops = 1u << TXN_OP_WRITE | 1u << TXN_OP_LOCK | 1u << TXN_OP_CHANGE |
@@ -136,6 +137,8 @@ static bool is_serving_another(struct txn_group *g, const struct txn_call *call)
                                 1u << TXN_OP_PARK;
     struct lock_txn *txn =
         call->op < 32 && ops >> call->op & 1 ? lock_table_txn(&g->locks, &call->txn) : NULL;
+    if (txn && txn->spilling && !txn->claim)
+        return true;
     if (!txn || !txn->running || txn->running == call->request)
         return false;
     lock_waits_fail(&g->locks, txn, ERR_QUERY_CANCELED);

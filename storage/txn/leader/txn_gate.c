@@ -259,6 +259,13 @@ int txn_eval_drain(struct task *task, struct txn_group *g, const struct txn_call
     return code;
 }
 
+/* The request has no number, and a copy of it may come late. What the transaction has written since
+ * would be taken for rolled back. */
+static bool has_gone_on(const struct lock_txn *txn, const struct txn_call *call)
+{
+    return txn->seq > call->seq || txn->phase != LOCK_ACTIVE || txn->spilling || txn->parked;
+}
+
 int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_call *call,
                     struct txn_result *result, struct err *err)
 {
@@ -266,7 +273,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     struct buf_reader in = buf_reader_of(call->body, call->body_len);
     uint32_t since = buf_take_le32(&in);
     uint64_t known = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
-    if (!txn || txn->phase != LOCK_ACTIVE || txn->dropping || in.bad ||
+    if (!txn || has_gone_on(txn, call) || txn->dropping || in.bad ||
         (call->incarnation && txn->incarnation != call->incarnation) ||
         (known && known != txn_state_gates(g->group, &call->txn, NULL)))
         return 0; /* COMMIT will hear of it */
@@ -274,7 +281,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
     if (txn_state_gates(g->group, &call->txn, NULL) && has_gates_since(txn, since, call->seq))
         code = record_gates(task, g, txn, since, call->seq, result, err);
     txn = lock_table_txn(&g->locks, &call->txn);
-    if (code || result->status != TXN_OK || !txn)
+    if (code || result->status != TXN_OK || !txn || has_gone_on(txn, call))
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
     answer_number(g, &call->txn, result);

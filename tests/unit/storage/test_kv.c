@@ -9,6 +9,7 @@
 #include "base/key.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "tests/unit/storage/kv_cluster.h"
 
@@ -228,6 +229,10 @@ static void check_one_request_at_a_time(struct fixture *f)
     rt_ok(txn_eval(f->task, g, &call, &result, &err), &err);
     rt_check(result.status == TXN_BUSY && held->lock_count == 1);
     held->running = 0;
+    held->spilling = true; /* by a commit, which has no number */
+    rt_ok(txn_eval(f->task, g, &call, &result, &err), &err);
+    rt_check(result.status == TXN_BUSY && held->lock_count == 1);
+    held->spilling = false;
     rt_ok(txn_eval(f->task, g, &call, &result, &err), &err);
     rt_check(result.status == TXN_OK && held->lock_count == 0);
     buf_done(&result.body);
@@ -602,6 +607,89 @@ static void run_big(struct task *task, void *arg)
     free_fixture(&f);
 }
 
+/* The first copy of a ROLLBACK TO that was sent twice comes when the transaction has gone on. */
+static void run_late_unlock(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    struct txn_result result = {0};
+    struct txn_call late;
+    uint8_t since[4];
+    init_fixture(task, &f, 1, 1, 0);
+    struct kv_txn *txn = begin(&f, 0, KV_READ_COMMITTED);
+    statement(&f, txn);
+    write_row(&f, txn, KV_PUT, 1, 11);
+    uint32_t savepoint = kv_savepoint(txn);
+    write_row(&f, txn, KV_PUT, 1, 12);
+    rt_ok(kv_rollback_to(task, txn, savepoint, &err), &err);
+    kv_txn_call_init(txn, &txn->parts[0], TXN_OP_UNLOCK, txn->parts[0].group, &late);
+    store_le32(since, savepoint);
+    late.body = since;
+    late.body_len = sizeof since;
+    kv_unlock_since(task, txn, savepoint);
+    write_row(&f, txn, KV_PUT, 1, 13);
+    rt_ok(txn_serve(task, txn_local_group(txn->kv, late.group), &late, &result, &err), &err);
+    rt_ok(kv_commit(task, txn, NULL, &err), &err);
+    expect(read_now(&f, 0), "1:13 2:20 3:30 4:40 5:50 6:60 ");
+    buf_done(&result.body);
+    free_fixture(&f);
+}
+
+static void test_late_unlock(void **state)
+{
+    rt_test_run(run_late_unlock, NULL);
+}
+
+static void add_column(struct fixture *f)
+{
+    struct kv_txn *txn = begin(f, 0, KV_READ_COMMITTED);
+    uint32_t *groups = f->t.schema.groups;
+    statement(f, txn);
+    kv_rows_table_init(&f->t, f->t.schema.id, f->t.schema.n_columns + 1, f->t.schema.n_shards);
+    f->t.schema.groups = groups;
+    f->t.schema.version += KV_FORM_VERSIONS;
+    rt_ok(kv_storage_alter(f->task, txn, &f->t.schema, &err), &err);
+    rt_ok(kv_commit(f->task, txn, NULL, &err), &err);
+}
+
+/* ROLLBACK TO gives the table back and leaves its annex, whose files lack a column added then. */
+static void run_annex_outdated(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    struct kv_rows rows = {0};
+    uint8_t result;
+    init_fixture(task, &f, 1, 1, 1);
+    rt_ok(store_level_raise_alone(task, f.c.nodes[0].store, &err), &err);
+    struct kv_txn *txn = begin(&f, 0, KV_READ_COMMITTED);
+    statement(&f, txn);
+    uint32_t savepoint = kv_savepoint(txn);
+    write_row(&f, txn, KV_INSERT, 7, 70);
+    rt_ok(kv_rollback_to(task, txn, savepoint, &err), &err);
+    kv_unlock_since(task, txn, savepoint);
+    add_column(&f);
+    statement(&f, txn);
+    rt_ok(kv_rows_write(task, txn, &f.t, KV_INSERT, (int64_t[]){8, 80, 800}, &result, &err), &err);
+    struct kv_read read = statement(&f, txn);
+    struct kv_rows_query query = {.table = &f.t, .keys = (int64_t[]){8}, .n_keys = 1};
+    rt_ok(kv_rows_read(task, txn->kv, txn, &read, &query, &rows, &err), &err);
+    struct txn_group *g = txn_local_group(txn->kv, txn->parts[0].group);
+    struct lsm *annex = txn_side_annex(g, lock_table_txn(&g->locks, &txn->id), f.t.schema.id, 0);
+    rt_check(annex);
+    rt_ok(lsm_flush(task, annex, &err), &err);
+    rt_ok(kv_commit(task, txn, NULL, &err), &err);
+    txn = begin(&f, 0, KV_READ_COMMITTED);
+    read = statement(&f, txn);
+    rt_ok(kv_rows_read(task, txn->kv, txn, &read, &query, &rows, &err), &err);
+    rt_check(rows.n == 2 && rows.values[2] == 800 && rows.values[rows.width + 2] == 800);
+    kv_abort(task, txn);
+    kv_rows_done(&rows);
+    free_fixture(&f);
+}
+
+static void test_annex_outdated(void **state)
+{
+    rt_test_run(run_annex_outdated, NULL);
+}
+
 static void test_big(void **state)
 {
     rt_test_run(run_big, &(struct shape){1, 1, 200000});
@@ -611,8 +699,9 @@ static void test_big(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_node),  cmocka_unit_test(test_three_nodes),
-        cmocka_unit_test(test_two_cores), cmocka_unit_test(test_spilled),
+        cmocka_unit_test(test_late_unlock), cmocka_unit_test(test_annex_outdated),
+        cmocka_unit_test(test_one_node),    cmocka_unit_test(test_three_nodes),
+        cmocka_unit_test(test_two_cores),   cmocka_unit_test(test_spilled),
         cmocka_unit_test(test_big),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
