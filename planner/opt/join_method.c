@@ -93,7 +93,8 @@ static void sort_terms(struct planner *p, struct expr **terms, uint32_t n,
             !read_key(p, terms[i], left, right, out->hash_left, out->hash_right))
             continue;
         out->n_hash = 1;
-        memmove(out->rest + i, out->rest + i + 1, (--out->n_rest - i) * sizeof *out->rest);
+        out->n_rest--;
+        memmove(out->rest + i, out->rest + i + 1, (out->n_rest - i) * sizeof(struct expr *));
     }
 }
 

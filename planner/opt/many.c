@@ -32,6 +32,45 @@ static bool has_plain_shape(const struct planner *p, const struct query *q)
            !(query_traits(p->b, q) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_WAITS));
 }
 
+static struct expr *take_target(struct expr *e, void *inner, struct err *err)
+{
+    const struct query *q = inner;
+    if (e->op != EXPR_COLUMN)
+        return e;
+    return bug_if(e->index >= q->n_targets, err) ? NULL : q->targets[e->index].expr;
+}
+
+/* SELECT f(x) FROM (... LIMIT 1), as ORMs make JSON of the row: the inner query, showing f(x). */
+static const struct query *see_through(struct planner *p, const struct query *q)
+{
+    const struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
+    struct err ignored;
+    if (!rel || rel->kind != REL_SUBQUERY || q->where || q->has_agg || q->n_sort ||
+        !has_plain_shape(p, q) || rel->query->is_barrier)
+        return q;
+    struct query *inner = rel->query, *both = arena_memdup(p->arena, inner, sizeof *inner);
+    for (const struct query_param *param = inner->params; param < inner->params + inner->n_params;
+         param++)
+        if (param->from->op != EXPR_OUTER || param->from->index != param->slot)
+            return q;
+    both->params = q->params;
+    both->n_params = q->n_params;
+    both->targets = arena_array(p->arena, struct target, q->n_targets + inner->n_sort + 1);
+    both->sort = arena_array(p->arena, struct sort_item, inner->n_sort + 1);
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        if (expr_rewrite(p->arena, q->targets[i].expr, take_target, inner, &both->targets[i].expr,
+                         &ignored))
+            return q;
+    both->n_targets = q->n_targets;
+    for (uint32_t i = 0; i < inner->n_sort; i++) {
+        both->sort[i] = inner->sort[i];
+        both->sort[i].target = both->n_targets;
+        both->targets[both->n_targets++] =
+            (struct target){.expr = inner->targets[inner->sort[i].target].expr, .junk = true};
+    }
+    return both;
+}
+
 static bool find_call(const struct expr *e, void *arg, bool *stop)
 {
     struct many *m = arg;
@@ -241,7 +280,7 @@ int emit_many(struct planner *p, const struct query *q, bool is_exists, double a
               uint32_t *many, struct err *err)
 {
     struct pnode *root;
-    int rc = plan_many(p, q, is_exists, fmin(asked, BATCH_ROWS), &root, err);
+    int rc = plan_many(p, see_through(p, q), is_exists, fmin(asked, BATCH_ROWS), &root, err);
     *many = 0;
     if (rc || !root)
         return rc;
