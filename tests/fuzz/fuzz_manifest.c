@@ -38,6 +38,8 @@ void fuzz_draw(struct prng *prng, struct buf *out)
                                   .max_key = (const uint8_t *)"xyz",
                                   .min_key_len = 3,
                                   .max_key_len = 3};
+        if (prng_chance(prng, 0.3))
+            manifest_file_stamp(&f, 7);
         switch (prng_below(prng, 7)) {
         case 0:
         case 1:

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/prng.h"
 #include "storage/tablet/state_map.h"
 #include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_apply.h"
@@ -654,6 +655,40 @@ static void test_hostile_bytes(void **state)
     buf_done(&entry);
 }
 
+/* Whatever the head of an annex says, the list that is stored of it can be read again. */
+static void test_hostile_annexes(void **state)
+{
+    struct prng prng;
+    struct txn_spill_schema any;
+    struct txn_annexes annexes;
+    struct txn_held held = {.storage = 77, .batches = 1}, back;
+    prng_init(&prng, 1);
+    txn_annexes_copy(&held, &annexes);
+    for (int round = 0; round < 20000; round++) {
+        struct buf bytes = {0}, value = {0};
+        struct txn_annex_head head = {.n = (uint16_t)prng_below(&prng, TXN_ANNEXES_MAX + 3)};
+        struct txn_item item;
+        struct arena arena;
+        arena_init(&arena, NULL);
+        txn_annex_head_put(&bytes, 77, &head, txn_spill_schema(&any, 9));
+        bytes.data[prng_below(&prng, bytes.len)] = (uint8_t)prng_next(&prng);
+        struct buf_reader in = buf_reader_of(bytes.data, bytes.len);
+        if (txn_item_take(&in, &item) && txn_annex_head_decode(&item, &head) &&
+            txn_annexes_note(&held, &annexes, &head)) {
+            const struct kv_schema *schema = txn_annex_schema(&head, 77, &arena);
+            assert_true(head.n <= held.n_annexes && (!schema || schema->id == 77));
+        }
+        txn_held_put(&value, &held);
+        assert_true(txn_held_decode(value.data, value.len, &back));
+        assert_int_equal(back.n_annexes, held.n_annexes);
+        assert_false(txn_held_decode(value.data, value.len - 1, &back));
+        buf_done(&bytes);
+        buf_done(&value);
+        arena_done(&arena);
+    }
+    assert_int_equal(held.n_annexes, TXN_ANNEXES_MAX);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -678,6 +713,7 @@ int main(void)
         cmocka_unit_test(test_filling_taken_back_after_commit),
         cmocka_unit_test(test_kept_locks),
         cmocka_unit_test(test_hostile_bytes),
+        cmocka_unit_test(test_hostile_annexes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
