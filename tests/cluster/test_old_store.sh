@@ -94,6 +94,19 @@ check 'its policy and privileges' '1500 ERROR:  42501' "$(sql "$URLS" -v VERBOSI
     -c 'SELECT count(id) FROM letter' -c 'SELECT body FROM letter' 2>&1 | paste -sd ' ')"
 stop_cluster
 
+# Level 8 kept temporary objects in the store, and was killed: they go, and what a table had of them.
+rm -rf "$DIR/nodes"
+mkdir -m 700 "$DIR/nodes"
+tar -xzSf "$stores/temporary.tar.gz" -C "$DIR/nodes" || exit 1
+NODES=1 start_cluster "$1"
+is_swept() { [ "$(sql "$URLS" -c "SELECT count(*) FROM pg_namespace WHERE nspname ~ '^pg_temp'")" = 0 ]; }
+eventually is_swept
+check 'nothing temporary is left' 'lasting lasting_pkey 0 0' "$(sql "$URLS" \
+    -c "SELECT relname FROM pg_class WHERE oid >= 16384 AND relnamespace <> 'information_schema'::regnamespace ORDER BY 1" \
+    -c 'SELECT count(*) FROM pg_trigger' -c 'SELECT count(*) FROM pg_attrdef' | paste -sd ' ')"
+check 'the table that used it' '1|1 2|' "$(sql "$URLS" -c 'INSERT INTO lasting VALUES (2)' -c 'TABLE lasting ORDER BY k' | paste -sd ' ')"
+stop_cluster
+
 # Format 5: a large object, a configuration of text search with an index, statistics.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"

@@ -63,6 +63,11 @@ check "others see none of it" "0|1|" "$(other "SELECT count(*), (SELECT count(*)
     to_regproc('k_of') FROM pg_class WHERE relpersistence = 't'")"
 check "what lasts cannot use it" 1 \
     "$(say 'CREATE TABLE holds (u uses);' | grep -c 'cannot use temporary object "uses"')"
+check "nor once a block is over" "1 0" "$(say "BEGIN; CREATE TEMP SEQUENCE lent; SAVEPOINT before;
+    ALTER TABLE kept ALTER a SET DEFAULT nextval('lent'); RELEASE before; COMMIT;" |
+    grep -c 'cannot use temporary object "lent"') $(other 'SELECT count(*) FROM pg_attrdef')"
+check "tablets are not for it, and it says so" 2 "$(say 'CREATE TEMP TABLE one (k int) WITH (tablets = 4);
+    ALTER TABLE one SET (tablets = 2);' | grep -c 'NOTICE: .* has one tablet')"
 check "others drop and alter what it uses" "" "$(other "DROP TYPE mood; DROP FUNCTION one;
     ALTER TYPE pair DROP ATTRIBUTE x, ADD ATTRIBUTE z int; ALTER TABLE kept DROP b, ADD c int;
     ALTER TYPE box_of ALTER ATTRIBUTE v TYPE text")"
@@ -71,6 +76,12 @@ check "again after a rollback" '7|{"(y,)"} | 1 2| 7| ' "$(say "SET client_min_me
     INSERT INTO uses DEFAULT VALUES; TABLE uses; TABLE of_a; TABLE heir;
     SELECT k_of(uses), to_regclass('of_b') FROM uses WHERE k = 7;" | tr '\n' ' ')"
 check "a type keeps its fields" "(v)" "$(say "SELECT (ROW(ROW('v'))::around).b;")"
+check "a cursor reads what was dropped since" "1 2" "$(say "BEGIN; CREATE TEMP TABLE was AS SELECT 1;
+    DECLARE a CURSOR FOR TABLE was; TRUNCATE was; INSERT INTO was VALUES (2);
+    DECLARE b CURSOR WITH HOLD FOR TABLE was; DROP TABLE was; FETCH a; COMMIT; FETCH b; CLOSE b;" |
+    paste -sd ' ')"
+"$BUILD/tests/sql/iso" --url "$URLS" tests/sql/session/temporary.iso >"$DIR/iso" || cat "$DIR/iso"
+check "a type changes while it waits" "0 failed" "$(sed -n '$s/.*passed, //p' "$DIR/iso")"
 
 say "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO kept SELECT count(*) FROM kept;
      INSERT INTO t VALUES (1, 1); CREATE TEMP SEQUENCE never; DROP TABLE heir;" >"$DIR/mine"

@@ -48,6 +48,8 @@ static inline uint64_t own_catalog_number(const struct session *s)
 }
 /* A counted reference to it, and its number. */
 struct catalog *own_catalog_get(struct session *s, uint64_t *number);
+/* The session's when session_views_keep was called: its objects fit that one. */
+const struct catalog *session_views_first(const struct session *s);
 
 /* NULL: that object is not the session's. */
 static inline struct own_object *own_catalog_find(const struct session *s, uint32_t oid)

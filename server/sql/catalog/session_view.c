@@ -58,6 +58,14 @@ void session_views_drop(struct session *s)
     s->keeps_seen = false;
 }
 
+const struct catalog *session_views_first(const struct session *s)
+{
+    const struct catalog *first = s->view.catalog;
+    for (const struct catalog_seen *seen = s->seen; seen; seen = seen->next)
+        first = seen->catalog;
+    return first;
+}
+
 /* The view's catalog gives way to a newer one. */
 static void leave_catalog(struct session *s)
 {

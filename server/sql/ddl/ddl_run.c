@@ -13,8 +13,8 @@
 #include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_search.h"
 #include "server/sql/ddl/ddl_table_option.h"
+#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/ddl/ddl_type.h"
-#include "storage/kv_temp.h"
 
 bool ddl_handles(const struct ast_node *stmt)
 {
@@ -295,7 +295,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
     if (rc)
         catalog_type_name_error(d.view, err);
     else if (s->temp.storages) /* a loop may make and drop tables without end */
-        kv_temp_forget_since(d.txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
+        ddl_temp_forget(&d);
     ddl_access_end(&d, stmt, rc, err);
     ddl_done(&d);
     return rc;

@@ -198,7 +198,7 @@ static int lock_used(struct ddl *d, const struct cat_object *obj, struct err *er
     for (uint32_t i = cat_uses_list(obj, d->arena, &uses); i-- > 0;)
         if (ddl_lock_object(d, uses[i].oid, KV_ACCESS_SHARE, err))
             return err->code;
-    return 0;
+    return ddl_temp_check_followed(d, obj, err);
 }
 
 int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
@@ -214,14 +214,33 @@ int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_
         return 0;
     bool has_rows = new->relation &&new->relation->kind == 'r';
     if (used && (old || (has_rows && new->namespace_oid != s->temp.oid))) {
-        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                "\"%s\" is not temporary and cannot use temporary object \"%s\"", new->name,
-                used->name);
-        return err_detail(err, "Other sessions do not know the temporary objects of this one.");
+        s->temp.lends = true;
+        return 0;
     }
     *is_kept = true;
-    if ((!old && mem_check(&s->account, err)) || check_names(d, new, err) || lock_used(d, new, err))
+    if ((!old && mem_check(&s->account, err)) || check_names(d, new, err) ||
+        (old && lock_used(d, old, err)) || lock_used(d, new, err))
         return err->code;
     own_catalog_add(s, oid);
+    return 0;
+}
+
+int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err)
+{
+    struct catalog_change *changes;
+    uint32_t n = catalog_overlay_changes(d->s->txn.overlay, d->arena, &changes);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct cat_object *obj = changes[i].object;
+        const struct cat_object *used =
+            obj && !own_catalog_find(d->s, obj->oid) ? find_own_used(d, obj) : NULL;
+        task_tick(d->task, 10);
+        if (!used)
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "\"%s\" is not temporary and cannot use temporary object \"%s\"", obj->name,
+                used->name);
+        err_detail(err, "Other sessions do not know the temporary objects of this one.");
+        return err_hint(err, "It may within a transaction block, if the use ends before COMMIT.");
+    }
     return 0;
 }

@@ -4,8 +4,9 @@
  *
  * Invariants
  * 1. Nothing that lasts is a view of, or has a foreign key to or from, a temporary relation.
- * 2. Nor does it use a temporary object in any other way. A new object that does, a function of a
- *    temporary table's row say, is the session's own too, in whichever schema; a table is refused.
+ * 2. Nor does it, once committed, use a temporary object in any other way. A new object that does,
+ *    a function of a temporary table's row say, is the session's own too, in whichever schema. A
+ *    table, or an object that others know already, may until the commit, which is then refused.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_TEMP_H
 #define CAIRN_SERVER_SQL_DDL_TEMP_H
@@ -18,7 +19,7 @@ struct ddl;
 
 /* DISCARD TEMP. */
 int ddl_temp_discard(struct task *task, struct session *s, struct err *err) MUST_CHECK;
-/* The transaction's last work: ON COMMIT DROP and DELETE ROWS. */
+/* The transaction's last work: ON COMMIT DROP and DELETE ROWS, and invariant 2. */
 int ddl_temp_commit(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 /* It has ended, either way; what it has committed is in the catalogs. */
 void ddl_temp_end(struct session *s);
@@ -43,6 +44,14 @@ int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat
 /* Then. *is_kept: by the session, instead of being stored. */
 int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                   bool *is_kept, struct err *err) MUST_CHECK;
+/* With what an own object uses locked: ddl_again if a row type among that has got other fields
+ * since the statement began, which the session has to follow first. */
+int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj,
+                            struct err *err) MUST_CHECK;
+/* For ddl_temp_run: 0A000 if the transaction leaves a shared object that uses an own one. */
+int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
+/* After a statement: frees the rows that no rollback and no cursor can come back to. */
+void ddl_temp_forget(struct ddl *d);
 /* DDL that no statement asked for, and that tells of no CASCADE. */
 int ddl_temp_run(struct task *task, struct session *s,
                  int (*work)(struct ddl *d, const void *arg, struct err *err), const void *arg,

@@ -2,6 +2,7 @@
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/run/run.h"
 #include "storage/kv_temp.h"
 
 int ddl_temp_run(struct task *task, struct session *s,
@@ -39,6 +40,25 @@ int ddl_temp_discard(struct task *task, struct session *s, struct err *err)
     if (!s->view.temp_oid || !catalog_view_next_dependant(&s->view, s->view.temp_oid, &at))
         return 0;
     return ddl_temp_run(task, s, drop_all, NULL, err);
+}
+
+static bool may_read_own(const struct session *s, const struct portal *p)
+{
+    for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)
+        if (p->plan->locks[i] && own_catalog_find(s, p->plan->depends[i]))
+            return true;
+    return false;
+}
+
+void ddl_temp_forget(struct ddl *d)
+{
+    const struct session *s = d->s;
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (p && may_read_own(s, p))
+            return;
+    }
+    kv_temp_forget_since(d->txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
 }
 
 /* It may have rows if the transaction has made it, or locked it for writing. */
@@ -95,7 +115,10 @@ int ddl_temp_commit(struct task *task, struct session *s, struct err *err)
         drops |= t->on_commit[i].drops;
         t->empties |= !t->on_commit[i].drops && is_due(s, &t->on_commit[i]);
     }
-    if (drops && ddl_temp_run(task, s, drop_tables, NULL, err))
+    if (drops &&
+        (session_view_refresh(task, s, err) || ddl_temp_run(task, s, drop_tables, NULL, err)))
+        return err->code;
+    if (t->lends && s->txn.overlay && ddl_temp_run(task, s, ddl_temp_check_lent, NULL, err))
         return err->code;
     if (!t->empties)
         return 0;
@@ -126,5 +149,5 @@ void ddl_temp_end(struct session *s)
         t->on_commit[n++] = t->on_commit[i];
     }
     t->n_on_commit = n;
-    t->empties = false;
+    t->empties = t->lends = false;
 }

@@ -54,19 +54,19 @@ struct concern {
 };
 
 /* Among what it uses, and the types that those are made of. NULL: all is as it was. */
-static struct concern *find_concern(const struct catalog_view *v, const struct own_object *own,
-                                    struct arena *arena)
+static struct concern *find_concern(const struct catalog_view *v, const struct cat_object *obj,
+                                    const struct catalog *fitted, struct arena *arena)
 {
     struct intmap reached;
     struct buf altered = {0};
-    bool has_lost = has_lost_its_place(v, own->object);
+    bool has_lost = has_lost_its_place(v, obj);
     intmap_init(&reached);
-    cat_uses_visit(own->object, reach_use, &reached);
+    cat_uses_visit(obj, reach_use, &reached);
     size_t n_used = reached.entry_count;
     for (size_t i = 0; i < reached.entry_count; i++) {
         uint32_t oid = (uint32_t)reached.entries[i].key;
         const struct cat_object *now = catalog_view_object(v, oid),
-                                *was = catalog_find(own->fitted, oid);
+                                *was = catalog_find(fitted, oid);
         has_lost |= i < n_used && is_gone(v, oid);
         if (now && now->type)
             reach_type(&reached, &now->type->base);
@@ -77,7 +77,7 @@ static struct concern *find_concern(const struct catalog_view *v, const struct o
     }
     struct concern *concern = has_lost || altered.len ? arena_new(arena, struct concern) : NULL;
     if (concern) {
-        concern->oid = own->object->oid;
+        concern->oid = obj->oid;
         concern->n_altered = (uint32_t)(altered.len / sizeof(const struct cat_object *));
         concern->altered = altered.len ? arena_memdup(arena, altered.data, altered.len) : NULL;
     }
@@ -95,10 +95,25 @@ static struct concern *list_concerns(struct task *task, struct session *s, struc
         const struct own_object *own = objects->entries[i].value;
         task_tick(task, 10);
         if (own && own->fitted && catalog_view_object(&s->view, own->object->oid) == own->object &&
-            (*last = find_concern(&s->view, own, arena)))
+            (*last = find_concern(&s->view, own->object, own->fitted, arena)))
             last = &(*last)->next;
     }
     return first;
+}
+
+int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct catalog *first = session_views_first(d->s);
+    if (first == d->view->catalog)
+        return 0;
+    const struct concern *c = find_concern(d->view, obj, first, d->arena);
+    for (uint32_t i = 0; c && i < c->n_altered; i++) {
+        const struct cat_object *was = c->altered[i],
+                                *now = catalog_find(d->view->catalog, was->oid);
+        if (now && !ddl_has_same_row(was->relation, now->relation)) /* not by this transaction */
+            return ddl_again(d, now->name, err);
+    }
+    return 0;
 }
 
 /* ---- following ---- */

@@ -14,6 +14,7 @@ struct session_temp {
     uint32_t oid;  /* of its schema, which may have been rolled back; 0: none so far */
     bool is_first; /* pg_temp stands first in search_path: new objects go there */
     bool empties;  /* the commit under way deletes the rows of `on_commit` */
+    bool lends;    /* the transaction has let a shared object use one of its own */
     struct own_catalog *catalog; /* catalog/own_catalog.h; NULL: it has no objects */
     struct kv_temps *storages;   /* of its tables; NULL: none so far */
     uint32_t n_on_commit;
