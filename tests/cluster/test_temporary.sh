@@ -76,6 +76,18 @@ check "again after a rollback" '7|{"(y,)"} | 1 2| 7| ' "$(say "SET client_min_me
     INSERT INTO uses DEFAULT VALUES; TABLE uses; TABLE of_a; TABLE heir;
     SELECT k_of(uses), to_regclass('of_b') FROM uses WHERE k = 7;" | tr '\n' ' ')"
 check "a type keeps its fields" "(v)" "$(say "SELECT (ROW(ROW('v'))::around).b;")"
+other "CREATE TABLE model (k serial, a int, b int, c int); INSERT INTO model (a) VALUES (1)"
+say "CREATE TEMP TABLE alike (LIKE model INCLUDING DEFAULTS); ALTER TABLE alike ALTER k DROP NOT NULL;
+     CREATE FUNCTION pg_temp.mark() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.a = -new.a; RETURN new; END';
+     CREATE TRIGGER of_a BEFORE UPDATE ON model FOR EACH ROW WHEN (new.a > 0) EXECUTE FUNCTION pg_temp.mark();
+     CREATE TRIGGER of_b BEFORE UPDATE ON model FOR EACH ROW WHEN (new.b > 0) EXECUTE FUNCTION pg_temp.mark();
+     CREATE POLICY of_b ON model USING (b IN (SELECT b FROM alike));
+     CREATE RULE of_c AS ON UPDATE TO model DO ALSO INSERT INTO alike (c) VALUES (new.c);
+     CREATE STATISTICS pg_temp.of_both ON a, b FROM model;"
+other "ALTER TABLE model DROP b, DROP c, DROP k"
+check "what read a dropped column or sequence goes" "-2 |3|| 0" "$(say "UPDATE model SET a = 2 RETURNING a;
+    INSERT INTO alike (a) VALUES (3); TABLE alike;
+    SELECT count(*) FROM (SELECT oid FROM pg_policy UNION SELECT oid FROM pg_statistic_ext) o;" | paste -sd ' ')"
 check "a cursor reads what was dropped since" "1 2" "$(say "BEGIN; CREATE TEMP TABLE was AS SELECT 1;
     DECLARE a CURSOR FOR TABLE was; TRUNCATE was; INSERT INTO was VALUES (2);
     DECLARE b CURSOR WITH HOLD FOR TABLE was; DROP TABLE was; FETCH a; COMMIT; FETCH b; CLOSE b;" |

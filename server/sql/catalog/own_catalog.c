@@ -2,9 +2,9 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
-#include "planner/catalog/catalog_use.h"
 #include "storage/tablet/store.h"
 
 #define NUMBER_FIRST (UINT64_C(1) << 62)
@@ -84,11 +84,38 @@ static void note_use(void *uses, const struct cat_use *use)
     *(bool *)uses = true;
 }
 
-static bool uses_others(const struct session *s, const struct cat_object *obj)
+void own_drawn_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx)
+{
+    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++) {
+        const struct cat_column *c = &obj->relation->columns[i];
+        for (const char *at = c->default_expr; at && (at = strchr(at, '\'')); at++) {
+            char *end;
+            unsigned long oid = strtoul(at + 1, &end, 10);
+            if (*end == '\'' && oid >= CATALOG_OID_FIRST && oid <= UINT32_MAX && !c->dropped)
+                visit(ctx, &(struct cat_use){CAT_DEFAULT, (uint32_t)c->attnum, (uint32_t)oid});
+        }
+    }
+}
+
+struct drawing {
+    const struct catalog *shared;
+    bool draws;
+};
+
+static void note_drawn(void *ctx, const struct cat_use *use)
+{
+    struct drawing *d = ctx;
+    d->draws |= catalog_find(d->shared, use->oid) != NULL;
+}
+
+static bool uses_others(const struct session *s, const struct cat_object *obj,
+                        const struct catalog *shared)
 {
     bool uses = obj->namespace_oid != s->temp.oid && obj->oid != s->temp.oid;
+    struct drawing drawing = {.shared = shared};
     cat_uses_visit(obj, note_use, &uses);
-    return uses;
+    own_drawn_visit(obj, note_drawn, &drawing);
+    return uses || drawing.draws || catalog_find(shared, obj->parent_oid);
 }
 
 /* Returns what stands for it from now on. */
@@ -101,7 +128,7 @@ static const struct cat_object *keep_object(struct session *s, const struct cat_
     copy->version = hlc_now(store_hlc(s->node->store));
     clear_object(s, o);
     o->object = copy;
-    o->fitted = uses_others(s, copy) ? catalog_ref(shared) : NULL;
+    o->fitted = uses_others(s, copy, shared) ? catalog_ref(shared) : NULL;
     s->temp.catalog->n_users += o->fitted != NULL;
     mem_charge_always(&s->account, copy->arena->total_bytes);
     return copy;

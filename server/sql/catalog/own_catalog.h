@@ -14,6 +14,7 @@
 #ifndef CAIRN_SERVER_SQL_CATALOG_OWN_CATALOG_H
 #define CAIRN_SERVER_SQL_CATALOG_OWN_CATALOG_H
 
+#include "planner/catalog/catalog_use.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/session.h"
 
@@ -58,6 +59,8 @@ static inline struct own_object *own_catalog_find(const struct session *s, uint3
 }
 /* It is from now on. */
 struct own_object *own_catalog_add(struct session *s, uint32_t oid);
+/* What may be sequences that its defaults draw from: they stand there as quoted OIDs. */
+void own_drawn_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
 
 /* A transaction's changes of own objects, after its others are in the node's catalog. */
 void own_catalog_commit(struct session *s, const struct catalog_change *changes, uint32_t n);

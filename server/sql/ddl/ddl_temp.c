@@ -1,7 +1,6 @@
 /* What DDL asks while it makes or changes an object. What the session asks: ddl_temp_end.c. */
 #include "server/sql/ddl/ddl_temp.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -11,6 +10,9 @@
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_temp_concern.h"
+#include "server/sql/run/run.h"
+#include "storage/kv_temp.h"
 
 int ddl_temp_namespace(struct ddl *d, uint32_t *oid, struct err *err)
 {
@@ -137,18 +139,17 @@ static const struct cat_object *find_own(const struct ddl *d, uint32_t oid)
     return own_catalog_find(d->s, oid) ? catalog_view_object(d->view, oid) : NULL;
 }
 
-/* Sequences stand in a default's text as quoted OIDs. */
-static const struct cat_object *find_drawn_from(const struct ddl *d, const char *text)
+struct own_search {
+    const struct ddl *d;
+    const struct cat_object *found;
+};
+
+static void find_drawn_from(void *ctx, const struct cat_use *use)
 {
-    for (const char *at = text; at && (at = strchr(at, '\'')); at++) {
-        char *end;
-        unsigned long oid = strtoul(at + 1, &end, 10);
-        const struct cat_object *own =
-            *end == '\'' && oid <= UINT32_MAX ? find_own(d, (uint32_t)oid) : NULL;
-        if (own && own->relation && own->relation->sequence)
-            return own;
-    }
-    return NULL;
+    struct own_search *search = ctx;
+    const struct cat_object *own = find_own(search->d, use->oid);
+    if (own && own->relation && own->relation->sequence)
+        search->found = own;
 }
 
 /* One of the session's own objects that it cannot be without; NULL: none. */
@@ -160,9 +161,9 @@ static const struct cat_object *find_own_used(const struct ddl *d, const struct 
         own = find_own(d, obj->parent_oid);
     for (uint32_t i = cat_uses_list(obj, d->arena, &uses); !own && i-- > 0;)
         own = find_own(d, uses[i].oid);
-    for (uint32_t i = 0; !own && obj->relation && i < obj->relation->n_columns; i++)
-        own = find_drawn_from(d, obj->relation->columns[i].default_expr);
-    return own;
+    struct own_search search = {d, own};
+    own_drawn_visit(obj, find_drawn_from, &search);
+    return search.found;
 }
 
 /* Its own, then those of its indexes. */
@@ -243,4 +244,25 @@ int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err)
         return err_hint(err, "It may within a transaction block, if the use ends before COMMIT.");
     }
     return 0;
+}
+
+/* ---- rows that are of no use any more ---- */
+
+static bool may_read_own(const struct session *s, const struct portal *p)
+{
+    for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)
+        if (p->plan->locks[i] && own_catalog_find(s, p->plan->depends[i]))
+            return true;
+    return false;
+}
+
+void ddl_temp_forget(struct ddl *d)
+{
+    const struct session *s = d->s;
+    for (size_t i = 0; i < s->portals.entry_count; i++) {
+        const struct portal *p = s->portals.entries[i].value;
+        if (p && may_read_own(s, p))
+            return;
+    }
+    kv_temp_forget_since(d->txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
 }

@@ -44,10 +44,6 @@ int ddl_temp_admit(struct ddl *d, const struct cat_object *old, const struct cat
 /* Then. *is_kept: by the session, instead of being stored. */
 int ddl_temp_keep(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
                   bool *is_kept, struct err *err) MUST_CHECK;
-/* With what an own object uses locked: ddl_again if a row type among that has got other fields
- * since the statement began, which the session has to follow first. */
-int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj,
-                            struct err *err) MUST_CHECK;
 /* For ddl_temp_run: 0A000 if the transaction leaves a shared object that uses an own one. */
 int ddl_temp_check_lent(struct ddl *d, const void *arg, struct err *err) MUST_CHECK;
 /* After a statement: frees the rows that no rollback and no cursor can come back to. */

@@ -2,7 +2,6 @@
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_temp.h"
-#include "server/sql/run/run.h"
 #include "storage/kv_temp.h"
 
 int ddl_temp_run(struct task *task, struct session *s,
@@ -40,25 +39,6 @@ int ddl_temp_discard(struct task *task, struct session *s, struct err *err)
     if (!s->view.temp_oid || !catalog_view_next_dependant(&s->view, s->view.temp_oid, &at))
         return 0;
     return ddl_temp_run(task, s, drop_all, NULL, err);
-}
-
-static bool may_read_own(const struct session *s, const struct portal *p)
-{
-    for (uint32_t i = 0; p->plan && p->state <= PORTAL_OPEN && i < p->plan->n_depends; i++)
-        if (p->plan->locks[i] && own_catalog_find(s, p->plan->depends[i]))
-            return true;
-    return false;
-}
-
-void ddl_temp_forget(struct ddl *d)
-{
-    const struct session *s = d->s;
-    for (size_t i = 0; i < s->portals.entry_count; i++) {
-        const struct portal *p = s->portals.entries[i].value;
-        if (p && may_read_own(s, p))
-            return;
-    }
-    kv_temp_forget_since(d->txn, s->txn.savepoints ? s->txn.savepoints->seq : 0);
 }
 
 /* It may have rows if the transaction has made it, or locked it for writing. */

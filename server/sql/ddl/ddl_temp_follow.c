@@ -8,83 +8,21 @@
  *     a row type has other fields   tables that hold it are rewritten; a field of another type
  *                                   takes their column along
  *     a relation has other columns  a view that no longer binds goes; a table that lacks one of
- *                                   them stops being its heir, or of its type
+ *                                   them stops being its heir, or of its type; a trigger, policy,
+ *                                   rule or statistics object that read a lost one goes
  */
+#include "planner/bind/bind_rule.h"
 #include "planner/bind/bind_verify.h"
-#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/column_group.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/policy.h"
+#include "planner/catalog/routine.h"
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_class.h"
 #include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/ddl_temp_concern.h"
 #include "server/sql/ddl/ddl_type.h"
 #include "server/sql/session/session_role.h"
-
-/* ---- which objects are concerned ---- */
-
-static bool is_gone(const struct catalog_view *v, uint32_t oid)
-{
-    const struct cat_constraint *key;
-    return !catalog_extension(v, oid) && !catalog_view_object(v, oid) &&
-           !catalog_view_constraint(v, oid, &key);
-}
-
-static bool has_lost_its_place(const struct catalog_view *v, const struct cat_object *obj)
-{
-    return (obj->namespace_oid >= OID_PUBLIC && obj->namespace_oid != OID_INFORMATION_SCHEMA &&
-            is_gone(v, obj->namespace_oid)) ||
-           (obj->parent_oid >= CATALOG_OID_FIRST && is_gone(v, obj->parent_oid));
-}
-
-static void reach_use(void *reached, const struct cat_use *use)
-{
-    intmap_put(reached, use->oid, reached);
-}
-
-static void reach_type(struct intmap *reached, const struct cat_column *c)
-{
-    uint32_t oid = user_type_object(cat_column_declared(c));
-    if (!c->dropped && oid >= CATALOG_OID_FIRST)
-        intmap_put(reached, oid, reached);
-}
-
-struct concern {
-    struct concern *next;
-    uint32_t oid;
-    uint32_t n_altered;
-    const struct cat_object **altered; /* relations with other columns now, as they were */
-};
-
-/* Among what it uses, and the types that those are made of. NULL: all is as it was. */
-static struct concern *find_concern(const struct catalog_view *v, const struct cat_object *obj,
-                                    const struct catalog *fitted, struct arena *arena)
-{
-    struct intmap reached;
-    struct buf altered = {0};
-    bool has_lost = has_lost_its_place(v, obj);
-    intmap_init(&reached);
-    cat_uses_visit(obj, reach_use, &reached);
-    size_t n_used = reached.entry_count;
-    for (size_t i = 0; i < reached.entry_count; i++) {
-        uint32_t oid = (uint32_t)reached.entries[i].key;
-        const struct cat_object *now = catalog_view_object(v, oid),
-                                *was = catalog_find(fitted, oid);
-        has_lost |= i < n_used && is_gone(v, oid);
-        if (now && now->type)
-            reach_type(&reached, &now->type->base);
-        for (uint32_t c = 0; now && now->relation && c < now->relation->n_columns; c++)
-            reach_type(&reached, &now->relation->columns[c]);
-        if (now && was && now->relation && !ddl_has_same_row(was->relation, now->relation))
-            buf_put(&altered, &was, sizeof(const struct cat_object *));
-    }
-    struct concern *concern = has_lost || altered.len ? arena_new(arena, struct concern) : NULL;
-    if (concern) {
-        concern->oid = obj->oid;
-        concern->n_altered = (uint32_t)(altered.len / sizeof(const struct cat_object *));
-        concern->altered = altered.len ? arena_memdup(arena, altered.data, altered.len) : NULL;
-    }
-    intmap_done(&reached);
-    buf_done(&altered);
-    return concern;
-}
 
 /* What the transaction has changed fitted then, and what it uses is locked since. */
 static struct concern *list_concerns(struct task *task, struct session *s, struct arena *arena)
@@ -95,28 +33,11 @@ static struct concern *list_concerns(struct task *task, struct session *s, struc
         const struct own_object *own = objects->entries[i].value;
         task_tick(task, 10);
         if (own && own->fitted && catalog_view_object(&s->view, own->object->oid) == own->object &&
-            (*last = find_concern(&s->view, own->object, own->fitted, arena)))
+            (*last = concern_find(&s->view, own->object, own->fitted, arena)))
             last = &(*last)->next;
     }
     return first;
 }
-
-int ddl_temp_check_followed(struct ddl *d, const struct cat_object *obj, struct err *err)
-{
-    const struct catalog *first = session_views_first(d->s);
-    if (first == d->view->catalog)
-        return 0;
-    const struct concern *c = find_concern(d->view, obj, first, d->arena);
-    for (uint32_t i = 0; c && i < c->n_altered; i++) {
-        const struct cat_object *was = c->altered[i],
-                                *now = catalog_find(d->view->catalog, was->oid);
-        if (now && !ddl_has_same_row(was->relation, now->relation)) /* not by this transaction */
-            return ddl_again(d, now->name, err);
-    }
-    return 0;
-}
-
-/* ---- following ---- */
 
 static void tell(struct ddl *d, const struct cat_object *obj, const char *what)
 {
@@ -150,13 +71,13 @@ static int follow_drops(struct ddl *d, const struct cat_object *obj, struct err 
 {
     struct cat_use *uses;
     uint32_t n = cat_uses_list(obj, d->arena, &uses), oid = obj->oid;
-    bool is_lost = has_lost_its_place(d->view, obj);
+    bool is_lost = concern_has_lost_place(d->view, obj);
     for (uint32_t i = 0; i < n; i++)
-        is_lost |= uses[i].part == CAT_WHOLE && is_gone(d->view, uses[i].oid);
+        is_lost |= uses[i].part == CAT_WHOLE && concern_is_gone(d->view, uses[i].oid);
     if (is_lost)
         return drop_whole(d, obj, err);
     for (uint32_t i = 0; i < n; i++)
-        if (is_gone(d->view, uses[i].oid) && drop_part(d, oid, &uses[i], err))
+        if (concern_is_gone(d->view, uses[i].oid) && drop_part(d, oid, &uses[i], err))
             return err->code;
     return 0;
 }
@@ -223,14 +144,59 @@ static int follow_fields(struct ddl *d, const struct cat_object *table,
     return 0;
 }
 
+static bool has_attnum(const int32_t *attnums, uint32_t n, int32_t attnum)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (attnums[i] == attnum)
+            return true;
+    return false;
+}
+
+static bool reads_column(const struct cat_object *obj, int32_t attnum)
+{
+    const struct cat_trigger *t = obj->trigger;
+    if (t)
+        return has_attnum(t->columns, t->n_columns, attnum) || bound_uses(t->when, attnum);
+    if (obj->policy)
+        return has_attnum(obj->policy->columns, obj->policy->n_columns, attnum);
+    if (obj->class_oid != CLASS_COLUMN_GROUP)
+        return false;
+    struct column_group group = column_group_of(obj);
+    for (uint32_t i = 0; i < group.n; i++)
+        if (group.attnums[i] == attnum)
+            return true;
+    return false;
+}
+
+/* Of an object that belongs to that relation. */
+static bool has_lost_a_column(const struct cat_object *obj, const struct cat_relation *was,
+                              const struct cat_relation *now)
+{
+    for (uint32_t i = 0; i < was->n_columns; i++) {
+        const struct cat_column *c = &now->columns[i];
+        if ((c->dropped || !has_same_type(c, &was->columns[i])) && reads_column(obj, c->attnum))
+            return true;
+    }
+    return false;
+}
+
 static int follow(struct ddl *d, const struct concern *c, struct err *err)
 {
     const struct cat_object *obj = catalog_view_object(d->view, c->oid), *now;
     int rc = obj ? follow_drops(d, obj, err) : 0;
+    for (uint32_t i = 0; !rc && i < c->n_defaults; i++)
+        rc = drop_part(d, c->oid, &c->defaults[i], err);
     for (uint32_t i = 0; !rc && i < c->n_altered; i++) {
         obj = catalog_view_object(d->view, c->oid);
         now = catalog_view_object(d->view, c->altered[i]->oid);
-        if (!obj || !now || !obj->relation)
+        if (!obj || !now)
+            continue;
+        if (obj->rule)
+            return bind_rule_verify(&d->po, obj, d->arena, err);
+        if (obj->parent_oid == now->oid &&
+            has_lost_a_column(obj, c->altered[i]->relation, now->relation))
+            return drop_whole(d, obj, err);
+        if (!obj->relation)
             continue;
         if (obj->relation->view_query)
             return bind_verify(&d->po, obj, d->arena, err);
