@@ -510,7 +510,14 @@ static int load_rows(struct ddl *d, const struct cat_object *table, struct ast_n
         insert->with = ast_to(select_stmt, query)->with;
         ast_to(select_stmt, query)->with = NULL;
     }
-    return session_run_nested(d->task, d->s, &insert->node, d->text, NULL, NULL, affected, err);
+    /* The statement looks at no object after this. So the query's functions may change the catalog,
+     * as those do that work with temporary tables. */
+    session_views_drop(d->s);
+    d->s->temp.n_loading++;
+    int rc = session_run_nested(d->task, d->s, &insert->node, d->text, NULL, NULL, affected, err);
+    d->s->temp.n_loading--;
+    session_views_keep(d->s);
+    return rc;
 }
 
 int ddl_create_table_as(struct ddl *d, const struct ast_node *query,

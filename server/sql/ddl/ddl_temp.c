@@ -259,6 +259,8 @@ static bool may_read_own(const struct session *s, const struct portal *p)
 void ddl_temp_forget(struct ddl *d)
 {
     const struct session *s = d->s;
+    if (s->temp.n_loading)
+        return;
     for (size_t i = 0; i < s->portals.entry_count; i++) {
         const struct portal *p = s->portals.entries[i].value;
         if (p && may_read_own(s, p))

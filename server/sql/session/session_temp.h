@@ -17,6 +17,7 @@ struct session_temp {
     bool lends;    /* the transaction has let a shared object use one of its own */
     struct own_catalog *catalog; /* catalog/own_catalog.h; NULL: it has no objects */
     struct kv_temps *storages;   /* of its tables; NULL: none so far */
+    uint32_t n_loading; /* CREATE TABLE AS under way: a new try takes back its functions' DDL */
     uint32_t n_on_commit;
     struct session_on_commit *on_commit;
 };
