@@ -168,7 +168,6 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         return txn_eval_change(task, g, call, result, err);
     case TXN_OP_COMMIT:
     case TXN_OP_PREPARE:
-        (void)txn_claim_await(task, g, &call->txn, UINT32_MAX);
         return txn_eval_commit(task, g, call, result, err);
     case TXN_OP_PROPOSE:
         return eval_propose(task, g, call, result, err);
@@ -186,7 +185,6 @@ static int dispatch_call(struct task *task, struct txn_group *g, const struct tx
         eval_cancel(g, call);
         return 0;
     case TXN_OP_UNLOCK:
-        (void)txn_claim_await(task, g, &call->txn, UINT32_MAX);
         return txn_eval_unlock(task, g, call, result, err);
     case TXN_OP_GATE:
         return txn_eval_gate(task, g, call, result, err);
@@ -235,6 +233,10 @@ int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call
         return code;
     }
     if (!txn_is_serving(g, result))
+        return 0;
+    /* These have no number: nothing keeps a late write out while they wait. */
+    if ((call->op == TXN_OP_COMMIT || call->op == TXN_OP_PREPARE || call->op == TXN_OP_UNLOCK) &&
+        txn_claim_await(task, g, &call->txn, UINT32_MAX) && !txn_is_serving(g, result))
         return 0;
     if (is_serving_another(g, call) || is_kept_out(g, call)) {
         result->status = TXN_BUSY;

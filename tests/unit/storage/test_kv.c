@@ -10,7 +10,7 @@
 #include "storage/kv_schema.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/txn_side.h"
-#include "storage/txn/leader/txn_leader.h"
+#include "storage/txn/leader/txn_claim.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 struct fixture {
@@ -639,6 +639,53 @@ static void test_late_unlock(void **state)
     rt_test_run(run_late_unlock, NULL);
 }
 
+struct trailed {
+    struct txn_group *g;
+    struct lock_txn *held;
+};
+
+/* A write that its gateway gave up on arrives, then the entry of the claim is applied. */
+static void run_trail_end(struct task *task, void *arg)
+{
+    const struct trailed *t = arg;
+    t->held->running = 7;
+    t->held->claim = NULL;
+    wait_queue_wake_all(&t->g->claim_news);
+}
+
+/* Who has waited for a trailing claim looks only then whether another request is being served. */
+static void run_behind_claim(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    struct txn_result result = {0};
+    struct txn_claim claim = {.trails = true};
+    struct txn_call call;
+    uint8_t since[4] = {0};
+    init_fixture(task, &f, 1, 1, 1);
+    struct kv_txn *txn = begin(&f, 0, KV_READ_COMMITTED);
+    statement(&f, txn);
+    write_row(&f, txn, KV_PUT, 1, 11);
+    struct trailed t = {.g = txn_local_group(txn->kv, txn->parts[0].group)};
+    t.held = lock_table_txn(&t.g->locks, &txn->id);
+    t.held->claim = &claim;
+    kv_txn_call_init(txn, &txn->parts[0], TXN_OP_UNLOCK, txn->parts[0].group, &call);
+    call.body = since;
+    call.body_len = sizeof since;
+    struct task *end = task_spawn_joinable(task_core(task), TASK_TXN, "t", run_trail_end, &t);
+    rt_ok(txn_eval(task, t.g, &call, &result, &err), &err);
+    task_join(task, end);
+    rt_check(result.status == TXN_BUSY);
+    t.held->running = 0;
+    buf_done(&result.body);
+    kv_abort(task, txn);
+    free_fixture(&f);
+}
+
+static void test_behind_claim(void **state)
+{
+    rt_test_run(run_behind_claim, NULL);
+}
+
 static void add_column(struct fixture *f)
 {
     struct kv_txn *txn = begin(f, 0, KV_READ_COMMITTED);
@@ -702,7 +749,7 @@ int main(void)
         cmocka_unit_test(test_late_unlock), cmocka_unit_test(test_annex_outdated),
         cmocka_unit_test(test_one_node),    cmocka_unit_test(test_three_nodes),
         cmocka_unit_test(test_two_cores),   cmocka_unit_test(test_spilled),
-        cmocka_unit_test(test_big),
+        cmocka_unit_test(test_big),         cmocka_unit_test(test_behind_claim),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
