@@ -107,12 +107,14 @@ check 'nothing temporary is left' 'lasting lasting_pkey 0 0' "$(sql "$URLS" \
 check 'the table that used it' '1|1 2|' "$(sql "$URLS" -c 'INSERT INTO lasting VALUES (2)' -c 'TABLE lasting ORDER BY k' | paste -sd ' ')"
 stop_cluster
 
-# Format 5: a large object, a configuration of text search with an index, statistics.
+# Format 5: a large object, a configuration of text search with an index, statistics, a file that was adopted.
 rm -rf "$DIR/nodes"
 mkdir -m 700 "$DIR/nodes"
 tar -xzSf "$stores/format5.tar.gz" -C "$DIR/nodes" || exit 1
 NODES=1 start_cluster "$1"
 check 'rows of format 5' '20000|10:20:14|(1,2)' "$(sql "$URLS" -c 'SELECT length(lo_get(scan)), seen, place FROM page WHERE id = 1')"
 check 'its index' 501 "$(sql "$URLS" -c "SELECT count(*) FROM page WHERE to_tsvector('plain_french', body) @@ 'hotel'")"
+check 'its adopted file' '8000|8000000' "$(sql "$URLS" -c 'SELECT count(*), sum(length(line)) FROM adopted')"
+check 'its grant' 20000 "$(sql "$URLS" -c "SELECT length(lo_get(oid)) FROM pg_largeobject_metadata WHERE lomacl::text LIKE '%reader=r/%'")"
 check 'its statistics' page_book "$(sql "$URLS" -c 'SELECT stxname FROM pg_statistic_ext')"
 end_rounds
