@@ -10,7 +10,9 @@
  * (key_filter.h), and with none it does not read its left side.
  *
  * When the right side of a hash join is more than the statement's memory holds, both sides are cut
- * into parts by their keys' hash (../spill.h), and each pair of parts is joined by itself.
+ * into parts by their keys' hash (../spill.h), and each pair of parts is joined by itself. Where
+ * the left side's order is to be kept, its rows take their number along as one more column; what a
+ * pair of parts gives is then a sorted run, and the runs are merged (../runs.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +23,7 @@
 #include "executor/lanes.h"
 #include "executor/op/join_table.h"
 #include "executor/op/scan.h"
+#include "executor/runs.h"
 #include "executor/spill.h"
 
 enum { LEFT = 0, RIGHT = 1 };
@@ -47,6 +50,8 @@ struct join_op {
     struct join_table *table;     /* in a lane: the original's */
     bool has_null_key, has_right; /* of the whole right side */
     struct spill_parts parts[2];
+    struct runs *runs; /* keeps_order: made when first cut */
+    uint64_t n_numbered;
     uint32_t marks_at; /* build rows from here on are still to be given, or not, by their mark */
     /* probe side */
     struct batch *left;
@@ -103,9 +108,32 @@ static int pull_side(struct join_op *j, int side, uint32_t rows_max, struct batc
 
 /* ---- parts ---- */
 
+/* Do the left rows at hand end with their number? */
+static bool is_numbered(const struct join_op *j)
+{
+    return j->keeps_order && j->parts[LEFT].now.level;
+}
+
+static void number_rows(struct join_op *j, struct batch *b)
+{
+    struct vec *cols = arena_array(b->arena, struct vec, b->n_cols + 1);
+    memcpy(cols, b->cols, b->n_cols * sizeof *cols);
+    b->cols = cols;
+    struct vec *numbers = &cols[b->n_cols++];
+    vec_alloc(numbers, PHYS_BYTES, b->n_rows, b->arena);
+    for (uint32_t i = 0; i < batch_count(b); i++) {
+        uint8_t key[sizeof j->n_numbered];
+        store_be64(key, j->n_numbered++);
+        ((struct bytes_view *)numbers->data)[batch_row(b, i)] =
+            view_copy(b->arena, key, sizeof key);
+    }
+}
+
 static int put_off(struct join_op *j, int side, struct batch *take_batch, struct err *err)
 {
     struct key_rows keys;
+    if (side == LEFT && j->keeps_order && !is_numbered(j))
+        number_rows(j, take_batch);
     int rc = key_rows_of(&j->table->codec, take_batch, j->cols[side], &keys, err);
     if (!rc) {
         j->has_null_key |= side == RIGHT && keys.null;
@@ -132,8 +160,7 @@ static bool must_cut(const struct join_op *j)
 {
     const struct exec *x = j->op.x;
     uint32_t level = j->parts[RIGHT].now.level;
-    if (!j->hash || j->keeps_order || level == SPILL_LEVEL_MAX ||
-        (x->env.spill && x->env.spill->always && level))
+    if (!j->hash || level == SPILL_LEVEL_MAX || (x->env.spill && x->env.spill->always && level))
         return false;
     return spill_wanted(x, join_table_bytes(j->table), join_table_growth(j->table));
 }
@@ -425,7 +452,8 @@ static void gather_right(struct join_op *j, const uint32_t *rows, uint32_t n, st
 /* Without a left batch its columns are null. */
 static struct batch *make_batch(struct join_op *j, const struct pairs *p)
 {
-    struct batch *b = batch_for(j->op.x, j->n_cols[LEFT] + j->n_cols[RIGHT]), *left = j->left;
+    uint32_t n_cols = j->n_cols[LEFT] + j->n_cols[RIGHT];
+    struct batch *b = batch_for(j->op.x, n_cols + is_numbered(j)), *left = j->left;
     uint32_t *rows = arena_alloc(b->arena, p->n * sizeof *rows);
     bool leaves = !gives_left(j) && !gives_right(j); /* and so outlives the left batch */
     b->n_rows = p->n;
@@ -440,6 +468,8 @@ static struct batch *make_batch(struct join_op *j, const struct pairs *p)
         vec_gather(&b->cols[c], &left->cols[c], rows, p->n, leaves, b->arena);
     }
     gather_right(j, p->right, p->n, b->cols + j->n_cols[LEFT], b->arena);
+    if (left && is_numbered(j))
+        vec_gather(&b->cols[n_cols], &left->cols[j->n_cols[LEFT]], rows, p->n, leaves, b->arena);
     return b;
 }
 
@@ -507,7 +537,7 @@ static void match_by_keys(struct join_op *j)
 static bool may_extend(const struct join_op *j, uint32_t rows_max)
 {
     uint32_t live = batch_count(j->left);
-    if (j->table->next || j->at || live < j->left->n_rows / 2)
+    if (j->table->next || j->at || is_numbered(j) || live < j->left->n_rows / 2)
         return false;
     if (j->type == PLAN_JOIN_INNER)
         return !j->residual.exec || j->op.pure || live <= rows_max;
@@ -667,9 +697,10 @@ static bool next_part(struct join_op *j)
     return true;
 }
 
-static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+/* Of the whole sides, or of the pair of parts at hand. */
+static int next_of_part(struct join_op *j, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    struct join_op *j = (struct join_op *)op;
+    struct op *op = &j->op;
     int rc = 0;
     while (!rc && !*out) {
         if (!j->built)
@@ -684,6 +715,65 @@ static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struc
             rc = load_left(j, rows_max, err);
         else if (has_marks(j) && j->marks_at < j->table->rows.n)
             *out = finish_right(j);
+        else
+            break;
+    }
+    return rc;
+}
+
+static int write_run(struct join_op *j, struct err *err)
+{
+    enum { BLOCK_ROWS = BATCH_ROWS / 8 }; /* merging holds a block of each run */
+    struct spill *run = spill_create(j->op.x);
+    int rc = 0;
+    for (bool has_more = true; !rc && has_more;) {
+        struct batch *b = NULL;
+        rc = next_of_part(j, BATCH_ROWS, &b, err);
+        has_more = b != NULL;
+        for (uint32_t at = 0, live = b ? batch_count(b) : 0; !rc && at < live; at += BLOCK_ROWS) {
+            uint32_t n = live - at < BLOCK_ROWS ? live - at : BLOCK_ROWS;
+            struct batch *block = batch_slice(j->op.x, b, at, n);
+            rc = spill_put(run, block, err);
+            batch_destroy(block);
+        }
+        batch_destroy(b);
+        rc = rc ? rc : compute_check(BATCH_ROWS / 8, err);
+    }
+    if (rc) {
+        spill_destroy(run);
+        return rc;
+    }
+    j->op.actual.spilled_bytes += spill_bytes(run);
+    return runs_add(j->runs, run, err);
+}
+
+/* Of sides that were just cut. */
+static int write_runs(struct join_op *j, struct err *err)
+{
+    struct exec *x = j->op.x;
+    int rc = 0;
+    j->runs = j->runs ? j->runs : op_alloc(x, sizeof *j->runs);
+    *j->runs = (struct runs){.x = x,
+                             .cols = plan_at(&x->plan->plan, j->op.plan->cols, struct plan_col),
+                             .n_cols = j->op.plan->n_cols};
+    while (!rc && next_part(j))
+        rc = write_run(j, err);
+    clear_table(j);
+    return rc;
+}
+
+static int next_join(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct join_op *j = (struct join_op *)op;
+    int rc = 0;
+    while (!rc && !*out) {
+        if (is_numbered(j))
+            return runs_next(j->runs, rows_max, false, out, err);
+        rc = next_of_part(j, rows_max, out, err);
+        if (rc || *out)
+            break;
+        if (j->keeps_order && j->parts[LEFT].n)
+            rc = write_runs(j, err);
         else if (!next_part(j))
             break;
     }
@@ -701,6 +791,8 @@ static void rewind_join(struct op *op)
     clear_table(j);
     spill_parts_drop(&j->parts[LEFT]);
     spill_parts_drop(&j->parts[RIGHT]);
+    if (j->runs)
+        runs_clear(j->runs);
     j->has_null_key = j->has_right = false;
 }
 

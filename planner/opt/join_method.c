@@ -642,8 +642,8 @@ static double count_at_most(struct planner *p, const struct pnode *n)
     }
 }
 
-/* Then a hash join needs no disk for it. */
-static bool surely_fits(struct planner *p, const struct pnode *n)
+/* A join that keeps an order and has to go to disk reads all of its left side first. */
+static bool should_fit(struct planner *p, const struct pnode *n)
 {
     enum { BYTES_MAX = 64 << 20, ROW_BYTES = 32, SHARE_OF_LIMIT = 16 };
     const struct mem_account *a = p->arena->account;
@@ -660,7 +660,7 @@ static void offer_led_by(struct choice *c, const struct unit *l, const struct un
     /* Rows whose partners all fail the rest of the condition are found out late. */
     bool pads_late = a->type == PLAN_JOIN_LEFT && (!t->n_hash || t->n_rest);
     if (pads_late || a->type == PLAN_JOIN_FULL || a->type == PLAN_JOIN_SINGLE ||
-        !surely_fits(c->p, r->node))
+        !should_fit(c->p, r->node))
         return;
     struct pnode *n = t->n_hash ? hash_join(c->p, l, r, t, a->type)
                                 : nested_join(c->p, l, r, a->terms, a->n_terms, t, a->type);
