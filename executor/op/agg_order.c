@@ -6,6 +6,7 @@
 #include "base/key.h"
 #include "base/mem.h"
 #include "base/sort.h"
+#include "executor/row_key.h"
 #include "types/type/type.h"
 
 struct held_row {
@@ -14,18 +15,6 @@ struct held_row {
     uint8_t *states;
     const struct datum *args;
 };
-
-static void put_key(const struct plan *plan, struct plan_list keys, const struct batch *b,
-                    uint32_t row, struct buf *key)
-{
-    buf_reset(key);
-    for (uint32_t i = 0; i < keys.n; i++) {
-        const struct plan_sort_key *k =
-            plan_at(plan, plan_list_get(plan, keys, i), struct plan_sort_key);
-        struct datum d = vec_datum(&b->cols[k->column], row);
-        type_key_append(key, k->type_oid, k->desc, k->nulls_first, &d);
-    }
-}
 
 void agg_order_hold(struct agg_order *o, const struct plan *plan, struct plan_list keys,
                     const struct batch *b, const uint32_t *cols, uint32_t n_args,
@@ -42,7 +31,7 @@ void agg_order_hold(struct agg_order *o, const struct plan *plan, struct plan_li
             struct datum d = vec_datum(&b->cols[cols[k]], sel[i]);
             args[k] = compute_copy_datum(&d, arena);
         }
-        put_key(plan, keys, b, sel[i], &key);
+        row_key_make(plan, keys, b, sel[i], &key);
         o->rows[o->n++] = (struct held_row){.key = arena_memdup(arena, key.data, key.len),
                                             .len = (uint32_t)key.len,
                                             .states = states[i],

@@ -10,6 +10,9 @@
  * Where the input runs in lanes (../lanes.h) each aggregates what it reads, and their groups are
  * merged at the end, or when memory runs short: the rest is gathered then.
  *
+ * Input that is sorted by group columns is taken in portions (agg_runs.h), whose groups leave
+ * before the next is read: a LIMIT above ends the reading.
+ *
  * When memory runs short no group is added any more: rows of groups not in the table are put off by
  * their key's hash, and each part is aggregated by itself after the table's groups have left. A
  * group's rows stay together and in their order. A partial aggregation has it easier:
@@ -24,6 +27,7 @@
 #include "executor/key_table.h"
 #include "executor/lanes.h"
 #include "executor/op/agg_order.h"
+#include "executor/op/agg_runs.h"
 #include "executor/row_store.h"
 #include "executor/spill.h"
 #include "types/func/agg_combine.h"
@@ -71,6 +75,7 @@ struct agg_op {
     bool full;              /* no new groups: their rows go to parts */
     bool again;             /* partial: more input waits behind the groups of now */
     struct spill_parts off; /* rows put off */
+    struct agg_runs runs;   /* of sorted input */
 };
 
 /* A batch's live rows and their groups. */
@@ -388,6 +393,8 @@ static int next_input(struct agg_op *a, struct batch **out, struct err *err)
 {
     if (a->off.now.file)
         return spill_next(a->off.now.file, out, err);
+    if (a->runs.keys.n) /* groups that are put off leave late, so they are of one run */
+        return agg_runs_next(&a->runs, a->full, out, err);
     return op_next(a->op.child[0], BATCH_ROWS, out, err);
 }
 
@@ -509,7 +516,7 @@ static int fill(struct agg_op *a, struct err *err)
     a->again = false;
     if (!a->n_keys) /* its one group exists without rows */
         start_group(a);
-    if (!a->op.child[0]->lanes_tried && fill_in_lanes(a, err))
+    if (!a->runs.keys.n && !a->op.child[0]->lanes_tried && fill_in_lanes(a, err))
         return err->code;
     for (;;) {
         struct batch *b;
@@ -594,8 +601,11 @@ static void reset(struct agg_op *a)
 /* The table's groups are gone: on with the input, or with rows put off. */
 static bool start_rest(struct agg_op *a)
 {
-    if (!a->again && !spill_parts_next(&a->off))
-        return false;
+    if (!a->again && !spill_parts_next(&a->off)) {
+        if (!agg_runs_advance(&a->runs))
+            return false;
+        spill_parts_drop(&a->off);
+    }
     reset(a);
     return true;
 }
@@ -625,6 +635,7 @@ static void rewind_aggregate(struct op *op)
 {
     struct agg_op *a = (struct agg_op *)op;
     spill_parts_drop(&a->off);
+    agg_runs_clear(&a->runs);
     a->again = false;
     reset(a);
 }
@@ -733,8 +744,9 @@ int op_plan_aggregate(struct exec *x, const struct plan_aggregate *plan, struct 
     const struct plan_op *child = plan_at(&x->plan->plan, plan->op.children[0], struct plan_op);
     const struct plan_col *in = plan_at(&x->plan->plan, child->cols, struct plan_col);
     if (a->op.child[0])
-        a->op.child[0]->drained = true;
+        a->op.child[0]->drained = !plan->order.n;
     a->plan = plan;
+    a->runs = (struct agg_runs){.input = a->op.child[0], .keys = plan->order};
     a->n_groups = plan->groups.n;
     a->n_calls = plan->calls.n;
     a->n_sets = plan->sets.n;

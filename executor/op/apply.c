@@ -11,7 +11,8 @@ struct apply_op {
     const struct plan_apply *plan;
     struct program condition;
     struct batch *left;
-    struct batch *answers; /* for its live rows, by the subplan for many; NULL: none */
+    struct batch *answers;         /* by the subplan for many, `repeats` a row; NULL: none */
+    uint32_t asked_from, asked_to; /* the live rows that they are for */
     uint32_t at; /* live row being served; its inner plan is open when `open` */
     bool open, matched;
     uint32_t n_left, n_right;
@@ -80,24 +81,39 @@ static void end_row(struct apply_op *a)
         drop_left(a);
 }
 
+/* For as many of the next outer rows as a batch has answers for. */
 static int ask_together(struct apply_op *a, struct err *err)
 {
     struct exec *x = a->op.x;
-    uint32_t n = batch_count(a->left), n_args = a->plan->outer_from.n;
-    if (!may_ask_many(x, a->plan->many, n))
+    uint32_t n = batch_count(a->left) - a->at, n_args = a->plan->outer_from.n;
+    uint32_t repeats = a->plan->repeats, rows[BATCH_ROWS];
+    bool may = repeats && repeats <= BATCH_ROWS && may_ask_many(x, a->plan->many, n);
+    n = may && n > BATCH_ROWS / repeats ? BATCH_ROWS / repeats : n;
+    batch_destroy(a->answers);
+    a->answers = NULL;
+    a->asked_from = a->at;
+    a->asked_to = a->at + n;
+    if (!may)
         return 0;
-    uint32_t *rows = arena_array(a->left->arena, uint32_t, n);
     struct vec *args = arena_array(a->left->arena, struct vec, n_args);
-    for (uint32_t i = 0; i < n; i++)
-        rows[i] = batch_row(a->left, i);
+    for (uint32_t i = 0; i < n * repeats; i++)
+        rows[i] = batch_row(a->left, a->at + i / repeats);
     for (uint32_t k = 0; k < n_args; k++)
         args[k] = a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, k)];
-    return ask_many(x, a->plan->many, args, rows, n, &a->answers, err);
+    return ask_many(x, a->plan->many, args, rows, n * repeats, &a->answers, err);
 }
 
-static bool is_answered(const struct apply_op *a, uint32_t at)
+static uint32_t first_answer(const struct apply_op *a)
 {
-    return a->answers && at < a->answers->n_rows && many_says(a->answers, PLAN_MANY_KNOWN, at);
+    return (a->at - a->asked_from) * a->plan->repeats;
+}
+
+static bool is_answered(const struct apply_op *a)
+{
+    bool is = a->answers && a->at < a->asked_to;
+    for (uint32_t i = 0; is && i < a->plan->repeats; i++)
+        is = many_says(a->answers, PLAN_MANY_KNOWN, first_answer(a) + i);
+    return is;
 }
 
 /* The next outer rows, as far as they are. */
@@ -105,11 +121,13 @@ static struct batch *serve_answered(struct apply_op *a)
 {
     struct batch *b = batch_for(a->op.x, a->n_left + a->n_right);
     uint32_t left[BATCH_ROWS], right[BATCH_ROWS], n = 0;
-    for (; is_answered(a, a->at); a->at++) {
-        left[n] = batch_row(a->left, a->at);
-        right[n] = a->at;
-        n += a->plan->join_type == PLAN_JOIN_LEFT ||
-             many_says(a->answers, PLAN_MANY_HAS_ROW, a->at);
+    for (; is_answered(a); a->at++) {
+        for (uint32_t i = 0; i < a->plan->repeats; i++) {
+            left[n] = batch_row(a->left, a->at);
+            right[n] = first_answer(a) + i;
+            n += (i == 0 && a->plan->join_type == PLAN_JOIN_LEFT) ||
+                 many_says(a->answers, PLAN_MANY_HAS_ROW, right[n]);
+        }
     }
     b->n_rows = n;
     for (uint32_t c = 0; c < a->n_left; c++)
@@ -182,12 +200,12 @@ static int next_pairs(struct op *op, uint32_t rows_max, struct batch **out, stru
                 return rc;
             for (uint32_t c = 0; c < a->n_left; c++)
                 vec_flatten(&a->left->cols[c], a->left->sel, a->left->n_sel, a->left->arena);
-            a->at = 0;
+            a->at = a->asked_to = 0;
             a->open = false;
-            if ((rc = ask_together(a, err)))
-                return rc;
         }
-        if (is_answered(a, a->at)) {
+        if (a->at == a->asked_to && ask_together(a, err))
+            return err->code;
+        if (is_answered(a)) {
             *out = serve_answered(a);
             return 0;
         }

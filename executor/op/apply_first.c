@@ -2,9 +2,12 @@
  * spans of a batch go to storage together, those that overlap in a further request. */
 #include "executor/op/apply_first.h"
 
+#include <string.h>
+
 #include "base/compute.h"
 #include "base/sort.h"
 #include "executor/op/scan.h"
+#include "executor/row_key.h"
 #include "executor/row_store.h"
 
 #define NONE UINT32_MAX
@@ -18,8 +21,15 @@ struct want {
     uint32_t ordinal; /* of its span in the request */
 };
 
+/* One of the first rows of a span so far. */
+struct first {
+    uint32_t row;          /* of `found`, or NONE */
+    struct bytes_view key; /* by the plan's order */
+};
+
 struct search {
     struct op *op, *scan;
+    const struct plan_apply *plan;
     struct arena arena;
     struct kv_scan_spec spec;
     struct want *wants;
@@ -39,13 +49,13 @@ static int compare_wants(const void *a, const void *b, void *ctx)
 static int make_wants(struct search *s, const struct batch *left, struct err *err)
 {
     struct exec *x = s->op->x;
-    const struct plan_apply *plan = (const struct plan_apply *)s->op->plan;
+    const struct plan_apply *plan = s->plan;
     struct datum *values = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     struct datum *before = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     int rc = 0;
     for (uint32_t k = 0; k < plan->outer.n; k++) /* a slot may be an enclosing query's too */
         before[k] = x->outer[plan_list_get(&x->plan->plan, plan->outer, k)];
-    for (uint32_t i = 0; !rc && i < batch_count(left); i++) {
+    for (uint32_t i = 0; !rc && i < batch_count(left); i += plan->repeats) {
         struct want *w = &s->wants[s->n_wants];
         bool is_empty;
         for (uint32_t k = 0; k < plan->outer.n; k++)
@@ -53,7 +63,7 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
                                   batch_row(left, i));
         exec_set_slots(x, plan->outer, values);
         rc = scan_make_span(s->scan, &s->arena, &w->span, &is_empty, err);
-        w->span.wants_one = true;
+        w->span.wants_one = plan->repeats == 1 && !plan->order.n;
         w->row = batch_row(left, i);
         s->n_wants += !rc && !is_empty;
         compute_tick(2);
@@ -86,37 +96,56 @@ static uint32_t choose_spans(struct search *s, struct kv_span *spans)
     return n;
 }
 
-static void keep_firsts(struct search *s, struct batch *b, uint32_t *firsts)
+/* Among a span's firsts, behind its equals. False: it is none of them. */
+static bool place_row(struct search *s, struct first *firsts, uint32_t row, const struct buf *key)
+{
+    uint32_t n = s->plan->repeats, at = n;
+    struct bytes_view own = view_of(key->data, (uint32_t)key->len);
+    while (at && (firsts[at - 1].row == NONE || view_compare(&own, &firsts[at - 1].key) < 0))
+        at--;
+    if (at == n)
+        return false;
+    memmove(firsts + at + 1, firsts + at, (n - at - 1) * sizeof *firsts);
+    firsts[at] = (struct first){row, view_copy(&s->arena, key->data, own.len)};
+    return true;
+}
+
+static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
 {
     uint32_t live = batch_count(b), n = 0;
     uint16_t *sel = arena_alloc(b->arena, (live + 1) * sizeof *sel);
     struct vec *ordinals = &b->cols[b->n_cols - 1];
-    vec_flatten(ordinals, b->sel, b->n_sel, b->arena);
+    struct buf key = {0};
+    buf_extend(&key, 1); /* without an order keys are empty, but not NULL */
+    for (uint32_t c = s->plan->order.n ? 0 : b->n_cols - 1; c < b->n_cols; c++)
+        vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (uint32_t i = 0; i < live; i++) {
-        uint32_t *first = &firsts[((const int32_t *)ordinals->data)[batch_row(b, i)]];
-        if (*first != NONE)
-            continue;
-        *first = s->found.n + n;
-        sel[n++] = (uint16_t)batch_row(b, i);
+        uint32_t row = batch_row(b, i);
+        size_t span = (size_t)((const int32_t *)ordinals->data)[row];
+        row_key_make(&s->op->x->plan->plan, s->plan->order, b, row, &key);
+        if (place_row(s, firsts + span * s->plan->repeats, s->found.n + n, &key))
+            sel[n++] = (uint16_t)row;
     }
+    buf_done(&key);
+    compute_tick(live / 8);
     b->sel = sel;
     b->n_sel = n;
-    s->surplus += live - n;
+    s->surplus += s->plan->order.n ? live : live - n;
     s->scan->actual.rows += n;
     if (n)
         row_store_add(&s->found, b, NULL);
 }
 
-/* firsts: by span. */
-static int read_spans(struct search *s, uint32_t *firsts, struct err *err)
+/* firsts: `repeats` for each span. */
+static int read_spans(struct search *s, struct first *firsts, struct err *err)
 {
     struct exec *x = s->op->x;
     struct kv_scan *scan;
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &scan, err);
     if (rc)
         return rc;
-    for (uint32_t i = 0; i < s->spec.n_spans; i++)
-        firsts[i] = NONE;
+    for (uint32_t i = 0; i < s->spec.n_spans * s->plan->repeats; i++)
+        firsts[i].row = NONE;
     while (s->surplus <= SURPLUS_MAX) {
         struct batch *b;
         rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err);
@@ -133,7 +162,8 @@ static int read_spans(struct search *s, uint32_t *firsts, struct err *err)
 static int answer_wants(struct search *s, struct err *err)
 {
     struct kv_span *spans = arena_array(&s->arena, struct kv_span, s->n_wants + 1);
-    uint32_t *firsts = arena_array(&s->arena, uint32_t, s->n_wants + 1);
+    uint32_t repeats = s->plan->repeats;
+    struct first *firsts = arena_array(&s->arena, struct first, s->n_wants * repeats + 1);
     s->spec.spans = spans;
     s->spec.with_span = true;
     s->spec.ordered = false; /* within a span they are */
@@ -148,7 +178,8 @@ static int answer_wants(struct search *s, struct err *err)
             if (w->ordinal == NONE)
                 s->wants[left++] = *w;
             else
-                s->answers[w->row] = firsts[w->ordinal];
+                for (uint32_t i = 0; i < repeats; i++)
+                    s->answers[w->row + i] = firsts[w->ordinal * repeats + i].row;
         }
         s->n_wants = left;
     }
@@ -176,12 +207,16 @@ static void add_columns(const struct search *s, struct batch *b)
 
 static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
-    struct search s = {.op = op, .scan = op->child[1]};
+    struct search s = {.op = op, .scan = op->child[1], .plan = (const struct plan_apply *)op->plan};
     struct batch *b;
     bool is_empty;
-    int rc = op_next(op->child[0], rows_max, &b, err);
+    int rc = op_next(op->child[0], BATCH_ROWS, &b, err); /* repeats are not torn apart */
     if (rc || !b)
         return rc;
+    if (bug_if(b->sel || b->n_rows % s.plan->repeats, err)) {
+        batch_destroy(b);
+        return err->code;
+    }
     arena_init(&s.arena, op->x->env.account);
     row_store_init(&s.found, s.scan->plan->n_cols, op->x->env.account);
     s.wants = arena_array(&s.arena, struct want, b->n_rows);
@@ -213,7 +248,7 @@ int apply_first_open(struct exec *x, const struct plan_apply *plan, struct op **
     if (rc)
         return rc;
     const struct plan_op *left = (*out)->child[0]->plan, *right = (*out)->child[1]->plan;
-    if (bug_if(left->kind != PLAN_OP_CTE_SCAN || right->kind != PLAN_OP_SCAN ||
+    if (bug_if(!plan->repeats || left->kind != PLAN_OP_CTE_SCAN || right->kind != PLAN_OP_SCAN ||
                    ((const struct plan_scan *)right)->spans.n != 1 ||
                    plan->op.n_cols != left->n_cols + right->n_cols,
                err))

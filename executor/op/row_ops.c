@@ -4,6 +4,7 @@
 #include "base/compute.h"
 
 #include "executor/exec_int.h"
+#include "executor/row_key.h"
 
 /* ---- FILTER ---- */
 
@@ -264,6 +265,14 @@ static bool streams_left(const struct plan_op *plan)
            (plan->kind == PLAN_OP_HASH_JOIN && ((const struct plan_hash_join *)plan)->keeps_order);
 }
 
+/* The rows that so many groups of an aggregation over sorted input are made of; 0: many. */
+static uint32_t count_grouped(const struct op *op, uint32_t groups)
+{
+    double rows =
+        (groups + 1.0) * (double)op->child[0]->plan->rows_est / ((double)op->plan->rows_est + 1);
+    return groups && rows < BATCH_ROWS ? (uint32_t)rows + 1 : 0;
+}
+
 /* Tells the scans that rows come straight from how few are wanted. */
 static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t depth)
 {
@@ -273,6 +282,9 @@ static void expect_rows(struct op *op, uint32_t rows, bool suffice, uint32_t dep
     op->rows_suffice = suffice;
     if (kind == PLAN_OP_KEPT && op->child[1])
         expect_rows(op->child[1], rows, suffice, depth + 1);
+    if (kind == PLAN_OP_AGGREGATE && ((const struct plan_aggregate *)op->plan)->order.n &&
+        depth < DEPTH_MAX)
+        expect_rows(op->child[0], count_grouped(op, rows), false, depth + 1);
     if (streams_left(op->plan) && depth < DEPTH_MAX)
         expect_rows(op->child[0], rows, false, depth + 1);
     if (kind == PLAN_OP_FILTER || kind == PLAN_OP_LOCK_ROWS ||
@@ -307,13 +319,7 @@ static int learn_limit(struct limit_op *l, struct err *err)
 
 static void put_tie_key(struct limit_op *l, struct batch *b, uint32_t live_row, struct buf *out)
 {
-    const struct plan *plan = &l->op.x->plan->plan;
-    for (uint32_t i = 0; i < l->plan->ties.n; i++) {
-        const struct plan_sort_key *k =
-            plan_at(plan, plan_list_get(plan, l->plan->ties, i), struct plan_sort_key);
-        struct datum d = vec_datum(&b->cols[k->column], batch_row(b, live_row));
-        type_key_append(out, k->type_oid, k->desc, k->nulls_first, &d);
-    }
+    row_key_make(&l->op.x->plan->plan, l->plan->ties, b, batch_row(b, live_row), out);
 }
 
 /* Of the rows that come, those of the last key and of l->left more. */
@@ -324,7 +330,6 @@ static void keep_runs(struct limit_op *l, struct batch *b)
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (; n < live; n++) {
-        buf_reset(&key);
         put_tie_key(l, b, n, &key);
         if (key.len == l->last_key.len && memcmp(key.data, l->last_key.data, key.len) == 0)
             continue;
@@ -382,7 +387,6 @@ static int next_limit(struct op *op, uint32_t rows_max, struct batch **out, stru
         if (!l->endless)
             l->left -= live;
         if (!l->endless && l->left == 0 && l->plan->with_ties) {
-            buf_reset(&l->last_key);
             put_tie_key(l, b, live - 1, &l->last_key);
             l->in_ties = true;
         }

@@ -389,7 +389,12 @@ static void describe_join(struct planner *p, const struct pnode *n, struct buf *
                    n->index ? n->index->name : "row id", n->rel->object->name);
         add_line(p, details, "Lookup Key", n->left_keys, n->n_keys, ", ");
     } else if (n->takes_first) {
-        buf_put_text(title, "First Row of Each");
+        if (n->repeats > 1)
+            buf_printf(title, "First %u Rows of Each", n->repeats);
+        else
+            buf_put_text(title, "First Row of Each");
+        if (n->n_sort)
+            add_order(p, details, "Sort Key", n->sort, n->n_sort);
     } else {
         buf_printf(title, "%s%s%s", n->kind == PLAN_OP_APPLY ? "Apply" : "Nested Loop",
                    join_name(n->join_type), n->join_type ? " Join" : "");
@@ -415,7 +420,7 @@ static const char *plain_title(const struct pnode *n)
     case PLAN_OP_DISTINCT:
         return n->ordered ? "Unique" : "HashAggregate";
     case PLAN_OP_AGGREGATE:
-        return n->n_group ? "HashAggregate" : "Aggregate";
+        return n->n_sort ? "GroupAggregate" : n->n_group ? "HashAggregate" : "Aggregate";
     case PLAN_OP_WINDOW:
         return "WindowAgg";
     case PLAN_OP_APPEND:

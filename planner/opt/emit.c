@@ -427,6 +427,8 @@ static int emit_aggregate_mode(struct planner *p, struct pnode *n, const plan_of
     } else {
         rc = emit_columns(p, n->child[0], n->group, n->n_group, &a.groups, err);
     }
+    if (rc == 0 && n->n_sort)
+        rc = emit_sort_keys(p, n->child[0], n->sort, n->n_sort, &a.order, err);
     for (uint32_t i = 0; rc == 0 && i < n->n_calls; i++)
         rc = emit_agg_call(p, n, n->calls[i], mode, n->n_group + i, &items[i], err);
     a.calls = plan_put_list(&p->pb, items, n->n_calls);
@@ -588,12 +590,16 @@ static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, 
 {
     struct plan_apply a = {.join_type = n->join_type,
                            .memoise = is_worth_a_memo(p, n),
-                           .takes_first = n->takes_first};
+                           .takes_first = n->takes_first,
+                           .repeats = n->repeats};
     const struct query *lateral = lateral_query(p, n);
     uint32_t *slots = arena_array(p->arena, uint32_t, n->n_params + 1),
              *from = arena_array(p->arena, uint32_t, n->n_params + 1);
     emit_base(p, n, kids, &a.op);
-    int rc = lateral ? emit_many(p, lateral, false, n->child[0]->rows, &a.many, err) : 0;
+    int rc =
+        lateral ? emit_many(p, lateral, false, n->child[0]->rows, &a.many, &a.repeats, err) : 0;
+    if (rc == 0 && n->n_sort)
+        rc = emit_sort_keys(p, n->child[1], n->sort, n->n_sort, &a.order, err);
     for (uint32_t i = 0; rc == 0 && i < n->n_params; i++) {
         slots[i] = n->params[i].slot;
         rc = column_of(n->child[0], n->params[i].from, &from[i], err);
@@ -695,7 +701,7 @@ static const struct pnode *find_fragment_scan(const struct pnode *n)
 
 static bool aggregate_splits(const struct pnode *n)
 {
-    if (n->kind != PLAN_OP_AGGREGATE || n->n_sets || n->grouping)
+    if (n->kind != PLAN_OP_AGGREGATE || n->n_sets || n->grouping || n->n_sort)
         return false;
     for (uint32_t i = 0; i < n->n_calls; i++) {
         const struct agg_info *a = agg_info(n->calls[i]->func);

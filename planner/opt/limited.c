@@ -335,22 +335,87 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     return 0;
 }
 
+/* ---- groups that HAVING may turn down ---- */
+
+/* Of ORDER BY's first keys, those by which groups might be taken one after the other. */
+static uint32_t count_group_keys(const struct query *q)
+{
+    uint32_t n = 0;
+    if (!q->having || !q->limit || q->n_sets || q->has_window || q->distinct || q->has_srf)
+        return 0;
+    while (n < q->n_sort && is_grouped_by(q, q->targets[q->sort[n].target].expr))
+        n++;
+    return n;
+}
+
+uint32_t count_streaming_keys(struct planner *p, const struct query *q, const struct pnode *rows)
+{
+    uint32_t n = count_group_keys(q);
+    while (n && !node_ordered_by(rows, sort_keys(p, q), n))
+        n--;
+    return n;
+}
+
+struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *groups,
+                           uint32_t n_keys)
+{
+    struct limited l = {.p = p, .q = q, .taken = n_keys ? count_taken(p, q) : NULL};
+    if (!l.taken || n_keys == q->n_sort)
+        return groups;
+    struct pnode *n = node_limit(&l, groups, limit_value(l.taken, NULL));
+    n->with_ties = true;
+    n->sort = sort_keys(p, q);
+    n->n_sort = n_keys;
+    return n;
+}
+
+/* How many it turns down is a guess, and all rows cost more in order than as they lie. */
+static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
+                         struct err *err)
+{
+    enum { GROUPS_A_RESULT = 10 };
+    struct planner *p = l->p;
+    const struct query *q = l->q;
+    struct expr *keys[PREFIX_MAX];
+    double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
+    double group = all_rows / exprs_distinct(p, q->group, q->n_group, all_rows);
+    for (uint32_t n = 1; n <= count_group_keys(q) && n <= PREFIX_MAX; n++) {
+        struct pnode *rows;
+        keys[n - 1] = l->order[n - 1].expr;
+        double needed = limit_value(l->taken, NULL) * GROUPS_A_RESULT * group +
+                        all_rows / exprs_distinct(p, keys, n, all_rows);
+        if (needed > all_rows / 2)
+            continue;
+        int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err);
+        if (rc)
+            return rc;
+        double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
+        if (cost < least && node_ordered_by(rows, l->order, n)) {
+            least = cost;
+            *best = rows;
+        }
+    }
+    return 0;
+}
+
+/* ---- all of it ---- */
+
 static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
                         struct err *err)
 {
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
-    if ((*rows)->n_order || (*rows)->cost < SAVED_LEAST_US || q->having || q->n_sets ||
+    if ((*rows)->n_order || (*rows)->cost < SAVED_LEAST_US || q->n_sets ||
         !has_tables_only(l->p, from, &n_tables) || has_partitions(l->p, from))
         return 0;
+    if (q->having)
+        return try_streaming(l, from, rows, err);
     int rc = 0;
     for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && may_cut_by(l, n); n++)
         rc = try_prefix(l, from, n + 1, all_rows, rows, err);
     return rc;
 }
-
-/* ---- all of it ---- */
 
 int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
                      const struct expr_order *order, struct pnode **out, struct err *err)

@@ -4,7 +4,7 @@
 
 #include "types/type/user_type.h"
 
-enum { ASKED_LEAST = 8 };
+enum { ASKED_LEAST = 8, REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32 };
 
 /* Of the first entries, those that are expected to pass the rest of WHERE. */
 #define SHARE_LEAST 0.25
@@ -20,6 +20,9 @@ struct many {
     bool is_refused;
     struct expr *found, *passes; /* the span has an entry; whose row is the answer */
     const struct pnode *scan, *lookup;
+    bool may_repeat;
+    uint32_t repeats;
+    uint32_t n_sort; /* the query's, if the entries do not come in its order */
 };
 
 static bool has_plain_shape(const struct planner *p, const struct query *q)
@@ -110,10 +113,10 @@ static int plan_one(const struct many *m, bool is_exists, struct pnode **out, st
         *out = !rc && *out ? (*out)->child[0] : NULL;
         return rc;
     }
-    uint32_t n_order = is_exists ? 0 : q->n_sort;
+    uint32_t n_order = is_exists || m->n_sort ? 0 : q->n_sort;
     struct expr *limit = p->limit, *offset = p->offset;
-    struct datum one = datum_i64(1);
-    p->limit = expr_const(p->arena, TYPE_INT8, -1, &one);
+    struct datum rows = datum_i64(m->repeats);
+    p->limit = m->n_sort ? NULL : expr_const(p->arena, TYPE_INT8, -1, &rows);
     p->offset = NULL;
     int rc = plan_rel(p, m->rel, m->terms, m->n_terms, sort_keys(p, q), n_order, out, err);
     p->limit = limit;
@@ -144,6 +147,15 @@ static bool is_unique(const struct pnode *scan)
     for (uint32_t k = 0; unique && k < x->n_keys; k++)
         unique = scan->spans->eq[k] != NULL;
     return unique;
+}
+
+/* Where the first entry is not enough: are there few, which hold all that the order goes by? */
+static bool may_read_whole(const struct many *m)
+{
+    bool may = m->scan->scanned <= SHORT_SPAN_ENTRIES;
+    for (uint32_t i = 0; may && i < m->n_sort; i++)
+        may = node_find(m->scan, m->q->targets[m->q->sort[i].target].expr) >= 0;
+    return may;
 }
 
 /* ---- the plan ---- */
@@ -188,6 +200,9 @@ static struct pnode *make_first_rows(struct many *m, double asked)
     struct pnode *n = node_new(p, PLAN_OP_APPLY, l, r);
     n->join_type = PLAN_JOIN_LEFT;
     n->takes_first = true;
+    n->repeats = m->repeats;
+    n->sort = sort_keys(p, m->q);
+    n->n_sort = m->n_sort;
     n->params = m->params;
     n->n_params = l->n_outs;
     n->n_outs = l->n_outs + r->n_outs;
@@ -255,35 +270,57 @@ static int make_answers(struct many *m, struct pnode *rows, bool is_exists, stru
     return rc;
 }
 
-static int plan_many(struct planner *p, const struct query *q, bool is_exists, double asked,
-                     struct pnode **root, struct err *err)
+/* *found: m's way to the rows is set. */
+static int find_way(struct many *m, bool is_exists, bool *found, struct err *err)
 {
-    struct many m = {.p = p, .q = q};
+    double limit = is_exists || m->call ? 1 : limit_value(m->q->limit, NULL);
     struct pnode *one;
+    m->repeats = m->may_repeat && limit > 1 && limit <= REPEATS_MAX ? (uint32_t)limit : 1;
+    int rc = plan_one(m, is_exists, &one, err);
+    if (!rc && !one && !m->call && limit == m->repeats) {
+        m->n_sort = m->q->n_sort;
+        rc = plan_one(m, is_exists, &one, err);
+    }
+    *found = !rc && one && read_way(m, one);
+    if (*found && is_unique(m->scan)) {
+        m->repeats = 1;
+        m->n_sort = 0;
+    } else if (*found) {
+        *found = limit == m->repeats && ((limit == 1 && !m->n_sort) || may_read_whole(m));
+    }
+    return rc;
+}
+
+static int plan_many(struct many *m, bool is_exists, double asked, struct pnode **root,
+                     struct err *err)
+{
+    const struct query *q = m->q;
+    bool found;
     *root = NULL;
-    if (asked < ASKED_LEAST || !has_plain_shape(p, q) ||
-        !(m.rel = find_only_table(p, q, &m.terms, &m.n_terms)))
+    if (asked < ASKED_LEAST || !has_plain_shape(m->p, q) ||
+        !(m->rel = find_only_table(m->p, q, &m->terms, &m->n_terms)))
         return 0;
     for (uint32_t i = 0; q->has_agg && i < q->n_targets; i++)
-        expr_walk(q->targets[i].expr, find_call, &m);
-    if (m.is_refused || (q->has_agg && (!m.call || !is_extreme(m.call))) ||
-        (m.call && type_is_record(m.call->type)) || !(m.found = test_found(&m)))
+        expr_walk(q->targets[i].expr, find_call, m);
+    if (m->is_refused || (q->has_agg && (!m->call || !is_extreme(m->call))) ||
+        (m->call && type_is_record(m->call->type)) || !(m->found = test_found(m)))
         return 0;
-    int rc = plan_one(&m, is_exists, &one, err);
-    if (rc || !one || !read_way(&m, one) ||
-        !(is_exists || m.call || limit_value(q->limit, NULL) == 1 || is_unique(m.scan)))
-        return rc;
-    return make_answers(&m, make_first_rows(&m, asked), is_exists, root, err);
+    int rc = find_way(m, is_exists, &found, err);
+    return rc || !found ? rc : make_answers(m, make_first_rows(m, asked), is_exists, root, err);
 }
 
 int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
-              uint32_t *many, struct err *err)
+              uint32_t *many, uint32_t *repeats, struct err *err)
 {
+    struct many m = {.p = p, .q = see_through(p, q)};
     struct pnode *root;
-    int rc = plan_many(p, see_through(p, q), is_exists, fmin(asked, BATCH_ROWS), &root, err);
+    m.may_repeat = repeats && (m.q == q || !q->limit); /* the outer LIMIT was not taken over */
+    int rc = plan_many(&m, is_exists, fmin(asked, BATCH_ROWS), &root, err);
     *many = 0;
     if (rc || !root)
         return rc;
+    if (repeats)
+        *repeats = m.repeats;
     struct plan_subplan sub = {.kind = PLAN_SUB_MANY, .slot = p->b->n_ctes - 1};
     rc = emit_subplan(p, q, root, &sub, many, err);
     ++*many;

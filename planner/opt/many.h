@@ -7,15 +7,19 @@
  *
  * It takes the first entry of each outer row's span and looks its row up. Where that fails the rest
  * of WHERE, the answer is left open and the plan for one row goes on searching.
+ *
+ * Where spans are short they may be read whole: for a LATERAL subquery's first few rows, of which
+ * each is asked for by a copy of the outer row, and for an order by what the entries hold.
  */
 #ifndef CAIRN_PLANNER_OPT_MANY_H
 #define CAIRN_PLANNER_OPT_MANY_H
 
 #include "planner/opt/opt.h"
 
-/* *many: 1 + the subplan's number; 0: the query is none such, or too few rows ask it. */
+/* *many: 1 + the subplan's number; 0: the query is none such, or too few rows ask it.
+ * *repeats: plan_apply's; NULL: the caller cannot repeat. */
 int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
-              uint32_t *many, struct err *err) MUST_CHECK;
+              uint32_t *many, uint32_t *repeats, struct err *err) MUST_CHECK;
 /* The query of an APPLY that is a LATERAL subquery and nothing else; else NULL. */
 const struct query *lateral_query(const struct planner *p, const struct pnode *apply);
 

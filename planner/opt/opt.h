@@ -82,7 +82,8 @@ struct pnode {
         **right_keys; /* hash keys; lookup: left_keys are values of the leading key parts */
     uint32_t n_params;
     struct query_param *params; /* APPLY: slots fed from left columns */
-    bool takes_first;           /* APPLY: plan_apply's */
+    bool takes_first;           /* APPLY: plan_apply's; its order is `sort` */
+    uint32_t repeats;
 
     /* SORT, LIMIT, DISTINCT, AGGREGATE, WINDOW */
     uint32_t n_sort;

@@ -291,8 +291,14 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         return rc;
     struct expr **shown = calls.items;
     calls.items = guard_calls(p, shown, calls.n, node);
-    bool own_order = sort_for_calls(p, &calls, node);
+    uint32_t n_sorted = count_streaming_keys(p, q, *node);
+    bool own_order = n_sorted || sort_for_calls(p, &calls, node);
     struct pnode *a = make_aggregate(p, q, *node, &calls, shown);
+    if (n_sorted) {
+        a->order = a->sort = sort_keys(p, q);
+        a->n_order = a->n_sort = n_sorted;
+        a->startup = a->child[0]->startup;
+    }
     a->own_order = own_order;
     if (bitmap) {
         a->grouping = bitmap;
@@ -303,7 +309,7 @@ static int plan_grouping(struct planner *p, struct query *q, struct pnode **node
         struct expr **terms = NULL;
         uint32_t n = 0, cap = 0;
         split_terms(p->arena, q->having, &terms, &n, &cap);
-        *node = node_filter(p, a, terms, n);
+        *node = limit_groups(p, q, node_filter(p, a, terms, n), n_sorted);
     }
     return 0;
 }

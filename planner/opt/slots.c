@@ -121,7 +121,7 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
         .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) && !q->reads_varying};
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
-        rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, err);
+        rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
     return rc ? rc : emit_subplan(p, q, root, &sub, index, err);
 }
 

@@ -194,7 +194,7 @@ static bool check_scan(struct check *c, const struct plan_scan *s)
 static bool check_aggregate(struct check *c, const struct plan_aggregate *a, uint32_t n)
 {
     if (!has_columns(c, a->groups, n) || !has_structs(c, a->calls, sizeof(struct plan_agg_call)) ||
-        !has_structs(c, a->sets, sizeof(struct plan_list)))
+        !has_structs(c, a->sets, sizeof(struct plan_list)) || !has_sort_keys(c, a->order, n))
         return false;
     for (uint32_t i = 0; i < a->calls.n; i++) {
         const struct plan_agg_call *call =

@@ -181,7 +181,7 @@ struct plan_agg_call {
 struct plan_aggregate {
     struct plan_op op;
     uint16_t mode;           /* enum plan_agg_mode */
-    bool ordered;            /* child comes sorted by the group columns */
+    struct plan_list order;  /* COMPLETE: plan_sort_key; group columns that the child comes by */
     struct plan_list groups; /* child columns */
     struct plan_list calls;  /* offsets of struct plan_agg_call */
     struct plan_list sets; /* grouping sets: offsets of plan_list of positions into groups; n == 0:
@@ -227,7 +227,7 @@ struct plan_hash_join {
     struct plan_op op;
     uint16_t join_type;
     bool null_aware;
-    /* That of children[0], so nothing goes to disk. INNER, SEMI, ANTI; LEFT without residual. */
+    /* That of children[0]. INNER, SEMI, ANTI; LEFT without residual. */
     bool keeps_order;
     struct plan_list left_keys;  /* column numbers of children[0] */
     struct plan_list right_keys; /* of children[1]; equal types pairwise */
@@ -271,6 +271,8 @@ struct plan_apply {
     bool memoise;
     bool takes_first;            /* in a PLAN_SUB_MANY: LEFT, to the first row of a SCAN's span */
     uint32_t many;               /* as plan_subplan's */
+    uint32_t repeats;            /* with either: a row asks so often, for the 1st, 2nd ... row */
+    struct plan_list order;      /* takes_first: plan_sort_key, of the SCAN; none: as they come */
     struct plan_list outer;      /* $outer slots set ... */
     struct plan_list outer_from; /* ... from these columns of children[0] */
     plan_off condition;          /* over left ++ right */

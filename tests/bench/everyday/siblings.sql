@@ -125,3 +125,26 @@ select p.id, s.n from purchase p join (values (1, 'new'), (2, 'paid')) s (k, n) 
 limit 20;
 --: in_group_lim
 select id from purchase where id not in (select purchase_id from refund group by 1) order by id desc limit 20;
+--: having_lim groups in order, until enough have passed
+select buyer_id, count(*), sum(cents) from purchase group by buyer_id having count(*) > 5 order by buyer_id limit 20;
+--: having_text
+select page, count(*), avg(ms)::int from visit group by page having avg(ms) > 2000 order by page limit 10;
+--: having_join
+select b.id, b.name, sum(p.cents) from buyer b join purchase p on p.buyer_id = b.id group by b.id having sum(p.cents) > 100000
+order by b.id limit 20;
+--: having_two
+select buyer_id, status, count(*) from purchase group by 1, 2 having count(*) > 1 order by 1, 2 limit 20;
+--: top3_lat
+select count(*), sum(v.ms) from buyer b, lateral (select ms from visit v where v.buyer_id = b.id order by seen desc limit 3) v
+where b.id <= 3000;
+--: latest_filter
+select sum((select ms from visit v where v.buyer_id = b.id and ms < 1000 order by seen desc limit 1)) from buyer b where b.id <=
+3000;
+--: latest_tie
+select sum((select ms from visit v where v.buyer_id = b.id order by seen desc, id desc limit 1)) from buyer b where b.id <= 3000;
+--: anti_join_lim
+select b.id from buyer b where not exists (select from purchase p join refund r on r.purchase_id = p.id where p.buyer_id = b.id)
+order by b.id limit 20;
+--: anti_join_order
+select b.id from buyer b where not exists (select from purchase p join visit v on v.id = p.id where p.buyer_id = b.id and v.ms >
+4900) order by b.id limit 20;
