@@ -36,7 +36,11 @@ struct cost_choice {
     const char *chosen, *runner_up; /* for EXPLAIN alone, in the planner's arena */
 };
 
+struct stat_keys;
+
 struct cost_judge {
+    /* stat/stat_keyed.h, with planner_options.ctx. NULL = not known; stays while planning. */
+    const struct stat_keyed *(*keyed)(void *ctx, const struct stat_keys *keys);
     const struct cost_model *(*model)(struct cost_judge *j); /* NULL = none; stays while planning */
     bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
     struct cost_choice choice; /* the planner's answer */

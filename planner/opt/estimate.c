@@ -287,14 +287,9 @@ static double unseen_share(struct planner *p, const struct expr *e, const struct
 /* Share of the rows for which the term is true, by its column's statistics; < 0 = cannot tell. */
 static double try_values(struct planner *p, struct expr *e)
 {
-    enum {
-        CANNOT = EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_PARAM | EXPR_HAS_OUTER |
-                 EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS |
-                 EXPR_HAS_AGG | EXPR_HAS_WINDOW
-    };
     struct probe b = {.p = p};
     const struct rel *rel;
-    if (!(expr_traits(e) & EXPR_HAS_COLUMN) || (expr_traits(e) & CANNOT))
+    if (!(expr_traits(e) & EXPR_HAS_COLUMN) || (expr_traits(e) & TRAITS_NOT_TRIED))
         return -1;
     expr_walk(e, same_column, &b);
     const struct rel_column *c = b.column ? base_column(p, b.column, &rel) : NULL;

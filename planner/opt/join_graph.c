@@ -122,8 +122,21 @@ static uint32_t narrowest(const struct key_class *c, uint64_t set)
 
 /* ---- shares ---- */
 
+/* Where one side's conditions pick keys of which the other has many rows, or none of those. */
+static double share_by_picks(struct planner *p, const struct group *g, const struct edge *e)
+{
+    double share = 0;
+    for (int side = 0; side < 2 && share <= 0; side++) {
+        const struct unit *u = &g->units[side ? last_of(e->units) : first_of(e->units)];
+        struct picked picked = {u->rel, e->keys[side], u->terms, u->n_terms, u->node->rows};
+        share = u->rel ? picked_share(p, &picked, e->keys[!side]) : 0;
+    }
+    return share;
+}
+
 /* Equalities between the same two units are one key: the later ones share what it adds. */
-static void weigh_edge(struct planner *p, struct join_graph *graph, struct edge *e)
+static void weigh_edge(struct planner *p, const struct group *g, struct join_graph *graph,
+                       struct edge *e)
 {
     struct expr *left[KEYS_TOGETHER_MAX], *right[KEYS_TOGETHER_MAX];
     struct join_size size = {.left = graph->rows[first_of(e->units)],
@@ -141,7 +154,8 @@ static void weigh_edge(struct planner *p, struct join_graph *graph, struct edge 
         right[size.n_keys++] = other->keys[1];
         before *= other->share;
     }
-    e->share = before > 0 ? fmin(keys_share(p, &size) / before, 1) : 1;
+    double picked = size.n_keys == 1 ? share_by_picks(p, g, e) : 0;
+    e->share = before > 0 ? fmin((picked > 0 ? picked : keys_share(p, &size)) / before, 1) : 1;
 }
 
 /* What all arms of an OR say of one unit alone was asked of that unit already (factor.c). */
@@ -182,7 +196,7 @@ static void add_edge(struct planner *p, const struct group *g, struct join_graph
     if (__builtin_popcountll(units) == 2 &&
         as_hash_key(p, e->term, &g->units[first_of(units)].rels, &g->units[last_of(units)].rels,
                     &e->keys[0], &e->keys[1]))
-        weigh_edge(p, graph, e);
+        weigh_edge(p, g, graph, e);
     else
         e->share = fmin(term_selectivity(p, e->term) / share_said(p, g, e), 1);
     if (is_chained(e))

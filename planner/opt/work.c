@@ -9,6 +9,7 @@
 enum {
     CARRIED_BYTES = 16,     /* of text, that take as long to copy as a value */
     SET_TERMS = 4,          /* a search in a set of values */
+    TABLES_MAX = 12,        /* of a subquery, that are counted */
     CODED_VALUES_MAX = 200, /* a column of so few lies in its blocks as codes of a dictionary */
     ROWS_LEAST = 100,       /* for fewer no estimate is worth its time */
     TABLE_ROWS_LEAST = 100  /* the plans of smaller tables do not hang on their last flush */
@@ -58,6 +59,26 @@ static void count_value(struct counts *n, const struct expr *e)
     }
 }
 
+static uint32_t count_tables(const struct join_node *j, uint32_t most)
+{
+    if (!j || !most || j->is_leaf)
+        return j && most;
+    uint32_t right = count_tables(j->right, most - 1);
+    return right + count_tables(j->left, most - (right ? right : 1));
+}
+
+/* One that reads the row is run for it, and opens each of its tables. */
+static uint32_t count_subquery(const struct expr *e)
+{
+    const struct sub_link *link = e->extra;
+    if (!e->n_args)
+        return 1;
+    if (link && link->is_in)
+        return 4 * SET_TERMS;
+    uint32_t tables = link && link->query ? count_tables(link->query->from, TABLES_MAX) : 0;
+    return SUBQUERY_TERMS * (tables ? tables : 1);
+}
+
 static bool count_node(const struct expr *e, void *arg, bool *stop)
 {
     struct counts *n = arg;
@@ -73,9 +94,7 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
         return false; /* computed below, here a column */
     case EXPR_SUBQUERY:
     case EXPR_SUBPLAN:
-        n->terms += !e->n_args                                         ? 1
-                    : e->extra && ((struct sub_link *)e->extra)->is_in ? 4 * SET_TERMS
-                                                                       : SUBQUERY_TERMS;
+        n->terms += count_subquery(e);
         return true;
     default:
         n->terms += e->op == EXPR_IN ? 2 * (uint32_t)log2(e->n_args + 1) : 1;

@@ -55,6 +55,15 @@ check "few by ANALYZE" 1 "$(($(sevens) < 100))"
 sql "$URL" -c 'UPDATE u SET k = 7 WHERE id > 9000'
 check "many without another" 1 "$(($(sevens) > 10000))"
 
+sql "$URL" -c 'CREATE TABLE names (id int PRIMARY KEY, name text)' -c "INSERT INTO names SELECT g, 'n' || g FROM generate_series(0, 9999) g" \
+    -c 'GRANT SELECT ON u TO guest' -c 'GRANT SELECT ON names TO guest'
+named() { sql "$URL" -c "SET ROLE ${2:-NONE}" -c "EXPLAIN SELECT u.id FROM u JOIN names ON names.id = u.k WHERE $1" | sed -n '1s/.* rows=\([0-9]*\).*/\1/p'; }
+check "a name of a common key" 1 "$(($(named "name = 'n7'") > 10000))"
+check "by any condition" 1 "$(($(named "upper(name) LIKE '_7'") > 10000))"
+check "a name of another" 1 "$(($(named "name = 'n8'") < 100))"
+sql "$URL" -c 'ALTER TABLE names ENABLE ROW LEVEL SECURITY' -c 'CREATE POLICY shown ON names USING (id <> 7)'
+check "no estimate tells of a hidden row" "$(named "name = 'n8'" guest)" "$(named "name = 'n7'" guest)"
+
 printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
 check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
 printf -- '-- first;\nSELECT v FROM t WHERE k = 7; \nSELECT v FROM t WHERE k = 8; -- last\n-- end\n' >"$DIR/statements"

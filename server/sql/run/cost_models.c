@@ -7,6 +7,7 @@
 #include "base/cpu_clock.h"
 #include "base/env.h"
 #include "base/mem.h"
+#include "server/sql/run/statistics_keyed.h"
 
 enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL }; /* of cost_model */
 
@@ -295,7 +296,8 @@ void session_judge_open(struct task *task, struct session *s, struct session_jud
                         struct planner_options *options)
 {
     options->machine = cost_models_machine(task, s->node);
-    *j = (struct session_judge){.judge = {give_model, wants_learned}, .session = s};
+    *j = (struct session_judge){.judge = {session_keyed_rows, give_model, wants_learned},
+                                .session = s};
     options->judge = &j->judge;
     options->seed = (uint32_t)s->settings->s.plan_seed;
 }

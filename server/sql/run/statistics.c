@@ -5,40 +5,47 @@
  * when the planner has returned, and the statement is planned once more. That happens at the first
  * statement that wants to know of a table's columns, and each time it has doubled or a fifth of its
  * rows were written. What ANALYZE found (stored with the table's descriptor) is preferred until one
- * of the two happens. */
+ * of the two happens. The rows of common keys (stat_keyed.h) are asked for and kept alike. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/compute.h"
 #include "base/core.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
 #include "server/sql/run/run.h"
+#include "server/sql/run/statistics_keyed.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/type.h"
 
 enum { ASKED_MAX = 16, TABLES_MAX = 1024, SAMPLE_ROWS = 4000, RUN_ROWS = 256, ROUNDS_MAX = 8 };
 /* Rows of the sample are kept of so many columns, of a table that has so many rows. */
 enum { KEPT_COLUMNS_MAX = 32, KEPT_ROWS_LEAST = 1000 };
+enum { KEYED_MAX = 4 }; /* read after one round of planning */
 
 struct entry {
     struct arena arena;
-    storage_id storage;
-    uint64_t changes; /* statistics_changes, when it was sampled */
+    storage_id storage; /* of keyed rows: name_keys */
+    uint64_t changes;   /* statistics_changes, when it was sampled */
     struct list_node lru;
-    struct stat_table table;
+    struct stat_table table; /* of keyed rows: `rows` alone */
+    struct stat_keyed keyed;
 };
 
 /* One statement being planned: other sessions' are planned meanwhile, for planning gives way. */
 struct planning {
     struct planning *next;
     const struct session *session;
+    struct arena *arena;
     bool is_last; /* round: it makes do with what there is */
     uint32_t n_tables, n_asked;
     const struct cat_object *asked[ASKED_MAX];
     struct stat_missing missing[ASKED_MAX];
+    uint32_t n_keyed;
+    struct stat_keys *keyed; /* KEYED_MAX, once there is any */
 };
 
 struct stat_cache {
@@ -246,6 +253,17 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
     return rc;
 }
 
+static void remember(struct stat_cache *c, struct entry *e)
+{
+    struct entry *old = intmap_get(&c->by_storage, e->storage);
+    if (old)
+        forget(c, old);
+    intmap_put(&c->by_storage, e->storage, e);
+    list_push_back(&c->lru, &e->lru);
+    if (c->by_storage.count > TABLES_MAX)
+        forget(c, container_of(list_first(&c->lru), struct entry, lru));
+}
+
 /* A table that cannot be sampled has no statistics until it has grown: no reason to fail. */
 static void sample_into(struct task *task, struct session *s, const struct cat_object *table)
 {
@@ -258,14 +276,32 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
     if (session_sample_table(task, s, table, SAMPLE_ROWS, false, &arena, &e->table, &ignored))
         e->table.n_columns = 0;
     e->arena = arena;
-    struct stat_cache *c = s->sql_core->stats;
-    struct entry *old = intmap_get(&c->by_storage, e->storage);
-    if (old)
-        forget(c, old);
-    intmap_put(&c->by_storage, e->storage, e);
-    list_push_back(&c->lru, &e->lru);
-    if (c->by_storage.count > TABLES_MAX)
-        forget(c, container_of(list_first(&c->lru), struct entry, lru));
+    remember(s->sql_core->stats, e);
+}
+
+static uint64_t name_keys(const struct stat_keys *keys)
+{
+    uint64_t name = hash_combine(keys->table->relation->storage, (uint64_t)keys->attnum);
+    for (const struct datum *k = keys->keys; k < keys->keys + keys->n; k++)
+        name = hash_bytes(&k->u, phys_width[k->kind], name);
+    return name;
+}
+
+static void read_keyed_into(struct task *task, struct session *s, const struct stat_keys *keys)
+{
+    const struct kv_schema *schema = keys->table->relation->schema;
+    struct arena arena;
+    struct err ignored;
+    uint64_t bytes;
+    arena_init(&arena, NULL);
+    struct entry *e = arena_new(&arena, struct entry);
+    e->storage = name_keys(keys);
+    e->changes = statistics_changes(s->node, schema->home);
+    kv_size_est(s->node->kv, schema, &e->table.rows, &bytes);
+    if (statistics_read_keyed(task, s, keys, &arena, &e->keyed, &ignored))
+        e->keyed.n_columns = 0;
+    e->arena = arena;
+    remember(s->sql_core->stats, e);
 }
 
 /* ---- asking ---- */
@@ -296,14 +332,46 @@ bool statistics_stale(uint64_t rows, uint64_t then, uint64_t now)
     return now > then + rows / 5 + CHANGES_LEAST;
 }
 
+static struct planning *planning_of(const struct session *s)
+{
+    struct planning *p = s->sql_core->stats->plannings;
+    while (p && p->session != s)
+        p = p->next;
+    return p;
+}
+
+static bool is_current(const struct entry *e, uint64_t rows, uint64_t changes)
+{
+    return !statistics_outgrown(e->table.rows, rows) && changes >= e->changes &&
+           !statistics_stale(rows, e->changes, changes);
+}
+
+const struct stat_keyed *session_keyed_rows(void *session, const struct stat_keys *keys)
+{
+    struct session *s = session;
+    const struct kv_schema *schema = keys->table->relation->schema;
+    struct planning *p = planning_of(s);
+    uint64_t rows, bytes, name = name_keys(keys);
+    if (!p || !schema)
+        return NULL;
+    kv_size_est(s->node->kv, schema, &rows, &bytes);
+    const struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
+    bool has_it = e && is_current(e, rows, statistics_changes(s->node, schema->home));
+    for (uint32_t i = 0; i < p->n_keyed; i++)
+        has_it |= name_keys(&p->keyed[i]) == name;
+    if (!has_it && !p->is_last && p->n_keyed < KEYED_MAX) {
+        p->keyed = p->keyed ? p->keyed : arena_array(p->arena, struct stat_keys, KEYED_MAX);
+        p->keyed[p->n_keyed++] = *keys;
+    }
+    return e ? &e->keyed : NULL;
+}
+
 const struct stat_table *session_table_stats(void *session, const struct cat_object *table)
 {
     struct session *s = session;
     struct stat_cache *c = s->sql_core->stats;
     const struct cat_relation *r = table->relation;
-    struct planning *p = c->plannings;
-    while (p && p->session != s)
-        p = p->next;
+    struct planning *p = planning_of(s);
     if (p)
         p->n_tables++;
     if (!r->schema)
@@ -315,8 +383,7 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
         !statistics_stale(rows, 0, changes))
         return r->statistics;
     struct entry *e = intmap_get(&c->by_storage, r->storage);
-    if (e && !statistics_outgrown(e->table.rows, rows) && changes >= e->changes &&
-        !statistics_stale(rows, e->changes, changes))
+    if (e && is_current(e, rows, changes))
         return &e->table;
     if (!p || p->is_last || p->n_asked == ASKED_MAX)
         return e ? &e->table : NULL;
@@ -404,13 +471,16 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         return job.rc;
     }
     for (int round = 0;; round++) {
-        struct planning planning = {.session = s, .is_last = round == ROUNDS_MAX};
+        struct planning planning = {.session = s, .arena = arena, .is_last = round == ROUNDS_MAX};
         struct stat_cache *c = s->sql_core->stats;
         int rc = plan_here(task, &planning, c, statement, options, arena, out, err);
-        if (rc || !has_missed(&planning, statement))
+        bool missed = !rc && has_missed(&planning, statement);
+        if (rc || (!missed && !planning.n_keyed))
             return rc;
-        for (uint32_t i = 0; i < planning.n_asked; i++)
+        for (uint32_t i = 0; missed && i < planning.n_asked; i++)
             sample_into(task, s, planning.asked[i]);
+        for (uint32_t i = 0; i < planning.n_keyed; i++)
+            read_keyed_into(task, s, &planning.keyed[i]);
         rc = task_check(task, err);
         if (rc)
             return rc;
