@@ -43,7 +43,8 @@ struct cost_judge {
     const struct stat_keyed *(*keyed)(void *ctx, const struct stat_keys *keys);
     const struct cost_model *(*model)(struct cost_judge *j); /* NULL = none; stays while planning */
     bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
-    struct cost_choice choice; /* the planner's answer */
+    const struct given_rows *given; /* opt/given_rows.h; NULL: all rows are estimated */
+    struct cost_choice choice;      /* the planner's answer */
 };
 
 enum dispute_state { DISPUTE_OPEN, DISPUTE_KEPT, DISPUTE_PINNED };

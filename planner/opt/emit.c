@@ -4,6 +4,7 @@
 #include "planner/catalog/collation.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit_index.h"
+#include "planner/opt/given_rows.h"
 #include "planner/opt/many.h"
 
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err);
@@ -51,6 +52,7 @@ void emit_base(struct planner *p, const struct pnode *n, const plan_off *childre
         buf_init(&title);
         buf_init(&details);
         describe_node(p, n, &title, &details);
+        given_describe(p, n, &details);
         op->title = plan_put_str(&p->pb, buf_text(&title));
         op->details = details.len ? plan_put_str(&p->pb, buf_text(&details)) : 0;
         buf_done(&title);
@@ -778,6 +780,7 @@ static int emit_children(struct planner *p, struct pnode *n, plan_off *kids, str
 static int emit_plain(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
     plan_off kids[2] = {0, 0};
+    n = given_unfiltered(p, n);
     int rc = emit_children(p, n, kids, err);
     if (rc)
         return rc;

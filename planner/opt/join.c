@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "planner/opt/given_rows.h"
 #include "planner/opt/partitioned.h"
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,
@@ -137,6 +138,17 @@ static int plan_once(struct planner *p, struct rel *rel, struct expr **terms, ui
         *made = arena_memdup(p->arena, out, sizeof *out);
     *out = **made;
     return rc;
+}
+
+static int take_given_rows(struct planner *p, const struct rel *rel, struct unit *u,
+                           struct err *err)
+{
+    int rc = given_set_of(p, rel->number, &u->set, err);
+    if (rc || !u->set)
+        return rc;
+    u->node->set = u->set;
+    u->node->rows = given_rows_or(p, u->set, u->node->rows);
+    return 0;
 }
 
 /* ---- a group of inner joins ---- */
@@ -419,10 +431,13 @@ static int plan_tree(struct planner *p, struct join_node *from, struct expr **te
         relset_add_join(&out->rels, from);
         return 0;
     }
-    if (from->is_leaf && p->subqueries && p->b->rels[from->rel]->kind == REL_SUBQUERY)
-        return plan_once(p, p->b->rels[from->rel], terms, n_terms, out, err);
-    if (from->is_leaf)
-        return plan_leaf(p, p->b->rels[from->rel], terms, n_terms, order, n_order, out, err);
+    if (from->is_leaf) {
+        struct rel *rel = p->b->rels[from->rel];
+        int rc = p->subqueries && rel->kind == REL_SUBQUERY
+                     ? plan_once(p, rel, terms, n_terms, out, err)
+                     : plan_leaf(p, rel, terms, n_terms, order, n_order, out, err);
+        return rc ? rc : take_given_rows(p, rel, out, err);
+    }
     if (from->type != PLAN_JOIN_INNER && !is_movable(p, from))
         return plan_outer(p, from, terms, n_terms, order, n_order, out, err);
     return plan_top(p, from, terms, n_terms, order, n_order, out, err);

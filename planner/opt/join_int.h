@@ -29,6 +29,7 @@ struct unit {
     struct pnode *node;
     struct relset rels;
     uint64_t members;    /* the units of its group that it is made of */
+    uint64_t set;        /* given_rows.h */
     struct rel *rel;     /* a base table that look-ups may reach; NULL otherwise */
     struct rel *again;   /* or one that may be planned for an outer row (again.h) */
     struct expr **terms; /* that rel's own terms */

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "planner/opt/again.h"
+#include "planner/opt/given_rows.h"
 #include "planner/opt/join_int.h"
 #include "types/expr/imply.h"
 
@@ -524,6 +525,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     struct unit u = *c->best;
     double own = fmax(n->cost - l->node->cost - (r ? r->node->cost : 0), 0);
     n->null_aware = c->ask->null_aware;
+    n->set = u.set;
     u.node = forget_computed(c->p, n);
     u.unread = c->in_order ? c->p->unread_in_order : share_unread(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
@@ -717,6 +719,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     if (rc)
         return rc;
     *out = (struct unit){.rels = l->rels, .members = l->members | r->members};
+    out->set = l->set && r->set ? l->set | r->set : 0;
     if (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI)
         relset_join(&out->rels, &r->rels);
     struct unit fed = split_params(p, l, r, out);
@@ -726,7 +729,9 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     }
     sort_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
     t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
-    out->excess = find_excess(p, l, r, &t, ask->type);
+    double given = given_rows_or(p, out->set, 0);
+    t.rows = given > 0 ? given : t.rows;
+    out->excess = given > 0 ? 0 : find_excess(p, l, r, &t, ask->type);
     struct unit deciding;
     if ((rc = find_deciding(p, l, r, ask, &deciding, err)))
         return rc;

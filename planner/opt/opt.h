@@ -45,6 +45,7 @@ struct pnode {
     double startup;          /* of it: before the first row */
     struct plan_work work;
     uint64_t rels;           /* those of the first 64 relations that it reads */
+    uint64_t set;            /* whose rows it gives (given_rows.h); 0: nobody asks */
     double fetched;          /* SCAN: rows that pass its tests, if it has any */
     double sifted;           /* SCAN: the share of them that the key filters of joins drop */
     uint32_t n_order; /* the order its rows come in */

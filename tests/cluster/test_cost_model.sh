@@ -64,6 +64,18 @@ check "a name of another" 1 "$(($(named "name = 'n8'") < 100))"
 sql "$URL" -c 'ALTER TABLE names ENABLE ROW LEVEL SECURITY' -c 'CREATE POLICY shown ON names USING (id <> 7)'
 check "no estimate tells of a hidden row" "$(named "name = 'n8'" guest)" "$(named "name = 'n7'" guest)"
 
+pairs='SELECT count(*) FROM t a JOIN u b ON b.k = a.k WHERE a.id <= 100 AND b.id <= 9000 AND EXISTS (SELECT FROM u WHERE u.id = a.id)'
+counted() { sql "$URL" -c "EXPLAIN (ANALYZE, SETS) $1" | sed -n 's/.* rows=\([0-9]*\) loops.*/\1/p; s/^ *Set: //p' | grep -x -B 1 "$2" | head -n 1; }
+check "a set is counted without key filters" 9000 "$(counted 'SELECT 1 FROM t a JOIN u b ON b.k = a.k WHERE a.id = 1 AND b.id <= 9000' 1)"
+check "and so is a join" 18 "$(counted 'SELECT 1 FROM t a JOIN u b ON b.k = a.k WHERE a.id <= 2 AND b.id <= 9000' 0+1)"
+joined() { sql "$URL" -c "EXPLAIN (ROWS '$1') SELECT a.v, b.k FROM t a JOIN u b ON b.id = a.k WHERE a.v = 1" | grep -o '[A-Za-z]* Join\|rows=[0-9]*' | sed -n "$2"p; }
+check "given rows are taken" "rows=777" "$(joined '0+1=777' 1)"
+check "and choose the plan" "Lookup Join, Hash Join" "$(joined '0=1' 2), $(joined '0=900000' 2)"
+check "but change no answer" "$(sql "$URL" -c "$pairs")" "$(sql "$URL" -c "EXPLAIN (ANALYZE, SETS, ROWS '0=1 1=0') $pairs" | sed -n 's/.* rows=\([0-9]*\) loops.*/\1/p' | sed -n 2p)"
+for bad in 0 0= =1 0+=1 64=1 0=-1 0=1x 0=99999999999999999999999; do
+    check "no count: $bad" "ERROR:  22023" "$(code -c "EXPLAIN (ROWS '$bad') SELECT 1")"
+done
+
 printf 'SELECT v FROM t\n WHERE k = 7 AND v = 3;\n\nSELECT v FROM t WHERE id = 5;\n' >"$DIR/statements"
 check "advised and tried" 1 "$(status index try <"$DIR/statements" | grep -c '^CREATE INDEX ON public.t (k, v); -- statements: 1, .* measured')"
 printf -- '-- first;\nSELECT v FROM t WHERE k = 7; \nSELECT v FROM t WHERE k = 8; -- last\n-- end\n' >"$DIR/statements"

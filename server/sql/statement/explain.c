@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "planner/explain_model.h"
+#include "planner/opt/given_rows.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/session/session_role.h"
@@ -13,7 +14,8 @@
 
 struct explain {
     struct explain_options show;
-    bool analyze, summary, cost_model, advise;
+    bool analyze, summary, cost_model, advise, sets;
+    const char *rows; /* NULL: none are given */
 };
 
 static const char *option_word(const struct ast_def_elem *e)
@@ -78,9 +80,10 @@ void explain_shape(const struct ast_explain_stmt *stmt, struct arena *arena,
 static int read_explain_options(const struct ast_explain_stmt *stmt, struct explain *x,
                                 struct err *err)
 {
-    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, ADVISE, OPTIONS = 9 };
-    static const char *const names[OPTIONS] = {"analyze", "costs",   "timing",   "summary", "wal",
-                                               "advise",  "verbose", "settings", "buffers"};
+    enum { ANALYZE, COSTS, TIMING, SUMMARY, WAL, ADVISE, SETS, OPTIONS = 10 };
+    static const char *const names[OPTIONS] = {"analyze",  "costs",  "timing", "summary",
+                                               "wal",      "advise", "sets",   "verbose",
+                                               "settings", "buffers"};
     bool on[OPTIONS] = {[COSTS] = true}, given[OPTIONS] = {0};
     *x = (struct explain){0};
     for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
@@ -88,6 +91,10 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         int which = 0;
         if (strcmp(e->name, "cost") == 0 && strcasecmp(option_word(e), "model") == 0) {
             x->cost_model = true;
+            continue;
+        }
+        if (strcmp(e->name, "rows") == 0) {
+            x->rows = option_word(e);
             continue;
         }
         while (which < OPTIONS && strcmp(e->name, names[which]))
@@ -109,6 +116,7 @@ static int read_explain_options(const struct ast_explain_stmt *stmt, struct expl
         return session_unsupported(err, "COST MODEL or ADVISE in another format than text");
     if (on[ADVISE] && on[ANALYZE])
         return err_set(err, ERR_INVALID_PARAMETER_VALUE, "EXPLAIN option ADVISE excludes ANALYZE");
+    x->sets = on[SETS];
     x->advise = on[ADVISE];
     x->analyze = on[ANALYZE];
     x->show.costs = on[COSTS];
@@ -159,6 +167,17 @@ static void put_model(const struct explain *o, const struct plan *plan,
         plan_explain_model(plan, actual, judge->model(judge), &judge->choice, out);
 }
 
+static int give_rows(const struct explain *o, struct arena *arena, struct cost_judge *judge,
+                     struct err *err)
+{
+    if (!o->sets && !o->rows)
+        return 0;
+    struct given_rows *given = arena_new(arena, struct given_rows);
+    given->counts = o->sets;
+    judge->given = given;
+    return o->rows ? given_rows_read(o->rows, given, err) : 0;
+}
+
 static int explain_plan(struct task *task, struct utility_run *u, const struct explained *x,
                         const struct explain *o, struct buf *out, struct err *err)
 {
@@ -178,7 +197,9 @@ static int explain_plan(struct task *task, struct utility_run *u, const struct e
     uint64_t start = env_mono_ns(s->node->env);
     struct session_judge judge;
     session_judge_open(task, s, &judge, &options);
-    int rc = session_plan(task, s, x->query, &options, &arena, &bytes, err);
+    int rc = give_rows(o, &arena, &judge.judge, err);
+    if (!rc)
+        rc = session_plan(task, s, x->query, &options, &arena, &bytes, err);
     struct explain_summary summary = {
         .planning = o->summary, .planning_ms = (double)(env_mono_ns(s->node->env) - start) / 1e6};
     if (!rc && !o->analyze && bytes.refusal) {

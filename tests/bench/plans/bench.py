@@ -21,6 +21,7 @@ from server import Node, Session
 from statements import random_statements
 
 ESTIMATE_MAX_US = 80_000  # a random statement that should take longer is left out
+COUNTINGS_MAX = 6
 ANALYTIC = "SET plan_seed = 0; SET cost_model = analytic"
 
 
@@ -32,6 +33,7 @@ class Statement:
     times: dict[str, float] = field(default_factory=dict)  # microseconds by plan
     chosen: dict[str, str] = field(default_factory=dict)  # plan by cost model
     settings: dict[str, str] = field(default_factory=dict)  # that give a plan
+    options: dict[str, str] = field(default_factory=dict)  # of EXPLAIN, that go with them
     rows: str = ""  # that it gives, whatever its plan
     limit_ms: int = 5000
     planning_us: float = 1e12  # the least seen: a disturbed one would make a plan look fast
@@ -70,7 +72,7 @@ class Recorder:
 def run_once(s: Session, q: Statement, plan: str) -> bool:
     """False: it took too long."""
     started = time.time()
-    ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF) {q.sql}")
+    ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF{q.options[plan]}) {q.sql}")
     if not ran:
         q.times.setdefault(plan, 1000.0 * q.limit_ms)
         return False
@@ -82,16 +84,17 @@ def run_once(s: Session, q: Statement, plan: str) -> bool:
     return True
 
 
-def try_plan(s: Session, q: Statement, settings: str, again: bool = False) -> str | None:
+def try_plan(s: Session, q: Statement, settings: str, options: str = "", again: bool = False) -> str | None:
     """Times the plan that the settings give, if it is new, without its planning. None: it took too long."""
     s.ask(f"{settings}; SET statement_timeout = {q.limit_ms}")
     for _ in range(1 if q.times else 3):
-        planned = s.time(f"EXPLAIN (COSTS OFF) {q.sql}")
+        planned = s.time(f"EXPLAIN (COSTS OFF{options}) {q.sql}")
         if not planned:
             return None
         q.planning_us = min(q.planning_us, planned[0])
     plan = str(planned[1])
     q.settings.setdefault(plan, settings)
+    q.options.setdefault(plan, options)
     for _ in range(1 if again else 0 if plan in q.times else 2):
         if not run_once(s, q, plan):
             return None
@@ -103,7 +106,45 @@ def try_plan(s: Session, q: Statement, settings: str, again: bool = False) -> st
 def run_off(s: Session, q: Statement, plan: str, rival: str) -> None:
     """Two plans twice more, in turns: the least of many noisy times is too low, and a first run finds nothing in the caches."""
     for each in (plan, rival) * 2 if q.times[plan] > 1.05 * q.times[rival] else ():
-        try_plan(s, q, q.settings[each], again=True)
+        try_plan(s, q, q.settings[each], q.options[each], again=True)
+
+
+def read_counts(lines: list[tuple[str, ...]]) -> dict[str, int | None]:
+    """The rows of the sets that a plan names. None: it has not run once."""
+    counts: dict[str, int | None] = {}
+    rows = None
+    for line, in lines:
+        if "->  " in line or not line.startswith(" "):
+            ran = re.search(r"rows=(\d+) loops=1\)", line)
+            rows = int(ran[1]) if ran else None
+        elif line.lstrip().startswith("Set: "):
+            counts[line.split()[1]] = rows
+    return counts
+
+
+def find_true_rows(s: Session, q: Statement) -> str:
+    """Counts the sets of the chosen plan and tells the planner, until it chooses one without new sets. The option that tells them all."""
+    counts: dict[str, int] = {}
+    option = ""
+    to_the_end = re.sub(r"\s+LIMIT \d+\W*$", "", q.sql, flags=re.IGNORECASE)
+    s.ask(f"{ANALYTIC}; SET statement_timeout = 2000")
+    for _ in range(COUNTINGS_MAX):
+        wanted = read_counts(s.ask(f"EXPLAIN (SETS{option}) {q.sql}"))
+        ran = s.time(f"EXPLAIN (ANALYZE, COSTS OFF, SETS{option}) {to_the_end}") if wanted.keys() - counts.keys() else None
+        new = {name: n for name, n in read_counts(ran[1] if ran else []).items() if n is not None and name not in counts}
+        if not new:
+            break
+        counts |= new
+        option = f", ROWS '{' '.join(f'{name}={n}' for name, n in counts.items())}'"
+    return option
+
+
+def try_true_rows(s: Session, q: Statement) -> None:
+    option = find_true_rows(s, q)
+    try_plan(s, q, ANALYTIC, option)
+    plan = q.chosen["true rows"] = str(s.ask(f"EXPLAIN (COSTS OFF{option}) {q.sql}"))
+    for each in {plan, q.chosen["analytic"]}:
+        run_off(s, q, each, min(q.times, key=q.times.__getitem__))
 
 
 def is_bearable(s: Session, sql: str) -> bool:
@@ -248,16 +289,17 @@ def print_planning(sessions: dict[str, Session], statements: list[Statement]) ->
 def print_worst(sessions: dict[str, Session], statements: list[Statement], n: int) -> None:
     for q in sorted(statements, key=lambda q: min(q.times.values()) / q.times[q.chosen["analytic"]])[:n]:
         print(f"\n== {q.template}: {q.sql}")
+        print(f"-- {q.times[q.chosen['true rows']] / 1e3:.2f} ms with true rows")
         for plan in (q.chosen["analytic"], min(q.times, key=q.times.__getitem__)):
             sessions[q.data_set].ask(f"{q.settings[plan]}; SET statement_timeout = 0")
-            print(f"-- {q.times[plan] / 1e3:.2f} ms after {q.settings[plan]}")
-            print("\n".join(row[0] for row in sessions[q.data_set].ask(f"EXPLAIN ANALYZE {q.sql}")))
+            print(f"-- {q.times[plan] / 1e3:.2f} ms after {q.settings[plan]}{q.options[plan]}")
+            print("\n".join(row[0] for row in sessions[q.data_set].ask(f"EXPLAIN (ANALYZE{q.options[plan]}) {q.sql}")))
 
 
 def run(sessions: dict[str, Session], a: argparse.Namespace) -> None:
     first, recorder = sessions[a.sets[0]], Recorder()
     everything: list[Statement] = []
-    if not a.record:
+    if not a.record and not a.busy:
         print("analytic model:", first.ask("TRAIN COST MODEL (CALIBRATE)")[0][1])
     for name, s in sessions.items():
         data.write_latest(s, name)
@@ -268,6 +310,8 @@ def run(sessions: dict[str, Session], a: argparse.Namespace) -> None:
         return
     print(f"the analytic model alone has planned {len(everything)} statements, and all their plans gave as many rows")
     statements = [q for q in everything if len(q.times) > 1 and q.times[q.chosen["analytic"]] >= 1000]
+    for q in statements:
+        try_true_rows(sessions[q.data_set], q)
     choose(sessions, statements, "default", "default")
     settle(sessions, statements, "default")
     drill(sessions, statements)
@@ -299,6 +343,7 @@ def main() -> None:
     arg.add_argument("--postgres", metavar="'host=H port=P user=U'", help="a peer on this machine")
     arg.add_argument("--duckdb", type=Path, metavar="DIR", help="another: where `npm install @duckdb/node-api` was run")
     arg.add_argument("--worst", type=int, default=0, help="prints so many statements with the chosen and the best plan")
+    arg.add_argument("--busy", action="store_true", help="no calibration: on a busy machine it would make each run's plans others")
     arg.add_argument("--record", type=Path, help="only writes the pipelines to this file")
     arg.add_argument("--svg", type=Path, default=Path("build/plans.svg"))
     a = arg.parse_args()
