@@ -7,8 +7,9 @@
 #include "planner/opt/work.h"
 #include "planner/stat/stat_keyed.h"
 
-/* A key counts that has SKEW_LEAST times the average of rows, and ROWS_LEAST of them. */
-enum { SKEW_LEAST = 3, ROWS_LEAST = 200, TERMS_MAX = 8, NODES_MAX = 32 };
+/* A key counts that has SKEW_LEAST times the average of rows, and ROWS_LEAST of them. The rest
+ * bounds the time that planning takes. */
+enum { SKEW_LEAST = 3, ROWS_LEAST = 200, KEYS_MAX = 24, TERMS_MAX = 8, NODES_MAX = 32 };
 
 struct trial {
     struct planner *p;
@@ -89,7 +90,7 @@ static uint32_t count_heavy(const struct column_facts *f)
 {
     uint32_t n = 0;
     double least = fmax(SKEW_LEAST / f->distinct, ROWS_LEAST / f->rows);
-    while (n < f->stats.n_common && (double)f->stats.common_frac[n] >= least)
+    while (n < f->stats.n_common && n < KEYS_MAX && (double)f->stats.common_frac[n] >= least)
         n++;
     return n;
 }

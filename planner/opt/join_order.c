@@ -73,10 +73,16 @@ static bool is_affordable(const struct subsets *s, uint32_t all)
     return pairs <= most;
 }
 
+/* Subqueries that the join may ask instead are not paid for all rows. */
+static double score_unasked(const struct unit *u)
+{
+    return u->asks_last ? u->node->child[0]->cost : unit_score(u);
+}
+
 /* A table that is looked up is not read; everything else is. */
 static double least_score(const struct unit *l, const struct unit *r)
 {
-    double a = unit_score(l), b = unit_score(r);
+    double a = score_unasked(l), b = score_unasked(r);
     return l->rel && r->rel ? 0 : l->rel ? b : r->rel ? a : a + b;
 }
 
