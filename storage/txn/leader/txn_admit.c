@@ -74,6 +74,8 @@ struct lock_txn *txn_find_or_add(struct txn_group *g, const struct txn_call *cal
                 (!txn || txn->incarnation != call->incarnation || call->lock_epoch != g->term);
     /* A late copy of the first request of one that is parked, perhaps under an heir's name. */
     lost |= txn ? txn->parked : txn_is_kept(g, &call->txn);
+    /* One that was given up, behind the ROLLBACK TO: its locks would count as given back (L8). */
+    lost |= txn && call->seq < txn->seq;
     if (lost || (txn && (txn->phase != LOCK_ACTIVE || txn->dropping))) {
         txn_fail_locks_lost(result, err);
         return NULL;

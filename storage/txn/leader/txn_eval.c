@@ -5,6 +5,19 @@
 #include "storage/txn/leader/txn_park.h"
 #include "storage/txn/leader/txn_serial.h"
 
+/* A late request to keep or park their locks must not get its entry behind the one that ends them:
+ * it would stay without the locks, and the next leader would find a row held twice. */
+static void note_dropping(struct txn_group *g, const struct txn_command *c)
+{
+    struct buf_reader in = c->items;
+    struct txn_finish f;
+    for (uint32_t i = 0; i < c->n_items && txn_finish_take(&in, &f); i++) {
+        struct lock_txn *txn = f.what == TXN_DROP_KEPT ? lock_table_txn(&g->locks, &f.txn) : NULL;
+        if (txn && txn->phase == LOCK_ACTIVE)
+            txn->dropping = true;
+    }
+}
+
 static int eval_propose(struct task *task, struct txn_group *g, const struct txn_call *call,
                         struct txn_result *result, struct err *err)
 {
@@ -13,6 +26,8 @@ static int eval_propose(struct task *task, struct txn_group *g, const struct txn
     struct txn_command parsed;
     if (!txn_command_decode(call->body, call->body_len, &parsed))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "transaction command is malformed");
+    if (parsed.kind == TXN_FINISH)
+        note_dropping(g, &parsed);
     buf_put(&command, call->body, call->body_len);
     txn_command_set_stamp(&command, hlc_now(g->kv->hlc));
     int code = txn_group_propose(task, g, &command, &result->status, &answer, err);
@@ -227,11 +242,6 @@ int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call
     result->retry = KV_RETRY_NONE;
     result->hint = 0;
     result->clock = 0;
-    int code = call->clock ? txn_merge_clock(task, g, call->txn.gateway, call->clock, err) : 0;
-    if (code) {
-        result->status = TXN_FAILED;
-        return code;
-    }
     if (!txn_is_serving(g, result))
         return 0;
     /* These have no number: nothing keeps a late write out while they wait. */
@@ -243,7 +253,7 @@ int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call
         return 0;
     }
     raft_term term = g->term;
-    code = dispatch_call(task, g, call, result, err);
+    int code = dispatch_call(task, g, call, result, err);
     if (code) {
         assert(!err || err->code == (enum err_code)code);
         result->status = TXN_FAILED;

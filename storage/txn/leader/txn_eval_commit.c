@@ -253,9 +253,10 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
         result->status = TXN_REFUSED;
         return 0;
     }
-    if (txn->phase == LOCK_PUBLISHED || txn->spilling) {
-        result->status =
-            TXN_BUSY; /* the first try is on its way: its answer will stand in the state store */
+    /* The first try is on its way, and its answer will stand in the state store. Or a write that
+     * was given up has come during the wait for the floor. */
+    if (txn->phase == LOCK_PUBLISHED || txn->spilling || txn->running) {
+        result->status = TXN_BUSY;
         return 0;
     }
     if (txn->spill && txn->phase == LOCK_ACTIVE) {

@@ -177,6 +177,8 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
     int code = take_place(task, g, call, storage, mode, wait, &txn, result, err);
     if (code || !txn)
         return code;
+    if (txn->dropping) /* since it began to wait */
+        return txn_fail_locks_lost(result, err);
     assert(stands_alone(g, txn, storage, mode) || g->kv->faults);
     assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults); /* S6 */
     if (is_recorded(g, &txn->id, storage, mode))
@@ -278,6 +280,7 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
         (known && known != txn_state_gates(g->group, &call->txn, NULL)))
         return 0; /* COMMIT will hear of it */
     int code = 0;
+    txn->seq = call->seq; /* no request from before is served any more */
     if (txn_state_gates(g->group, &call->txn, NULL) && has_gates_since(txn, since, call->seq))
         code = record_gates(task, g, txn, since, call->seq, result, err);
     txn = lock_table_txn(&g->locks, &call->txn);

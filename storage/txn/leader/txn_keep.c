@@ -35,7 +35,7 @@ int txn_eval_keep(struct task *task, struct txn_group *g, const struct txn_call 
     struct txn_answer answer;
     if (txn && txn_is_kept(g, &call->txn))
         return 0; /* an earlier try, perhaps under another leader */
-    if (!txn || call->lock_epoch != g->term || txn->incarnation != call->incarnation)
+    if (!txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation) || txn->dropping)
         return txn_fail_locks_lost(result, err);
     if (txn->lock_count != 1 || txn->spill)
         return err_set(err, ERR_INTERNAL_ERROR, "only a single lock can be kept");

@@ -13,8 +13,8 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
               struct txn_result *result, struct err *err) MUST_CHECK;
 void txn_serve_register(struct kv *kv);
 
-/* Serves one call (not SCAN). Returns 0 or the error's code (result->status FAILED, result->retry
- * says what to do). */
+/* Serves one call (not SCAN) whose clock has been merged. Returns 0 or the error's code
+ * (result->status FAILED, result->retry says what to do). */
 int txn_eval(struct task *task, struct txn_group *g, const struct txn_call *call,
              struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_write(struct task *task, struct txn_group *g, const struct txn_call *call,

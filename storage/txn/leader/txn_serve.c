@@ -83,6 +83,11 @@ int txn_serve(struct task *task, struct txn_group *g, const struct txn_call *cal
     result->status = TXN_OK;
     if (call->op == TXN_OP_SCAN)
         return look_elsewhere(task, g, result, txn_scan_serve(task, g, call, result, err));
+    /* It may wait, and another copy be served meanwhile: only then is this one known to be new. */
+    if (call->clock && (code = txn_merge_clock(task, g, call->txn.gateway, call->clock, err))) {
+        *result = (struct txn_result){.status = TXN_FAILED, .body = result->body};
+        return explain_broken(task, call, result, code, err);
+    }
     if (answer_repeat(g, call, result, &code, err))
         return code;
     code = look_elsewhere(task, g, result, txn_eval(task, g, call, result, err));

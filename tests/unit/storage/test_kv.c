@@ -9,6 +9,7 @@
 #include "base/key.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/gateway/kv_txn.h"
+#include "storage/txn/group/txn_parked.h"
 #include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_claim.h"
 #include "tests/unit/storage/kv_cluster.h"
@@ -686,6 +687,170 @@ static void test_behind_claim(void **state)
     rt_test_run(run_behind_claim, NULL);
 }
 
+/* A transaction that has written row 1, at its leader. */
+struct straggling {
+    struct fixture f;
+    struct kv_txn *txn;
+    struct txn_group *g;
+    struct lock_txn *held;
+    struct txn_call call;
+    struct txn_result result;
+};
+
+static void init_straggling(struct task *task, struct straggling *s, uint8_t op,
+                            uint64_t spill_bytes)
+{
+    init_fixture(task, &s->f, 1, 1, spill_bytes);
+    s->txn = begin(&s->f, 0, KV_READ_COMMITTED);
+    statement(&s->f, s->txn);
+    write_row(&s->f, s->txn, KV_PUT, 1, 11);
+    s->g = txn_local_group(s->txn->kv, s->txn->parts[0].group);
+    s->held = lock_table_txn(&s->g->locks, &s->txn->id);
+    kv_txn_call_init(s->txn, &s->txn->parts[0], op, s->txn->parts[0].group, &s->call);
+}
+
+static void free_straggling(struct straggling *s)
+{
+    buf_done(&s->result.body);
+    kv_abort(s->f.task, s->txn);
+    free_fixture(&s->f);
+}
+
+/* Serves the call while `meanwhile` runs, from the call's first wait on. */
+static void serve_beside(struct task *task, struct straggling *s, task_fn *meanwhile)
+{
+    struct task *other = task_spawn_joinable(task_core(task), TASK_TXN, "t", meanwhile, s);
+    rt_ok(txn_serve(task, s->g, &s->call, &s->result, &err), &err);
+    task_join(task, other);
+}
+
+/* A request that was given up comes behind the ROLLBACK TO. Its lock would bear a number that was
+ * given back: once spilled, the row would count as neither held nor written. */
+static void run_behind_unlock(struct task *task, void *arg)
+{
+    struct straggling s = {0};
+    struct buf body = {0}, key = {0};
+    struct datum seven = datum_i64(7);
+    struct err refused;
+    init_straggling(task, &s, TXN_OP_LOCK, 1);
+    key_append(&key, &(struct key_part){.kind = PHYS_INT64, .dec_scale = -1}, &seven);
+    buf_put_varint(&body, s.f.t.schema.id);
+    buf_put_varint(&body, s.f.t.schema.version);
+    buf_put(&body, (uint8_t[]){KV_LOCK_UPDATE | TXN_LOCK_WITHOUT_ROW, KV_WAIT, 1, 0}, 4);
+    buf_put_sized(&body, key.data, key.len);
+    s.call.body = body.data;
+    s.call.body_len = body.len;
+    s.call.request = ++s.txn->parts[0].request;
+    s.call.seq = kv_savepoint(s.txn);
+    rt_ok(kv_rollback_to(task, s.txn, s.call.seq, &err), &err);
+    kv_unlock_since(task, s.txn, s.call.seq);
+    (void)!txn_serve(task, s.g, &s.call, &s.result, &refused);
+    rt_check(write_row(&s.f, s.txn, KV_INSERT, 7, 70) == KV_ROW_OK);
+    rt_check(write_row(&s.f, s.txn, KV_INSERT, 7, 71) == KV_ROW_EXISTS);
+    buf_done(&body);
+    buf_done(&key);
+    free_straggling(&s);
+}
+
+static void test_behind_unlock(void **state)
+{
+    rt_test_run(run_behind_unlock, NULL);
+}
+
+static hlc_time far_ahead(const struct straggling *s)
+{
+    return hlc_make(hlc_wall_us(s->g->kv->hlc) + UINT64_C(3600) * 1000000, 0);
+}
+
+static void run_floor_end(struct task *task, void *arg)
+{
+    struct straggling *s = arg;
+    s->held->running = 7;
+    s->g->read_floor = 0;
+}
+
+/* A write that was given up arrives while the commit waits for a new leader's floor. */
+static void run_behind_floor(struct task *task, void *arg)
+{
+    struct straggling s = {0};
+    uint8_t body[14] = {0};
+    init_straggling(task, &s, TXN_OP_COMMIT, 0);
+    store_le32(body + 4, txn_state_generation(s.g->group));
+    s.call.body = body;
+    s.call.body_len = sizeof body;
+    s.g->read_floor = far_ahead(&s);
+    serve_beside(task, &s, run_floor_end);
+    rt_check(s.result.status == TXN_BUSY);
+    s.held->running = 0;
+    free_straggling(&s);
+}
+
+static void test_behind_floor(void **state)
+{
+    rt_test_run(run_behind_floor, NULL);
+}
+
+static void run_overtaking(struct task *task, void *arg)
+{
+    struct straggling *s = arg;
+    s->held->request = s->call.request + 1;
+    hlc_merge_trusted(s->g->kv->hlc, s->call.clock);
+}
+
+/* While a copy waits for the leader's clock, its twin and the next request are served. */
+static void run_behind_clock(struct task *task, void *arg)
+{
+    struct straggling s = {0};
+    init_straggling(task, &s, TXN_OP_GATE_WAIT, 0);
+    s.call.request = 8;
+    s.call.clock = far_ahead(&s);
+    serve_beside(task, &s, run_overtaking);
+    rt_check(s.result.status == TXN_BUSY);
+    free_straggling(&s);
+}
+
+static void test_behind_clock(void **state)
+{
+    rt_test_run(run_behind_clock, NULL);
+}
+
+static void run_late_keep(struct task *task, void *arg)
+{
+    struct straggling *s = arg;
+    struct err refused;
+    (void)!txn_serve(task, s->g, &s->call, &s->result, &refused);
+}
+
+/* What is kept behind the entry that drops it would stay in the state store without its locks. */
+static void run_behind_drop(struct task *task, void *arg)
+{
+    struct straggling s = {0};
+    struct buf drop = {0};
+    struct txn_answer answer;
+    uint8_t status;
+    init_straggling(task, &s, *(const uint8_t *)arg, 0);
+    if (s.call.op == TXN_OP_KEEP) { /* of a lock alone */
+        struct lock_row *row;
+        lock_release_since(&s.g->locks, s.held, 0, UINT32_MAX);
+        rt_check(
+            lock_acquire(&s.g->locks, s.held, s.f.t.schema.id, 0, "k", 1, KV_LOCK_UPDATE, &row));
+    }
+    txn_command_begin(&drop, &(struct txn_command){.kind = TXN_FINISH, .n_items = 1}, NULL);
+    txn_finish_put(&drop, &(struct txn_finish){.what = TXN_DROP_KEPT, .txn = s.txn->id});
+    struct task *late = task_spawn_joinable(task_core(task), TASK_TXN, "t", run_late_keep, &s);
+    rt_ok(txn_send_command(task, s.txn->kv, s.call.group, &drop, 0, &answer, &status, &err), &err);
+    task_join(task, late);
+    rt_check(!txn_is_kept(s.g, &s.txn->id));
+    buf_done(&drop);
+    free_straggling(&s);
+}
+
+static void test_behind_drop(void **state)
+{
+    rt_test_run(run_behind_drop, &(uint8_t){TXN_OP_KEEP});
+    rt_test_run(run_behind_drop, &(uint8_t){TXN_OP_PARK});
+}
+
 static void add_column(struct fixture *f)
 {
     struct kv_txn *txn = begin(f, 0, KV_READ_COMMITTED);
@@ -750,6 +915,8 @@ int main(void)
         cmocka_unit_test(test_one_node),    cmocka_unit_test(test_three_nodes),
         cmocka_unit_test(test_two_cores),   cmocka_unit_test(test_spilled),
         cmocka_unit_test(test_big),         cmocka_unit_test(test_behind_claim),
+        cmocka_unit_test(test_behind_drop), cmocka_unit_test(test_behind_unlock),
+        cmocka_unit_test(test_behind_floor), cmocka_unit_test(test_behind_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
