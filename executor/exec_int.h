@@ -79,6 +79,12 @@ struct exec_subplan {
     uint64_t n_asked, n_known; /* PLAN_SUB_MANY */
 };
 
+/* While a PLAN_SUB_MANY runs: which entries of its span the copies of an outer row ask for. */
+struct entries_asked {
+    uint32_t skipped, repeats;
+    uint32_t most; /* the plan's reply: its plan_apply.repeats */
+};
+
 struct exec {
     struct exec_env env;
     struct kv_read read;
@@ -94,6 +100,7 @@ struct exec {
     uint32_t n_outer;
     struct spool **spools; /* by CTE slot */
     uint32_t n_spools;
+    struct entries_asked asked;
     struct exec_subplan *subplans;
     struct program *programs;
     bool sees_writes; /* one of them has EXPR_SEES_WRITES: rows are written one at a time */
@@ -259,10 +266,11 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
                       struct arena *arena, uint32_t *failed, struct err *err);
 /* many: 1 + a PLAN_SUB_MANY's number; 0: none. False too once it has left too much open. */
 bool may_ask_many(const struct exec *x, uint32_t many, uint32_t n_rows);
-/* args: FLAT, of which rows[0..n) ask. *out: a row for each in FLAT vectors, the caller's; NULL:
- * all is left open. No value's error comes from here: the plan for one row finds it in its turn. */
+/* args: FLAT, of which rows[0..n) ask. *out: `repeats` rows for each, a batch at most, in FLAT
+ * vectors, the caller's; NULL: all is left open.
+ * No value's error comes from here: the plan for one row finds it in its turn. */
 int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32_t *rows,
-             uint32_t n, struct batch **out, struct err *err) MUST_CHECK;
+             uint32_t n, uint32_t repeats, struct batch **out, struct err *err) MUST_CHECK;
 
 /* column: PLAN_MANY_KNOWN or PLAN_MANY_HAS_ROW. */
 static inline bool many_says(const struct batch *answers, uint32_t column, uint32_t row)

@@ -200,17 +200,19 @@ static bool is_value_error(const struct err *err)
     return strncmp(err_sqlstate(err->code), "22", 2) == 0;
 }
 
-int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32_t *rows,
-             uint32_t n, struct batch **out, struct err *err)
+/* For the entries that x->asked names. */
+static int ask_copies(struct exec *x, struct exec_subplan *s, const struct vec *args,
+                      const uint32_t *rows, uint32_t n_asking, struct batch **out, struct err *err)
 {
-    struct exec_subplan *s = &x->subplans[many - 1];
     struct batch *asking = batch_for(x, s->plan->outer.n), *b = NULL;
-    asking->n_rows = n;
+    uint32_t n = asking->n_rows = n_asking * x->asked.repeats;
+    uint32_t *copies = arena_alloc(asking->arena, n * sizeof *copies);
+    for (uint32_t i = 0; i < n; i++)
+        copies[i] = rows[i / x->asked.repeats];
     for (uint32_t c = 0; c < asking->n_cols; c++)
-        vec_gather(&asking->cols[c], &args[c], rows, n, false, asking->arena);
+        vec_gather(&asking->cols[c], &args[c], copies, n, false, asking->arena);
     int rc = run_many(x, s, asking, &b, err);
     batch_destroy(asking);
-    s->n_asked += n;
     *out = NULL;
     if (rc || !b || batch_count(b) < n || b->n_rows > n) {
         batch_destroy(b);
@@ -218,10 +220,102 @@ int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32
     }
     for (uint32_t c = 0; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], NULL, 0, b->arena);
-    for (uint32_t i = 0; i < n; i++)
-        s->n_known += many_says(b, PLAN_MANY_KNOWN, i);
     *out = b;
     return 0;
+}
+
+/* Rows whose entries have all failed the rest of WHERE so far. */
+struct open_rows {
+    uint32_t n;
+    uint32_t places[BATCH_ROWS]; /* among those that ask */
+    uint32_t rows[BATCH_ROWS];   /* of the arguments */
+    struct datum *answers;       /* of all that ask, row after row */
+    struct arena *arena;
+};
+
+static void take_answer(struct open_rows *o, uint32_t place, const struct batch *b, uint32_t row)
+{
+    for (uint32_t c = 0; c < b->n_cols; c++) {
+        struct datum d = vec_datum(&b->cols[c], row);
+        o->answers[(size_t)place * b->n_cols + c] = compute_copy_datum(&d, o->arena);
+    }
+}
+
+/* One round, over x->asked's entries. Rows that find no answer in it stay open. */
+static int ask_open(struct exec *x, struct exec_subplan *s, const struct vec *args,
+                    struct open_rows *o, struct err *err)
+{
+    uint32_t repeats = x->asked.repeats, left = 0;
+    for (uint32_t from = 0, n; from < o->n; from += n) {
+        struct batch *b;
+        n = o->n - from < BATCH_ROWS / repeats ? o->n - from : BATCH_ROWS / repeats;
+        int rc = ask_copies(x, s, args, o->rows + from, n, &b, err);
+        if (rc || !b) {
+            o->n = 0;
+            return rc;
+        }
+        for (uint32_t i = 0; i < n; i++) {
+            uint32_t at = i * repeats, end = at + repeats;
+            while (at < end && !many_says(b, PLAN_MANY_KNOWN, at))
+                at++;
+            if (at < end)
+                take_answer(o, o->places[from + i], b, at);
+            o->places[left] = o->places[from + i];
+            o->rows[left] = o->rows[from + i];
+            left += at == end;
+        }
+        batch_destroy(b);
+    }
+    o->n = left;
+    return 0;
+}
+
+/* Mends the answers by further entries, twice as many each round. */
+static int search_on(struct exec *x, struct exec_subplan *s, const struct vec *args,
+                     const uint32_t *rows, struct batch *b, struct err *err)
+{
+    const struct plan_col *declared = plan_at(&x->plan->plan, s->root->plan->cols, struct plan_col);
+    struct open_rows *o = arena_alloc(b->arena, sizeof *o);
+    int rc = 0;
+    o->n = 0;
+    for (uint32_t i = 0; i < b->n_rows; i++) {
+        o->places[o->n] = i;
+        o->rows[o->n] = rows[i];
+        o->n += !many_says(b, PLAN_MANY_KNOWN, i);
+    }
+    if (o->n < ROWS_LEAST)
+        return 0;
+    o->arena = b->arena;
+    o->answers = arena_array(b->arena, struct datum, (size_t)b->n_rows * b->n_cols);
+    for (uint32_t i = 0; i < b->n_rows; i++)
+        take_answer(o, i, b, i);
+    while (!rc && o->n >= ROWS_LEAST && x->asked.skipped + 3 * x->asked.repeats <= x->asked.most) {
+        x->asked.skipped += x->asked.repeats;
+        x->asked.repeats *= 2;
+        rc = ask_open(x, s, args, o, err);
+    }
+    for (uint32_t c = 0; !rc && c < b->n_cols; c++) {
+        vec_alloc(&b->cols[c], (enum phys_kind)b->cols[c].kind, b->n_rows, b->arena);
+        for (uint32_t i = 0; i < b->n_rows; i++)
+            vec_put_value(&b->cols[c], i, declared[c].type_oid,
+                          &o->answers[(size_t)i * b->n_cols + c], b->arena);
+        compute_tick(b->n_rows / 8);
+    }
+    return rc;
+}
+
+int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32_t *rows,
+             uint32_t n, uint32_t repeats, struct batch **out, struct err *err)
+{
+    struct exec_subplan *s = &x->subplans[many - 1];
+    x->asked = (struct entries_asked){.repeats = repeats};
+    int rc = ask_copies(x, s, args, rows, n, out, err);
+    if (*out && repeats == 1 && x->asked.most > 1)
+        rc = search_on(x, s, args, rows, *out, err);
+    s->n_asked += (uint64_t)n * repeats;
+    for (uint32_t i = 0; *out && i < n * repeats; i++)
+        s->n_known += many_says(*out, PLAN_MANY_KNOWN, i);
+    return rc;
 }
 
 /* The rows of one call. */
@@ -252,7 +346,7 @@ static int ask_together(struct exec *x, struct exec_subplan *s, struct asking *a
         a->answer_of[i] = is_known ? UINT32_MAX : n++;
     }
     return may_ask_many(x, s->plan->many, n)
-               ? ask_many(x, s->plan->many, a->args, rows, n, &a->answers, err)
+               ? ask_many(x, s->plan->many, a->args, rows, n, 1, &a->answers, err)
                : 0;
 }
 

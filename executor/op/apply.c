@@ -13,7 +13,7 @@ struct apply_op {
     struct batch *left;
     struct batch *answers;         /* by the subplan for many, `repeats` a row; NULL: none */
     uint32_t asked_from, asked_to; /* the live rows that they are for */
-    uint32_t at; /* live row being served; its inner plan is open when `open` */
+    uint32_t at;                   /* live row being served; its inner plan is open when `open` */
     bool open, matched;
     uint32_t n_left, n_right;
     struct apply_memo memo;
@@ -96,11 +96,11 @@ static int ask_together(struct apply_op *a, struct err *err)
     if (!may)
         return 0;
     struct vec *args = arena_array(a->left->arena, struct vec, n_args);
-    for (uint32_t i = 0; i < n * repeats; i++)
-        rows[i] = batch_row(a->left, a->at + i / repeats);
+    for (uint32_t i = 0; i < n; i++)
+        rows[i] = batch_row(a->left, a->at + i);
     for (uint32_t k = 0; k < n_args; k++)
         args[k] = a->left->cols[plan_list_get(&x->plan->plan, a->plan->outer_from, k)];
-    return ask_many(x, a->plan->many, args, rows, n * repeats, &a->answers, err);
+    return ask_many(x, a->plan->many, args, rows, n, repeats, &a->answers, err);
 }
 
 static uint32_t first_answer(const struct apply_op *a)

@@ -30,6 +30,7 @@ struct first {
 struct search {
     struct op *op, *scan;
     const struct plan_apply *plan;
+    uint32_t repeats, n_firsts; /* of a span's n_firsts entries the last `repeats` are asked for */
     struct arena arena;
     struct kv_scan_spec spec;
     struct want *wants;
@@ -55,7 +56,7 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
     int rc = 0;
     for (uint32_t k = 0; k < plan->outer.n; k++) /* a slot may be an enclosing query's too */
         before[k] = x->outer[plan_list_get(&x->plan->plan, plan->outer, k)];
-    for (uint32_t i = 0; !rc && i < batch_count(left); i += plan->repeats) {
+    for (uint32_t i = 0; !rc && i < batch_count(left); i += s->repeats) {
         struct want *w = &s->wants[s->n_wants];
         bool is_empty;
         for (uint32_t k = 0; k < plan->outer.n; k++)
@@ -63,7 +64,7 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
                                   batch_row(left, i));
         exec_set_slots(x, plan->outer, values);
         rc = scan_make_span(s->scan, &s->arena, &w->span, &is_empty, err);
-        w->span.wants_one = plan->repeats == 1 && !plan->order.n;
+        w->span.wants_one = s->n_firsts == 1 && !plan->order.n;
         w->row = batch_row(left, i);
         s->n_wants += !rc && !is_empty;
         compute_tick(2);
@@ -99,7 +100,7 @@ static uint32_t choose_spans(struct search *s, struct kv_span *spans)
 /* Among a span's firsts, behind its equals. False: it is none of them. */
 static bool place_row(struct search *s, struct first *firsts, uint32_t row, const struct buf *key)
 {
-    uint32_t n = s->plan->repeats, at = n;
+    uint32_t n = s->n_firsts, at = n;
     struct bytes_view own = view_of(key->data, (uint32_t)key->len);
     while (at && (firsts[at - 1].row == NONE || view_compare(&own, &firsts[at - 1].key) < 0))
         at--;
@@ -123,7 +124,7 @@ static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
         uint32_t row = batch_row(b, i);
         size_t span = (size_t)((const int32_t *)ordinals->data)[row];
         row_key_make(&s->op->x->plan->plan, s->plan->order, b, row, &key);
-        if (place_row(s, firsts + span * s->plan->repeats, s->found.n + n, &key))
+        if (place_row(s, firsts + span * s->n_firsts, s->found.n + n, &key))
             sel[n++] = (uint16_t)row;
     }
     buf_done(&key);
@@ -136,7 +137,7 @@ static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
         row_store_add(&s->found, b, NULL);
 }
 
-/* firsts: `repeats` for each span. */
+/* firsts: n_firsts for each span. */
 static int read_spans(struct search *s, struct first *firsts, struct err *err)
 {
     struct exec *x = s->op->x;
@@ -144,7 +145,7 @@ static int read_spans(struct search *s, struct first *firsts, struct err *err)
     int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, &s->spec, &scan, err);
     if (rc)
         return rc;
-    for (uint32_t i = 0; i < s->spec.n_spans * s->plan->repeats; i++)
+    for (uint32_t i = 0; i < s->spec.n_spans * s->n_firsts; i++)
         firsts[i].row = NONE;
     while (s->surplus <= SURPLUS_MAX) {
         struct batch *b;
@@ -162,8 +163,7 @@ static int read_spans(struct search *s, struct first *firsts, struct err *err)
 static int answer_wants(struct search *s, struct err *err)
 {
     struct kv_span *spans = arena_array(&s->arena, struct kv_span, s->n_wants + 1);
-    uint32_t repeats = s->plan->repeats;
-    struct first *firsts = arena_array(&s->arena, struct first, s->n_wants * repeats + 1);
+    struct first *firsts = arena_array(&s->arena, struct first, s->n_wants * s->n_firsts + 1);
     s->spec.spans = spans;
     s->spec.with_span = true;
     s->spec.ordered = false; /* within a span they are */
@@ -178,8 +178,9 @@ static int answer_wants(struct search *s, struct err *err)
             if (w->ordinal == NONE)
                 s->wants[left++] = *w;
             else
-                for (uint32_t i = 0; i < repeats; i++)
-                    s->answers[w->row + i] = firsts[w->ordinal * repeats + i].row;
+                for (uint32_t i = 0; i < s->repeats; i++)
+                    s->answers[w->row + i] =
+                        firsts[(w->ordinal + 1) * s->n_firsts - s->repeats + i].row;
         }
         s->n_wants = left;
     }
@@ -213,7 +214,10 @@ static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, str
     int rc = op_next(op->child[0], BATCH_ROWS, &b, err); /* repeats are not torn apart */
     if (rc || !b)
         return rc;
-    if (bug_if(b->sel || b->n_rows % s.plan->repeats, err)) {
+    s.repeats = op->x->asked.repeats;
+    s.n_firsts = op->x->asked.skipped + s.repeats;
+    op->x->asked.most = s.plan->repeats;
+    if (bug_if(b->sel || !s.repeats || b->n_rows % s.repeats, err)) {
         batch_destroy(b);
         return err->code;
     }
@@ -248,7 +252,7 @@ int apply_first_open(struct exec *x, const struct plan_apply *plan, struct op **
     if (rc)
         return rc;
     const struct plan_op *left = (*out)->child[0]->plan, *right = (*out)->child[1]->plan;
-    if (bug_if(!plan->repeats || left->kind != PLAN_OP_CTE_SCAN || right->kind != PLAN_OP_SCAN ||
+    if (bug_if(left->kind != PLAN_OP_CTE_SCAN || right->kind != PLAN_OP_SCAN ||
                    ((const struct plan_scan *)right)->spans.n != 1 ||
                    plan->op.n_cols != left->n_cols + right->n_cols,
                err))

@@ -4,7 +4,7 @@
 
 #include "types/type/user_type.h"
 
-enum { ASKED_LEAST = 8, REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32 };
+enum { ASKED_LEAST = 8, REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
 
 /* Of the first entries, those that are expected to pass the rest of WHERE. */
 #define SHARE_LEAST 0.25
@@ -20,7 +20,7 @@ struct many {
     bool is_refused;
     struct expr *found, *passes; /* the span has an entry; whose row is the answer */
     const struct pnode *scan, *lookup;
-    bool may_repeat;
+    bool may_repeat, is_filtered; /* an entry of the span may fail WHERE */
     uint32_t repeats;
     uint32_t n_sort; /* the query's, if the entries do not come in its order */
 };
@@ -125,21 +125,6 @@ static int plan_one(const struct many *m, bool is_exists, struct pnode **out, st
     return rc;
 }
 
-/* Is it one span of one tablet, another for each outer key? */
-static bool read_way(struct many *m, const struct pnode *one)
-{
-    const struct pnode *n = one->kind == PLAN_OP_FILTER ? one->child[0] : one;
-    m->lookup = follows_entries(n) ? n : NULL;
-    const struct pnode *scan = m->scan = m->lookup ? n->child[0] : n;
-    if (scan->kind != PLAN_OP_SCAN || scan->n_spans != 1 || scan->spans->each ||
-        scan->spans->n_eq < scan->schema->n_hash_parts || one->rows < SHARE_LEAST * scan->fetched)
-        return false;
-    uint32_t traits = 0;
-    for (uint32_t k = 0; k < scan->spans->n_eq; k++)
-        traits |= scan->spans->eq[k] ? expr_traits(scan->spans->eq[k]) : 0;
-    return traits & EXPR_HAS_OUTER;
-}
-
 static bool is_unique(const struct pnode *scan)
 {
     const struct cat_index *x = scan->index;
@@ -149,6 +134,22 @@ static bool is_unique(const struct pnode *scan)
     return unique;
 }
 
+/* Is it one span of one tablet, another for each outer key? */
+static bool read_way(struct many *m, const struct pnode *one)
+{
+    const struct pnode *n = one->kind == PLAN_OP_FILTER ? one->child[0] : one;
+    m->lookup = follows_entries(n) ? n : NULL;
+    const struct pnode *scan = m->scan = m->lookup ? n->child[0] : n;
+    if (scan->kind != PLAN_OP_SCAN || scan->n_spans != 1 || scan->spans->each ||
+        scan->spans->n_eq < scan->schema->n_hash_parts || one->rows < SHARE_LEAST * scan->fetched)
+        return false;
+    m->is_filtered = !is_unique(scan) && (n != one || n->n_terms || scan->n_terms || scan->n_tests);
+    uint32_t traits = 0;
+    for (uint32_t k = 0; k < scan->spans->n_eq; k++)
+        traits |= scan->spans->eq[k] ? expr_traits(scan->spans->eq[k]) : 0;
+    return traits & EXPR_HAS_OUTER;
+}
+
 /* Where the first entry is not enough: are there few, which hold all that the order goes by? */
 static bool may_read_whole(const struct many *m)
 {
@@ -156,6 +157,17 @@ static bool may_read_whole(const struct many *m)
     for (uint32_t i = 0; may && i < m->n_sort; i++)
         may = node_find(m->scan, m->q->targets[m->q->sort[i].target].expr) >= 0;
     return may;
+}
+
+/* Entries behind the answer are looked at too: nothing may fail for them. */
+static bool may_go_on(const struct many *m)
+{
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < m->n_terms; i++)
+        traits |= expr_traits(m->terms[i]);
+    for (uint32_t i = 0; i < m->q->n_targets; i++)
+        traits |= expr_traits(m->q->targets[i].expr);
+    return m->repeats == 1 && m->is_filtered && !(traits & EXPR_FALLIBLE) && may_read_whole(m);
 }
 
 /* ---- the plan ---- */
@@ -200,7 +212,7 @@ static struct pnode *make_first_rows(struct many *m, double asked)
     struct pnode *n = node_new(p, PLAN_OP_APPLY, l, r);
     n->join_type = PLAN_JOIN_LEFT;
     n->takes_first = true;
-    n->repeats = m->repeats;
+    n->repeats = may_go_on(m) ? SEARCHED_ENTRIES : m->repeats;
     n->sort = sort_keys(p, m->q);
     n->n_sort = m->n_sort;
     n->params = m->params;

@@ -9,7 +9,8 @@
  * of WHERE, the answer is left open and the plan for one row goes on searching.
  *
  * Where spans are short they may be read whole: for a LATERAL subquery's first few rows, of which
- * each is asked for by a copy of the outer row, and for an order by what the entries hold.
+ * each is asked for by a copy of the outer row, for an order by what the entries hold, and
+ * to go on to further entries for all open answers together.
  */
 #ifndef CAIRN_PLANNER_OPT_MANY_H
 #define CAIRN_PLANNER_OPT_MANY_H

@@ -271,7 +271,7 @@ struct plan_apply {
     bool memoise;
     bool takes_first;            /* in a PLAN_SUB_MANY: LEFT, to the first row of a SCAN's span */
     uint32_t many;               /* as plan_subplan's */
-    uint32_t repeats;            /* with either: a row asks so often, for the 1st, 2nd ... row */
+    uint32_t repeats;            /* entries of a span that a row asks for; takes_first: at most */
     struct plan_list order;      /* takes_first: plan_sort_key, of the SCAN; none: as they come */
     struct plan_list outer;      /* $outer slots set ... */
     struct plan_list outer_from; /* ... from these columns of children[0] */

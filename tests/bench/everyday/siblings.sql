@@ -138,7 +138,7 @@ select buyer_id, status, count(*) from purchase group by 1, 2 having count(*) > 
 select count(*), sum(v.ms) from buyer b, lateral (select ms from visit v where v.buyer_id = b.id order by seen desc limit 3) v
 where b.id <= 3000;
 --: latest_filter
-select sum((select ms from visit v where v.buyer_id = b.id and ms < 1000 order by seen desc limit 1)) from buyer b where b.id <=
+select sum((select ms from visit v where v.buyer_id = b.id and score > 50 order by seen desc limit 1)) from buyer b where b.id <=
 3000;
 --: latest_tie
 select sum((select ms from visit v where v.buyer_id = b.id order by seen desc, id desc limit 1)) from buyer b where b.id <= 3000;
