@@ -116,15 +116,29 @@ static int put(struct client *c, struct kv_txn *txn, const struct kv_rows_table 
     return code;
 }
 
+/* A statement that runs out of time may leave its request on the way. */
+static int write_void(struct client *c, struct kv_txn *txn, uint32_t id, int64_t account)
+{
+    int code = put(c, txn, &c->w->accounts, KV_PUT, account, 777, 0, 0);
+    if (code || c->w->world.seed % 8 != 5)
+        return code ? code : put(c, txn, &c->w->journal, KV_INSERT, VOID_ID + id, 0, 0, 0);
+    uint8_t result;
+    kv_txn_set_deadline(txn, env_mono_ns(c->task->env) + 1 + draw(c, 2 * WORK_MS), 0);
+    code = kv_rows_write(c->task, txn, &c->w->journal, KV_INSERT, (int64_t[]){id, 0, 0, 0}, &result,
+                         &c->err);
+    if (!code)
+        code = put(c, txn, &c->w->journal, KV_UNDO, id, 0, 0, 0);
+    kv_txn_set_deadline(txn, env_mono_ns(c->task->env) + 3000 * WORK_MS, 0);
+    return code == ERR_QUERY_CANCELED ? 0 : code;
+}
+
 static int write_transfer(struct client *c, struct kv_txn *txn, uint32_t id, const int64_t *keys,
                           const int64_t *balances, int64_t amount)
 {
     int code = 0;
     if (chance(c, 0.3)) { /* written and taken back */
         uint32_t savepoint = kv_savepoint(txn);
-        code = put(c, txn, &c->w->accounts, KV_PUT, keys[0], 777, 0, 0);
-        if (!code)
-            code = put(c, txn, &c->w->journal, KV_INSERT, VOID_ID + id, 0, 0, 0);
+        code = write_void(c, txn, id, keys[0]);
         if (!code)
             code = kv_rollback_to(c->task, txn, savepoint, &c->err);
         if (!code && c->w->world.seed % 4 == 1) /* worlds with many late requests */
@@ -303,12 +317,29 @@ static void do_look_up(struct client *c)
 
 /* ---- counters ------------------------------------------------------------------------------- */
 
+/* As an UPDATE of many rows does: it is locked and looked at again only if it has changed. */
+static int count_unchanged(struct client *c, struct kv_txn *txn, const struct kv_read *read,
+                           int64_t key, int64_t count)
+{
+    const struct kv_rows_table *t = &c->w->counters;
+    int64_t values[KV_ROWS_COLUMNS_MAX] = {key, count + 1};
+    uint8_t result;
+    int code = kv_rows_write_unchanged(c->task, txn, read, t, values, &result, &c->err);
+    if (code || result == KV_ROW_OK)
+        return code;
+    code = kv_rows_lock(c->task, txn, read, t, key, KV_LOCK_UPDATE, &result, values, &c->err);
+    if (!code && result != KV_ROW_CHANGED)
+        kv_work_fail(c->w, "counter %lld has changed and answers %u", (long long)key, result);
+    return code ? code : put(c, txn, t, KV_PUT, key, values[1] + 1, 0, 0);
+}
+
 static void do_count(struct client *c)
 {
     struct kv_work *w = c->w;
     int64_t key = (int64_t)draw(c, COUNTERS), acked = 0;
     bool locks = chance(c, 0.5);
-    struct kv_txn *txn = begin(c, locks ? KV_READ_COMMITTED : KV_REPEATABLE_READ);
+    bool hopes = !locks && w->world.seed % 8 == 5;
+    struct kv_txn *txn = begin(c, locks || hopes ? KV_READ_COMMITTED : KV_REPEATABLE_READ);
     struct kv_rows rows = {0};
     struct kv_read read;
     struct kv_rows_query query = {
@@ -323,7 +354,8 @@ static void do_count(struct client *c)
         kv_work_fail(c->w, "counter %lld reads %lld after %lld were acknowledged", (long long)key,
                      (long long)rows.values[1], (long long)acked);
     if (!code && rows.n == 1)
-        code = put(c, txn, &w->counters, KV_PUT, key, rows.values[1] + 1, 0, 0);
+        code = hopes ? count_unchanged(c, txn, &read, key, rows.values[1])
+                     : put(c, txn, &w->counters, KV_PUT, key, rows.values[1] + 1, 0, 0);
     w->counter_unknown[key]++; /* until it is known; a crash leaves it so */
     uint8_t state = finish(c, txn, code, "count");
     w->counter_unknown[key] -= state != OP_UNKNOWN;

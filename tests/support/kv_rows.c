@@ -37,8 +37,10 @@ static struct bytes_view make_key(int64_t key, struct arena *arena)
     return view;
 }
 
-int kv_rows_write(struct task *task, struct kv_txn *txn, const struct kv_rows_table *t,
-                  enum kv_write_op op, const int64_t *values, uint8_t *result, struct err *err)
+/* read_ts: if the row is as it was then; 0: anyway. */
+static int write_row(struct task *task, struct kv_txn *txn, const struct kv_rows_table *t,
+                     enum kv_write_op op, const int64_t *values, hlc_time read_ts, uint8_t *result,
+                     struct err *err)
 {
     struct arena arena;
     struct vec columns[KV_ROWS_COLUMNS_MAX];
@@ -52,10 +54,25 @@ int kv_rows_write(struct task *task, struct kv_txn *txn, const struct kv_rows_ta
                              .op = (uint8_t)op,
                              .n_rows = 1,
                              .keys = &key,
-                             .columns = op == KV_DELETE ? NULL : columns};
-    int code = kv_write(task, txn, &write, result, err);
+                             .columns = op == KV_DELETE || op == KV_UNDO ? NULL : columns,
+                             .read_ts = read_ts};
+    int code = read_ts ? kv_write_unchanged(task, txn, &write, result, err)
+                       : kv_write(task, txn, &write, result, err);
     arena_done(&arena);
     return code;
+}
+
+int kv_rows_write(struct task *task, struct kv_txn *txn, const struct kv_rows_table *t,
+                  enum kv_write_op op, const int64_t *values, uint8_t *result, struct err *err)
+{
+    return write_row(task, txn, t, op, values, 0, result, err);
+}
+
+int kv_rows_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                            const struct kv_rows_table *t, const int64_t *values, uint8_t *result,
+                            struct err *err)
+{
+    return write_row(task, txn, t, KV_PUT, values, read->read_ts, result, err);
 }
 
 int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *read,

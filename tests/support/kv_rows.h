@@ -22,6 +22,9 @@ void kv_rows_table_init(struct kv_rows_table *t, storage_id id, uint16_t n_colum
 int kv_rows_write(struct task *task, struct kv_txn *txn, const struct kv_rows_table *t,
                   enum kv_write_op op, const int64_t *values, uint8_t *result,
                   struct err *err) MUST_CHECK;
+int kv_rows_write_unchanged(struct task *task, struct kv_txn *txn, const struct kv_read *read,
+                            const struct kv_rows_table *t, const int64_t *values, uint8_t *result,
+                            struct err *err) MUST_CHECK;
 int kv_rows_lock(struct task *task, struct kv_txn *txn, const struct kv_read *read,
                  const struct kv_rows_table *t, int64_t key, enum kv_lock_mode mode,
                  uint8_t *result, int64_t *values, struct err *err) MUST_CHECK;
