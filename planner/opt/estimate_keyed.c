@@ -1,4 +1,5 @@
 /* estimate_keyed.c: which of another table's common keys the conditions on a table pick. */
+#include <assert.h>
 #include <math.h>
 
 #include "planner/catalog/policy.h"
@@ -58,8 +59,9 @@ static struct expr *put_row(struct expr *e, void *arg, struct err *err)
     struct trial *t = arg;
     if (e->op != EXPR_COLUMN)
         return e;
-    struct expr *value =
-        expr_const(t->p->arena, e->type, e->typmod, &keyed_column(t, e)->values[t->key]);
+    const struct stat_keyed_column *c = keyed_column(t, e);
+    assert(c); /* or no key would be known */
+    struct expr *value = expr_const(t->p->arena, e->type, e->typmod, &c->values[t->key]);
     value->collation = e->collation;
     return value;
 }
