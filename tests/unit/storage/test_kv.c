@@ -911,11 +911,11 @@ static void test_big(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_late_unlock), cmocka_unit_test(test_annex_outdated),
-        cmocka_unit_test(test_one_node),    cmocka_unit_test(test_three_nodes),
-        cmocka_unit_test(test_two_cores),   cmocka_unit_test(test_spilled),
-        cmocka_unit_test(test_big),         cmocka_unit_test(test_behind_claim),
-        cmocka_unit_test(test_behind_drop), cmocka_unit_test(test_behind_unlock),
+        cmocka_unit_test(test_late_unlock),  cmocka_unit_test(test_annex_outdated),
+        cmocka_unit_test(test_one_node),     cmocka_unit_test(test_three_nodes),
+        cmocka_unit_test(test_two_cores),    cmocka_unit_test(test_spilled),
+        cmocka_unit_test(test_big),          cmocka_unit_test(test_behind_claim),
+        cmocka_unit_test(test_behind_drop),  cmocka_unit_test(test_behind_unlock),
         cmocka_unit_test(test_behind_floor), cmocka_unit_test(test_behind_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
