@@ -369,15 +369,17 @@ struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *gro
     return n;
 }
 
-/* How many it turns down is a guess, and all rows cost more in order than as they lie. */
+/* How many it turns down is a guess. If that is all, every row is read in order, which through an
+ * index may cost a hundred times as much as where they lie: such a way is not taken. */
 static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
                          struct err *err)
 {
-    enum { GROUPS_A_RESULT = 10 };
+    enum { GROUPS_A_RESULT = 10, LOSS_MAX = 8 };
     struct planner *p = l->p;
     const struct query *q = l->q;
     struct expr *keys[PREFIX_MAX];
     double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
+    double worst = least * LOSS_MAX;
     double group = all_rows / exprs_distinct(p, q->group, q->n_group, all_rows);
     for (uint32_t n = 1; n <= count_group_keys(q) && n <= PREFIX_MAX; n++) {
         struct pnode *rows;
@@ -390,7 +392,7 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
-        if (cost < least && node_ordered_by(rows, l->order, n)) {
+        if (cost < least && rows->cost <= worst && node_ordered_by(rows, l->order, n)) {
             least = cost;
             *best = rows;
         }
