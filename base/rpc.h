@@ -71,7 +71,8 @@ struct rpc_version {
  * 5: nodes join and leave; 6: the catalog holds types, routines and more kinds of indexes;
  * 7: tables move to other tablets, groups become more; 8: privileges, inheritance, serializable
  * and prepared transactions, files that are compressed or sealed; 9: large objects, objects of
- * text search and statistics, revoked certificates, a leader's last read in its hand-over */
+ * text search and statistics, revoked certificates, a leader's last read in its hand-over, files
+ * of big transactions that are adopted */
 enum { RPC_LEVEL = 9 };
 
 struct rpc_config {

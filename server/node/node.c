@@ -497,7 +497,9 @@ static int read_settings(struct task *task, struct node *node, struct session_se
 
 static int load_settings(struct task *task, struct node *node, struct err *err)
 {
-    int rc = read_settings(task, node, &node->sql.defaults, err);
+    struct session_settings *defaults = node->sql.defaults;
+    int rc = read_settings(task, node, &defaults, err);
+    node->sql.defaults = defaults;
     node_apply_settings(node);
     return rc;
 }
@@ -531,7 +533,7 @@ static void reload_settings(struct task *task, struct node *node)
     }
     keep_fixed(node, fresh);
     /* The old ones are never freed: another core may be about to take them for a new session. */
-    __atomic_store_n(&node->sql.defaults, fresh, __ATOMIC_RELEASE);
+    node->sql.defaults = fresh;
     node_apply_settings(node);
     log_event(node->sql.log, LOG_INFO, "settings_loaded",
               LOG_TEXT("file", node->config.settings ? node->config.settings : ""));

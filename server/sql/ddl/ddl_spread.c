@@ -37,7 +37,7 @@ enum {
 
 static uint64_t size_limit(const struct sql_node *node)
 {
-    return (uint64_t)__atomic_load_n(&node->defaults, __ATOMIC_ACQUIRE)->s.tablet_size_max * 1024;
+    return (uint64_t)node->defaults->s.tablet_size_max * 1024;
 }
 
 bool ddl_may_spread(const struct cat_object *obj)

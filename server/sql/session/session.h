@@ -86,7 +86,7 @@ struct sql_node {
     struct zone_cache *zones;
     struct cost_models *_Atomic models;            /* run/cost_models.h; from the first plan on */
     _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
-    struct session_settings *defaults; /* of new sessions */
+    struct session_settings *_Atomic defaults; /* of new sessions */
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */

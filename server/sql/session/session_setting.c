@@ -594,7 +594,7 @@ static void take_over(struct session_settings **at, struct session_settings *nex
 
 void session_settings_follow(struct session *s)
 {
-    const struct session_settings *fresh = __atomic_load_n(&s->node->defaults, __ATOMIC_ACQUIRE);
+    const struct session_settings *fresh = s->node->defaults;
     if (s->defaults == fresh)
         return;
     s->defaults = fresh;

@@ -184,7 +184,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     s->above = &above;
     routine_session_init(s);
     s->task = task;
-    struct session_settings *defaults = __atomic_load_n(&node->defaults, __ATOMIC_ACQUIRE);
+    struct session_settings *defaults = node->defaults;
     s->defaults = defaults;
     s->settings = session_settings_ref(defaults);
     s->settings_session = session_settings_ref(defaults);
