@@ -636,6 +636,12 @@ static void body_shrink_full(struct task *task, void *arg)
     while (!wal_shrink(wal))
         rt_ok(task_sleep(task, 1000000, &err), &err);
     put(task, wal, 1, 1, true);
+    /* The lane drops the spares behind a batch: two more, and it has come round. */
+    for (uint64_t term = 2; term <= 3; term++) {
+        struct raft_hard_state vote = {.term = term};
+        struct wal_write w = {.group = 2, .hard_state = &vote};
+        rt_ok(wal_append_wait(task, wal, &w, &err), &err);
+    }
     capacity_bytes = 0;
     rt_check(wal_expect(wal, SMALL / 4) == WAL_ACCEPTED && !wal_is_short(wal));
     rt_check(expect(task, wal, SMALL, WAL_BUSY) == WAL_DISK_FULL && wal_is_short(wal));
