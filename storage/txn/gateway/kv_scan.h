@@ -40,7 +40,8 @@ struct kv_stream {
     uint64_t given, skip; /* rows the local scan gave; that many come again from elsewhere */
     struct temp_scan temp; /* instead of `local` and all that is remote */
     /* remote */
-    struct task *fetching; /* fills `next` */
+    struct task_group fetcher; /* fills `next` */
+    bool fetching;
     struct kv_fetch now, next;
     uint32_t at_batch, batch_first; /* of `now`; first: as when it was asked for */
     /* merging */

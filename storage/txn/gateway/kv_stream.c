@@ -202,7 +202,9 @@ static void add_stats(struct kv_scan_stats *to, const struct kv_scan_stats *from
 static void start_fetch(struct task *task, struct kv_stream *s)
 {
     assert(!s->fetching && !s->local && !s->done);
-    s->fetching = task_spawn_joinable(task_core(task), task->cls, "kv_fetch", run_fetch, s);
+    s->fetching = true;
+    task_group_init(&s->fetcher, task_core(task));
+    task_group_spawn(&s->fetcher, task->cls, "kv_fetch", run_fetch, s);
 }
 
 void kv_stream_start(struct task *task, struct kv_stream *s)
@@ -219,8 +221,11 @@ void kv_stream_start(struct task *task, struct kv_stream *s)
 static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
 {
     if (s->fetching) {
-        task_join(task, s->fetching);
-        s->fetching = NULL;
+        int code = task_group_wait(task, &s->fetcher, err); /* a cancel reaches the fetcher */
+        s->fetching = false;
+        s->done |= code != 0;
+        if (code)
+            return code;
     } else {
         fetch_answer(task, s);
     }
@@ -368,8 +373,9 @@ int kv_stream_next(struct task *task, struct kv_stream *s, uint32_t rows_max, st
 void kv_stream_close(struct task *task, struct kv_stream *s)
 {
     if (s->fetching) {
-        task_cancel(s->fetching, ERR_QUERY_CANCELED, "canceling statement due to user request");
-        task_join(task, s->fetching);
+        task_group_cancel(&s->fetcher, ERR_QUERY_CANCELED,
+                          "canceling statement due to user request");
+        (void)!task_group_wait(task, &s->fetcher, NULL);
     }
     if (s->local)
         close_local(s);
