@@ -18,6 +18,7 @@
 #include "base/env_uv_key.h"
 #include "base/keyring.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "server/node/node.h"
 
 /* jemalloc's own: buffers of large values are given back to the system like all others, some
@@ -248,7 +249,8 @@ static void obey_signals(struct server *server, const sigset_t *signals)
 static int take_early_setting(void *ctx, const char *name, const char *value, struct err *err)
 {
     int which = setting_find(name);
-    return which == SETTING_ID_core_count || which == SETTING_ID_core_stall_ms
+    return which == SETTING_ID_core_count || which == SETTING_ID_core_stall_ms ||
+                   which == SETTING_ID_debug_optimizations
                ? settings_with(ctx, (enum setting)which, value, WHEN_RESTART, ctx, err)
                : 0;
 }
@@ -265,19 +267,19 @@ static size_t read_small_file(const char *path, char *text, size_t size)
 }
 
 /* What must be known before there is a node to read its settings, which complains of a bad file. */
-static void read_early_settings(const char *path, struct runtime_config *config)
+static int read_early_settings(const char *path, struct runtime_config *config, struct err *err)
 {
     static char text[1 << 20];
     static struct settings settings;
-    struct err err;
     settings_init(&settings);
     size_t n = read_small_file(path, text, sizeof text);
     struct setting_file file = {take_early_setting, &settings};
-    if (settings_read_file(text, n, &file, &err))
+    if (settings_read_file(text, n, &file, err))
         settings_init(&settings);
     if (!config->core_count)
         config->core_count = (uint32_t)settings.core_count;
     config->stall_ns = (uint64_t)settings.core_stall_ms * 1000000;
+    return optimization_configure(settings.debug_optimizations, err);
 }
 
 static bool is_loopback(const char *address)
@@ -353,9 +355,9 @@ static int start_server(const struct options *o)
     struct err err;
     struct env_uv_config env_config = {.root = "."};
     struct runtime_config runtime_config = {.core_count = (uint32_t)o->cores};
-    read_early_settings(o->settings, &runtime_config);
     struct runtime *runtime;
-    int rc = env_uv_create(&env_config, &server.node.env, &err);
+    int rc = read_early_settings(o->settings, &runtime_config, &err);
+    rc = rc ? rc : env_uv_create(&env_config, &server.node.env, &err);
     if (!rc && o->store_key)
         keyring_install(server.node.env);
     if (rc ||

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "executor/exclusion.h"
 #include "executor/trigger.h"
 #include "executor/write_int.h"
@@ -432,9 +433,8 @@ static int run_triggers(struct insert_op *ins, struct batch **in, struct err *er
  * table would wait in each. */
 static bool is_worth_bulk(const struct insert_op *ins, const struct batch *first)
 {
-    enum { ROWS_FEW = 256 };
-    return ins->op.x->env.source || batch_count(first) >= ROWS_FEW ||
-           ins->op.child[0]->plan->rows_est >= ROWS_FEW;
+    return ins->op.x->env.source || batch_count(first) >= OPTIMIZATION(bulk_insert_rows) ||
+           ins->op.child[0]->plan->rows_est >= OPTIMIZATION(bulk_insert_rows);
 }
 
 /* Until all is written, or by row: until there is one to return. */

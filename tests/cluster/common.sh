@@ -2,7 +2,8 @@
 #
 #   start_cluster BUILD_DIR    three nodes on free ports; a second call brings the same data back; NODES=n: n of them,
 #                              CORES=n: n cores each; STALL_MS=n: what keeps a core computing for longer ends its node
-#                              with a backtrace; SETTINGS: lines for the nodes' settings file
+#                              with a backtrace; SETTINGS: lines for the nodes' settings file; OPTIMIZATIONS: their
+#                              debug_optimizations
 #   node_pid N, node_url N     and node_http N, node_store N: what `cairnd demo` said about node N
 #   kill_node N                kill -9
 #   stop_node N                SIGTERM; returns when it has ended
@@ -88,6 +89,7 @@ start_cluster() {
     : "${PORT:=$(free_port $$)}"
     : >"$DIR/demo.log"
     printf 'core_stall_abort_ms = %s\n%s\n' "${STALL_MS:-0}" "${SETTINGS:-}" >"$DIR/settings"
+    [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
         --settings "$DIR/settings" \
         >"$DIR/demo.log" 2>"$DIR/demo.err" &
