@@ -65,6 +65,9 @@ extern int64_t optimization_values[OPTIMIZATION_COUNT];
 #define OPTIMIZATION(name) (+optimization_values[OPTIMIZATION_ID_##name])
 /* Whether a path that the planner normally chooses by cost must be chosen wherever it is valid. */
 #define OPTIMIZATION_IS_FORCED(name) (OPTIMIZATION(name) == OPTIMIZATION_FORCED)
+/* Whether to take such a path, given whether it is expected to be cheaper. */
+#define OPTIMIZATION_CHOOSES(name, is_cheaper)                                                     \
+    (OPTIMIZATION_IS_FORCED(name) || (OPTIMIZATION(name) && (is_cheaper)))
 
 const struct optimization_info *optimization_info(enum optimization which);
 const char *optimization_kind_name(enum optimization_kind kind);

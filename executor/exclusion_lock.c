@@ -8,12 +8,12 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/optimization.h"
 #include "executor/exclusion.h"
 #include "executor/item_key.h"
 #include "types/index/index_class.h"
 
 enum {
-    ROWS_FEW = 8, /* more lock the roots of their trees */
     LEVELS = 64,
 };
 
@@ -66,7 +66,8 @@ static void plan_inverted(struct lock_plan *l, const struct index_input *in, uin
         if (key->kind == PLAN_EXCLUDE_EQUAL) {
             struct bytes_view bytes = type_key_bytes(key->type_oid, &value, l->own.arena).u.bytes;
             l->values = hash_bytes(view_data(&bytes), bytes.len, l->values);
-        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole && in->n <= ROWS_FEW) {
+        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole &&
+                   in->n <= OPTIMIZATION(exclusion_range_lock_rows)) {
             if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
                 return;
             whole = false;

@@ -6,6 +6,7 @@
 #include "base/compute.h"
 #include "base/env.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/stack.h"
 #include "executor/lanes.h"
 #include "executor/writers.h"
@@ -291,7 +292,8 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     int rc = task_check(x->env.task, err); /* cancelled, or out of time */
     if (rc)
         return rc;
-    rc = pull(op, rows_max, out, err);
+    uint64_t batch_rows = (uint64_t)OPTIMIZATION(first_batch_rows) + op->actual.batches;
+    rc = pull(op, rows_max < batch_rows ? rows_max : (uint32_t)batch_rows, out, err);
     op->actual.executed = true;
     op->actual.batches++;
     if (*out) {

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 
 enum {
@@ -98,7 +99,7 @@ static void sort_words(struct sorting *s, struct key_ref *refs, struct key_ref *
     s->ended |= compute_over(SMALL);
     if (ordered >= n || s->ended || !digits)
         return;
-    if (n <= SMALL) {
+    if (n <= (size_t)OPTIMIZATION(insertion_sort_rows)) {
         insert_by_word(refs, n);
         return;
     }

@@ -3,17 +3,15 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 #include "executor/item_key.h"
 
 enum {
-    PAGE_FIRST = 256,
     PAGE_LEAST = 16,
     /* Of an intersection so many parts are looked at, and the sparsest of them are read: asking a
      * further one for a key costs as much as looking at the row. */
     PARTS_SEEN_MAX = 64,
-    PARTS_READ_MAX = 6,
-    PARTS_MERGED_MAX = 4, /* of a union; more are collected and sorted */
     KEYS_FEW = 4,
     COLLECTED_BYTES_MAX = 256 << 20,
 };
@@ -123,7 +121,7 @@ static void take_page(struct key_stream *s, struct batch *page)
 static uint32_t size_page(const struct key_stream *s)
 {
     if (!s->page)
-        return PAGE_FIRST;
+        return (uint32_t)OPTIMIZATION(inverted_page_rows);
     uint32_t rows = s->n_seeks * 64 > s->page_rows ? s->page_rows * 4 : s->page_rows / 2;
     return rows < PAGE_LEAST ? PAGE_LEAST : rows > BATCH_ROWS ? BATCH_ROWS : rows;
 }
@@ -329,7 +327,8 @@ int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uin
         if (parts[i])
             parts[kept++] = parts[i];
     sort_pointers((void **)parts, kept, compare_density, NULL, NULL);
-    kept = kept && has_few(parts[0]) ? 1 : kept > PARTS_READ_MAX ? PARTS_READ_MAX : kept;
+    uint32_t most = (uint32_t)OPTIMIZATION(inverted_intersection_parts);
+    kept = kept && has_few(parts[0]) ? 1 : kept > most ? most : kept;
     all->loose |= kept < n;
     if (kept <= 1) {
         *out = kept ? parts[0] : NULL;
@@ -550,7 +549,8 @@ static int search_any(const struct item_source *from, const struct item_search *
 /* A few single items are merged while they are read, so that an intersection may skip in them. */
 static bool is_merged(const struct item_search *search)
 {
-    bool merged = search->least == 1 && search->n_parts && search->n_parts <= PARTS_MERGED_MAX;
+    bool merged = search->least == 1 && search->n_parts &&
+                  search->n_parts <= OPTIMIZATION(inverted_union_parts);
     for (uint32_t i = 0; merged && i < search->n_parts; i++)
         merged = search->parts[i]->kind == ITEM_ONE;
     return merged;

@@ -4,12 +4,13 @@
 
 #include "base/compute.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "types/type/type.h"
 
 #define INLINED static inline __attribute__((always_inline))
 
-enum { FETCH_AHEAD = 16, SLOTS_MIN = 16, CODED_ROWS_MIN = 32 };
+enum { FETCH_AHEAD = 16, SLOTS_MIN = 16 };
 
 /* ---- the codec ---- */
 
@@ -420,7 +421,7 @@ static uint32_t count_combinations(const struct key_codec *codec, const struct b
                                    const uint32_t *cols)
 {
     uint32_t n = batch_count(b), count = 1;
-    if (n < CODED_ROWS_MIN)
+    if (n < OPTIMIZATION(dictionary_hash_rows))
         return 0;
     for (uint32_t k = 0; k < codec->n_keys; k++) {
         const struct vec *v = &b->cols[cols[k]];

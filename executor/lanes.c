@@ -6,6 +6,7 @@
 #include "base/compute.h"
 #include "base/core.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "types/type/type.h"
 
 enum {
@@ -333,7 +334,10 @@ static struct op *find_scan(struct op *top)
     for (; op && op->plan->kind != PLAN_OP_SCAN; op = find_source(op))
         if (is_join(op))
             cost -= (double)op->child[1]->plan->cost_est;
-    return op && !op->stays && cost >= top->x->env.lanes.cost_min ? op : NULL;
+    return op && !op->stays &&
+                   OPTIMIZATION_CHOOSES(parallel_scan, cost >= top->x->env.lanes.cost_min)
+               ? op
+               : NULL;
 }
 
 /* From the top down, as one core would: each join's filters reach those below. */
@@ -438,8 +442,9 @@ int lanes_try(struct op *op, struct err *err)
     struct exec *x = op->x;
     bool shared = false, tried = op->lanes_tried;
     op->lanes_tried = true;
-    if (tried || (double)op->plan->cost_est < x->env.lanes.cost_min || count_lanes(x) < 2 ||
-        x->sees_writes)
+    if (tried ||
+        !OPTIMIZATION_CHOOSES(parallel_scan, (double)op->plan->cost_est >= x->env.lanes.cost_min) ||
+        count_lanes(x) < 2 || x->sees_writes)
         return 0;
     struct op *scan = find_scan(op);
     if (!scan) {

@@ -2,11 +2,12 @@
 
 #include "base/buf.h"
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 
 /* RUN_MEAN: keys of a run, for each tablet. A request holds points or ranges, so a lonely key
  * becomes a range too, and is asked of all tablets. */
-enum { GAP_MAX = 8, RUN_MEAN = 4, KEYS_LEAST = 8 };
+enum { GAP_MAX = 8, RUN_MEAN = 4 };
 
 struct near_run {
     uint64_t first;
@@ -86,7 +87,7 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
     const struct kv_schema *schema = points->schema;
     const struct kv_column *key = &schema->columns[schema->key->column];
     uint32_t n = points->n_spans, n_runs = 0;
-    if (n < KEYS_LEAST || schema->n_key != 1 ||
+    if (n < OPTIMIZATION(key_range_lookup_keys) || schema->n_key != 1 ||
         (key->kind != PHYS_INT32 && key->kind != PHYS_INT64))
         return false;
     const struct point *sorted = read_points(points, phys_width[key->kind], arena);
@@ -108,7 +109,8 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
     near->spec.spans = spans;
     near->spec.n_spans = n_runs;
     ask_for_key(near, key->id, arena);
-    return (uint64_t)n_runs * RUN_MEAN * schema->n_shards <= n;
+    return OPTIMIZATION_CHOOSES(key_range_lookup,
+                                (uint64_t)n_runs * RUN_MEAN * schema->n_shards <= n);
 }
 
 void near_keys_pick(const struct near_keys *near, struct batch *b)

@@ -6,6 +6,7 @@
 
 #include "base/env.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "executor/batch_codec.h"
 #include "executor/exec_int.h"
 
@@ -46,7 +47,7 @@ bool spill_wanted(const struct exec *x, uint64_t own_bytes, uint64_t more_bytes)
     const struct mem_account *a = x->env.account;
     if (!x->env.spill)
         return false;
-    return x->env.spill->always ||
+    return own_bytes >= (uint64_t)OPTIMIZATION(operator_memory_bytes) ||
            (a && a->limit_bytes && a->used_bytes + more_bytes > a->limit_bytes / 2 &&
             own_bytes + more_bytes > a->limit_bytes / 16);
 }
@@ -85,7 +86,7 @@ int spill_put(struct spill *s, struct batch *b, struct err *err)
     buf_extend(&s->buf, 4);
     batch_encode(b, &s->buf);
     store_le32(s->buf.data + at, (uint32_t)(s->buf.len - at - 4));
-    return s->buf.len >= BLOCK || s->x->env.spill->always ? write_out(s, err) : 0;
+    return s->buf.len >= (size_t)OPTIMIZATION(spill_buffer_bytes) ? write_out(s, err) : 0;
 }
 
 /* Makes `n` bytes behind `taken` present. */

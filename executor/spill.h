@@ -31,7 +31,6 @@ struct task;
 /* One a node; in exec_env. */
 struct spill_space {
     char dir[512];
-    bool always; /* tests: every operator that can spill does, at every batch */
     _Atomic uint64_t next;
 };
 

@@ -6,6 +6,7 @@
 
 #include "base/compute.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "types/type/array.h"
 #include "types/type/type.h"
@@ -29,7 +30,7 @@ struct memo {
     uint64_t asked, known; /* since the table is full */
 };
 
-enum { MEMO_MAX = 100000, MEMO_TRIAL = 4096, MEMO_KNOWN_LEAST = MEMO_TRIAL / 16 };
+enum { MEMO_TRIAL = 4096, MEMO_KNOWN_LEAST = MEMO_TRIAL / 16 };
 
 void memo_close(struct memo *m)
 {
@@ -168,11 +169,11 @@ static bool is_useless(const struct memo *m)
 
 /* ---- many rows at once ---- */
 
-enum { ROWS_LEAST = 3, TRIAL_ROWS = 64 };
+enum { TRIAL_ROWS = 64 };
 
 bool may_ask_many(const struct exec *x, uint32_t many, uint32_t n_rows)
 {
-    if (!many || many > x->plan->head->subplans.n || n_rows < ROWS_LEAST)
+    if (!many || many > x->plan->head->subplans.n || n_rows < OPTIMIZATION(subquery_batch_rows))
         return false;
     const struct exec_subplan *s = &x->subplans[many - 1];
     return s->n_asked < TRIAL_ROWS || s->n_known >= s->n_asked / 4;
@@ -283,13 +284,14 @@ static int search_on(struct exec *x, struct exec_subplan *s, const struct vec *a
         o->rows[o->n] = rows[i];
         o->n += !many_says(b, PLAN_MANY_KNOWN, i);
     }
-    if (o->n < ROWS_LEAST)
+    if (o->n < OPTIMIZATION(subquery_batch_rows))
         return 0;
     o->arena = b->arena;
     o->answers = arena_array(b->arena, struct datum, (size_t)b->n_rows * b->n_cols);
     for (uint32_t i = 0; i < b->n_rows; i++)
         take_answer(o, i, b, i);
-    while (!rc && o->n >= ROWS_LEAST && x->asked.skipped + 3 * x->asked.repeats <= x->asked.most) {
+    while (!rc && o->n >= OPTIMIZATION(subquery_batch_rows) &&
+           x->asked.skipped + 3 * x->asked.repeats <= x->asked.most) {
         x->asked.skipped += x->asked.repeats;
         x->asked.repeats *= 2;
         rc = ask_open(x, s, args, o, err);
@@ -381,10 +383,12 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct asking 
                     struct arena *arena, struct datum *out, struct err *err)
 {
     uint32_t n_args = s->plan->outer.n;
-    struct memo *m = s->plan->memoise && !is_useless(s->memo) ? memo_of(x, s, n_args) : NULL;
+    struct memo *m = OPTIMIZATION(subquery_memo) && s->plan->memoise && !is_useless(s->memo)
+                         ? memo_of(x, s, n_args)
+                         : NULL;
     uint32_t entry = UINT32_MAX;
     if (m) {
-        bool added, room = m->table.n < MEMO_MAX;
+        bool added, room = m->table.n < OPTIMIZATION(subquery_memo_entries);
         entry = row_table_find(&m->table, a->args, row_of(s, a, i), a->hashes[i], room, &added);
         m->asked += !room;
         m->known += !room && entry != UINT32_MAX;

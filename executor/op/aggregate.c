@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "executor/key_table.h"
 #include "executor/lanes.h"
@@ -49,10 +50,8 @@ struct agg_one {
 };
 
 enum {
-    PARTIAL_BYTES = 32 * 1024 * 1024, /* of groups a partial aggregation gathers before it sends */
     PAGE_GROUPS = 16,
     FEW_GROUPS = 32,
-    FEW_GROUPS_ROWS = 32, /* of a batch, for each of them */
 };
 
 struct agg_op {
@@ -246,7 +245,7 @@ static int find_groups(struct agg_op *a, uint32_t set, struct grouped *g, struct
         rc = a->full ? put_off_others(a, b, g->groups, err)
                      : add_groups(a, b, a->cols, g->groups, err);
     }
-    if (!rc && a->n <= FEW_GROUPS && a->n * FEW_GROUPS_ROWS <= batch_count(b))
+    if (!rc && a->n <= FEW_GROUPS && a->n * OPTIMIZATION(aggregate_by_group_rows) <= batch_count(b))
         sort_by_group(a, g);
     return rc;
 }
@@ -482,7 +481,8 @@ static int merge_twin(struct agg_op *a, const struct agg_op *twin, struct err *e
 static bool has_room_to_merge(const struct agg_op *a, const struct lanes *lanes)
 {
     uint64_t bytes = held_bytes(a) + lanes_bytes(lanes);
-    if (a->plan->mode == PLAN_AGG_PARTIAL && bytes > PARTIAL_BYTES)
+    if (a->plan->mode == PLAN_AGG_PARTIAL &&
+        bytes > (uint64_t)OPTIMIZATION(partial_aggregate_bytes))
         return false;
     return !is_short(a, true) && !spill_wanted(a->op.x, bytes, 2 * lanes_bytes(lanes));
 }
@@ -534,7 +534,8 @@ static int fill(struct agg_op *a, struct err *err)
             return rc;
         bool can_part = a->n_groups && !a->n_sets;
         bool is_full = can_part && is_short(a, partial);
-        if (can_part && partial && (is_full || held_bytes(a) > PARTIAL_BYTES)) {
+        if (can_part && partial &&
+            (is_full || held_bytes(a) > (uint64_t)OPTIMIZATION(partial_aggregate_bytes))) {
             a->again = true;
             return 0;
         }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "executor/op/apply_first.h"
 #include "executor/op/apply_memo.h"
 
@@ -223,8 +224,8 @@ static int next_apply(struct op *op, uint32_t rows_max, struct batch **out, stru
     struct row_store rows;
     struct batch *b = NULL;
     int rc = next_pairs(op, rows_max, &b, err);
-    if (rc || !b || !op->drained || op->in_turn || op->x->sees_writes ||
-        batch_count(b) >= rows_max / 4) {
+    if (rc || !b || !OPTIMIZATION(batch_merging) || !op->drained || op->in_turn ||
+        op->x->sees_writes || batch_count(b) >= rows_max / 4) {
         *out = b;
         return rc;
     }

@@ -1,8 +1,9 @@
 #include "executor/op/apply_memo.h"
 
 #include "base/compute.h"
+#include "base/optimization.h"
 
-enum { TRIAL_ROWS = 8192, KNOWN_LEAST_PERCENT = 5, BYTES_MAX = 32 << 20, LIMIT_SHARE = 16 };
+enum { TRIAL_ROWS = 8192, KNOWN_LEAST_PERCENT = 5, LIMIT_SHARE = 16 };
 
 void apply_memo_init(struct apply_memo *m, uint32_t n_cols, struct mem_account *account)
 {
@@ -25,7 +26,8 @@ static bool has_room(const struct apply_memo *m)
 {
     const struct mem_account *a = m->arena.account;
     uint64_t bytes = row_store_bytes(&m->rows) + m->arena.total_bytes + m->values.charged_bytes;
-    return bytes < BYTES_MAX && (!a || !a->limit_bytes || bytes < a->limit_bytes / LIMIT_SHARE);
+    return bytes < OPTIMIZATION(lateral_memo_bytes) &&
+           (!a || !a->limit_bytes || bytes < a->limit_bytes / LIMIT_SHARE);
 }
 
 static struct memo_rows *find_answer(struct apply_memo *m, const struct datum *values, uint32_t n,

@@ -7,12 +7,12 @@
 #include <stdio.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "executor/exclusion.h"
 #include "executor/key_sort.h"
 #include "executor/postings.h"
 
 enum {
-    RUN_BYTES_MAX = 1 << 30,
     ITEMS_BYTES_MAX = 128 << 20,
     ORDERED_BYTES = 4 << 20,
     WRITE_ROWS = 4 * BATCH_ROWS, /* each write waits for the log */
@@ -328,7 +328,7 @@ static void close_fill(struct op *op)
  * they will be. */
 static uint64_t choose_run_bytes(const struct target *t)
 {
-    uint64_t bytes = RUN_BYTES_MAX, share = 4;
+    uint64_t bytes = (uint64_t)OPTIMIZATION(index_build_run_bytes), share = 4;
     for (uint32_t i = 0; i < t->n_indexes; i++) {
         const struct target_index *x = &t->indexes[i];
         for (uint32_t k = 0; k < x->plan->key.n; k++)

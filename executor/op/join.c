@@ -19,6 +19,7 @@
 
 #include "base/compute.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "executor/lanes.h"
 #include "executor/op/join_table.h"
@@ -27,7 +28,7 @@
 #include "executor/spill.h"
 
 enum { LEFT = 0, RIGHT = 1 };
-enum { WARM_ROWS_MIN = 1 << 18, WARM_CHAINS = 32, WARM_LINKS = 32 };
+enum { WARM_CHAINS = 32, WARM_LINKS = 32 };
 #define NO_ROW KEY_NONE
 
 struct pairs {
@@ -160,7 +161,8 @@ static bool must_cut(const struct join_op *j)
 {
     const struct exec *x = j->op.x;
     uint32_t level = j->parts[RIGHT].now.level;
-    if (!j->hash || level == SPILL_LEVEL_MAX || (x->env.spill && x->env.spill->always && level))
+    if (!j->hash || level == SPILL_LEVEL_MAX ||
+        (level && OPTIMIZATION(operator_memory_bytes) < OPTIMIZATION_NEVER))
         return false;
     return spill_wanted(x, join_table_bytes(j->table), join_table_growth(j->table));
 }
@@ -362,7 +364,8 @@ static void collect_all(struct join_op *j, struct pairs *p, uint32_t max)
     const struct join_table *table = j->table;
     uint32_t live = batch_count(j->left), at = j->at, n = 0, steps = 0;
     bool once = gives_right(j);
-    bool warms = !once && table->next && table->rows.n >= WARM_ROWS_MIN && max >= BATCH_ROWS / 2;
+    bool warms = !once && table->next && table->rows.n >= OPTIMIZATION(hash_join_prefetch_rows) &&
+                 max >= BATCH_ROWS / 2;
     for (; at < live; at++) {
         uint32_t row = j->cursors[at];
         if (warms && at % WARM_CHAINS == 0)

@@ -7,6 +7,7 @@
  */
 #include "base/compute.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "executor/op/join_table.h"
 #include "planner/cost/cost.h"
@@ -139,7 +140,8 @@ static int start(struct kept_op *k, struct err *err)
     int rc = 0;
     k->is_started = k->is_by_one = true;
     k->portion = 0;
-    if (!k->is_tried && k->n_starts++ > 1 && k->spent_us >= k->patience_us)
+    if (!k->is_tried && k->n_starts++ > 1 &&
+        OPTIMIZATION_CHOOSES(subquery_cache_switch, k->spent_us >= k->patience_us))
         rc = keep_all(k, err);
     if (rc || k->is_kept)
         return rc ? rc : find_first(k, err);

@@ -1,11 +1,10 @@
 /* key_scan.c: KEY_SCAN: a table's rows by the keys that indexes give (executor/key_stream.h). */
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "executor/key_stream.h"
 #include "executor/near_keys.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
-
-enum { KEYS_FIRST = 64 }; /* who wants few rows pays for few */
 
 struct search {
     const struct plan_search *plan;
@@ -100,7 +99,7 @@ static int find_keys(struct key_scan_op *k, struct err *err)
     if (!rc && k->op.child[0])
         rc = key_stream_of_rows(&k->streams, k->op.child[0], k->key, &parts[n++], err);
     k->searched = k->has_more = true;
-    k->n_wanted = KEYS_FIRST;
+    k->n_wanted = (uint32_t)OPTIMIZATION(key_scan_first_keys);
     if (!rc)
         rc = key_stream_unite(&k->streams, parts, n, &k->keys, err);
     return rc ? rc : compute_check(0, err); /* sorting may have broken off */

@@ -10,6 +10,7 @@
 #include "base/compute.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "executor/near_keys.h"
@@ -262,8 +263,10 @@ static bool is_whole_cheaper(const struct lookup_op *l)
 {
     uint64_t rows, bytes;
     if (l->whole.is_tried || l->n_keys != l->plan->key.n || l->plan->table_key.n ||
-        l->asked < BATCH_ROWS ||
-        (double)l->asked < SURPRISE * (double)l->op.child[0]->plan->rows_est)
+        !OPTIMIZATION_CHOOSES(lookup_join_switch,
+                              l->asked >= BATCH_ROWS &&
+                                  (double)l->asked >=
+                                      SURPRISE * (double)l->op.child[0]->plan->rows_est))
         return false;
     kv_size_est(l->op.x->env.kv, l->schema, &rows, &bytes);
     return rows && rows < l->asked * ROWS_A_LOOKUP && rows < WHOLE_ROWS_MAX &&
@@ -355,8 +358,8 @@ static void lengthen_left(struct lookup_op *l)
     struct batch *b = l->left;
     struct row_store rows;
     struct err err;
-    if ((!l->op.drained && !l->op.x->env.lane_of) || l->op.in_turn ||
-        batch_count(b) >= BATCH_ROWS / 4)
+    if (!OPTIMIZATION(batch_merging) || (!l->op.drained && !l->op.x->env.lane_of) ||
+        l->op.in_turn || batch_count(b) >= BATCH_ROWS / 4)
         return;
     row_store_init(&rows, l->n_left, l->op.x->env.account);
     while (b) {

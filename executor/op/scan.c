@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "types/type/array.h"
@@ -20,8 +21,6 @@ struct span_programs {
 
 enum {
     KEY_FILTERS_MAX = 4,
-    KEY_FILTER_ROWS_MIN = 1000, /* a scan of fewer gains nothing */
-    KEY_FILTER_TRIAL_ROWS = 32 * 1024,
 };
 
 struct scan_filter {
@@ -352,7 +351,7 @@ void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *fi
     struct scan_op *s = (struct scan_op *)op;
     const struct kv_schema *schema = s->spec.schema;
     if (s->scan || s->plan->locks || s->n_filters == KEY_FILTERS_MAX ||
-        column >= s->spec.n_columns || op->plan->work.scanned < KEY_FILTER_ROWS_MIN)
+        column >= s->spec.n_columns || op->plan->work.scanned < OPTIMIZATION(join_filter_rows))
         return;
     for (uint32_t c = 0; c < schema->n_columns; c++)
         if (schema->columns[c].id == s->spec.column_ids[column] &&
@@ -371,7 +370,8 @@ static void apply_filters(struct scan_op *s, struct batch *b)
     for (uint32_t i = 0; i < s->n_filters && batch_count(b); i++) {
         struct scan_filter *f = &s->filters[i];
         uint32_t before = batch_count(b);
-        if (f->tested > KEY_FILTER_TRIAL_ROWS && f->passed > f->tested - f->tested / 4)
+        if (f->tested > OPTIMIZATION(join_filter_trial_rows) &&
+            f->passed > f->tested - f->tested / 4)
             continue;
         key_filter_apply(f->keys, b, f->column);
         f->tested += before;

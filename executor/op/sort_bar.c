@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "types/type/type.h"
 
 enum { KEEP_MAX = 1 << 16 };
@@ -10,7 +11,7 @@ void sort_bar_init(struct sort_bar *bar, const struct plan_sort_key *key, uint64
                    struct arena *arena)
 {
     *bar = (struct sort_bar){.key = key, .keep = (uint32_t)keep};
-    if (keep && keep <= KEEP_MAX)
+    if (OPTIMIZATION(top_n_threshold) && keep && keep <= KEEP_MAX)
         bar->heap = arena_alloc(arena, keep * sizeof *bar->heap);
 }
 

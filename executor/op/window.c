@@ -9,6 +9,7 @@
 
 #include "base/compute.h"
 #include "base/key.h"
+#include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "executor/op/sort.h"
 #include "types/func/agg.h"
@@ -358,8 +359,6 @@ static int step_row(struct window_op *w, struct window_one *c, void *state, uint
 
 /* ---- wide frames whose start moves ---- */
 
-enum { SLIDE_ROWS_MIN = 16 }; /* fewer are added up sooner than merged */
-
 /* A frame is the rows from its start to `middle`, and those behind. The first part is computed for
  * all starts at once, backwards; the second grows. Each row is added twice, however wide the frame.
  *
@@ -457,7 +456,7 @@ static int run_aggregate(struct window_op *w, struct window_one *c, uint32_t cal
             agg_init(&c->agg, state);
             have_to = from;
         }
-        if (have_to == from && to - from >= SLIDE_ROWS_MIN && may_slide(c))
+        if (have_to == from && to - from >= OPTIMIZATION(window_slide_rows) && may_slide(c))
             rc = slide_to(w, c, &slide, state, from, to, &scratch, err);
         else
             rc = step_rows(w, c, state, i, have_to, to, &scratch, err);

@@ -2,6 +2,7 @@
  * PostgreSQL: it runs on whole batches and on any node, and indexes serve what it compares. */
 #include <string.h>
 
+#include "base/optimization.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/catalog/catalog_type.h"
@@ -150,8 +151,9 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
 {
     const struct cat_function *f = function->function;
     struct binder inner;
-    if (!is_plain(f) || b->records_refs || catalog_domain(b->view, f->result) ||
-        type_is_record((*call)->type) || (*call)->type == TYPE_VOID)
+    if (!OPTIMIZATION(function_inlining) || !is_plain(f) || b->records_refs ||
+        catalog_domain(b->view, f->result) || type_is_record((*call)->type) ||
+        (*call)->type == TYPE_VOID)
         return 0;
     const struct ast_node *value = read_body(b, function);
     struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;

@@ -10,6 +10,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/system_table.h"
@@ -368,7 +369,7 @@ static void push_tests(struct planner *p, struct pnode *n, const struct search *
                                   [STRATEGY_GT] = PLAN_TEST_GT};
     const struct bound *b = s->bounds, *end = b + s->n_bounds;
     n->tests = arena_array(p->arena, struct ptest, s->n_terms + 1);
-    for (uint32_t t = 0; t < s->n_terms; t++) {
+    for (uint32_t t = 0; OPTIMIZATION(storage_filters) && t < s->n_terms; t++) {
         uint32_t id;
         struct expr *stored;
         while (b < end && b->term < t)
@@ -583,6 +584,16 @@ struct choice {
     struct pnode *unsure; /* the best way by an index whose bounds only the execution knows */
 };
 
+/* Makes a full scan lose against every usable index when index scans are forced. */
+#define FULL_SCAN_PENALTY_US 1e9
+
+static bool is_full_scan(const struct pnode *n)
+{
+    while (n->child[0] && n->kind != PLAN_OP_KEY_SCAN)
+        n = n->child[0];
+    return n->kind == PLAN_OP_SCAN && !n->n_spans && !n->ordered;
+}
+
 static bool offer(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
                   struct choice *choice)
 {
@@ -592,6 +603,8 @@ static bool offer(struct planner *p, const struct search *s, struct pnode *n, do
         rows_asked *= taken / n->rows;
     cost += rows_asked * choice->row_cost + price_marks(p, rows_covered(n));
     cost *= price_noise(p, (uint64_t)s->rel->number << 32 | choice->n_offered++);
+    if (OPTIMIZATION_IS_FORCED(index_scan) && is_full_scan(n))
+        cost += FULL_SCAN_PENALTY_US;
     if (choice->best && cost >= choice->cost)
         return false;
     choice->best = n;
@@ -629,11 +642,11 @@ static bool try_access(struct planner *p, const struct search *s, const struct c
  * copy of the terms' subqueries. */
 static struct pnode *try_either(struct planner *p, const struct choice *choice)
 {
-    enum { TABLE_LEAST_US = 100, QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
+    enum { QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
     struct pnode *table = choice->best, *index = choice->unsure;
     uint32_t traits = 0;
     if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
-        table->cost < TABLE_LEAST_US)
+        table->cost < OPTIMIZATION(adaptive_scan_cost))
         return table;
     for (uint32_t i = 0; i < table->n_terms; i++)
         traits |= expr_traits(table->terms[i]);
@@ -724,9 +737,10 @@ int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n
     struct choice choice = {.row_cost = by_keys.row_cost};
     try_access(p, &s, phys_primary(r), &choice);
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (!r->indexes[i].primary && is_ordered_index(p, &s, &r->indexes[i]))
+        if (OPTIMIZATION(index_scan) && !r->indexes[i].primary &&
+            is_ordered_index(p, &s, &r->indexes[i]))
             try_access(p, &s, &r->indexes[i], &choice);
-    for (uint32_t i = 0; i < by_keys.n; i++)
+    for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
         offer(p, &s, by_keys.nodes[i], 0, &choice);
     *out = try_guarded(p, &s, choice);
     if (*out == choice.best)

@@ -1,5 +1,6 @@
 #include "planner/opt/decided.h"
 
+#include "base/optimization.h"
 #include "planner/opt/exists.h"
 
 struct comparison {
@@ -129,7 +130,7 @@ struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, d
     struct err ignored;
     if ((query_traits(p->b, extreme) & shows) || plan_query(p, extreme, false, &once, &ignored) ||
         plan_query(p, link->query, false, &each, &ignored) ||
-        once->cost >= asked * cost_of_asking(each))
+        !OPTIMIZATION_CHOOSES(subquery_minmax, once->cost < asked * cost_of_asking(each)))
         return NULL;
     struct expr *compared = expr_clone(p->arena, c.term);
     compared->args[c.side] = ask(p, PLAN_SUB_SCALAR, extreme);

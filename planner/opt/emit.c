@@ -1,6 +1,7 @@
 /* emit.c: physical nodes to the plan's buffer (plan.h). */
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/catalog/collation.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit_index.h"
@@ -572,7 +573,7 @@ static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
 {
     enum { ROWS_LEAST = 20, INNER_LEAST_US = 3 };
     double rows = n->child[0]->rows;
-    if (p->is_volatile || p->writes || rows < ROWS_LEAST || n->child[1]->cost < INNER_LEAST_US ||
+    if (p->is_volatile || p->writes ||
         (n->join_type != PLAN_JOIN_INNER && n->join_type != PLAN_JOIN_LEFT))
         return false;
     for (uint32_t i = 0; i < p->b->n_rels; i++) {
@@ -584,7 +585,9 @@ static bool is_worth_a_memo(struct planner *p, const struct pnode *n)
     struct expr **from = arena_array(p->arena, struct expr *, n->n_params + 1);
     for (uint32_t i = 0; i < n->n_params; i++)
         from[i] = n->params[i].from;
-    return exprs_distinct(p, from, n->n_params, rows) < rows / 2;
+    return OPTIMIZATION_CHOOSES(lateral_memo,
+                                rows >= ROWS_LEAST && n->child[1]->cost >= INNER_LEAST_US &&
+                                    exprs_distinct(p, from, n->n_params, rows) < rows / 2);
 }
 
 static int emit_apply(struct planner *p, struct pnode *n, const plan_off *kids, plan_off *out,
@@ -850,7 +853,7 @@ static bool order_is_sent(const struct pnode *n, const struct pnode *scan)
 
 int emit_node(struct planner *p, struct pnode *n, plan_off *out, struct err *err)
 {
-    if (p->opt->remote && !p->in_fragment) {
+    if (p->opt->remote && !p->in_fragment && OPTIMIZATION(remote_fragments)) {
         if (aggregate_splits(n)) {
             plan_off kids[2] = {0, 0};
             uint32_t before = p->pipeline;

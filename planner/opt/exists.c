@@ -3,8 +3,9 @@
  * once. Where it says more, a small set still spares most rows the question. */
 #include "planner/opt/exists.h"
 
+#include "base/optimization.h"
+
 enum {
-    ASKED_LEAST = 20,
     SET_ROWS_MAX = 2000000, /* a few hundred megabytes, which cannot go to disk */
     BY_INDEX_US_MAX = 1000, /* of a key's rows; what takes longer reads the whole table */
 };
@@ -68,9 +69,9 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
 bool may_answer_for_all(const struct planner *p, const struct query *q, double asked)
 {
     uint32_t n_tables = 0;
-    return asked >= ASKED_LEAST && p->opt->unnest && q->n_params && !q->set && !q->has_agg &&
-           !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes && !q->locks &&
-           !q->reads_varying && q->from && has_tables_only(p, q->from, &n_tables);
+    return asked >= OPTIMIZATION(subquery_set_rows) && p->opt->unnest && q->n_params && !q->set &&
+           !q->has_agg && !q->has_window && !q->has_srf && !q->limit && !q->offset && !q->n_ctes &&
+           !q->locks && !q->reads_varying && q->from && has_tables_only(p, q->from, &n_tables);
 }
 
 double cost_of_asking(const struct pnode *each)
@@ -113,9 +114,12 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
         return NULL;
     double runs = exprs_distinct(p, k.tests, k.n, asked);
     *tests = k.tests;
-    if (k.says_more && all->rows > runs / 4)
+    if (k.says_more && all->rows > runs / 4 && !OPTIMIZATION_IS_FORCED(hashed_exists))
         return NULL;
-    return all->cost + all->rows * SET_ROW < runs * cost_of_asking(each) ? set : NULL;
+    return OPTIMIZATION_CHOOSES(hashed_exists,
+                                all->cost + all->rows * SET_ROW < runs * cost_of_asking(each))
+               ? set
+               : NULL;
 }
 
 bool exists_says_more(struct planner *p, const struct sub_link *link)

@@ -4,6 +4,7 @@
  * its order that has a value. The aggregation stays as it is, and gets those rows instead of all.
  * Likewise one row decides whether there is any above or below a value.
  */
+#include "base/optimization.h"
 #include "planner/opt/opt.h"
 #include "types/expr/imply.h"
 #include "types/type/array.h"
@@ -154,7 +155,7 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
         possible = !rc && first;
         found = possible ? append_row(p, found, first, values, n) : NULL;
     }
-    if (found && found->cost < (*rows)->cost)
+    if (found && OPTIMIZATION_CHOOSES(minmax_index, found->cost < (*rows)->cost))
         *rows = found;
     return rc;
 }

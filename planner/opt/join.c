@@ -8,6 +8,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/opt/given_rows.h"
 #include "planner/opt/partitioned.h"
 
@@ -159,7 +160,7 @@ static void add_term(struct planner *p, struct group *g, struct expr *e)
     uint32_t n = 0, cap = 0;
     split_terms(p->arena, e, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++) {
-        if (terms[i]->op == EXPR_OR)
+        if (terms[i]->op == EXPR_OR && OPTIMIZATION(or_factoring))
             factor_or(p, terms[i], &g->terms, &g->n_terms, &g->cap_terms);
         else
             split_terms(p->arena, terms[i], &g->terms, &g->n_terms, &g->cap_terms);
@@ -505,7 +506,9 @@ int plan_from(struct planner *p, struct join_node *from, struct expr **terms, ui
         const struct pnode *sorted = node_sort(p, all.node, order, n_order, limit, offset);
         if (!rc && !n_order && unit_score(&first) < unit_score(&all))
             *out = first.node;
-        if (!rc && first.leads && cost_of_part(first.node, taken) < cost_of_part(sorted, taken))
+        if (!rc && first.leads &&
+            OPTIMIZATION_CHOOSES(ordered_join,
+                                 cost_of_part(first.node, taken) < cost_of_part(sorted, taken)))
             *out = first.node;
     }
     p->is_cut_short = was_cut_short;

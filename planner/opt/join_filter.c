@@ -6,11 +6,11 @@
  * search has other uses for the side as it was. */
 #include <math.h>
 
+#include "base/optimization.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/work.h"
 
-/* Below this many rows the choice of a plan does not hang on a filter. */
-enum { SCANNED_LEAST = 10000, DEPTH_MAX = 12 };
+enum { DEPTH_MAX = 12 };
 
 /* The scan gives up a filter that passes more. */
 #define SHARE_MAX 0.75
@@ -58,7 +58,7 @@ static bool reaches_scan(const struct pnode *n, int32_t column)
             return false;
         n = n->child[child];
     }
-    return column >= 0 && n->scanned >= SCANNED_LEAST && !n->lock &&
+    return column >= 0 && n->scanned >= OPTIMIZATION(join_filter_estimate_rows) && !n->lock &&
            !(n->work.flags & PLAN_WORK_REMOTE);
 }
 

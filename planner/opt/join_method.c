@@ -9,6 +9,7 @@
 #include "base/compute.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "planner/opt/again.h"
 #include "planner/opt/given_rows.h"
 #include "planner/opt/join_int.h"
@@ -416,12 +417,14 @@ static bool may_plan_again(const struct planner *p, const struct unit *l, const 
     enum { OPEN_US = 10 };
     uint32_t traits = 0;
     double opened = 2 * l->node->rows * OPEN_US;
-    if (!r->again || !ask->n_terms || opened >= r->node->cost)
+    if (!r->again || !ask->n_terms ||
+        !OPTIMIZATION_CHOOSES(parameterized_subquery, opened < r->node->cost))
         return false;
     for (uint32_t i = 0; i < ask->n_terms + r->n_terms; i++)
         traits |= expr_traits(i < r->n_terms ? r->terms[i] : ask->terms[i - r->n_terms]);
     uint32_t n_tables = count_tables_again(p, r->again);
-    return n_tables && opened * n_tables < r->node->cost &&
+    return n_tables &&
+           OPTIMIZATION_CHOOSES(parameterized_subquery, opened * n_tables < r->node->cost) &&
            !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
@@ -464,7 +467,9 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     p->offset = offset;
     if (!rc && is_short)
         fed.node->cost = cost_of_part(fed.node, BATCH_ROWS);
-    if (rc || fed.node->cost + price_marks(p, rows_covered(fed.node)) >= unit_score(r)) {
+    if (rc ||
+        !OPTIMIZATION_CHOOSES(lookup_join, fed.node->cost + price_marks(p, rows_covered(fed.node)) <
+                                               unit_score(r))) {
         p->b->n_outer = slots;
         return NULL;
     }
@@ -532,6 +537,8 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
     uint64_t way = hash_combine(hash_combine(l->rels.w[0], u.rels.w[0]), c->n_offered);
     u.risk += own * (price_noise(c->p, way) - 1);
+    if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
+        u.risk = l->risk - own; /* The lookups count as free. */
     if (c->ask->other)
         keep_rival(c->ask->other, &u);
     if (!c->best->node || unit_score(&u) < unit_score(c->best))
@@ -542,12 +549,11 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
 static bool may_build_left(const struct join_ask *ask, const struct unit *r,
                            const struct join_terms *t)
 {
-    enum { SPARED_LEAST = 1000 }; /* rows that need not be built */
     uint32_t traits = 0;
     for (uint32_t i = 0; i < t->n_rest; i++)
         traits |= expr_traits(t->rest[i]);
     return (ask->type == PLAN_JOIN_SEMI || ask->type == PLAN_JOIN_ANTI) && !ask->null_aware &&
-           r->node->rows >= SPARED_LEAST &&
+           r->node->rows >= OPTIMIZATION(right_semi_join_rows) &&
            !(traits & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
@@ -693,7 +699,8 @@ static int find_deciding(struct planner *p, const struct unit *l, const struct u
     struct pnode *by_index = NULL;
     struct expr_order by;
     *out = *r;
-    if ((ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !term ||
+    if (!OPTIMIZATION(semi_join_minmax) ||
+        (ask->type != PLAN_JOIN_SEMI && ask->type != PLAN_JOIN_ANTI) || !term ||
         term->n_args != 2 || r->asks_last)
         return 0;
     int side = reads_only(term->args[0], &l->rels);
@@ -750,7 +757,7 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     if (!t.n_hash)
         offer(&c, nested_join(p, l, &deciding, ask->terms, ask->n_terms, &t, ask->type), l,
               &deciding);
-    if (!ask->null_aware)
+    if (!ask->null_aware && OPTIMIZATION(lookup_join))
         offer_lookups(&c, l, r, &t);
     return 0;
 }

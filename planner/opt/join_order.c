@@ -6,6 +6,7 @@
  * more than some milliseconds. */
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/opt/join_int.h"
 
 /* PAIRS_MAX: ways to join two sets that a search may look at; one by more than TERMS_CHEAP terms
@@ -283,6 +284,7 @@ int order_group(struct planner *p, struct group *g, struct unit *out, struct err
         g->units[i].members = (uint64_t)1 << i;
     g->graph = graph_build(p, g);
     out->node = NULL;
-    int rc = g->n_units <= DP_MAX ? order_by_dp(p, g, out, err) : 0;
+    int rc =
+        g->n_units <= DP_MAX && OPTIMIZATION(join_order_search) ? order_by_dp(p, g, out, err) : 0;
     return rc || out->node ? rc : order_greedily(p, g, out, err);
 }

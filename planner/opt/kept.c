@@ -1,5 +1,6 @@
 #include "planner/opt/kept.h"
 
+#include "base/optimization.h"
 #include "planner/opt/join_int.h"
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
@@ -149,7 +150,8 @@ static struct pnode *make_kept(struct split *s, struct pnode *all, struct pnode 
 static bool is_worth_it(struct split *s, const struct pnode *all, const struct pnode *one)
 {
     double rows_a_key = all->rows / exprs_distinct(s->p, s->keys, s->n_keys, all->rows);
-    return all->rows * (double)all->work.width < BYTES_MAX && rows_a_key * ROW_GIVEN < one->cost;
+    return all->rows * (double)all->work.width < BYTES_MAX &&
+           OPTIMIZATION_CHOOSES(subquery_cache, rows_a_key * ROW_GIVEN < one->cost);
 }
 
 int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,

@@ -3,10 +3,11 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/opt/join_int.h"
 #include "planner/opt/kept.h"
 
-enum { PREFIX_MAX = 3, SAVED_LEAST_US = 50 };
+enum { PREFIX_MAX = 3 };
 enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
 
 /* Microseconds that a row takes above FROM, at least. */
@@ -40,9 +41,9 @@ static struct expr *count_taken(struct planner *p, const struct query *q)
 {
     struct expr *sum;
     struct err ignored;
-    if (limit_value(q->limit, NULL) <= 0 || q->locks || q->has_srf || q->command != PLAN_SELECT ||
-        !is_for_all(q->limit) || (q->offset && !is_for_all(q->offset)) ||
-        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+    if (!OPTIMIZATION(limit_pushdown) || limit_value(q->limit, NULL) <= 0 || q->locks ||
+        q->has_srf || q->command != PLAN_SELECT || !is_for_all(q->limit) ||
+        (q->offset && !is_for_all(q->offset)) || (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
         return NULL;
     if (!q->offset)
         return q->limit;
@@ -320,7 +321,7 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     bool by_runs = l->q->has_agg || l->q->distinct;
     double run = all_rows / exprs_distinct(p, keys, n_keys, all_rows);
     double taken = limit_value(l->taken, NULL), needed = by_runs ? taken * run : taken + run;
-    if (needed > all_rows / 2)
+    if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
         return 0;
     int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
     if (rc || !node_ordered_by(rows, l->order, n_keys))
@@ -330,7 +331,8 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     n->by_runs = by_runs;
     n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
     n->n_sort = n_keys;
-    if (n->cost + n->rows * ROW_ABOVE < (*best)->cost + (*best)->rows * ROW_ABOVE)
+    if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * ROW_ABOVE <
+                                               (*best)->cost + (*best)->rows * ROW_ABOVE))
         *best = n;
     return 0;
 }
@@ -386,13 +388,14 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
         keys[n - 1] = l->order[n - 1].expr;
         double needed = limit_value(l->taken, NULL) * GROUPS_A_RESULT * group +
                         all_rows / exprs_distinct(p, keys, n, all_rows);
-        if (needed > all_rows / 2)
+        if (!OPTIMIZATION_CHOOSES(streaming_groups, needed <= all_rows / 2))
             continue;
         int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err);
         if (rc)
             return rc;
         double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
-        if (cost < least && rows->cost <= worst && node_ordered_by(rows, l->order, n)) {
+        if (OPTIMIZATION_CHOOSES(streaming_groups, cost < least && rows->cost <= worst) &&
+            node_ordered_by(rows, l->order, n)) {
             least = cost;
             *best = rows;
         }
@@ -408,7 +411,7 @@ static int try_prefixes(struct limited *l, struct join_node *from, struct pnode 
     const struct query *q = l->q;
     double all_rows = (*rows)->rows;
     uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
-    if ((*rows)->n_order || (*rows)->cost < SAVED_LEAST_US || q->n_sets ||
+    if ((*rows)->n_order || (*rows)->cost < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
         !has_tables_only(l->p, from, &n_tables) || has_partitions(l->p, from))
         return 0;
     if (q->having)
@@ -425,7 +428,7 @@ int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, ui
     struct limited l = {p, q, terms, n_terms, order, q->from ? count_taken(p, q) : NULL};
     bool plain = is_plain(q), is_exact = l.taken && plain && !q->with_ties;
     struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;
-    if (q->from)
+    if (q->from && OPTIMIZATION(row_number_limit))
         limit_numbered(&l);
     int rc = is_exact ? limit_subquery(&l, err) : 0;
     if (!rc)

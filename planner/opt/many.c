@@ -2,9 +2,10 @@
 
 #include <math.h>
 
+#include "base/optimization.h"
 #include "types/type/user_type.h"
 
-enum { ASKED_LEAST = 8, REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
+enum { REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
 
 /* Of the first entries, those that are expected to pass the rest of WHERE. */
 #define SHARE_LEAST 0.25
@@ -309,7 +310,7 @@ static int plan_many(struct many *m, bool is_exists, double asked, struct pnode 
     const struct query *q = m->q;
     bool found;
     *root = NULL;
-    if (asked < ASKED_LEAST || !has_plain_shape(m->p, q) ||
+    if (asked < OPTIMIZATION(subquery_batch_plan_rows) || !has_plain_shape(m->p, q) ||
         !(m->rel = find_only_table(m->p, q, &m->terms, &m->n_terms)))
         return 0;
     for (uint32_t i = 0; q->has_agg && i < q->n_targets; i++)

@@ -6,9 +6,10 @@
  * or whose kind is not known here, is taken to read all of them. */
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/opt/opt.h"
 
-enum { ROWS_LEAST = 500, DEPTH_MAX = 200 };
+enum { DEPTH_MAX = 200 };
 
 /* Columns of relations that are read above. NULL: all that there are. */
 struct wanted {
@@ -148,7 +149,9 @@ static struct pnode *narrow(struct planner *p, struct pnode *before, const struc
     for (int i = 0; i < 2 && n->child[i]; i++) {
         struct expr **outs;
         n->child[i] = narrow(p, n->child[i], below, depth + 1);
-        if (!below || !copies_rows(n) || (n->child[i]->rows < ROWS_LEAST && n->rows < ROWS_LEAST))
+        if (!below || !copies_rows(n) ||
+            (n->child[i]->rows < OPTIMIZATION(column_pruning_rows) &&
+             n->rows < OPTIMIZATION(column_pruning_rows)))
             continue;
         uint32_t kept = keep_wanted(p, n->child[i], below, &outs);
         n->child[i] = node_project(p, n->child[i], outs, kept);
@@ -161,6 +164,5 @@ static struct pnode *narrow(struct planner *p, struct pnode *before, const struc
 
 struct pnode *narrow_plan(struct planner *p, struct pnode *root)
 {
-    enum { COST_LEAST_US = 50 };
-    return root->cost < COST_LEAST_US ? root : narrow(p, root, NULL, 0);
+    return root->cost < OPTIMIZATION(column_pruning_cost) ? root : narrow(p, root, NULL, 0);
 }

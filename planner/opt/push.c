@@ -5,6 +5,7 @@
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
  * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
  */
+#include "base/optimization.h"
 #include "planner/bind/leak.h"
 #include "planner/opt/opt.h"
 
@@ -95,7 +96,7 @@ int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, u
     for (uint32_t i = 0; i < *n; i++) {
         struct expr *term = (*terms)[i];
         struct relset s = relset_of(term);
-        bool moves = !relset_empty(&s) &&
+        bool moves = OPTIMIZATION(condition_pushdown) && !relset_empty(&s) &&
                      !(expr_traits(term) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
                      term_goes_in(rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
@@ -113,7 +114,7 @@ void lower_having(struct planner *p, struct query *q)
 {
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, kept = 0;
-    if (!q->having || !q->n_group || q->n_sets)
+    if (!OPTIMIZATION(having_pushdown) || !q->having || !q->n_group || q->n_sets)
         return;
     split_terms(p->arena, q->having, &terms, &n, &cap);
     struct expr **moved = arena_array(p->arena, struct expr *, n + 1);

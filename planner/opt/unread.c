@@ -1,5 +1,6 @@
 #include "planner/opt/unread.h"
 
+#include "base/optimization.h"
 #include "planner/opt/join_int.h"
 #include "types/expr/imply.h"
 #include "types/type/user_type.h"
@@ -162,7 +163,7 @@ static bool make_anti_join(const struct optional *o)
 bool drop_unread_joins(struct planner *p)
 {
     bool changed = false;
-    for (uint32_t r = 0; r < p->b->n_rels; r++) {
+    for (uint32_t r = 0; OPTIMIZATION(join_removal) && r < p->b->n_rels; r++) {
         const struct known *k = &p->known[r];
         struct optional o = {.p = p, .q = k->query, .join = k->left_join, .rel = p->b->rels[r]};
         if (!o.join || o.q->command != PLAN_SELECT || !read_join(&o))

@@ -1,5 +1,6 @@
 #include "planner/rewrite/carry.h"
 
+#include "base/optimization.h"
 #include "types/expr/imply.h"
 
 enum { FACTS_MAX = 16 };
@@ -93,7 +94,7 @@ void carry_values(struct planner *p, struct query *q)
     struct facts f = {.p = p};
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0;
-    if (!q->from || q->from->is_leaf || q->merge)
+    if (!OPTIMIZATION(constant_propagation) || !q->from || q->from->is_leaf || q->merge)
         return;
     split_terms(p->arena, q->where, &terms, &n, &cap);
     for (uint32_t i = 0; i < n; i++)

@@ -1,5 +1,7 @@
 #include "planner/rewrite/left_last.h"
 
+#include "base/optimization.h"
+
 struct mover {
     struct planner *p;
     struct relset asked; /* by WHERE, which may drop rows by them or join them to others */
@@ -71,8 +73,9 @@ void put_left_joins_last(struct planner *p, struct query *q)
 {
     enum { RELS_MAX = 64 };
     struct mover m = {.p = p};
-    if (q->command != PLAN_SELECT || q->locks || q->may_lock || p->b->n_rels > RELS_MAX ||
-        !has_left_join(q->from) || (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+    if (!OPTIMIZATION(outer_join_reordering) || q->command != PLAN_SELECT || q->locks ||
+        q->may_lock || p->b->n_rels > RELS_MAX || !has_left_join(q->from) ||
+        (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
         return;
     if (q->where)
         m.asked = relset_of(q->where);

@@ -1,5 +1,7 @@
 #include "planner/rewrite/one_row.h"
 
+#include "base/optimization.h"
+
 struct finder {
     struct planner *p;
     struct relset rels; /* of one row, for which no join makes up nulls */
@@ -91,7 +93,7 @@ static int change_joins(struct finder *f, struct join_node *j, struct err *err)
 int use_one_rows(struct planner *p, struct query *q, struct err *err)
 {
     struct finder f = {p};
-    if (q->from && !q->from->is_leaf)
+    if (OPTIMIZATION(single_row_pullup) && q->from && !q->from->is_leaf)
         find_rels(&f, q->from);
     if (relset_empty(&f.rels))
         return 0;

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/optimization.h"
 #include "planner/bind/write_view.h"
 #include "planner/opt/opt.h"
 #include "planner/rewrite/carry.h"
@@ -413,6 +414,14 @@ static bool reads_beyond(const struct query *sub, const struct join_node *side)
     return beyond;
 }
 
+/* Pulling up is not optional where it shows: it decides which rows an expression can fail on, and
+ * which rows are locked and checked again. */
+static bool is_pullup_enabled(struct planner *p, const struct query *q, struct query *sub)
+{
+    return OPTIMIZATION(subquery_pullup) || q->command != PLAN_SELECT || q->locks || q->may_lock ||
+           (query_traits(p->b, sub) & EXPR_FALLIBLE);
+}
+
 /* side: what the innermost outer join around `j` joins, and `j` is part of; else all of FROM. */
 static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
                        const struct join_node *side, bool nullable, struct err *err)
@@ -433,7 +442,7 @@ static int pull_up_all(struct planner *p, struct query *q, struct join_node *j,
         struct query *sub = rel->query;
         /* Its ORDER BY is what an array_agg or string_agg above sees, as in PostgreSQL. The terms
          * of one that reads its neighbours need a place below the outer join that has them all. */
-        if (!is_simple(sub) || sub->n_sort || rel->takes_writes ||
+        if (!is_pullup_enabled(p, q, sub) || !is_simple(sub) || sub->n_sort || rel->takes_writes ||
             !targets_allow(sub, nullable || q->n_sets) || (q->n_sets && !are_distinct(sub)) ||
             (sub->n_params && (nullable || reads_beyond(sub, side) ||
                                reads_function(p, sub->from) || has_outer_rows(p, sub->from) ||
@@ -599,7 +608,7 @@ static void drop_recheck(struct planner *p, struct query *q, const bool *anti, u
 
 static int unnest(struct planner *p, struct query *q, struct err *err)
 {
-    if (!q->where || !p->opt->unnest)
+    if (!q->where || !p->opt->unnest || (!OPTIMIZATION(subquery_unnesting) && !q->recheck))
         return 0;
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, kept = 0;
@@ -770,7 +779,8 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
     if (rc == 0) {
         struct relset needed = {0};
         add_needed(p, q->where, &needed);
-        reduce_outer(p, q->from, &needed);
+        if (OPTIMIZATION(outer_join_reduction) || q->locks || q->may_lock)
+            reduce_outer(p, q->from, &needed);
         carry_values(p, q);
         put_left_joins_last(p, q);
     }

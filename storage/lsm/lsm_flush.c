@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/lsm/lsm_int.h"
 
 /* Frozen memtables become one run. The job works on memtables nobody changes; the edit and the
@@ -8,8 +9,7 @@
 
 enum {
     RETRY_NS = 500000000,
-    LARGE_SHARE = 8,     /* of a full memtable: a flush that is worth a file of the last run */
-    BULK_ROWS_MIN = 16,  /* for each log entry: they came in a load, and will be read in scans */
+    LARGE_SHARE = 8, /* of a full memtable: a flush that is worth a file of the last run */
 };
 
 struct flush_job {
@@ -137,7 +137,7 @@ static void begin_output(struct lsm *lsm, struct flush_job *job)
         behind = behind && lsm_lies_behind(lsm->version, mem_node_key(first), first->key_len);
     }
     bool is_last = behind && bytes >= lsm->node->config.memtable_bytes_one / LARGE_SHARE;
-    bool large = is_last || rows >= BULK_ROWS_MIN * entries;
+    bool large = is_last || rows >= (uint64_t)OPTIMIZATION(large_block_rows) * entries;
     uint64_t run = is_last ? 0 : lsm_next_run(lsm);
     lsm_out_init(&job->out, lsm->node, job->schema->schema, large, run);
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/lsm/lsm_int.h"
 
 enum { PATH_BYTES = 600 };
@@ -10,7 +11,8 @@ static void set_defaults(struct lsm_node_config *c)
 {
     c->block_cache_bytes = c->block_cache_bytes ? c->block_cache_bytes : 64ull << 20;
     c->memtable_bytes_max = c->memtable_bytes_max ? c->memtable_bytes_max : 64ull << 20;
-    c->memtable_bytes_one = c->memtable_bytes_one ? c->memtable_bytes_one : 32ull << 20;
+    c->memtable_bytes_one =
+        c->memtable_bytes_one ? c->memtable_bytes_one : (uint64_t)OPTIMIZATION(memtable_bytes);
     c->file_bytes_max = c->file_bytes_max ? c->file_bytes_max : 64ull << 20;
     c->block_bytes_upper = c->block_bytes_upper ? c->block_bytes_upper : 16 << 10;
     c->block_bytes_last = c->block_bytes_last ? c->block_bytes_last : 128 << 10;

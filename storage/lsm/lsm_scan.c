@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/kv_schema.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */
@@ -353,7 +354,8 @@ static int take_slice(struct task *task, struct lsm_scan *scan, struct scan_sour
     uint32_t count = count_bits(live, n);
     if (task->core)
         task_tick(task, n * (1u + scan->spec.n_tests) / 256);
-    bool few = n < SLICE_ROWS_MIN || (count < SLICE_LIVE_MIN && count < n);
+    bool few = n < OPTIMIZATION(block_slice_rows) ||
+               (count < OPTIMIZATION(block_slice_live_rows) && count < n);
     if (count && few && scan->n_pending + count > rows_max)
         return scan_emit_pending(task, scan, account, out, err); /* and once more */
     if (count && !few && scan->n_pending)
@@ -453,7 +455,8 @@ static int take_stretch(struct task *task, struct lsm_scan *scan, struct scan_so
         return take_keys(task, scan, s, lo, hi, scan->n_pending + 1, err);
     /* A short block too is tested at once. */
     bool is_whole = scan->spec.n_tests && hi - lo == s->block->n_rows;
-    if (scan->spec.reverse || scan->spec.with_row || (hi - lo < SLICE_ROWS_MIN && !is_whole))
+    if (scan->spec.reverse || scan->spec.with_row ||
+        (hi - lo < OPTIMIZATION(block_slice_rows) && !is_whole))
         return take_keys(task, scan, s, lo, hi, rows_max, err);
     scan_source_mask(scan, s);
     uint32_t n = s->has_blob_test ? 0 : cut_slice(s->block, lo, hi, rows_max);

@@ -16,11 +16,6 @@
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_keys.h"
 
-enum {
-    SLICE_ROWS_MIN = 128, /* shorter stretches are gathered row by row */
-    SLICE_LIVE_MIN = 64,  /* as are slices with fewer rows left after tests */
-};
-
 struct scan_source {
     const struct memtable *mem; /* NULL: a run */
     const struct mem_node *node;

@@ -6,10 +6,10 @@
 #include <zstd.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 
 enum {
     PIECE_HEADER_BYTES = 9,
-    PIECE_BYTES_MIN = 256,
     ZSTD_LEVEL = 1,
     GAIN_SHARE = 8, /* what does not lose an eighth is not worth a reader's time */
 };
@@ -63,13 +63,13 @@ bool sst_compress(struct sst_compressor *c, const uint8_t *body, size_t len,
 {
     size_t begun = out->len, done = 0, tried = 0;
     for (size_t i = 0; i < n_pieces; i++)
-        tried += pieces[i].size_bytes >= PIECE_BYTES_MIN ? pieces[i].size_bytes : 0;
+        tried += pieces[i].size_bytes >= OPTIMIZATION(compression_bytes) ? pieces[i].size_bytes : 0;
     if (c->codec == SST_CODEC_NONE || len > SST_COMPRESSED_BODY_MAX || tried <= len / GAIN_SHARE)
         return false;
     buf_put_le32(out, (uint32_t)len);
     for (const struct sst_piece *p = pieces; p < pieces + n_pieces; p++) {
         assert(p->offset >= done && (size_t)p->offset + p->size_bytes <= len);
-        if (p->size_bytes < PIECE_BYTES_MIN)
+        if (p->size_bytes < OPTIMIZATION(compression_bytes))
             continue;
         size_t before = out->len;
         put_plain(body + done, p->offset - done, out);

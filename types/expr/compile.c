@@ -1,3 +1,4 @@
+#include "base/optimization.h"
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
 #include "types/type/array.h"
@@ -601,7 +602,6 @@ static bool all_const(const struct expr *e, uint32_t from)
 static struct expr *gather_steady(struct arena *arena, const struct expr *e, struct expr *x,
                                   struct expr **left, uint32_t *n_left)
 {
-    enum { STEADY_MIN = 9 };
     struct expr *list = expr_new(arena, EXPR_ARRAY, array_type_of(x->type), -1, e->n_args - 1);
     list->n_args = *n_left = 0;
     for (uint32_t i = 1; i < e->n_args; i++) {
@@ -610,7 +610,7 @@ static struct expr *gather_steady(struct arena *arena, const struct expr *e, str
         else
             left[(*n_left)++] = e->args[i];
     }
-    if (list->n_args < STEADY_MIN || !list->type) {
+    if (list->n_args < OPTIMIZATION(in_list_set_items) || !list->type) {
         for (*n_left = 0; *n_left < e->n_args - 1; ++*n_left)
             left[*n_left] = e->args[*n_left + 1];
         return NULL;

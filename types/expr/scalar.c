@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/optimization.h"
 #include "types/expr/scalar_int.h"
 #include "types/expr/word.h"
 #include "types/type/user_type.h"
@@ -347,7 +348,7 @@ int expr_scalar_create(struct expr *e, struct expr_input *inputs, struct expr_ho
     struct expr_scalar *x = arena_new(arena, struct expr_scalar);
     struct maker m = {x, inputs, arena, .err = err};
     x->host = host;
-    if (!is_shallow(e, 0))
+    if (!OPTIMIZATION(scalar_expressions) || !is_shallow(e, 0))
         make_program(&m, e, true, x->root = begin_node(&m, e));
     else if (!(m.rc = expr_rewrite(arena, e, spell_out, arena, &e, err)))
         x->root = make_node(&m, e, true);

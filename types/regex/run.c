@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/optimization.h"
 
 enum {
-    STATES_BYTES_MAX = 1 << 20, /* of one automaton */
-    STRETCH = 1 << 14,          /* characters between two counts */
-    UNKNOWN = UINT32_MAX,       /* the next symbol is not read yet */
+    STRETCH = 1 << 14,    /* characters between two counts */
+    UNKNOWN = UINT32_MAX, /* the next symbol is not read yet */
 };
 
 void automaton_open(struct automaton *a, uint32_t entry, uint32_t stop, bool searching,
@@ -162,7 +162,7 @@ static struct state *intern(const struct closure *c, uint32_t flags)
                 memcmp(s->items, c->items, c->n * sizeof *c->items) == 0)
                 return s;
     }
-    if (a->arena.total_bytes > STATES_BYTES_MAX)
+    if (a->arena.total_bytes > (size_t)OPTIMIZATION(regex_state_bytes))
         drop_states(a);
     if (!a->slots || a->n_states > a->slot_mask)
         make_slots(a, a->slots ? 4 * (a->slot_mask + 1) : 16);

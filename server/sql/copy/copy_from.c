@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/optimization.h"
 #include "base/utf8.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
@@ -137,7 +138,8 @@ static int put_field(struct copy_in *c, struct batch *b, uint32_t row, uint32_t 
         vec_set_null(&b->cols[i], row, b->arena);
         return 0;
     }
-    if (plain_in(col->type_oid, col->typmod, f.data, f.len, &b->cols[i], row, b->arena))
+    if (OPTIMIZATION(copy_fast_input) &&
+        plain_in(col->type_oid, col->typmod, f.data, f.len, &b->cols[i], row, b->arena))
         return 0;
     struct datum d;
     int rc =

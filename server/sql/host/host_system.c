@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/optimization.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_login.h"
@@ -26,7 +27,8 @@ enum {
     PG_TIMEZONE_ABBREVS = 12122,
     PG_TIMEZONE_ABBREVS_FUNC = 13901,
     PG_TIMEZONE_NAMES = 12126,
-    PG_TIMEZONE_NAMES_FUNC = 13902
+    PG_TIMEZONE_NAMES_FUNC = 13902,
+    OPTIMIZATIONS_FUNC = 13903
 };
 
 /* ---- pg_settings ---- */
@@ -288,6 +290,20 @@ static int add_parked(struct system_rows *rows, const struct session *s, struct 
     return rc;
 }
 
+static void add_optimizations(struct system_rows *rows)
+{
+    for (int i = 0; i < OPTIMIZATION_COUNT; i++) {
+        const struct optimization_info *info = optimization_info((enum optimization)i);
+        system_row_begin(rows);
+        system_row_text(rows, "name", info->name);
+        system_row_text(rows, "kind", optimization_kind_name(info->kind));
+        system_row_int(rows, "value", optimization_values[i]);
+        system_row_int(rows, "default_value", info->normal);
+        system_row_int(rows, "eager_value", info->minimum);
+        system_row_text(rows, "description", info->doc);
+    }
+}
+
 int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, struct err *err)
 {
     if (table_oid == PG_SETTINGS)
@@ -304,6 +320,8 @@ int host_system_rows(void *ctx, uint32_t table_oid, struct system_rows *rows, st
         return host_add_rules(rows, ctx, err);
     else if (table_oid == PG_STATS)
         host_add_stats(rows, ctx);
+    else if (table_oid == OPTIMIZATIONS_FUNC)
+        add_optimizations(rows);
     else if (table_oid == PIPELINES)
         host_add_pipelines(rows, ctx);
     else if (table_oid == PG_TIMEZONE_ABBREVS || table_oid == PG_TIMEZONE_ABBREVS_FUNC)

@@ -4,6 +4,7 @@
 
 #include "base/env.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/task.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
@@ -328,7 +329,7 @@ static int borrow(struct task *task, struct session *s, const struct sequence_ro
 static int draw_from(struct task *task, struct session *s, const struct cat_object *obj,
                      struct kv_txn *changer, uint32_t n, struct seq_memory *m, struct err *err)
 {
-    enum { FEW = 64, SINGLY_MAX = 4 };
+    enum { FEW = 64 };
     if (m->statement_us != s->statement_us) {
         m->statement_us = s->statement_us;
         m->n_draws = 0;
@@ -342,9 +343,10 @@ static int draw_from(struct task *task, struct session *s, const struct cat_obje
         struct sequence_row row;
         init_row(&row, s, obj, changer);
         bool is_shared = !changer && !row.update.memory;
-        if (m->n_draws >= SINGLY_MAX && n < FEW && is_shared && borrow(task, s, &row, obj, m, err))
+        if (m->n_draws >= OPTIMIZATION(sequence_lease_calls) && n < FEW && is_shared &&
+            borrow(task, s, &row, obj, m, err))
             return err->code;
-        m->n_draws += m->n_draws < SINGLY_MAX;
+        m->n_draws += m->n_draws < OPTIMIZATION(sequence_lease_calls);
         if (!m->loan)
             return take_values(task, &row, obj, n, m, err);
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "server/sql/routine/site.h"
 
 enum way { UNCHOSEN, GENERAL, PUT, PUT_ELEMENT, ADD_TEXT, ADD_ELEMENT };
@@ -114,7 +115,7 @@ static int prepare(struct frame *f, const struct pl_target *target, const struct
         store->type = slot->value.type;
         store->typmod = slot->value.typmod;
         bool computes = compute_open(f->task);
-        enum way way = choose_way(f, site, &e);
+        enum way way = OPTIMIZATION(routine_direct_assignment) ? choose_way(f, site, &e) : GENERAL;
         int rc = way == GENERAL || e == site->expr ? 0 : make_formula(f, site, e, err);
         compute_close(f->task, computes);
         if (rc || (store->formula && site_get(f, sql, &site, err)))

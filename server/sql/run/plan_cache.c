@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "base/optimization.h"
 #include "server/sql/run/cost_models.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
@@ -115,7 +116,7 @@ static struct cached_plan *look_up(struct session *s, const struct buf *key)
     struct cached_plan *p = hashmap_get(&cache->by_key, key->data, key->len);
     if (!p)
         return NULL;
-    if (p->catalog_number != s->view_number) {
+    if (p->catalog_number != s->view_number || !OPTIMIZATION(plan_cache)) {
         forget(cache, p);
         return NULL;
     }

@@ -2,10 +2,9 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
 #include "server/sql/run/run.h"
 #include "types/type/text.h"
-
-enum { PARSE_INLINE_BYTES = 64 * 1024 };
 
 bool statement_is_plannable(const struct ast_node *node)
 {
@@ -67,7 +66,7 @@ int statement_parse(struct task *task, struct session *s, struct arena *arena, c
     job.options.nonstandard_strings = !s->settings->s.standard_conforming_strings;
     struct mem_account *account = arena->account, own = statement_account(s);
     arena->account = &own; /* what it charges stays with its parent, which is `account` */
-    if (len > PARSE_INLINE_BYTES) {
+    if (len > (size_t)OPTIMIZATION(background_parse_bytes)) {
         session_job(task, arena, run_parse, &job);
     } else {
         bool computes = compute_open(task);

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "base/optimization.h"
 #include "executor/exec.h"
 #include "executor/spill.h"
 #include "parser/parser.h"
@@ -293,8 +294,10 @@ static bool same_lines(const char *a, size_t a_len, const char *b, size_t b_len)
 static void run_script(struct task *task, void *arg)
 {
     struct world w;
-    struct spill_space space = {.always = true};
+    struct spill_space space = {0};
     struct err err;
+    const char *mode = (intptr_t)arg & SPILL ? "operator_memory_bytes=0, spill_buffer_bytes=0" : "";
+    rt_ok(optimization_configure(mode, &err), &err);
     make_world(task, &w, (int16_t)((intptr_t)arg & ~SPILL));
     if ((intptr_t)arg & SPILL) {
         rt_ok(spill_space_open(task, &space, "temp", &err), &err);

@@ -1,0 +1,65 @@
+/* The modes of debug_optimizations, and the errors for a list that is not valid. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/optimization.h"
+
+static void configure(const char *text)
+{
+    struct err err;
+    assert_int_equal(optimization_configure(text, &err), 0);
+}
+
+static void test_modes_move_their_kinds(void **state)
+{
+    configure("eager");
+    assert_int_equal(OPTIMIZATION(window_slide_rows), 1);
+    assert_int_equal(OPTIMIZATION(first_batch_rows), 1);
+    assert_true(OPTIMIZATION_CHOOSES(minmax_index, false));
+    configure("off");
+    assert_int_equal(OPTIMIZATION(window_slide_rows), OPTIMIZATION_NEVER);
+    assert_int_equal(OPTIMIZATION(first_batch_rows), 2048);
+    assert_false(OPTIMIZATION_CHOOSES(minmax_index, true));
+    configure("");
+    assert_int_equal(OPTIMIZATION(window_slide_rows), 16);
+    assert_true(OPTIMIZATION_CHOOSES(minmax_index, true));
+    assert_false(OPTIMIZATION_CHOOSES(minmax_index, false));
+}
+
+static void test_later_items_override_earlier_ones(void **state)
+{
+    configure("eager, minmax_index=off,window_slide_rows=5, first_batch_rows=normal, retry");
+    assert_int_equal(OPTIMIZATION(minmax_index), 0);
+    assert_int_equal(OPTIMIZATION(window_slide_rows), 5);
+    assert_int_equal(OPTIMIZATION(first_batch_rows), 2048);
+    assert_true(OPTIMIZATION_IS_FORCED(index_scan));
+}
+
+static void test_an_invalid_list_changes_nothing(void **state)
+{
+    static const char *const lists[] = {
+        "eager, fast",           "eager, nothing=1",     "eager, minmax_index",
+        "eager, minmax_index=1", "window_slide_rows=0",  "window_slide_rows=17",
+        "window_slide_rows=",    "window_slide_rows=5x",
+    };
+    configure("normal");
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        struct err err;
+        assert_int_equal(optimization_configure(lists[i], &err), ERR_INVALID_PARAMETER_VALUE);
+        assert_int_equal(OPTIMIZATION(window_slide_rows), 16);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_modes_move_their_kinds),
+        cmocka_unit_test(test_later_items_override_earlier_ones),
+        cmocka_unit_test(test_an_invalid_list_changes_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
