@@ -439,7 +439,7 @@ static int look_whether_present(struct task *task, struct kv *kv, bool *present,
                                 struct err *err)
 {
     struct kv_txn_options options = {
-        .isolation = KV_REPEATABLE_READ, .read_only = true, .class_ = TASK_TXN};
+        .isolation = KV_READ_COMMITTED, .read_only = true, .class_ = TASK_TXN};
     struct kv_txn *txn = kv_txn_begin(kv, &options);
     struct object_scan s;
     struct batch *batch = NULL;

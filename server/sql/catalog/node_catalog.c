@@ -131,8 +131,9 @@ static int read_once(struct task *task, struct sql_node *node, struct kv_txn *tx
 
 int node_catalog_load(struct task *task, struct sql_node *node, struct err *err)
 {
+    /* One scan reads the catalog. A REPEATABLE READ snapshot would need a leader in every group. */
     struct kv_txn_options options = {
-        .isolation = KV_REPEATABLE_READ, .read_only = true, .class_ = TASK_TXN};
+        .isolation = KV_READ_COMMITTED, .read_only = true, .class_ = TASK_TXN};
     uint64_t asked_us = node->store ? store_clock_us(node->store) : 1;
     for (int attempt = 0;; attempt++) {
         if (node->store && node_catalog_read_at(node->catalog) > asked_us)
