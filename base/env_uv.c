@@ -519,6 +519,7 @@ int env_uv_create(const struct env_uv_config *config, struct env **out, struct e
         workers = 4;
     open_queue(&env->workers, &env->env, "worker", workers);
     uv_watch_open(env);
+    env->resolver = uv_resolver_create();
     signal(SIGPIPE, SIG_IGN);
     *out = &env->env;
     return 0;
@@ -528,6 +529,7 @@ void env_uv_destroy(struct env *base)
 {
     struct env_uv *env = of(base);
     uv_watch_close(env);
+    uv_resolver_unref(env->resolver);
     close_queue(&env->workers);
     pthread_mutex_destroy(&env->ports_lock);
     close(env->root_fd);

@@ -61,6 +61,7 @@ struct env_uv {
     struct uv_limits limits;
     struct uv_queue workers;
     struct uv_watch watch;
+    struct uv_resolver *resolver;
     pthread_mutex_t ports_lock;
     uint16_t ports[PORTS_MAX]; /* this process listens there already */
     int port_count;
@@ -143,6 +144,9 @@ struct uv_addresses {
     bool by_name; /* not by a numeric address */
     struct sockaddr_storage list[UV_ADDRESSES_MAX];
 };
+struct uv_resolver *uv_resolver_create(void);
+/* Lookups that are still in progress keep the resolver alive until they end. */
+void uv_resolver_unref(struct uv_resolver *resolver);
 /* Numeric addresses at once, names through the system's resolver. */
 int uv_resolve(struct task *task, const char *host, uint16_t port, struct uv_addresses *out,
                struct err *err);
