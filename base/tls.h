@@ -56,6 +56,10 @@ MUST_CHECK int tls_accept(struct task *task, struct tls *tls, enum tls_use use, 
 MUST_CHECK int tls_connect(struct task *task, struct tls *tls, const struct token *token,
                            struct sock **sock, struct err *err);
 
+/* Whether a connection failed because this side refused the peer's certificate. It also recognizes
+ * the error after rpc.h has passed it on under another code. */
+bool tls_error_is_refused_certificate(const struct err *err);
+
 /* ---- about a socket, after its handshake ---- */
 
 bool tls_is_on(const struct sock *sock);

@@ -8,6 +8,7 @@
 
 enum { RECORD_BYTES = 16 * 1024, RECORD_EXTRA_BYTES = 256, LONG_WRITE_BYTES = 256 * 1024 };
 enum { UNASKED_BYTES_MAX = 256 };
+#define REFUSED_PREFIX "the certificate of "
 /* A signature, a key exchange, or so many bytes of records that each bring a new key. */
 enum { STEP_UNITS = 2000, STEP_BYTES = 1024 };
 
@@ -75,12 +76,17 @@ static int fail(struct tls_sock *s, const char *what, struct err *err)
     ERR_clear_error();
     s->has_failed = true;
     if (cause == SSL_R_CERTIFICATE_VERIFY_FAILED)
-        return err_set(err, ERR_CONNECTION_FAILURE, "the certificate of %s is refused: %s",
+        return err_set(err, ERR_CONNECTION_FAILURE, REFUSED_PREFIX "%s is refused: %s",
                        sock_peer(s->below), X509_verify_cert_error_string(verdict));
     if (cause == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_server(s->ssl))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "%s does not speak TLS", sock_peer(s->below));
     return err_set(err, ERR_CONNECTION_FAILURE, "%s %s: %s", what, sock_peer(s->below),
                    reason ? reason : "the connection was lost");
+}
+
+bool tls_error_is_refused_certificate(const struct err *err)
+{
+    return err->code && strncmp(err->message, REFUSED_PREFIX, strlen(REFUSED_PREFIX)) == 0;
 }
 
 /* ---- reading ---- */

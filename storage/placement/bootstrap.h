@@ -35,6 +35,7 @@
 /* What one node says of itself. */
 struct bootstrap_stand {
     bool answered; /* false: not reached; the rest is void */
+    bool is_untrusted; /* It did not answer because its TLS certificate was refused here. */
     bool same_list;
     bool has_identity;
     bool complete;

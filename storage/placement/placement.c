@@ -12,7 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rpc_guard.h"
+#include "base/tls.h"
 #include "storage/placement/bootstrap.h"
+#include "storage/placement/join_check.h"
 #include "storage/placement/roster_msg.h"
 #include "storage/tablet/place.h"
 
@@ -24,6 +26,7 @@ enum {
     WAIT_MS_MAX = 320,
     COMPLAIN_MS = 5000,
     ANNOUNCE_RETRY_MS = 1000,
+    NEWCOMERS_WAIT_MS = 5000, /* A single-node store waits this long for empty nodes of its list. */
 };
 #define MS UINT64_C(1000000)
 
@@ -35,6 +38,7 @@ struct placement {
     uint64_t nonce;
     char rpc[STORE_ADDRESS_MAX], sql[STORE_ADDRESS_MAX], http[STORE_ADDRESS_MAX];
     bool stopped, joins;
+    mono_ns started_at;
     node_set met;
     struct task *announcer;
     /* While the cluster is formed: what the last round heard of each address; "" = all is well. */
@@ -140,8 +144,10 @@ static int ask_all(struct task *task, struct placement *p, struct bootstrap_stan
         task_group_spawn(&group, TASK_TXN, "bootstrap_ask", ask_one, &questions[i]);
     }
     int rc = task_group_wait(task, &group, err);
-    for (uint32_t i = 0; !rc && i < p->list.count; i++)
+    for (uint32_t i = 0; !rc && i < p->list.count; i++) {
         note_missing(p, i, &stands[i], &questions[i].err);
+        stands[i].is_untrusted = tls_error_is_refused_certificate(&questions[i].err);
+    }
     buf_done(&msg);
     free(questions);
     return rc;
@@ -418,6 +424,30 @@ static int adopt_identity(struct task *task, struct placement *p, struct err *er
     return id->complete ? check_address(task, p, known_as, err) : check_list(p, err);
 }
 
+/* Checks that --join does not name a cluster other than the one that the store belongs to. *waits
+ * is set if the answers do not tell yet. */
+static int check_join_list(struct task *task, struct placement *p,
+                           const struct bootstrap_stand *stands, bool *waits, struct err *err)
+{
+    const struct store_identity *id = &p->config.dir->identity;
+    uint32_t at = 0;
+    if (!id->complete || !p->config.join || !*p->config.join)
+        return 0;
+    enum join_verdict verdict = join_check(id, &p->list, stands, p->rpc, p->nonce, &at);
+    if (verdict == JOIN_OWN_CLUSTER)
+        return 0;
+    if (verdict == JOIN_UNCONFIRMED && id->n_nodes > 1) {
+        if (p->config.log)
+            log_event(p->config.log, LOG_WARN, "join_list_unconfirmed",
+                      LOG_TEXT("address", p->list.addresses[at]),
+                      LOG_TEXT("effect", "the node starts in the cluster of its store"));
+        return 0;
+    }
+    *waits = verdict == JOIN_UNCONFIRMED &&
+             env_mono_ns(task->env) < p->started_at + NEWCOMERS_WAIT_MS * MS;
+    return *waits ? 0 : join_refuse(id, p->list.addresses[at], &stands[at], err);
+}
+
 static int run_round(struct task *task, struct placement *p, struct bootstrap_stand *stands,
                      bool *done, struct err *err)
 {
@@ -425,6 +455,11 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
     int rc = ask_all(task, p, stands, err);
     if (!rc && p->self < 0)
         rc = find_self(p, stands, err);
+    bool waits = false;
+    if (!rc)
+        rc = check_join_list(task, p, stands, &waits, err);
+    if (waits)
+        return 0;
     /* Where nodes have come and gone the list may be out of date, and name anybody. */
     *done = p->config.dir->identity.roster.version != 0;
     if (rc || *done)
@@ -455,6 +490,7 @@ static int run_round(struct task *task, struct placement *p, struct bootstrap_st
 int placement_bootstrap(struct task *task, struct placement *p, struct err *err)
 {
     p->runtime = task_core(task)->runtime;
+    p->started_at = env_mono_ns(task->env);
     int rc = p->config.dir->has_identity ? adopt_identity(task, p, err) : 0;
     struct bootstrap_stand *stands = mem_zalloc(STORE_NODES_MAX, sizeof *stands);
     uint64_t wait_ms = WAIT_MS_MIN, complain_at = env_mono_ns(task->env) + COMPLAIN_MS * MS;
