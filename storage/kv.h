@@ -390,11 +390,11 @@ int kv_storage_id_next(struct task *task, struct kv *kv, storage_id *out,
 /* Rows for a storage created (or truncated into a new id) by this transaction: nobody else can see
  * it, so they go straight to the tablets in entries of at most 1 MiB, without locks; dropped with
  * the storage if the transaction aborts. Keys must be unique within the storage: a duplicate
- * answers KV_ROW_EXISTS in results, is not written. */
+ * answers KV_ROW_EXISTS, is not written. Acts as kv_write once kv_storage_is_private is false. */
 int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                   uint8_t *results, struct err *err) MUST_CHECK;
 /* True when every row of `schema` so far can only be seen by this transaction, and it still has the
- * columns it was created with, as the tablets have until the commit (kv_bulk_write is allowed). */
+ * columns it was created with, as the tablets have until the commit (see also kv_bulk.h). */
 bool kv_storage_is_private(const struct kv_txn *txn, const struct kv_schema *schema);
 
 #endif

@@ -8,6 +8,7 @@
 #include "executor/trigger.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
+#include "storage/kv_bulk.h"
 #include "types/type/type.h"
 
 struct insert_op {
@@ -442,7 +443,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
 {
     struct exec *x = ins->op.x;
     ins->bulk = ins->plan->on_conflict == PLAN_CONFLICT_ERROR &&
-                kv_storage_is_private(x->env.txn, ins->target.indexes[0].schema);
+                kv_bulk_may_load(x->env.txn, ins->target.indexes[0].schema, &x->read);
     bool looks = false; /* a trigger may look for the rows before its own */
     if (ins->target.triggers && triggers_begin(&ins->target, &looks, err))
         return err->code;

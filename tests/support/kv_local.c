@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "storage/kv_bulk.h"
 #include "storage/kv_export.h"
 #include "storage/kv_level.h"
 #include "storage/kv_park.h"
@@ -553,6 +554,12 @@ bool kv_storage_is_private(const struct kv_txn *txn, const struct kv_schema *sch
 {
     struct local_storage *storage = find_storage(txn->kv, schema->id);
     return storage && storage->creator == txn;
+}
+
+bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
+                      const struct kv_read *statement)
+{
+    return kv_storage_is_private(txn, schema);
 }
 
 int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *write,

@@ -16,6 +16,7 @@
 #include "planner/catalog/relkind.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/copy/copy_reader.h"
+#include "storage/kv_bulk.h"
 #include "types/charset/charset.h"
 #include "types/type/plain_in.h"
 #include "types/type/text.h"
@@ -434,7 +435,7 @@ static int go_to_batch(struct copy_in *c, struct err *err)
     c->failures = 0;
     /* Rows of a table that nobody else sees go there in bulk, which savepoints would end. */
     bool own = c->table->relation->schema &&
-               kv_storage_is_private(c->s->txn.kv, c->table->relation->schema);
+               kv_bulk_may_load(c->s->txn.kv, c->table->relation->schema, &c->portal->read);
     c->savepoint = own ? 0 : kv_savepoint(c->s->txn.kv);
     int rc = start_data(c, err);
     copy_reader_forget(&c->reader); /* the place of a batch is where its rows begin */

@@ -1,10 +1,10 @@
 /* Bulk rows of a private storage, and the storage ids. */
 #include <assert.h>
 
+#include "base/optimization.h"
+#include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
 #include "storage/txn/gateway/kv_txn.h"
-
-enum { BULK_BYTES = 768 * 1024 };
 
 /* Sent again, its own rows would look like duplicates (L6). A statement that was ended while it
  * waited for the answer says so, and is not tried again. */
@@ -84,6 +84,15 @@ static void put_bulk_row(const struct kv_write *write, const struct row_columns 
     bulk->rows[bulk->n++] = i;
 }
 
+bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
+                      const struct kv_read *statement)
+{
+    if (!kv_storage_is_private(txn, schema))
+        return false;
+    uint32_t load_seq = kv_txn_private(txn, schema->id)->bulk_seq;
+    return !load_seq || load_seq > statement->read_seq;
+}
+
 int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                   uint8_t *results, struct err *err)
 {
@@ -97,12 +106,14 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
         insert.op = KV_INSERT;
         return kv_temp_write(task, txn, &insert, false, results, err);
     }
-    if (!kv_storage_is_private(txn, schema))
+    struct kv_private *p = kv_txn_private(txn, schema->id);
+    if (!p)
         return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
                        "bulk rows need a storage created by the same transaction");
-    struct kv_private *p = txn->privates;
-    while (p->id != schema->id)
-        p = p->next;
+    /* A savepoint or an ordinary write to the table ends the load, also in the middle of a
+     * statement. The remaining rows go through the lock table. */
+    if (!kv_storage_is_private(txn, schema) || !OPTIMIZATION(bulk_load))
+        return kv_write(task, txn, write, results, err);
     assert(!p->bulk_seq || p->bulk_seq == p->filling); /* what was taken back is filled anew */
     if (!p->bulk_seq)
         p->bulk_seq = p->filling = txn->used_seq = ++txn->seq;
@@ -117,7 +128,7 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
         size_t before = bulk->body.len;
         put_bulk_row(write, &values, i, shard, bulk);
         code = kv_check_row_size(bulk->body.len - before, err);
-        if (!code && bulk->body.len >= BULK_BYTES)
+        if (!code && bulk->body.len >= (size_t)OPTIMIZATION(bulk_request_bytes))
             code = kv_bulk_send(task, txn, TXN_OP_BULK, p, bulk, results, err);
     }
     for (uint32_t i = 0; i < n; i++) {

@@ -48,6 +48,7 @@ struct txn_scan {
     uint32_t *key_columns;      /* the places of the others */
     uint32_t n_key_columns;
     uint64_t own_rows_out;
+    hlc_time bulk_ts; /* see find_bulk_ts */
 };
 
 /* ---- opening -------------------------------------------------------------------------------- */
@@ -409,6 +410,22 @@ static void pin_sides(struct txn_scan *scan, struct txn_group *g, const struct k
     }
 }
 
+/* Returns the timestamp at which a transaction reads a tablet that it has loaded in bulk, or 0 for
+ * any other tablet. The timestamps of bulk rows are derived from sequence numbers (see struct
+ * txn_bulk), so this timestamp hides the loads that began after the read did. */
+static hlc_time find_bulk_ts(const struct txn_group *g, const struct kv_read *read,
+                             uint64_t storage)
+{
+    uint8_t key[TXN_KEY_MAX];
+    const uint8_t *value;
+    size_t len;
+    struct txn_bulk bulk;
+    if (!group_state_get(g->group, key, txn_key_storage(key, 'B', storage), &value, &len) ||
+        !txn_bulk_decode(value, len, &bulk) || !kv_txn_id_equal(&bulk.txn, &read->txn))
+        return 0;
+    return 2 * (hlc_time)read->read_seq - 1;
+}
+
 /* No yield from here on: what was looked at is what is pinned. */
 static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv_read *read,
                      struct lsm *lsm)
@@ -417,6 +434,8 @@ static void pin_rows(struct txn_scan *scan, struct txn_group *g, const struct kv
         collect_own(scan, g, read);
     if (!list_is_empty(&g->locks.spilled))
         pin_sides(scan, g, read);
+    if (lsm && read->has_writes)
+        scan->bulk_ts = find_bulk_ts(g, read, scan->spec.schema->id);
     if (lsm)
         scan->snapshot = lsm_snapshot_take(lsm);
 }
@@ -461,8 +480,8 @@ static int open_lsm(struct task *task, struct txn_scan *scan, const struct kv_re
         .with_span = spec->with_span || merged,
         .reverse = spec->reverse,
         .may_cut = !merged,
-        .ts = read->read_ts,
-        .uncertain_limit = limit > read->read_ts ? limit : 0,
+        .ts = scan->bulk_ts ? scan->bulk_ts : read->read_ts,
+        .uncertain_limit = limit > read->read_ts && !scan->bulk_ts ? limit : 0,
     };
     if (!scan->snapshot)
         return 0;

@@ -1,0 +1,17 @@
+/* kv_bulk.h: when a statement may load a table in bulk (docs/transactions.md, B6).
+ *
+ * A bulk load writes rows straight into the tablets of a table that only its own transaction can
+ * see. All rows of a load have one sequence number, so a read or a rollback takes either all of
+ * them or none. A table therefore holds the load of one statement only.
+ */
+#ifndef CAIRN_STORAGE_KV_BULK_H
+#define CAIRN_STORAGE_KV_BULK_H
+
+#include "storage/kv.h"
+
+/* Returns whether the statement that reads with `statement` may call kv_bulk_write for the table
+ * and its indexes: kv_storage_is_private holds, and no earlier statement has loaded the table. */
+bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
+                      const struct kv_read *statement);
+
+#endif
