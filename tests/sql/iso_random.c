@@ -27,6 +27,7 @@ static const char *const statements[] = {
     "UPDATE iso_r SET k = k + 10 WHERE k = %1",
     "DELETE FROM iso_r WHERE k = %1",
     "DELETE FROM iso_r WHERE v < %2",
+    "DELETE FROM iso_r WHERE k = %1; INSERT INTO iso_r VALUES (%1, %2, %1)",
     "INSERT INTO iso_r VALUES (%1, %2, %1)",
     "INSERT INTO iso_r VALUES (%1, %2, %1) ON CONFLICT (k) DO UPDATE SET v = iso_r.v + excluded.v",
     "INSERT INTO iso_r VALUES (%1, %2, %3) ON CONFLICT DO NOTHING",

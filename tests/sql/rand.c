@@ -5,6 +5,7 @@
  *       [--calls]           asks about single functions, operators and casts more than queries
  *       [--prepared]        constants as parameters, results in binary
  *       [--changes]         changes tables in transactions (rand_change.c) instead of asking
+ *       [--features]        crosses writes with triggers, partitions and policies (rand_feature.c)
  *       [--reopen COMMAND]  after each seed: a command that restarts Cairn; tables must be the same
  *       [--set SQL]         sent to Cairn first, on every connection
  *       [--verbose]         prints every statement and whether the answers agree
@@ -26,6 +27,7 @@
 #include <time.h>
 
 enum { URLS_MAX = 8, SCRIPT_MAX = 400, REFUSALS_MAX = 64, NUMERIC = 1700 };
+enum { FIRST_USER_OID = 8000 }; /* From here on, each server has its own numbers for types. */
 
 struct side {
     PGconn *conns[URLS_MAX];
@@ -47,7 +49,7 @@ struct refusal {
 struct runner {
     struct side cairn, other;
     bool prepared, verbose;
-    bool changes;
+    bool changes, features;
     const char *reopen;
     char *script[SCRIPT_MAX]; /* what changed something since the seed's begin; marked */
     int n_script;
@@ -140,7 +142,8 @@ static void print_rows(PGresult *res, bool sort, bool loose, FILE *out)
     int rows = PQntuples(res);
     char **lines = calloc((size_t)rows + 1, sizeof *lines);
     for (int c = 0; c < PQnfields(res); c++)
-        fprintf(out, "%s:%u%s", PQfname(res, c), PQftype(res, c),
+        fprintf(out, "%s:%u%s", PQfname(res, c),
+                PQftype(res, c) < FIRST_USER_OID ? PQftype(res, c) : 0,
                 c + 1 < PQnfields(res) ? " " : "\n");
     for (int i = 0; i < rows; i++)
         lines[i] = print_row(res, i, loose);
@@ -286,7 +289,7 @@ static enum verdict run_both(struct runner *r, const char *marked, struct answer
     /* Of several reasons to fail any may be found first: rows against each other, actions of one
      * ALTER TABLE. */
     bool both = strcmp(answers[0].state, "00000") != 0 && strcmp(answers[1].state, "00000") != 0;
-    if (r->changes && both && v == DIFFERENT &&
+    if ((r->changes || r->features) && both && v == DIFFERENT &&
         ((strncmp(answers[0].state, "23", 2) == 0 && strncmp(answers[1].state, "23", 2) == 0) ||
          (strncmp(marked, "ALTER", 5) == 0 && strchr(marked, ','))))
         v = SAME;
@@ -630,12 +633,14 @@ static void run_seed(struct runner *r, unsigned seed, int statements)
     bool go = true;
     r->n_script = 0;
     end_blocks(r);
-    for (int i = 0; go && (sql = rand_schema(&g, i)); i++)
+    for (int i = 0; go && (sql = (r->features ? rand_feature_schema : rand_schema)(&g, i)); i++)
         go = run_statement(r, seed, sql);
     for (int i = 0; go && i < statements && r->n_script < SCRIPT_MAX; i++) {
         bool failed = PQtransactionStatus(r->other.conns[r->other.at]) == PQTRANS_INERROR;
         g.block = in_block(r) && !failed;
-        go = run_statement(r, seed, failed ? strdup("ROLLBACK") : rand_statement(&g));
+        sql = failed ? strdup("ROLLBACK")
+                     : (r->features ? rand_feature_statement : rand_statement)(&g);
+        go = run_statement(r, seed, sql);
     }
     end_seed(r);
 }
@@ -712,6 +717,8 @@ int main(int argc, char **argv)
             calls = true;
         else if (strcmp(argv[i], "--changes") == 0)
             r.changes = true;
+        else if (strcmp(argv[i], "--features") == 0)
+            r.features = true;
         else if (strcmp(argv[i], "--reopen") == 0)
             r.reopen = value;
         else if (strcmp(argv[i], "--write") == 0)
@@ -727,9 +734,10 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "--statements") == 0)
             statements = atoi(value);
     }
-    if (!(url || write) || !(against || r.changes) || to < from) {
+    if (!(url || write) || !(against || r.changes) || to < from || (r.features && r.prepared)) {
         fprintf(stderr, "usage: rand --seeds A..B --url URL[,URL...] --against URL [--statements N]"
-                        " [--prepared] [--changes] [--reopen COMMAND] [--set SQL] [--verbose]\n");
+                        " [--prepared] [--changes] [--features] [--reopen COMMAND] [--set SQL]"
+                        " [--verbose]\n");
         return 2;
     }
     if (!write)

@@ -86,6 +86,11 @@ char *rand_statement(struct rand_gen *g);
 void rand_call(struct rand_gen *g);
 void rand_calls_query(FILE *out);
 
+/* rand_feature.c: rand_schema and rand_statement for a schema with triggers, foreign keys,
+ * partitions and policies. */
+char *rand_feature_schema(struct rand_gen *g, int i);
+char *rand_feature_statement(struct rand_gen *g);
+
 /* rand_change.c: tables altered in any order. */
 enum { RAND_CHANGE_TABLES = 3, RAND_CHANGE_COLUMNS = 10, RAND_CHANGE_SAVED = 4 };
 struct rand_change_column {
