@@ -88,15 +88,23 @@ static int push_term(struct planner *p, struct query *q, uint32_t rel, struct ex
     return rc;
 }
 
+/* As in PostgreSQL, a condition that is pushed down keeps rows away from expressions that would
+ * fail on them. Such a pushdown is not optional. */
+static bool is_pushdown_visible(const struct planner *p, const struct query *q)
+{
+    return query_traits(p->b, q) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE);
+}
+
 int push_terms(struct planner *p, const struct rel *rel, struct expr ***terms, uint32_t *n,
                struct err *err)
 {
     struct expr **kept = arena_array(p->arena, struct expr *, *n + 1);
     uint32_t n_kept = 0;
+    bool is_enabled = OPTIMIZATION(condition_pushdown) || is_pushdown_visible(p, rel->query);
     for (uint32_t i = 0; i < *n; i++) {
         struct expr *term = (*terms)[i];
         struct relset s = relset_of(term);
-        bool moves = OPTIMIZATION(condition_pushdown) && !relset_empty(&s) &&
+        bool moves = is_enabled && !relset_empty(&s) &&
                      !(expr_traits(term) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) &&
                      term_goes_in(rel->query, rel->number, term, false);
         int rc = moves ? push_term(p, rel->query, rel->number, term, err) : 0;
@@ -114,7 +122,7 @@ void lower_having(struct planner *p, struct query *q)
 {
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, kept = 0;
-    if (!OPTIMIZATION(having_pushdown) || !q->having || !q->n_group || q->n_sets)
+    if (!q->having || !q->n_group || q->n_sets)
         return;
     split_terms(p->arena, q->having, &terms, &n, &cap);
     struct expr **moved = arena_array(p->arena, struct expr *, n + 1);

@@ -693,6 +693,12 @@ static void reduce_outer(struct planner *p, struct join_node *j, const struct re
     reduce_outer(p, j->right, &met);
 }
 
+static bool has_full_join(const struct join_node *j)
+{
+    return j && !j->is_leaf &&
+           (j->type == PLAN_JOIN_FULL || has_full_join(j->left) || has_full_join(j->right));
+}
+
 /* ---- all of it ---- */
 
 static int fold_join(struct planner *p, struct join_node *j, struct err *err)
@@ -779,7 +785,8 @@ int rewrite_query(struct planner *p, struct query *q, struct err *err)
     if (rc == 0) {
         struct relset needed = {0};
         add_needed(p, q->where, &needed);
-        if (OPTIMIZATION(outer_join_reduction) || q->locks || q->may_lock)
+        /* Whether a FULL JOIN or a locking clause is accepted depends on the reduction. */
+        if (OPTIMIZATION(outer_join_reduction) || q->locks || q->may_lock || has_full_join(q->from))
             reduce_outer(p, q->from, &needed);
         carry_values(p, q);
         put_left_joins_last(p, q);

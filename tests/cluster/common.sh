@@ -224,14 +224,14 @@ end_rounds() {
 short_form() { awk '/^#/ { n = 2 } !/^#/ && NF && n-- > 0' "$1"; }
 
 # slt_everywhere BUILD_DIR FILE...: every statement through a different node than the one before, with one tablet a table
-# and with three.
+# and with three, or with the numbers in TABLETS.
 slt_everywhere() {
     slt=$1/tests/sql/slt
     shift
     total_ok=0
     total_bad=0
-    for tablets in 1 3; do
-        "$slt" --tablets "$tablets" --url "$URLS" "$@" >"$DIR/out" 2>&1
+    for tablets in ${TABLETS:-1 3}; do
+        "$slt" --tablets "$tablets" ${OPTIMIZATIONS:+--mode "$OPTIMIZATIONS"} --url "$URLS" "$@" >"$DIR/out" 2>&1
         cat "$DIR/out"
         line=$(tail -n 1 "$DIR/out")
         total_ok=$((total_ok + ${line%% passed*}))

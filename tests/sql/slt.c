@@ -1,6 +1,6 @@
 /* slt.c: runs sqllogictest-style files against one or more servers of one cluster.
  *
- *   slt [--tablets N] [--record] --url URL[,URL...] FILE...
+ *   slt [--tablets N] [--mode MODE] [--record] --url URL[,URL...] FILE...
  *
  * Each statement goes through the next server in turn, unless a transaction block is open: then it
  * stays. SET and RESET outside of one go to every server, as a setting is its session's own.
@@ -14,10 +14,14 @@
  *   statement ok            | statement error SQLSTATE
  *   SQL ...                 |  SQL ...
  *
- *   query [rowsort] [message]
+ *   query [rowsort] [message] [plan]
  *   SQL ...
  *   ----
  *   value|value             one line a row; NULL for null, (empty) for an empty string
+ *
+ * --mode names the servers' debug_optimizations. A query with the option `plan` shows the plan or
+ * an order that only the plan decides, and is not compared in any mode. The record `skip MODE` ends
+ * a file whose data is too large for that mode.
  *
  * A query that fails has the line "ERROR SQLSTATE" as its answer; with `message` its text, detail,
  * hint and context follow. Ends with "N passed, N failed": a record counts as one.
@@ -33,7 +37,8 @@ enum { URLS_MAX = 16, LINE_MAX_BYTES = 1 << 20 };
 struct runner {
     PGconn *conns[URLS_MAX];
     int n_conns, at;
-    bool stay;
+    bool stay, skips;
+    const char *mode; /* NULL: normal */
     int tablets;
     bool record;
     int passed, failed;
@@ -193,6 +198,8 @@ static void run_query(struct runner *r, const char *options, struct text *sql, s
     if (r->record && r->out)
         fprintf(r->out, "query%s%s\n%s\n----\n%s", *options ? " " : "", options, sql->data,
                 got.data);
+    else if (r->mode && strstr(options, "plan") && PQresultStatus(res) == PGRES_TUPLES_OK)
+        printf("%s: not compared in this mode: %.50s\n", r->file, sql->data);
     else if (strcmp(got.data, want->data ? want->data : "") == 0)
         r->passed++;
     else
@@ -206,7 +213,7 @@ static void run_record(struct runner *r, char **lines, int n)
 {
     struct text sql = {0}, want = {0};
     bool answer = false;
-    if (n == 0)
+    if (n == 0 || r->skips)
         return;
     for (int i = 1; i < n; i++) {
         if (!answer && strcmp(lines[i], "----") == 0) {
@@ -226,6 +233,10 @@ static void run_record(struct runner *r, char **lines, int n)
         r->stay = true;
         if (r->out)
             fprintf(r->out, "stay\n");
+    } else if (strncmp(lines[0], "skip ", 5) == 0) {
+        r->skips = r->mode && strstr(r->mode, lines[0] + 5);
+        if (r->out)
+            fprintf(r->out, "%s\n", lines[0]);
     } else if (strncmp(lines[0], "statement ", 10) == 0) {
         run_statement(r, lines[0] + 10, &sql);
     } else if (strncmp(lines[0], "query", 5) == 0) {
@@ -261,7 +272,7 @@ static void run_file(struct runner *r, const char *path)
         return;
     }
     r->file = path;
-    r->stay = false;
+    r->stay = r->skips = false;
     r->out = r->record ? fopen(path, "w") : NULL;
     char **lines = calloc(strlen(data) + 2, sizeof *lines);
     int n = 0;
@@ -319,11 +330,14 @@ int main(int argc, char **argv)
             r.record = true;
         else if (strcmp(argv[i], "--tablets") == 0 && i + 1 < argc)
             r.tablets = atoi(argv[++i]);
+        else if (strcmp(argv[i], "--mode") == 0 && i + 1 < argc)
+            r.mode = argv[++i];
         else if (strcmp(argv[i], "--url") == 0 && i + 1 < argc)
             connect_all(&r, argv[++i]);
     }
     if (r.n_conns == 0 || i == argc) {
-        fprintf(stderr, "usage: slt [--tablets N] [--record] --url URL[,URL...] FILE...\n");
+        fprintf(stderr,
+                "usage: slt [--tablets N] [--mode MODE] [--record] --url URL[,URL...] FILE...\n");
         return 2;
     }
     for (; i < argc; i++)
