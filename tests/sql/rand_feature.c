@@ -177,17 +177,17 @@ static const struct rule rules[] = {
          "SELECT x.p, count(*), sum({value}) FROM $1 x WHERE {where} GROUP BY 1 HAVING count(*) > "
          "{0-2} ORDER BY 1 LIMIT {1-5}",
          "SELECT x.k, (SELECT y.v FROM $2 y WHERE y.p = x.p ORDER BY y.v DESC LIMIT 1) FROM $1 x",
-         "SELECT count(DISTINCT x) FROM (SELECT p, v FROM $1) x", "{hidden}", "{hidden}")},
+         "SELECT count(DISTINCT x) FROM (SELECT p, v FROM $1) x",
+         "SET LOCAL ROLE rand_user; {hidden}", "SET LOCAL ROLE rand_user; {hidden}")},
     /* The policy hides the rows for which these conditions would fail. */
     {"leak",
      ANY("100 / (x.v % 5) > {0-60}", "x.a @> ARRAY[{0-2}] AND 100 / (x.v % 5) > {0-60}",
          "(x.a @> ARRAY[{0-2}] OR x.o = {0-2}) AND is_visible(x.v)", "is_visible(x.v)",
          "x.o = {0-2} AND is_visible(x.v)", "x.k IN (SELECT y.k FROM $2 y WHERE is_visible(y.v))")},
-    {"hidden", ANY("SET LOCAL ROLE rand_user; SELECT x.k, x.v FROM $1 x WHERE {leak}",
-                   "SET LOCAL ROLE rand_user; SELECT min(x.o), max(x.o) FROM $1 x WHERE {leak}",
-                   "SET LOCAL ROLE rand_user; SELECT x.k, y.k FROM $2 y LEFT JOIN $1 x ON x.k = "
-                   "y.p AND {leak}",
-                   "SET LOCAL ROLE rand_user; SELECT x.k FROM $1 x WHERE {where}")},
+    {"hidden", ANY("SELECT x.k, x.v FROM $1 x WHERE {leak}",
+                   "SELECT min(x.o), max(x.o) FROM $1 x WHERE {leak}",
+                   "SELECT x.k, y.k FROM $2 y LEFT JOIN $1 x ON x.k = y.p AND {leak}",
+                   "SELECT x.k FROM $1 x WHERE {where}")},
     {"hidden_write",
      ANY("UPDATE $1 x SET o = o + 1 WHERE {leak}{returning}", "DELETE FROM t3 x WHERE {leak}",
          "UPDATE t3 x SET v = v + {1-5} WHERE {leak}")},
