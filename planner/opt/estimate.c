@@ -12,6 +12,7 @@
 #include "planner/bind/leak.h"
 #include "planner/catalog/policy.h"
 #include "planner/opt/access_int.h"
+#include "types/expr/imply.h"
 #include "types/type/array.h"
 
 enum { ROWS_UNKNOWN = 1000, TRIED_VALUES_MAX = 32 };
@@ -41,8 +42,8 @@ const struct known *rel_known(struct planner *p, const struct rel *rel)
 
 static const struct expr *strip(const struct expr *e)
 {
-    while (e->op == EXPR_RELABEL || (e->op == EXPR_COERCE_LENGTH && !e->sub))
-        e = e->args[0];
+    for (e = expr_bare(e); e->op == EXPR_COERCE_LENGTH && !e->sub;)
+        e = expr_bare(e->args[0]);
     return e;
 }
 

@@ -44,8 +44,7 @@ int plan_first_by_index(struct planner *p, struct rel *rel, struct expr *const *
     int rc = 0;
     for (uint32_t i = 0; i < n_terms; i++)
         all[i] = terms[i];
-    while (by.expr->op == EXPR_RELABEL)
-        by.expr = by.expr->args[0];
+    by.expr = (struct expr *)expr_bare(by.expr);
     has_value->sub = 1;
     has_value->args[0] = by.expr;
     p->limit = limit_of_one(p);
@@ -87,8 +86,7 @@ bool is_decided_by_extreme(const struct expr *term, int side, struct expr_order 
     *by = (struct expr_order){.expr = value, .desc = (op > STRATEGY_EQ) == (side == 0)};
     /* It is computed for rows that nobody might have asked for. */
     return !(expr_traits(value) & EXPR_FALLIBLE) && !type_is_record(value->type) &&
-           !array_element_type(value->type) &&
-           (value->op != EXPR_RELABEL || expr_bare(value)->op != EXPR_RELABEL);
+           !array_element_type(value->type);
 }
 
 static bool may_be_asked_again(struct expr *const *terms, uint32_t n)

@@ -6,6 +6,7 @@
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/inherit.h"
 #include "planner/opt/opt.h"
+#include "types/expr/imply.h"
 #include "types/type/collator.h"
 
 /* part `op` one of the values */
@@ -68,13 +69,6 @@ static struct expr *any_choice(const struct level *l, const struct choices *c)
 
 /* ---- what terms say of the key ---- */
 
-static const struct expr *strip(const struct expr *e)
-{
-    while (e->op == EXPR_RELABEL)
-        e = e->args[0];
-    return e;
-}
-
 static void add_test(struct level *l, const struct expr *side, enum opclass_strategy op,
                      struct expr *const *values, uint32_t n)
 {
@@ -83,7 +77,7 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
             return;
     for (uint32_t part = 0; op != STRATEGY_NONE && part < l->n_parts; part++) {
         /* Bounds are compared here by their bytes. */
-        if (expr_equal(strip(side), strip(l->key[part])) &&
+        if (expr_equal(expr_bare(side), expr_bare(l->key[part])) &&
             !collation_is_icu(l->key[part]->collation)) {
             l->tests[l->n_tests++] = (struct key_test){part, op, n, values};
             return;

@@ -14,18 +14,12 @@
 /* Is `claim`, which is immutable, true of every row for which all terms are true? */
 bool expr_implies(struct expr *const *terms, uint32_t n_terms, const struct expr *claim);
 
-/* Types that keep a text's bytes and compare them in a way of their own. */
-static inline bool expr_compares_apart(uint32_t type)
-{
-    return type == TYPE_CITEXT || type == TYPE_BPCHAR;
-}
-
-/* Without casts that change neither the value nor what it equals. */
+/* The expression without the casts that change neither its value nor how it compares. Whoever
+ * matches an expression with an index, a partition key, a sort order or another condition looks
+ * through casts with this function only. */
 static inline const struct expr *expr_bare(const struct expr *e)
 {
-    while (e->op == EXPR_RELABEL &&
-           (e->type == e->args[0]->type ||
-            (!expr_compares_apart(e->type) && !expr_compares_apart(e->args[0]->type))))
+    while (e->op == EXPR_RELABEL && type_compares_alike(e->type, e->args[0]->type))
         e = e->args[0];
     return e;
 }

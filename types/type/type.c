@@ -315,6 +315,41 @@ bool type_is_equal_alike(uint32_t a, uint32_t b)
     return a == b || (is_integer(a) && is_integer(b)) || (is_text(a) && is_text(b));
 }
 
+/* The type whose comparison operators the given type uses. */
+static uint32_t compared_as(uint32_t oid)
+{
+    switch (oid) {
+    case TYPE_VARCHAR:
+    case TYPE_PG_NODE_TREE:
+        return TYPE_TEXT;
+    case TYPE_CIDR:
+        return TYPE_INET;
+    case TYPE_BIT:
+        return TYPE_VARBIT;
+    case TYPE_REGCLASS:
+    case TYPE_REGCOLLATION:
+    case TYPE_REGCONFIG:
+    case TYPE_REGDICTIONARY:
+    case TYPE_REGNAMESPACE:
+    case TYPE_REGOPER:
+    case TYPE_REGOPERATOR:
+    case TYPE_REGPROC:
+    case TYPE_REGPROCEDURE:
+    case TYPE_REGROLE:
+    case TYPE_REGTYPE:
+        return TYPE_OID;
+    default:
+        return type_is_record(oid) ? TYPE_RECORD : oid;
+    }
+}
+
+bool type_compares_alike(uint32_t a, uint32_t b)
+{
+    if (array_element_type(a) && array_element_type(b))
+        return compared_as(array_element_type(a)) == compared_as(array_element_type(b));
+    return compared_as(a) == compared_as(b);
+}
+
 static bool is_stored_form(const struct datum *d, struct type_storage st)
 {
     return d->kind == st.kind && d->dec_scale == st.dec_scale;

@@ -179,6 +179,12 @@ struct type_storage {
 };
 struct type_storage type_storage(uint32_t oid, int32_t typmod);
 
+bool type_is_unsigned(uint32_t oid);
+/* Whether a binary-coercible cast between the two types leaves equality and ordering as they are.
+ * The planner may look through such a cast, and through no other (expr_bare). The answer is false
+ * for text and citext, text and character, and integer and oid. */
+bool type_compares_alike(uint32_t a, uint32_t b);
+
 /* Can storage test the column by itself (kv_test)? For equality: equal values are equal bytes; in
  * order: their order is the bytes' too. */
 bool type_is_tested(uint32_t oid, int32_t typmod, bool in_order);
