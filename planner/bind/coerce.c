@@ -86,7 +86,8 @@ static char find_path(uint32_t from, uint32_t to, enum coercion context, uint32_
         if (path == 0)
             return 0;
         *func = path == 'f' ? inner : 0;
-        bool same = type_info(from_item)->phys == type_info(to_item)->phys;
+        /* An array names the type of its elements, which decides how they print and compare. */
+        bool same = type_is_equal_alike(from_item, to_item) || to_item == TYPE_RECORD;
         return path == 'r' && same ? 'r' : 'a';
     }
     /* PostgreSQL's implicit text I/O casts: to string types by assignment, from them explicitly. */

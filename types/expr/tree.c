@@ -426,6 +426,14 @@ static uint32_t text_cast_traits(uint32_t from, uint32_t to)
     return EXPR_FALLIBLE | text_traits(from, false) | text_traits(to, true);
 }
 
+/* The elements are converted through text unless they are binary coercible. */
+static uint32_t array_cast_traits(const struct expr *e)
+{
+    uint32_t from = array_element_type(e->args[0]->type), to = array_element_type(e->type);
+    const struct cast_info *cast = cast_find(from, to);
+    return cast && cast->method == 'b' ? 0 : text_cast_traits(from, to);
+}
+
 /* Only the catalog knows the configurations and dictionaries that users have made. */
 static uint32_t search_traits(const struct expr *e)
 {
@@ -484,9 +492,7 @@ uint32_t expr_node_traits(const struct expr *e)
     case EXPR_CAST_IO:
         return text_cast_traits(e->args[0]->type, e->type);
     case EXPR_CAST_ARRAY:
-        return e->func ? expr_func_traits(e->func)
-                       : text_cast_traits(array_element_type(e->args[0]->type),
-                                          array_element_type(e->type));
+        return e->func ? expr_func_traits(e->func) : array_cast_traits(e);
     case EXPR_FUNC:
         return call_traits(e);
     case EXPR_NULLIF:

@@ -282,6 +282,18 @@ static int send_form(const struct type_env *env, uint32_t oid, const struct datu
     return rc;
 }
 
+/* A cast between text[] and varchar[] does not rebuild the array, so the element type in its header
+ * may be the other one. Clients check it against the type that was described to them. */
+static int send_array(const struct type_env *env, uint32_t oid, const struct bytes_view *v,
+                      struct buf *out, struct err *err)
+{
+    size_t element_type_at = out->len + 8;
+    int rc = array_send(env, v, out, err);
+    if (!rc && (oid == TYPE_TEXT_ARRAY || oid == TYPE_VARCHAR_ARRAY))
+        store_be32(out->data + element_type_at, array_element_type(oid));
+    return rc;
+}
+
 /* What is no case of type_send. */
 static int send_other(const struct type_env *env, uint32_t oid, const struct datum *value,
                       struct buf *out, struct err *err)
@@ -297,7 +309,7 @@ static int send_other(const struct type_env *env, uint32_t oid, const struct dat
         return 0;
     }
     if (array_element_type(oid))
-        return array_send(env, v, out, err);
+        return send_array(env, oid, v, out, err);
     if (type_is_named_row(oid))
         return record_send_named(env, oid, v, out, err);
     if (oid == TYPE_RECORD)
