@@ -62,8 +62,7 @@ static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t 
     return is_part(rel, a, k, b->subject) &&
            (b->collation == a->parts[k].collation ||
             (!b->collation && b->op == STRATEGY_EQ &&
-             (!collation_is_loose(a->view, a->parts[k].collation) ||
-              !(b->value || b->values))));
+             (!collation_is_loose(a->view, a->parts[k].collation) || !(b->value || b->values))));
 }
 
 /* Rows of several nodes are merged by the key's bytes, which must be the whole value. */
@@ -170,12 +169,11 @@ static bool gives_order(const struct search *s, const struct access *a, bool *re
             continue;
         while (has_one_value(a, k))
             k++;
-        if (!orders_part(s->rel, a, k, order->expr))
+        if (!orders_part(s->rel, a, k, order->expr) || type_is_unsigned(a->parts[k].type))
             return false;
         bool flipped = a->parts[k].desc != order->desc;
         /* Read backwards, nulls change ends too. */
-        if ((a->parts[k].nulls_first != order->nulls_first) != flipped &&
-            may_have_nulls(s, a, k))
+        if ((a->parts[k].nulls_first != order->nulls_first) != flipped && may_have_nulls(s, a, k))
             return false;
         if (n_used++ && flipped != *reverse)
             return false;
@@ -288,6 +286,9 @@ static const struct bound *find_row_bound(const struct search *s, const struct a
     const struct bound *b = a->low && a->low->then ? a->low : a->high;
     if (!b || !b->then || a->spans > 1)
         return NULL;
+    for (const struct bound *part = b; part; part = part->then)
+        if (type_is_unsigned(part->subject->type))
+            return NULL;
     return bounds_part(s->rel, a, a->n_eq + 1, b->then) ? b : NULL;
 }
 
@@ -321,6 +322,36 @@ static void add_span(struct planner *p, struct pnode *n, const struct access *a,
         set_side(s, a->high, true);
 }
 
+static struct expr *key_const(struct planner *p, uint32_t type, int64_t value)
+{
+    struct datum d = datum_i64(value);
+    return expr_const(p->arena, type, -1, &d);
+}
+
+/* The bound, but at most INT64_MAX. */
+static struct expr *clamp_unsigned(struct planner *p, struct expr *bound)
+{
+    struct expr *least = expr_new(p->arena, EXPR_LEAST, bound->type, -1, 2);
+    least->args[0] = bound;
+    least->args[1] = key_const(p, bound->type, INT64_MAX);
+    return least;
+}
+
+/* The keys of an unsigned type are stored in signed order (type.h). Each range is restricted to the
+ * values below 2^63, and a second span covers all the others, of which there are usually none. */
+static void split_unsigned_spans(struct planner *p, struct pnode *n, uint32_t type)
+{
+    for (uint32_t i = 0, count = n->n_spans; i < count; i++) {
+        struct pspan *small = &n->spans[i], *large = &n->spans[n->n_spans++];
+        small->low = small->low ? clamp_unsigned(p, small->low) : key_const(p, type, 0);
+        small->high = small->high ? clamp_unsigned(p, small->high) : NULL;
+        small->low_incl = small->high_incl = true;
+        *large = *small;
+        large->low = key_const(p, type, INT64_MIN);
+        large->high = key_const(p, type, -1);
+    }
+}
+
 /* IN lists multiply: one span a combination. Equal values would give rows twice: the executor drops
  * equal spans. Sets the terms that the spans stand for. */
 static void add_spans(struct planner *p, struct pnode *n, const struct search *s,
@@ -330,7 +361,9 @@ static void add_spans(struct planner *p, struct pnode *n, const struct search *s
     uint32_t n_bounds = list_bounds(a, bounds), pick[PARTS_MAX] = {0}, k = 0;
     if (n_bounds == 0)
         return;
-    n->spans = arena_array(p->arena, struct pspan, (size_t)a->spans + (row ? a->n_parts : 1));
+    bool is_unsigned = n_bounds > a->n_eq && type_is_unsigned(a->parts[a->n_eq].type);
+    n->spans = arena_array(p->arena, struct pspan,
+                           (size_t)a->spans * (1 + is_unsigned) + (row ? a->n_parts : 1));
     do {
         add_span(p, n, a, pick);
         for (k = a->n_eq; k > 0 && ++pick[k - 1] >= a->eq[k - 1]->n_values; k--)
@@ -338,9 +371,11 @@ static void add_spans(struct planner *p, struct pnode *n, const struct search *s
     } while (k > 0);
     if (row)
         split_span(n, s, a, row);
+    if (is_unsigned)
+        split_unsigned_spans(p, n, a->parts[a->n_eq].type);
     for (uint32_t i = 0; i < n_bounds; i++)
         consumed[bounds[i]->term] =
-            !a->may_fail && !bounds[i]->loose && !(row && i >= a->n_eq);
+            !a->may_fail && !bounds[i]->loose && !((row || is_unsigned) && i >= a->n_eq);
 }
 
 /* What storage compares the column with; NULL: it cannot. A numeric of up to 18 digits lies there
@@ -580,7 +615,7 @@ struct choice {
     struct pnode *best;
     double cost;
     uint32_t n_offered;
-    double row_cost; /* of terms that inverted indexes answer, for who asks them of each row */
+    double row_cost;      /* of terms that inverted indexes answer, for who asks them of each row */
     struct pnode *unsure; /* the best way by an index whose bounds only the execution knows */
 };
 

@@ -32,7 +32,7 @@ static void keep_value(const struct agg_call *call, struct agg_state_greatest *s
 
 static bool is_unsigned(const struct agg_call *call)
 {
-    return call->arg_types[0] == TYPE_PG_LSN || call->arg_types[0] == TYPE_XID8;
+    return type_is_unsigned(call->arg_types[0]);
 }
 
 /* Integers of one width are compared as such; everything else by its type. Of equals the later is

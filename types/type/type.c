@@ -251,7 +251,13 @@ int type_check_size(size_t bytes, struct err *err)
 static bool is_plain_key(uint32_t oid)
 {
     const struct type_info *t = type_info(oid);
-    return t && (t->flags & TYPE_PHYS_ORDER);
+    return t && (t->flags & (TYPE_PHYS_ORDER | TYPE_UNSIGNED));
+}
+
+bool type_is_unsigned(uint32_t oid)
+{
+    const struct type_info *t = type_info(oid);
+    return t && (t->flags & TYPE_UNSIGNED);
 }
 
 struct type_storage type_storage(uint32_t oid, int32_t typmod)
@@ -292,9 +298,7 @@ bool type_resize_integer(uint32_t from, const struct datum *value, uint32_t to, 
 {
     if (!is_integer(from) || !is_integer(to))
         return false;
-    int64_t i = from == TYPE_INT2   ? value->u.i16
-                : from == TYPE_INT4 ? value->u.i32
-                                    : value->u.i64;
+    int64_t i = from == TYPE_INT2 ? value->u.i16 : from == TYPE_INT4 ? value->u.i32 : value->u.i64;
     *out = (struct datum){.kind = type_info(to)->phys, .dec_scale = -1};
     if (to == TYPE_INT8)
         out->u.i64 = i;
@@ -500,6 +504,21 @@ static bool is_opaque(uint32_t oid, const struct datum *d)
     return oid == TYPE_NUMERIC || !is_plain_key(oid);
 }
 
+/* An unsigned value from INT64_MAX on is written as INT64_MAX followed by its own eight bytes.
+ * Smaller values have the bytes of a signed key, which indexes on arrays and rows have stored. */
+static void append_plain(struct buf *out, uint32_t oid, const struct key_part *part,
+                         const struct datum *value)
+{
+    if (value->null || value->kind != PHYS_INT64 || (uint64_t)value->u.i64 < INT64_MAX ||
+        !type_is_unsigned(oid)) {
+        key_append(out, part, value);
+        return;
+    }
+    struct datum greatest = datum_i64(INT64_MAX);
+    key_append(out, part, &greatest);
+    buf_put_be64(out, part->desc ? ~(uint64_t)value->u.i64 : (uint64_t)value->u.i64);
+}
+
 struct datum type_key_bytes(uint32_t oid, const struct datum *value, struct arena *arena)
 {
     struct buf bytes = compute_buf();
@@ -507,7 +526,7 @@ struct datum type_key_bytes(uint32_t oid, const struct datum *value, struct aren
         put_opaque(oid, value, &bytes);
     } else {
         struct key_part part = {.kind = value->kind, .dec_scale = -1};
-        key_append(&bytes, &part, value);
+        append_plain(&bytes, oid, &part, value);
         buf_consume(&bytes, 1);
     }
     struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1};
@@ -523,7 +542,7 @@ void type_key_append(struct buf *out, uint32_t oid, bool desc, bool nulls_first,
     struct key_part part = {
         .kind = value->kind, .desc = desc, .nulls_first = nulls_first, .dec_scale = -1};
     if (value->null || !is_opaque(oid, value)) {
-        key_append(out, &part, value);
+        append_plain(out, oid, &part, value);
         return;
     }
     struct buf bytes = compute_buf();

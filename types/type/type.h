@@ -31,6 +31,8 @@
  * Keys. TYPE_KEY_PLAIN: base/key.h over the stored value is the SQL order. TYPE_KEY_OPAQUE (floats,
  * num, interval, bpchar, timetz, arrays): type_key_bytes gives bytes whose memcmp order is the SQL
  * order and whose equality is SQL equality; they are stored as a BYTES column beside the value.
+ * A TYPE_UNSIGNED type is PLAIN too, but its stored keys are in signed order: the values from 2^63
+ * on come first. Its sort keys (type_key_append) are in SQL order.
  *
  * Invariants
  * 1. type_in(type_out(v)) = v for every value of every type; type_recv(type_send(v)) = v.
@@ -61,6 +63,7 @@ enum type_flags {
     TYPE_PHYS_ORDER = 2, /* SQL order is datum_compare's (implies PHYS_EQUAL) */
     TYPE_ORDERED = 4,    /* has a btree operator class */
     TYPE_PSEUDO = 8,     /* never a column's type */
+    TYPE_UNSIGNED = 16,  /* an INT64 that SQL orders as an unsigned number (pg_lsn, xid8) */
 };
 
 struct type_info {
