@@ -1,5 +1,7 @@
 #include "planner/bind/leak.h"
 
+#include "planner/bind/binder.h"
+
 bool term_is_leakproof(const struct expr *e)
 {
     enum {
@@ -7,4 +9,9 @@ bool term_is_leakproof(const struct expr *e)
                 EXPR_HAS_SUBPLAN | EXPR_HAS_SRF
     };
     return !(expr_traits(e) & TELLS);
+}
+
+bool term_may_run_early(const struct binder *b, const struct expr *term)
+{
+    return !b->has_guards || term_is_leakproof(term);
 }

@@ -2,6 +2,7 @@
  * what indexes of any kind find for the arms of an OR, united. */
 #include <string.h>
 
+#include "planner/bind/leak.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access_int.h"
 #include "planner/plan/plan_index.h"
@@ -143,7 +144,8 @@ static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t
 
 /* ---- nodes ---- */
 
-/* rechecked: by term, those that `search` stands for. */
+/* `rechecked` marks the terms that `search` stands for. The scan evaluates them again on the rows
+ * that the index finds, ahead of all other terms. */
 static struct pnode *make_key_scan(struct finder *f, struct psearch *search, struct pnode *child,
                                    const bool *rechecked)
 {
@@ -159,7 +161,7 @@ static struct pnode *make_key_scan(struct finder *f, struct psearch *search, str
     n->terms = arena_array(p->arena, struct expr *, s->n_terms);
     choose_table_columns(p, n, s->rel);
     for (uint32_t t = 0; t < s->n_terms; t++) {
-        if (rechecked && rechecked[t])
+        if (rechecked && rechecked[t] && (!n_rest || term_may_run_early(p->b, s->terms[t])))
             n->terms[n->n_terms++] = s->terms[t];
         else
             rest[n_rest++] = s->terms[t];

@@ -98,7 +98,7 @@ struct expr **order_terms(struct planner *p, struct expr *const *terms, uint32_t
             expr_walk(terms[i], count_call, &cost);
         if (is_for_all(terms[i]))
             cost = -1;
-        bool may_overtake = !p->b->has_guards || term_is_leakproof(terms[i]);
+        bool may_overtake = term_may_run_early(p->b, terms[i]);
         for (; may_overtake && at && costs[at - 1] > cost; at--) {
             costs[at] = costs[at - 1];
             out[at] = out[at - 1];

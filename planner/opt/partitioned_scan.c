@@ -37,7 +37,7 @@ static void sort_terms(struct scan *s, struct expr **terms, uint32_t n)
     for (uint32_t i = 0; i < n; i++) {
         const struct rel *without_oid = s->rel;
         expr_walk(terms[i], find_oid, &without_oid);
-        bool may_overtake = !s->n_above || !s->p->b->has_guards || term_is_leakproof(terms[i]);
+        bool may_overtake = !s->n_above || term_may_run_early(s->p->b, terms[i]);
         if (without_oid && may_overtake &&
             !(expr_traits(terms[i]) & (EXPR_HAS_SUBQUERY | EXPR_HAS_VOLATILE)))
             s->terms[s->n_terms++] = terms[i];
