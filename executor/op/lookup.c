@@ -214,10 +214,9 @@ static int find_rows(struct lookup_op *l, const struct kv_span *spans, uint32_t 
 {
     bool through = l->plan->table_key.n > 0;
     struct batch_list entries = {0};
-    struct kv_scan_spec spec =
-        make_request(l, l->op.x->plan->schemas[l->plan->schema],
-                     through ? l->plan->table_key_ids : l->plan->columns,
-                     !through && l->plan->with_key);
+    struct kv_scan_spec spec = make_request(l, l->op.x->plan->schemas[l->plan->schema],
+                                            through ? l->plan->table_key_ids : l->plan->columns,
+                                            !through && l->plan->with_key);
     spec.spans = spans;
     spec.n_spans = n_spans;
     l->op.actual.asked += n_spans;
@@ -447,11 +446,15 @@ static struct batch *make_pairs(struct lookup_op *l, const uint32_t *left, const
         struct vec *out = &b->cols[l->n_left + c];
         const struct vec *model = l->found.n ? &l->found.batches[0]->cols[c] : NULL;
         enum phys_kind kind = model ? (enum phys_kind)model->kind : PHYS_BYTES;
-        for (uint32_t k = 0; !model && c < l->plan->columns.n && k < l->schema->n_columns; k++)
-            if (cols[k].id == plan_list_get(&l->op.x->plan->plan, l->plan->columns, c))
+        int16_t dec_scale = model ? model->dec_scale : -1;
+        for (uint32_t k = 0; !model && c < l->plan->columns.n && k < l->schema->n_columns; k++) {
+            if (cols[k].id == plan_list_get(&l->op.x->plan->plan, l->plan->columns, c)) {
                 kind = (enum phys_kind)cols[k].kind;
+                dec_scale = cols[k].dec_scale;
+            }
+        }
         vec_alloc(out, kind, n, b->arena);
-        out->dec_scale = model ? model->dec_scale : -1;
+        out->dec_scale = dec_scale;
         put_answers(l, c, right, out, b->arena);
     }
     return b;
