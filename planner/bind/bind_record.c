@@ -9,20 +9,83 @@
 #include "planner/bind/coerce_user.h"
 #include "types/type/array.h"
 
-/* What tells a row of `rel` from the nulls an outer join puts in its place: that a column which is
- * never null is; without such a column, that all are. */
+/* Makes the parameters of a query that gets a parent of its own those of that parent. */
+static void pass_params_through(struct binder *b, struct query *inner, struct query *outer)
+{
+    outer->params = inner->params;
+    outer->n_params = inner->n_params;
+    inner->params = arena_array(b->arena, struct query_param, inner->n_params + 1);
+    for (uint32_t i = 0; i < inner->n_params; i++) {
+        const struct query_param *param = &outer->params[i];
+        struct expr *from =
+            expr_new(b->arena, EXPR_OUTER, param->from->type, param->from->typmod, 0);
+        from->index = param->slot;
+        inner->params[i] = (struct query_param){param->slot, from};
+    }
+}
+
+/* Every column of a subquery or WITH query may be null. This turns `rel` into
+ * (SELECT *, true FROM rel), whose last, hidden column is null only where a join found no row. */
+static void add_presence_column(struct binder *b, struct rel *rel)
+{
+    struct rel *inner = bind_new_rel(b, rel->kind, rel->alias);
+    uint32_t number = inner->number, n = rel->n_columns;
+    *inner = *rel;
+    inner->number = number;
+    inner->access = NULL;
+    inner->nullable = false;
+    struct query *q = arena_new(b->arena, struct query);
+    q->from = bind_leaf(b, inner);
+    q->reads_varying = rel->query ? rel->query->reads_varying : cte_varies(rel->cte);
+    if (rel->query)
+        pass_params_through(b, rel->query, q);
+    q->n_targets = rel->n_columns = n + 1;
+    q->targets = arena_array(b->arena, struct target, n + 1);
+    rel->columns = arena_array(b->arena, struct rel_column, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct rel_column *c = &inner->columns[i];
+        bool has_value = !rel->query || i < rel->query->n_targets;
+        if (rel->query && i < rel->n_visible)
+            q->targets[i] = rel->query->targets[i];
+        q->targets[i].name = c->name;
+        q->targets[i].expr = has_value && c->attnum >= 0 && c->attnum != CATALOG_ROWID
+                                 ? rel_column_expr(b, inner, i)
+                                 : expr_const_null(b->arena, c->type, c->typmod);
+        rel->columns[i] = *c;
+    }
+    q->targets[n] = (struct target){.name = "", .expr = expr_const_bool(b->arena, true)};
+    rel->columns[n] =
+        (struct rel_column){.name = "", .type = TYPE_BOOL, .typmod = -1, .attnum = REL_PRESENT};
+    rel->kind = REL_SUBQUERY;
+    rel->query = q;
+    rel->cte = NULL;
+    b->n_queries++;
+}
+
+static bool is_never_null(const struct rel *rel, int32_t attnum)
+{
+    if (rel->kind != REL_TABLE)
+        return attnum == REL_PRESENT;
+    /* A partition or child table may have no row id, and a child may allow nulls. */
+    if (rel->partitioned)
+        return attnum == REL_TABLEOID;
+    const struct cat_column *column = cat_column_at(rel->object->relation, attnum);
+    return attnum == CATALOG_ROWID || (column && column->not_null);
+}
+
+/* The test that tells a row of `rel` from the nulls that an outer join puts in its place: a column
+ * that is never null is null. A system view or USING alias without such a column counts as absent
+ * if all its columns are null. */
 static struct expr *is_absent(struct binder *b, struct rel *rel)
 {
-    const struct cat_relation *table = rel->kind == REL_TABLE ? rel->object->relation : NULL;
+    if ((rel->kind == REL_SUBQUERY || rel->kind == REL_CTE) &&
+        (!rel->n_columns || rel->columns[rel->n_columns - 1].attnum != REL_PRESENT))
+        add_presence_column(b, rel);
     struct expr **terms = arena_array(b->arena, struct expr *, rel->n_columns + 1);
     uint32_t n = 0;
     for (uint32_t i = 0; i < rel->n_columns; i++) {
-        bool never_null = rel->columns[i].attnum == CATALOG_ROWID && table;
-        for (uint32_t k = 0; table && k < table->n_columns; k++)
-            never_null |=
-                table->columns[k].attnum == rel->columns[i].attnum && table->columns[k].not_null;
         struct expr *test = bind_is_null(b, rel_column_expr(b, rel, i), false);
-        if (never_null)
+        if (is_never_null(rel, rel->columns[i].attnum))
             return test;
         if (i < rel->n_visible)
             terms[n++] = test;

@@ -39,8 +39,9 @@ struct rel_column {
     int32_t
         attnum; /* TABLE: attnum; CATALOG_ROWID for the hidden row id, REL_KEY for the key bytes */
 };
-/* Pseudo attnums. REL_OF_HEIRS: a column that tables below this one have, by its name and type. */
-enum { REL_OF_HEIRS = -101, REL_KEY = -100, REL_TABLEOID = -6, REL_XMAX = -5 };
+/* Pseudo attnums. REL_OF_HEIRS: a column that tables below this one have, by its name and type.
+ * REL_PRESENT: a column of a subquery that is always true, unless an outer join makes it null. */
+enum { REL_PRESENT = -102, REL_OF_HEIRS = -101, REL_KEY = -100, REL_TABLEOID = -6, REL_XMAX = -5 };
 
 struct rel {
     uint32_t number; /* in planner->rels */
