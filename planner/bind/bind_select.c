@@ -258,7 +258,11 @@ static int bind_distinct_on(struct binder *b, struct scope *s, struct query *q,
         int rc = bind_sort_target(b, s, q, list->items[i], "SELECT DISTINCT ON", &target, err);
         if (rc)
             return rc;
-        q->distinct_on[q->n_distinct_on++] = target;
+        bool again = false;
+        for (uint32_t k = 0; k < q->n_distinct_on; k++)
+            again |= q->distinct_on[k] == target;
+        if (!again)
+            q->distinct_on[q->n_distinct_on++] = target;
     }
     for (uint32_t i = 0; i < q->n_sort && i < q->n_distinct_on; i++) {
         bool listed = false;
