@@ -26,6 +26,53 @@ static void write_place(struct arena *arena, struct ast_node **item, int32_t out
     *item = &place->node;
 }
 
+/* The same value, as an expression that equals no other one of the query. */
+static struct expr *make_distinct_key(struct binder *b, struct expr *value)
+{
+    struct expr *e = expr_new(b->arena, EXPR_RELABEL, value->type, value->typmod, 1);
+    e->args[0] = value;
+    e->collation = value->collation;
+    e->derivation = value->derivation;
+    e->position = value->position;
+    return e;
+}
+
+static bool is_other_key(const struct query *q, const struct target *target)
+{
+    for (const struct target *t = q->targets; t < q->targets + q->n_targets; t++)
+        if (t != target && t->is_group_key && expr_equal(t->expr, target->expr))
+            return true;
+    return false;
+}
+
+/* Keys are found by equality of expressions, but a grouping set makes only its own output column
+ * null. A constant that is a key must therefore differ from the same constant elsewhere, and two
+ * equal output columns that are both keys must differ from each other. */
+static struct expr *mark_group_key(struct binder *b, struct query *q, struct target *target)
+{
+    if (target->is_group_key || !q->n_sets)
+        return target->expr;
+    if (target->expr->op == EXPR_CONST || target->expr->op == EXPR_PARAM)
+        target->expr = make_distinct_key(b, target->expr);
+    while (is_other_key(q, target))
+        target->expr = make_distinct_key(b, target->expr);
+    target->is_group_key = true;
+    return target->expr;
+}
+
+/* An expression in GROUP BY means the first output column that is written alike; -1: none. */
+static int32_t find_equal_target(const struct query *q, const struct expr *e)
+{
+    for (uint32_t i = 0; i < q->n_targets; i++) {
+        const struct expr *t = q->targets[i].expr;
+        bool is_marked = q->targets[i].is_group_key && t->op == EXPR_RELABEL &&
+                         t->type == t->args[0]->type && !t->rel && !t->index;
+        if (expr_equal(t, e) || (is_marked && expr_equal(t->args[0], e)))
+            return (int32_t)i;
+    }
+    return -1;
+}
+
 static int bind_group_expr(struct binder *b, struct scope *s, struct query *q,
                            struct ast_node **item, uint32_t *at, struct err *err)
 {
@@ -39,12 +86,6 @@ static int bind_group_expr(struct binder *b, struct scope *s, struct query *q,
         return rc;
     struct expr *e = NULL;
     if (found >= 0) {
-        /* A constant by itself would be itself in the rows of every grouping set. */
-        if (q->targets[found].expr->op == EXPR_CONST) {
-            e = expr_new(b->arena, EXPR_RELABEL, q->targets[found].expr->type, -1, 1);
-            e->args[0] = q->targets[found].expr;
-            q->targets[found].expr = e;
-        }
         e = q->targets[found].expr;
         if (bind_stores(b))
             write_place(b->arena, item, found);
@@ -59,8 +100,14 @@ static int bind_group_expr(struct binder *b, struct scope *s, struct query *q,
         rc = coerce_unknown_text(b, e, &e, err);
     if (rc)
         return rc;
-    if (found < 0)
+    if (found < 0) {
         bind_unite_target(b, q, e);
+        found = find_equal_target(q, e);
+    } else {
+        q->targets[found].expr = e;
+    }
+    if (found >= 0)
+        e = mark_group_key(b, q, &q->targets[found]);
     if (expr_traits(e) & (EXPR_HAS_AGG | EXPR_HAS_WINDOW)) {
         bool agg = expr_traits(e) & EXPR_HAS_AGG;
         err_set(err, agg ? ERR_GROUPING_ERROR : ERR_WINDOWING_ERROR,
@@ -196,6 +243,7 @@ int bind_group_by(struct binder *b, struct scope *s, struct query *q, const stru
     int rc = add_set(b, &all, NULL, 0, err);
     for (uint32_t i = 0; i < ast_count(list); i++)
         sets |= ast_is(grouping_set, list->items[i]);
+    q->n_sets = sets; /* until the sets are known */
     for (uint32_t i = 0; rc == 0 && i < ast_count(list); i++) {
         struct set_list item = {0}, product = {0};
         rc = expand_group_item(b, s, q, &list->items[i], &item, err);

@@ -96,9 +96,9 @@ struct query_param {
 struct target {
     struct expr *expr;
     const char *name;
-    bool junk;           /* only for sorting or grouping */
-    uint32_t sort_group; /* 1-based mark other clauses refer to; 0 = none */
-    uint32_t table_oid;  /* of a plain column */
+    bool junk;          /* only for sorting or grouping */
+    bool is_group_key;  /* an item of a GROUP BY with grouping sets means this target */
+    uint32_t table_oid; /* of a plain column */
     int32_t attnum;
 };
 

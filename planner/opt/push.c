@@ -22,6 +22,9 @@ static bool column_goes_in(const struct query *q, uint32_t at)
     const struct expr *e = q->targets[at].expr;
     if (expr_traits(e) & (EXPR_HAS_VOLATILE | EXPR_HAS_SRF | EXPR_HAS_SUBQUERY | EXPR_HAS_WINDOW))
         return false;
+    /* Without a column in it the condition would not see the nulls of a grouping set. */
+    if (q->n_sets && !(expr_traits(e) & (EXPR_HAS_COLUMN | EXPR_HAS_AGG)))
+        return false;
     bool listed = !q->n_distinct_on;
     for (uint32_t i = 0; i < q->n_distinct_on; i++)
         listed |= q->distinct_on[i] == at;

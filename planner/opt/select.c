@@ -216,6 +216,19 @@ static struct expr *refuse_grouping(struct err *err)
     return NULL;
 }
 
+/* The position of the key, or n_group. The binder relabels constants that are keys. */
+static uint32_t find_group_key(const struct query *q, const struct expr *e)
+{
+    for (uint32_t i = 0; i < q->n_group; i++) {
+        const struct expr *key = q->group[i];
+        bool is_constant = e->op == EXPR_CONST || e->op == EXPR_PARAM;
+        if (expr_equal(key, e) ||
+            (is_constant && key->op == EXPR_RELABEL && expr_equal(key->args[0], e)))
+            return i;
+    }
+    return q->n_group;
+}
+
 /* GROUPING(a, b) = 2 * absent(a) + absent(b), from the bitmap of absent group columns. */
 static struct expr *change_grouping(struct expr *e, void *arg, struct err *err)
 {
@@ -224,9 +237,7 @@ static struct expr *change_grouping(struct expr *e, void *arg, struct err *err)
         return e;
     struct expr *sum = const_i8(g->p, 0);
     for (uint32_t i = 0; i < e->n_args; i++) {
-        uint32_t at = 0;
-        while (at < g->q->n_group && !expr_equal(g->q->group[at], e->args[i]))
-            at++;
+        uint32_t at = find_group_key(g->q, e->args[i]);
         if (at == g->q->n_group) {
             err_set(
                 err, ERR_GROUPING_ERROR,
