@@ -71,6 +71,7 @@ static void make_names(struct applying *a, const struct cat_object *relation, ui
         rel->alias = i == OLD ? "old" : "new";
         rel->n_columns = rel->n_visible;
         rel->partitioned = false;
+        rel->is_rule_row = true;
     }
 }
 

@@ -50,7 +50,8 @@ struct rel {
     bool scalar;   /* a function's values: the whole row is the value itself */
     bool nullable; /* on the side of an outer join that may be all nulls */
     bool ordinality;
-    bool is_source; /* VALUES: rows are pushed from outside (COPY FROM) */
+    bool is_rule_row; /* OLD or NEW of a rule: subqueries in FROM see it without LATERAL */
+    bool is_source;   /* VALUES: rows are pushed from outside (COPY FROM) */
     const char *alias;
     uint32_t n_columns;
     uint32_t n_visible; /* columns that names and * see: the first n_visible */
@@ -73,7 +74,7 @@ struct rel {
     struct partition_node *read;
     bool takes_writes; /* a view that is written by its triggers or rules: it stays a subquery */
     bool is_left;      /* a partition whose rows are deleted because they go to another */
-    bool routed; /* a partition that is written for a statement about its parent */
+    bool routed;       /* a partition that is written for a statement about its parent */
     const struct cat_object *whole; /* that parent, if its triggers want to see the rows */
 };
 
@@ -141,9 +142,9 @@ struct cte {
     uint32_t n_columns;
     struct rel_column *columns;
     uint32_t n_added, n_hidden; /* its last columns: those of SEARCH and CYCLE; of these nobody's */
-    bool in_recursion;  /* binding its own recursive term */
-    struct pnode *body; /* its plan, once made (planner/opt) */
-    double rows;        /* estimated; 0 = not planned yet */
+    bool in_recursion;          /* binding its own recursive term */
+    struct pnode *body;         /* its plan, once made (planner/opt) */
+    double rows;                /* estimated; 0 = not planned yet */
 };
 
 struct on_conflict {
@@ -204,13 +205,13 @@ struct query {
     struct cte **ctes;
     uint32_t n_params;
     struct query_param *params;
-    bool locks; /* FOR UPDATE/SHARE: rel->lock says which */
+    bool locks;    /* FOR UPDATE/SHARE: rel->lock says which */
     bool may_lock; /* so says a query around it: it locks itself where it is not pulled up */
     /* WHERE again, its subqueries as written: asked of rows that changed while they were waited
      * for. NULL: WHERE has no subqueries, which rewriting could turn into joins */
     struct expr *recheck;
     bool rewritten;
-    bool is_barrier; /* its conditions hide rows from those of the query around it (leak.h) */
+    bool is_barrier;    /* its conditions hide rows from those of the query around it (leak.h) */
     bool reads_varying; /* a WITH outside of it that changes with an enclosing query's row */
 
     /* DML */

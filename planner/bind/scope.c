@@ -235,7 +235,7 @@ static int find_qualified(struct binder *b, struct scope *s, const char *schema,
         struct scope_rel *r = find_meant(b, level, schema, table);
         if (!r)
             continue;
-        if (blocked)
+        if (blocked && !r->rel->is_rule_row)
             return scope_no_table(b, s, schema, table, at, err);
         if (r->lateral_only)
             return report_lateral(b, table, at, err);
@@ -272,8 +272,8 @@ static bool find_whole(struct binder *b, struct scope *s, const char *schema, co
 {
     bool blocked = false;
     for (struct scope *level = s; level; blocked = level->is_barrier, level = level->parent) {
-        struct scope_rel *r = blocked ? NULL : find_meant(b, level, schema, name);
-        if (r && !r->lateral_only) {
+        struct scope_rel *r = find_meant(b, level, schema, name);
+        if (r && !r->lateral_only && (!blocked || r->rel->is_rule_row)) {
             *out = scope_outer(b, s, level, bind_whole_row(b, r->rel));
             return true;
         }
@@ -512,7 +512,7 @@ int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column
         struct scope_rel *r = find_meant(b, level, schema, table);
         if (!r)
             continue;
-        if (blocked)
+        if (blocked && !r->rel->is_rule_row)
             return scope_no_table(b, s, schema, table, &ref->node, err);
         if (r->lateral_only)
             return report_lateral(b, table, &ref->node, err);
