@@ -2,8 +2,8 @@
  *
  * By dynamic programming over subsets (Selinger) up to DP_MAX units: bushy where the pairs to look
  * at are few, which is counted beforehand, else one unit at a time. Greedily up to SEARCH_MAX, as
- * written above. Lateral units keep their order, after a search among the others. No search takes
- * more than some milliseconds. */
+ * written above. Lateral units come after a search among the others, or before those that nothing
+ * connects yet. No search takes more than some milliseconds. */
 #include <string.h>
 
 #include "base/optimization.h"
@@ -258,11 +258,84 @@ static int order_early(struct planner *p, const struct group *g, uint32_t n_earl
     return rc ? rc : order_as_written(p, &late, false, out, err);
 }
 
+/* Whether all the relations of the group that `u` reads are among those that are joined. */
+static bool is_ready(const struct group *g, const struct unit *joined, const struct unit *u)
+{
+    for (uint32_t i = 0; i < u->n_params; i++) {
+        struct relset read = relset_of(u->params[i].from);
+        for (const struct unit *other = g->units; other < g->units + g->n_units; other++)
+            if (relset_overlap(&read, &other->rels) && !relset_subset(&other->rels, &joined->rels))
+                return false;
+    }
+    return may_join(joined, u);
+}
+
+/* The unit to join next: one that a condition connects, else a lateral one, else the first. */
+static uint32_t pick_next(struct planner *p, const struct group *g, const struct unit *joined,
+                          const bool *taken)
+{
+    uint32_t best = g->n_units, best_rank = 0;
+    for (uint32_t i = 0; i < g->n_units; i++) {
+        const struct unit *u = &g->units[i];
+        if (taken[i] || !is_ready(g, joined, u))
+            continue;
+        uint32_t rank = is_lateral(u) ? 2 : may_come_early(p, g, joined, u) ? 3 : 1;
+        if (rank > best_rank) {
+            best = i;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* Starts at the unit `first` and puts off cross products, so that a lateral unit is not evaluated
+ * for the rows of a table that only its own output connects. out->node is NULL if no order is
+ * found. */
+static int order_by_need(struct planner *p, const struct group *g, uint32_t first, struct unit *out,
+                         struct err *err)
+{
+    bool taken[SEARCH_MAX] = {0};
+    taken[first] = true;
+    *out = g->units[first];
+    for (uint32_t n = 1; n < g->n_units && out->node; n++) {
+        uint32_t next = pick_next(p, g, out, taken);
+        struct unit joined = {0};
+        if (next < g->n_units) {
+            taken[next] = true;
+            if (join_pair(p, g, out, &g->units[next], (struct join_ask){0}, &joined, err))
+                return err->code;
+        }
+        *out = joined;
+    }
+    return 0;
+}
+
+/* The first unit that the lateral unit reads, or the first of the group. */
+static uint32_t find_source(const struct group *g, uint32_t lateral)
+{
+    const struct unit *u = &g->units[lateral];
+    for (uint32_t i = 0; i < lateral; i++) {
+        for (uint32_t k = 0; k < u->n_params && !g->units[i].tests; k++) {
+            struct relset read = relset_of(u->params[k].from);
+            if (relset_overlap(&read, &g->units[i].rels))
+                return i;
+        }
+    }
+    return 0;
+}
+
 static int order_around(struct planner *p, const struct group *g, uint32_t first_lateral,
                         struct unit *out, struct err *err)
 {
     struct unit other;
     int rc = order_early(p, g, first_lateral, false, out, err);
+    if (!rc && g->n_units > 2 && OPTIMIZATION(lateral_before_cross_product)) {
+        rc = order_by_need(p, g, find_source(g, first_lateral), &other, err);
+        if (!rc && other.node &&
+            (OPTIMIZATION_IS_FORCED(lateral_before_cross_product) ||
+             unit_score(&other) < unit_score(out)))
+            *out = other;
+    }
     if (rc || first_lateral + 1 == g->n_units)
         return rc;
     rc = order_early(p, g, first_lateral, true, &other, err);
