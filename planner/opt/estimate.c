@@ -47,7 +47,8 @@ static const struct expr *strip(const struct expr *e)
     return e;
 }
 
-/* The table column an expression is, through subqueries; NULL = it is none. */
+/* The table column that an expression is, through subqueries; NULL = it is none. The first arm of
+ * a set operation stands for all of them. */
 static const struct rel_column *base_column(struct planner *p, const struct expr *e,
                                             const struct rel **rel)
 {
@@ -60,7 +61,9 @@ static const struct rel_column *base_column(struct planner *p, const struct expr
         if (r->kind == REL_TABLE && e->index < r->n_columns)
             return &r->columns[e->index];
         const struct query *q = r->kind == REL_CTE ? r->cte->query : r->query;
-        if (!q || q->command != PLAN_SELECT || q->set || e->index >= q->n_targets)
+        while (q && q->set && q->n_arms)
+            q = q->arms[0];
+        if (!q || q->command != PLAN_SELECT || e->index >= q->n_targets)
             return NULL;
         e = q->targets[e->index].expr;
     }
@@ -104,6 +107,21 @@ bool column_facts_of(struct planner *p, const struct expr *e, struct column_fact
     return true;
 }
 
+/* The number of arms of a set operation that has a constant in this column in its first arm: such a
+ * column usually tells the arms apart. 0: it is another kind of column. */
+static uint32_t count_tagged_arms(const struct planner *p, const struct expr *column)
+{
+    const struct rel *r = bind_rel(p->b, column->rel);
+    const struct query *q = !r ? NULL : r->kind == REL_CTE ? r->cte->query : r->query;
+    uint32_t n = 1;
+    for (; q && q->set && q->n_arms; q = q->arms[0])
+        n += q->n_arms - 1;
+    return n > 1 && column->index < q->n_targets &&
+                   !(expr_traits(q->targets[column->index].expr) & ~(uint32_t)EXPR_FALLIBLE)
+               ? n
+               : 0;
+}
+
 struct distinct_of {
     struct planner *p;
     double rows, n;
@@ -123,7 +141,8 @@ static bool multiply_distinct(const struct expr *e, void *arg, bool *stop)
         return true;
     const struct rel_column *c = base_column(d->p, e, &rel);
     if (!c || rel->object->relation->system) {
-        d->n *= STAT_DEFAULT_DISTINCT;
+        uint32_t n_arms = count_tagged_arms(d->p, e);
+        d->n *= n_arms ? n_arms : STAT_DEFAULT_DISTINCT;
         return true;
     }
     double all = rel_known(d->p, rel)->rows;

@@ -7,6 +7,7 @@
 
 #include "base/compute.h"
 #include "planner/opt/join_int.h"
+#include "types/expr/imply.h"
 
 enum { KEYS_TOGETHER_MAX = 16 };
 
@@ -84,12 +85,14 @@ static struct key_class *enter(struct planner *p, struct join_graph *graph, uint
     return c;
 }
 
+/* An equality under a nondeterministic collation has calls as its arguments (collate.h), so the
+ * equality of two columns depends on their type alone. */
 static bool is_chained(const struct edge *e)
 {
     struct expr *const *args = e->term->args;
-    return e->keys[0] && args[0]->op == EXPR_COLUMN && args[1]->op == EXPR_COLUMN &&
-           args[0]->type == args[1]->type && args[0]->collation == args[1]->collation &&
-           e->term->collation == args[0]->collation && !(expr_traits(e->term) & EXPR_FALLIBLE);
+    return e->keys[0] && expr_bare(args[0])->op == EXPR_COLUMN &&
+           expr_bare(args[1])->op == EXPR_COLUMN && args[0]->type == args[1]->type &&
+           !(expr_traits(e->term) & EXPR_FALLIBLE);
 }
 
 /* Two columns of one unit are not equal before a join says so: their classes stay apart. */
@@ -192,15 +195,28 @@ static void add_edge(struct planner *p, const struct group *g, struct join_graph
     struct edge *e = &graph->edges[graph->n_edges++];
     *e = (struct edge){.units = units, .term = g->terms[t]};
     compute_tick(graph->n_edges / 8 + 1);
-    connect_all(graph, units);
     if (__builtin_popcountll(units) == 2 &&
         as_hash_key(p, e->term, &g->units[first_of(units)].rels, &g->units[last_of(units)].rels,
                     &e->keys[0], &e->keys[1]))
         weigh_edge(p, g, graph, e);
     else
         e->share = fmin(term_selectivity(p, e->term) / share_said(p, g, e), 1);
+    if (__builtin_popcountll(units) == 2)
+        connect_all(graph, units);
     if (is_chained(e))
         chain(p, graph, e);
+}
+
+/* A condition over three or more units filters no pair of them, so joining such a pair is a cross
+ * product, however few rows it is expected to have. The units of the condition become neighbors
+ * only if other conditions do not connect them. */
+static void connect_remaining(struct join_graph *graph, const struct edge *e)
+{
+    uint64_t reached = e->units & -e->units, more;
+    while ((more = graph_neighbours(graph, reached)))
+        reached |= more;
+    if (e->units & ~reached)
+        connect_all(graph, e->units);
 }
 
 static void add_tested(struct planner *p, const struct group *g, struct join_graph *graph,
@@ -236,6 +252,8 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
             graph->classes[kept++] = c;
     }
     graph->n_classes = kept;
+    for (uint32_t i = 0; i < graph->n_edges; i++)
+        connect_remaining(graph, &graph->edges[i]);
     for (uint32_t i = graph->n_edges; i-- > 0;)
         if (graph->edges[i].keys_in)
             graph->edges[i].keys_in->first = &graph->edges[i];
