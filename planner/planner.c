@@ -61,6 +61,7 @@ static int plan_here(void *arg)
         rc = rewrite_query(&p, q, err);
     if (rc)
         return rc;
+    p.statement_traits = query_traits(b, q);
     alloc_used(&p);
     mark_used(&p, q);
     while (drop_unused_columns(&p) || drop_unread_joins(&p)) {

@@ -50,6 +50,10 @@ static void add_query(struct traits *t, const struct query *q)
         add_traits(t, q->targets[i].expr);
     for (uint32_t i = 0; i < q->n_group; i++)
         add_traits(t, q->group[i]);
+    for (uint32_t i = 0; q->set_exprs && i < t->b->rels[q->target_rel]->n_visible; i++)
+        add_traits(t, q->set_exprs[i]);
+    for (uint32_t i = 0; i < q->n_returning; i++)
+        add_traits(t, q->returning[i].expr);
     for (uint32_t w = 0; w < q->n_windows; w++) {
         for (uint32_t i = 0; i < q->windows[w].n_partition; i++)
             add_traits(t, q->windows[w].partition[i]);

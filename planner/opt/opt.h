@@ -44,10 +44,10 @@ struct pnode {
     double cost;             /* of the whole subtree, microseconds (price.c) */
     double startup;          /* of it: before the first row */
     struct plan_work work;
-    uint64_t rels;           /* those of the first 64 relations that it reads */
-    uint64_t set;            /* whose rows it gives (given_rows.h); 0: nobody asks */
-    double fetched;          /* SCAN: rows that pass its tests, if it has any */
-    double sifted;           /* SCAN: the share of them that the key filters of joins drop */
+    uint64_t rels;    /* those of the first 64 relations that it reads */
+    uint64_t set;     /* whose rows it gives (given_rows.h); 0: nobody asks */
+    double fetched;   /* SCAN: rows that pass its tests, if it has any */
+    double sifted;    /* SCAN: the share of them that the key filters of joins drop */
     uint32_t n_order; /* the order its rows come in */
     struct expr_order *order;
 
@@ -154,7 +154,7 @@ struct planner {
      * this share of their rows. */
     bool is_cut_short;
     double unread;
-    double unread_in_order; /* the same, of rows that come in the LIMIT's order */
+    double unread_in_order;   /* the same, of rows that come in the LIMIT's order */
     struct unit **subqueries; /* by relation: as the first time made them; NULL: no second comes */
     struct planned_join planned;
     /* Terms that were last tried on a column's values: each way to the rows asks again. */
@@ -164,6 +164,7 @@ struct planner {
     } probed[4];
     uint32_t n_probed;
     /* emission */
+    uint32_t statement_traits; /* enum expr_traits of all that the statement computes */
     struct plan_builder pb;
     struct buf code;
     uint32_t n_ops, n_pipelines;

@@ -116,9 +116,9 @@ static int add_subplan(struct planner *p, const struct sub_link *link, double as
 {
     struct query *q = link->query;
     struct pnode *root;
-    struct plan_subplan sub = {
-        .kind = link->kind,
-        .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) && !q->reads_varying};
+    struct plan_subplan sub = {.kind = link->kind,
+                               .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) &&
+                                          !q->reads_varying};
     int rc = plan_query(p, q, false, &root, err);
     if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
         rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
@@ -239,12 +239,15 @@ int emit_program(struct planner *p, const struct pnode *left, const struct pnode
         if (expr_traits(mapped[i]) & EXPR_HAS_VOLATILE)
             p->is_volatile = true;
     }
-    struct expr_compile_options options = {.slot_of = slot_of};
+    /* Policies read settings in filters, which stay vectorized beside a volatile routine. */
+    struct expr_compile_options options = {
+        .slot_of = slot_of,
+        .statement_traits = p->statement_traits & (filter ? EXPR_SETS_SETTING : UINT32_MAX)};
     uint32_t at, len;
     struct buf code = compute_buf();
     struct plan_program head = {0};
     rc = filter ? expr_compile_filter(&options, mapped, n, &code, &at, &len, err)
-                    : expr_compile(&options, mapped, n, &code, &at, &len, err);
+                : expr_compile(&options, mapped, n, &code, &at, &len, err);
     if (rc == 0) {
         head.len = len;
         uint8_t *bytes = arena_alloc(p->arena, sizeof head + len);

@@ -206,6 +206,19 @@ static int compile_column(struct compiler *c, const struct expr *e, struct err *
     return 0;
 }
 
+/* A stable call is computed once for a whole batch, unless its statement may change a setting from
+ * row to row. Any of them may depend on what set_config sets. A volatile routine rarely sets
+ * anything, so only current_setting is computed row by row beside it. */
+static bool sees_changed_setting(const struct compiler *c, const struct expr *e, uint32_t traits)
+{
+    enum { FUNC_CURRENT_SETTING = 2077, FUNC_CURRENT_SETTING_MISSING_OK = 3294 };
+    uint32_t statement = c->options ? c->options->statement_traits : 0;
+    if (statement & EXPR_SETS_SETTING)
+        return traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING);
+    return (statement & EXPR_SEES_WRITES) && e->op == EXPR_FUNC &&
+           (e->func == FUNC_CURRENT_SETTING || e->func == FUNC_CURRENT_SETTING_MISSING_OK);
+}
+
 /* Registers are checked once, here, so that no other place has to. */
 static int push_node(struct compiler *c, const struct expr *e, struct err *err)
 {
@@ -221,6 +234,8 @@ static int push_node(struct compiler *c, const struct expr *e, struct err *err)
     }
     c->frames[c->n_frames++] = (struct frame){.e = e};
     uint32_t traits = expr_node_traits(e);
+    if (sees_changed_setting(c, e, traits))
+        traits |= EXPR_IN_TURN;
     c->traits |= traits | (traits & c->traits & EXPR_IN_TURN ? EXPR_TURNS : 0);
     return 0;
 }

@@ -42,6 +42,7 @@ struct expr_compile_options {
      * available: XX000. */
     int32_t (*slot_of)(void *ctx, const struct expr *column);
     void *ctx;
+    uint32_t statement_traits; /* enum expr_traits of the statement around the expressions */
 };
 
 /* Appends a program with n outputs to `out`, 8-byte aligned (padding first); *at and *len say

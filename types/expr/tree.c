@@ -390,6 +390,7 @@ static bool is_independent(uint32_t func)
 
 uint32_t expr_func_traits(uint32_t func)
 {
+    enum { FUNC_SET_CONFIG = 2078 };
     const struct func_info *f = func_info(func);
     if (!f)
         return EXPR_FALLIBLE;
@@ -406,6 +407,8 @@ uint32_t expr_func_traits(uint32_t func)
         t |= EXPR_HAS_HOST;
     if (f->volatility == 'v' && (f->flags & FUNC_HOST) && strcmp(f->name, "routine") == 0)
         t |= EXPR_SEES_WRITES; /* func_routine.def */
+    if (func == FUNC_SET_CONFIG)
+        t |= EXPR_SETS_SETTING;
     return t;
 }
 

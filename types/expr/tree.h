@@ -107,7 +107,7 @@ struct expr_agg {
 struct expr {
     uint8_t op; /* enum expr_op */
     uint8_t sub;
-    uint8_t form; /* enum expr_form */
+    uint8_t form;       /* enum expr_form */
     uint8_t derivation; /* of the collation; both are the binder's, and not compared */
     uint32_t type;
     int32_t typmod; /* -1 = none */
@@ -184,8 +184,9 @@ enum expr_traits {
     /* A volatile call that changes what others see, or sees it (nextval, currval): among others of
      * its kind it runs row by row, as written. random() is none. */
     EXPR_IN_TURN = 16384,
-    EXPR_TURNS = 32768, /* of a program: several of them */
+    EXPR_TURNS = 32768,       /* of a program: several of them */
     EXPR_SEES_WRITES = 65536, /* a user's volatile function: it may read what its statement wrote */
+    EXPR_SETS_SETTING = 131072, /* set_config */
 };
 uint32_t expr_traits(const struct expr *e);
 /* True when a null in any COLUMN of `rel` makes the whole null (or, for a predicate, not true): for

@@ -67,6 +67,17 @@ static int answer_setting(struct host_answer *a, bool missing_ok, struct err *er
     return 0;
 }
 
+/* A statement works with a copy of these settings, made when it starts. */
+static void refresh_formats(struct type_env *env, const struct type_env *session)
+{
+    env->zone = session->zone;
+    env->date_style = session->date_style;
+    env->date_order = session->date_order;
+    env->interval_style = session->interval_style;
+    env->bytea_output = session->bytea_output;
+    env->float_digits_less = session->float_digits_less;
+}
+
 static int answer_set_config(struct host_answer *a, struct err *err)
 {
     struct session *s = a->host->session;
@@ -78,6 +89,7 @@ static int answer_set_config(struct host_answer *a, struct err *err)
                          !a->args[2].null && a->args[2].u.b, err);
     if (rc)
         return rc;
+    refresh_formats(&a->host->host.env, &s->type_env);
     (void)setting_value(s, name, &out, NULL);
     answer_buf(a, &out);
     return 0;
