@@ -188,6 +188,14 @@ static void put_offset(struct buf *out, const struct piece *p, int32_t seconds)
         buf_printf(out, ":%02d", mag / 60 % 60);
 }
 
+/* The negative months of an interval count back from XII. Whole years are XII, or I if negative. */
+static const char *roman_month(const struct moment *m)
+{
+    if (m->t.month == 0)
+        return date_romans[m->t.year >= 0 ? 11 : 0];
+    return date_romans[m->t.month < 0 ? 12 + m->t.month : m->t.month - 1];
+}
+
 /* Patterns with names, eras and zones. False: not one of them. */
 static int put_word(struct buf *out, const struct piece *p, const struct moment *m, bool *done,
                     struct err *err)
@@ -205,9 +213,8 @@ static int put_word(struct buf *out, const struct piece *p, const struct moment 
         put_cased(out, m->hours % 24 >= 12 ? "P.M." : "A.M.", p->letter_case, 0);
         return 0;
     case T_RM:
-        if (m->interval && m->t.month == 0)
-            return 0;
-        put_cased(out, date_romans[(abs(m->t.month) + 11) % 12], p->letter_case, p->fill ? 0 : 4);
+        if (m->t.month || m->t.year)
+            put_cased(out, roman_month(m), p->letter_case, p->fill ? 0 : 4);
         return 0;
     case T_AD:
     case T_AD_DOTS:

@@ -173,8 +173,9 @@ static int float_in(const char *text, size_t len, bool single, const char *type,
     bool neg = p < end && *p == '-';
     const char *word = p + (p < end && (*p == '-' || *p == '+'));
     double v;
-    if (match_word(&p, end, "nan")) {
+    if (match_word(&word, end, "nan")) {
         v = NAN;
+        p = word;
     } else if (match_word(&word, end, "infinity") || match_word(&word, end, "inf")) {
         v = neg ? -INFINITY : INFINITY;
         p = word;

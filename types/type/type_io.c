@@ -466,7 +466,7 @@ static int other_in(const struct form_input *in, struct datum *out, struct err *
         return record_in(in->env, in->type, in->text, in->len, in->arena, out, err);
     if (t && t->phys == PHYS_INT64 && strncmp(t->name, "reg", 3) == 0)
         return reg_in(in->env, in->type, in->text, in->len, out, err);
-    if (t && t->category == 'A' && t->kind == 'b')
+    if ((t && t->category == 'A' && t->kind == 'b') || in->type == TYPE_RECORD_ARRAY)
         return array_in(in->env, in->type, in->typmod, in->text, in->len, in->arena, out, err);
     return no_input(in->type, err);
 }
