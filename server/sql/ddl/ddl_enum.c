@@ -7,10 +7,8 @@
 #include "planner/catalog/partition.h"
 #include "server/sql/ddl/ddl_type.h"
 
-/* Labels in a row lie PLACE_STEP apart. One that goes between two takes at most PLACE_NEAR from the
- * younger of them: "before 'other'" or "after the last one added" can be said 16,000 times. */
+/* The distance between labels that are added at either end. */
 #define PLACE_STEP (INT64_C(1) << 46)
-#define PLACE_NEAR (INT64_C(1) << 32)
 enum { LABEL_BYTES_MAX = 63, LABELS_MAX = 32768 };
 
 static const struct user_label *find_label(const struct cat_object *obj, const char *name)
@@ -33,6 +31,20 @@ static int refuse_many(struct err *err)
                    LABELS_MAX);
 }
 
+/* Counts the labels from position `at` in the direction `step` that were added one after another,
+ * each next to the one before it. */
+static int64_t count_run(const struct user_labels *labels, int64_t at, int step)
+{
+    int64_t n = 1;
+    for (; at + step >= 0 && at + step < labels->n; at += step, n++)
+        if (labels->items[at + step].oid > labels->items[at].oid)
+            break;
+    return n;
+}
+
+/* Labels are often added in a series, for example always before a catch-all label. The n-th label
+ * of a series takes only the n-th part of the gap, on the side of its predecessor, so that the
+ * gap shrinks linearly and not by half each time. */
 static int find_place(const struct user_labels *labels, uint32_t at, int64_t *place,
                       struct err *err)
 {
@@ -42,9 +54,12 @@ static int find_place(const struct user_labels *labels, uint32_t at, int64_t *pl
         *place = below ? below->place + PLACE_STEP : above ? above->place - PLACE_STEP : 0;
         return 0;
     }
-    int64_t half = (above->place - below->place) / 2, away = half < PLACE_NEAR ? half : PLACE_NEAR;
-    *place = below->oid > above->oid ? below->place + away : above->place - away;
-    if (away)
+    bool ascends = below->oid > above->oid;
+    int64_t gap = above->place - below->place;
+    int64_t away = gap / (1 + (ascends ? count_run(labels, at - 1, -1) : count_run(labels, at, 1)));
+    away += away == 0;
+    *place = ascends ? below->place + away : above->place - away;
+    if (gap > 1)
         return 0;
     err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "no room is left between the labels \"%s\" and \"%s\"",
             below->name, above->name);
