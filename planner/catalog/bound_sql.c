@@ -68,6 +68,7 @@ struct unmark_args {
     const struct cat_object *table;
     struct ast_list *plain; /* names of columns without their table, and those given below */
     struct ast_list *withs; /* names of WITH queries: they hide tables */
+    struct ast_list *joins; /* aliases of joins */
     bool natural;           /* any column may be named */
 };
 
@@ -94,6 +95,8 @@ static int find_plain(struct ast_node *node, void *arg)
     if (ast_is(common_table_expr, node))
         a->withs = ast_list_add(a->arena, a->withs,
                                 ast_new_string(a->arena, ast_to(common_table_expr, node)->name));
+    if (join && join->alias)
+        a->joins = ast_list_add(a->arena, a->joins, ast_new_string(a->arena, join->alias->name));
     a->natural |= join && join->natural;
     return 0;
 }
@@ -221,6 +224,60 @@ static void expand_stars(struct unmark_args *a, struct ast_select_stmt *select)
             targets = ast_list_add(a->arena, targets, target);
     }
     select->targets = targets;
+}
+
+static bool has_new_columns(const struct unmark_args *a, const struct ast_range_var *var)
+{
+    const struct cat_object *obj =
+        var->name[0] == 1 && var->alias
+            ? catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10))
+            : NULL;
+    for (uint32_t i = 0; obj && i < obj->relation->n_columns; i++) {
+        const struct cat_column *c = &obj->relation->columns[i];
+        if (!c->dropped && !pinned_name(var->alias->columns, c->attnum))
+            return true;
+    }
+    return false;
+}
+
+/* The column list of a join's alias goes by position. A table below the join that has gained
+ * columns is therefore printed as a subquery with the columns that it had. */
+static void hide_new_columns(struct unmark_args *a, struct ast_node **item)
+{
+    struct ast_node *table =
+        ast_is(range_table_sample, *item) ? ast_to(range_table_sample, *item)->relation : *item;
+    if (!ast_is(range_var, table) || !has_new_columns(a, ast_to(range_var, table)))
+        return;
+    const struct ast_alias *pinned = ast_to(range_var, table)->alias;
+    struct ast_select_stmt *select = ast_new(a->arena, select_stmt);
+    struct ast_range_subselect *sub = ast_new(a->arena, range_subselect);
+    select->targets = add_pinned_columns(a->arena, NULL, pinned);
+    select->from = ast_list_add(a->arena, NULL, *item);
+    sub->query = &select->node;
+    sub->alias = ast_new(a->arena, alias);
+    sub->alias->name = pinned->name;
+    *item = &sub->node;
+}
+
+static int hide_below_join(struct ast_node *node, void *arg)
+{
+    if (!ast_is(join_expr, node))
+        return 1;
+    hide_new_columns(arg, &ast_to(join_expr, node)->left);
+    hide_new_columns(arg, &ast_to(join_expr, node)->right);
+    return 0;
+}
+
+/* A column that is named through a join's alias may belong to any table of the join. */
+static int find_named_by_join(struct ast_node *node, void *arg)
+{
+    struct unmark_args *a = arg;
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (ast_count(fields) == 2 && ast_is(string, fields->items[1]) &&
+        has_name(a->joins, ast_string_at(fields, 0)))
+        a->plain = ast_list_add(a->arena, a->plain, fields->items[1]);
+    return 0;
 }
 
 /* What ::regclass prints: qualified when the name alone would not find it. */
@@ -381,6 +438,9 @@ static int unmark_node(struct ast_node *node, void *arg)
         name_routine(a, ast_to(func_call, node));
     if (ast_is(select_stmt, node))
         expand_stars(a, ast_to(select_stmt, node));
+    if (ast_is(join_expr, node) && ast_to(join_expr, node)->alias &&
+        ast_count(ast_to(join_expr, node)->alias->columns))
+        ast_walk(node, a->arena, hide_below_join, a);
     if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
         name_table(a, ast_to(range_var, node));
     if (ast_is(column_ref, node) && a->table) {
@@ -461,6 +521,8 @@ static int unmark(const struct catalog_view *view, const char *bound, uint32_t t
     }
     if (is_query)
         ast_walk(tree, arena, find_plain, &args);
+    if (args.joins)
+        ast_walk(tree, arena, find_named_by_join, &args);
     if (!view->env) /* for the server */
         bound_qualify(view, arena, tree);
     ast_walk(tree, arena, unmark_node, &args);
