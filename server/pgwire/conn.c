@@ -275,7 +275,7 @@ static void idle_too_long(struct core *core, struct core_timer *timer)
         err_set(&c->end_error, ERR_IDLE_IN_TRANSACTION_SESSION_TIMEOUT,
                 "terminating connection due to idle-in-transaction timeout");
     else
-        err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
+        err_set(&c->end_error, ERR_IDLE_SESSION_TIMEOUT,
                 "terminating connection due to idle-session timeout");
     c->ending = true;
     sock_on_readable(c->sock, NULL, NULL);

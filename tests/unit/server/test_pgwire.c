@@ -377,6 +377,15 @@ static void test_large(void **state)
     client_close(&c);
 }
 
+static void test_idle_session_timeout(void **state)
+{
+    struct client c;
+    client_start(&c);
+    check_query(&c, "set idle_session_timeout = 1", "C:SET Z:I");
+    assert_string_equal(read_until(&c, 'Z'), "E:57P05 EOF");
+    client_close(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +403,7 @@ int main(void)
         cmocka_unit_test(test_prepare),
         cmocka_unit_test(test_copy_out),
         cmocka_unit_test(test_copy_wide),
+        cmocka_unit_test(test_idle_session_timeout),
         cmocka_unit_test(test_large),
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);
