@@ -7,6 +7,7 @@
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/audit.h"
+#include "server/sql/session/transaction_timeout.h"
 #include "types/type/text.h"
 
 /* ---- out ---- */
@@ -196,8 +197,11 @@ static void client_terminate(struct session_client *client)
     if (c->ending)
         return;
     c->ending = true;
-    err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
-            "terminating connection due to administrator command");
+    if (c->session && c->session->has_transaction_timed_out)
+        err_set(&c->end_error, ERR_TRANSACTION_TIMEOUT, TRANSACTION_TIMEOUT_MESSAGE);
+    else
+        err_set(&c->end_error, ERR_ADMIN_SHUTDOWN,
+                "terminating connection due to administrator command");
     if (!c->task)
         core_timer_start(c->core, &c->idle_timer, 0);
 }

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "parser/blank.h"
 #include "server/sql/session/row_id.h"
+#include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
 
@@ -181,6 +182,7 @@ static void log_if_slow(const struct session *s, uint64_t us)
 
 void session_activity_end(struct session *s)
 {
+    transaction_timeout_update(s);
     s->deadline = 0;
     if (s->task) {
         if (s->task->deadline != TASK_FOREVER)

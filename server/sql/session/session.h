@@ -302,6 +302,8 @@ struct session {
     /* For pg_stat_activity. */
     uint64_t activity_us, statement_us, transaction_us; /* wall clock */
     mono_ns deadline; /* statement_timeout, from a statement's first message on; 0: does not run */
+    struct core_timer transaction_timer; /* transaction_timeout.h */
+    bool has_transaction_timed_out;
     uint64_t statement_count;
     uint8_t activity;
     struct object_awaited awaits;

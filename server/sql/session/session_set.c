@@ -8,6 +8,7 @@
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
+#include "server/sql/session/transaction_timeout.h"
 
 static const char *isolation_word(const struct session *s)
 {
@@ -87,7 +88,8 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
         s->random_seeded = true;
         return 0;
     }
-    if (session_need_setting(s, name, err))
+    if (session_need_setting(s, name, err) || session_setting_set(s, name, text, local, err))
         return err->code;
-    return session_setting_set(s, name, text, local, err);
+    transaction_timeout_update(s);
+    return 0;
 }

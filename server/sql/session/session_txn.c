@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "server/sql/session/session.h"
+#include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_serial.h"
 
 static uint8_t isolation_of(int choice) /* of the setting's words */
@@ -26,6 +27,7 @@ void txn_enter(struct session *s, bool implicit_block)
         s->transaction_us = env_wall_us(s->node->env);
         t->portals = s->portal_count;
     }
+    transaction_timeout_update(s);
     if (implicit_block && t->block == TXN_NONE)
         t->block = TXN_IMPLICIT;
 }

@@ -182,6 +182,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
     s->sql_core = sql_core_of(task->core);
     s->client = start->client;
     s->above = &above;
+    core_timer_init(&s->transaction_timer, NULL);
     routine_session_init(s);
     s->task = task;
     struct session_settings *defaults = node->defaults;

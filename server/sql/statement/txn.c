@@ -15,6 +15,7 @@
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/session_park.h"
 #include "server/sql/session/session_txid.h"
+#include "server/sql/session/transaction_timeout.h"
 #include "server/sql/statement/statement.h"
 
 /* ---- ends ---- */
@@ -67,6 +68,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
     arena_reset(&arena);
     *t = (struct session_txn){.arena = arena};
     s->transaction_us = 0;
+    transaction_timeout_update(s);
 }
 
 int txn_commit(struct task *task, struct session *s, struct err *err)

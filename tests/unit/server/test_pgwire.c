@@ -386,6 +386,25 @@ static void test_idle_session_timeout(void **state)
     client_close(&c);
 }
 
+static void test_transaction_timeout(void **state)
+{
+    struct client c;
+    client_start(&c); /* The timer ends with its transaction, and when it is set to 0. */
+    check_query(&c, "begin; set local transaction_timeout = 200; commit; select pg_sleep(0.3)",
+                "C:BEGIN C:SET C:COMMIT T D: C:SELECT 1 Z:I");
+    check_query(&c, "set transaction_timeout = 200; reset all; select pg_sleep(0.3)",
+                "C:SET C:RESET T D: C:SELECT 1 Z:I");
+    check_query(&c, "begin; set transaction_timeout = 100", "C:BEGIN C:SET Z:T");
+    assert_string_equal(read_until(&c, 'Z'), "E:25P04 EOF");
+    client_close(&c);
+    client_start(&c);
+    check_query(&c,
+                "do $$ begin set transaction_timeout = 10; perform pg_sleep(600); "
+                "exception when others then null; end $$",
+                "E:25P04 EOF");
+    client_close(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -404,6 +423,7 @@ int main(void)
         cmocka_unit_test(test_copy_out),
         cmocka_unit_test(test_copy_wide),
         cmocka_unit_test(test_idle_session_timeout),
+        cmocka_unit_test(test_transaction_timeout),
         cmocka_unit_test(test_large),
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);
