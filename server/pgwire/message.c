@@ -316,19 +316,31 @@ const struct session_client_ops conn_client_ops = {
 
 /* ---- in ---- */
 
-static int bad_message(const char *name, struct err *err)
+/* The length of the message is known, so the connection stays in step and only the statement
+ * fails. The reader has tried to take every field. */
+static int check_message_end(const struct buf_reader *r, struct err *err)
 {
-    return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format in %s message", name);
+    if (r->bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
+    return buf_reader_left(r) ? err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format") : 0;
 }
 
-static int handle_query(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
+/* Checks a Describe or Close message, which names a statement ('S') or a portal ('P'). */
+static int check_subtype(const struct buf_reader *r, const char *message, uint8_t subtype,
+                         struct err *err)
+{
+    int rc = check_message_end(r, err);
+    if (rc || subtype == 'S' || subtype == 'P')
+        return rc;
+    return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid %s message subtype %d", message, subtype);
+}
+
+static void handle_query(struct task *task, struct pg_conn *c, struct buf_reader *r)
 {
     const char *text = take_text(r);
-    if (r->bad || buf_reader_left(r))
-        return bad_message("Query", err);
     struct err refused;
     arena_reset(&c->session->message_arena);
-    if (encoding_take(c, &text, &refused)) {
+    if (check_message_end(r, &refused) || encoding_take(c, &text, &refused)) {
         message_error(c, &refused, "ERROR");
         session_fail(task, c->session);
     } else {
@@ -336,7 +348,6 @@ static int handle_query(struct task *task, struct pg_conn *c, struct buf_reader 
     }
     if (!c->ending)
         message_ready(c);
-    return 0;
 }
 
 /* An error of the extended protocol: told, and then nothing until Sync. */
@@ -348,15 +359,13 @@ static void fail_extended(struct task *task, struct pg_conn *c, const struct err
     c->skipping = true;
 }
 
-static int do_parse(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                    struct err *err)
+static int do_parse(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
 {
     const char *name = take_text(r), *text = take_text(r);
     uint16_t n = buf_take_be16(r);
     const uint8_t *types = buf_take(r, (size_t)n * 4);
-    *bad = r->bad || buf_reader_left(r);
-    if (*bad)
-        return bad_message("Parse", err);
+    if (check_message_end(r, err))
+        return err->code;
     arena_reset(&c->session->message_arena);
     uint32_t *oids = arena_array(&c->session->message_arena, uint32_t, (size_t)n + 1);
     for (uint16_t i = 0; i < n; i++)
@@ -396,17 +405,15 @@ static void take_values(struct pg_conn *c, struct buf_reader *r, struct session_
     b->values = values;
 }
 
-static int do_bind(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                   struct err *err)
+static int do_bind(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
 {
     arena_reset(&c->session->message_arena);
     struct session_bind b = {.portal = take_text(r)};
     b.statement = take_text(r);
     take_values(c, r, &b);
     b.result_formats = take_formats(c, r, &b.n_result_formats);
-    *bad = r->bad || buf_reader_left(r);
-    if (*bad)
-        return bad_message("Bind", err);
+    if (check_message_end(r, err))
+        return err->code;
     int rc = encoding_take(c, &b.portal, err);
     if (!rc)
         rc = encoding_take(c, &b.statement, err);
@@ -417,14 +424,12 @@ static int do_bind(struct task *task, struct pg_conn *c, struct buf_reader *r, b
     return rc;
 }
 
-static int do_describe(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                       struct err *err)
+static int do_describe(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
 {
     uint8_t what = buf_take_u8(r);
     const char *name = take_text(r);
-    *bad = r->bad || buf_reader_left(r) || (what != 'S' && what != 'P');
-    if (*bad)
-        return bad_message("Describe", err);
+    if (check_subtype(r, "DESCRIBE", what, err))
+        return err->code;
     const struct result_shape *shape = NULL;
     int rc = encoding_take(c, &name, err);
     if (rc)
@@ -452,14 +457,12 @@ static int do_describe(struct task *task, struct pg_conn *c, struct buf_reader *
     return 0;
 }
 
-static int do_execute(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                      struct err *err)
+static int do_execute(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
 {
     const char *name = take_text(r);
     uint32_t rows_max = buf_take_be32(r);
-    *bad = r->bad || buf_reader_left(r);
-    if (*bad)
-        return bad_message("Execute", err);
+    if (check_message_end(r, err))
+        return err->code;
     int rc = encoding_take(c, &name, err);
     if (rc)
         return rc;
@@ -468,14 +471,12 @@ static int do_execute(struct task *task, struct pg_conn *c, struct buf_reader *r
     return session_execute(task, c->session, name, (int32_t)rows_max > 0 ? rows_max : 0, last, err);
 }
 
-static int do_close(struct task *task, struct pg_conn *c, struct buf_reader *r, bool *bad,
-                    struct err *err)
+static int do_close(struct task *task, struct pg_conn *c, struct buf_reader *r, struct err *err)
 {
     uint8_t what = buf_take_u8(r);
     const char *name = take_text(r);
-    *bad = r->bad || buf_reader_left(r) || (what != 'S' && what != 'P');
-    if (*bad)
-        return bad_message("Close", err);
+    if (check_subtype(r, "CLOSE", what, err))
+        return err->code;
     int rc = encoding_take(c, &name, err);
     if (rc)
         return rc;
@@ -500,8 +501,7 @@ static void handle_sync(struct task *task, struct pg_conn *c)
     message_ready(c);
 }
 
-static int handle_function_call(struct task *task, struct pg_conn *c, struct buf_reader *r,
-                                struct err *err)
+static void handle_function_call(struct task *task, struct pg_conn *c, struct buf_reader *r)
 {
     struct err failure;
     arena_reset(&c->session->message_arena);
@@ -510,39 +510,33 @@ static int handle_function_call(struct task *task, struct pg_conn *c, struct buf
     take_values(c, r, &args);
     int16_t format = (int16_t)buf_take_be16(r);
     args.result_formats = &format;
-    if (r->bad || buf_reader_left(r))
-        return bad_message("FunctionCall", err);
-    if (fast_path_call(task, c, oid, &args, &failure))
+    if (check_message_end(r, &failure) || fast_path_call(task, c, oid, &args, &failure))
         fail_extended(task, c, &failure);
     session_message_end(c->session, false);
     handle_sync(task, c);
-    return 0;
 }
 
 static int handle_extended(struct task *task, struct pg_conn *c, char type, struct buf_reader *r,
                            struct err *err)
 {
-    bool bad = false;
     int rc = 0;
     switch (type) {
     case 'P':
-        rc = do_parse(task, c, r, &bad, err);
+        rc = do_parse(task, c, r, err);
         break;
     case 'B':
-        rc = do_bind(task, c, r, &bad, err);
+        rc = do_bind(task, c, r, err);
         break;
     case 'D':
-        rc = do_describe(task, c, r, &bad, err);
+        rc = do_describe(task, c, r, err);
         break;
     case 'E':
-        rc = do_execute(task, c, r, &bad, err);
+        rc = do_execute(task, c, r, err);
         break;
     default:
-        rc = do_close(task, c, r, &bad, err);
+        rc = do_close(task, c, r, err);
         break;
     }
-    if (rc && bad)
-        return rc;
     if (rc)
         fail_extended(task, c, err);
     session_message_end(c->session, false);
@@ -560,7 +554,8 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
         return 0;
     switch (type) {
     case 'Q':
-        return handle_query(task, c, body, err);
+        handle_query(task, c, body);
+        return 0;
     case 'P':
     case 'B':
     case 'D':
@@ -577,7 +572,8 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
     case 'f':
         return 0; /* what is left of a COPY that failed */
     case 'F':
-        return handle_function_call(task, c, body, err);
+        handle_function_call(task, c, body);
+        return 0;
     default:
         return err_set(err, ERR_PROTOCOL_VIOLATION, "unexpected message type 0x%02X",
                        (unsigned char)type);

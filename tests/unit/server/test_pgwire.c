@@ -149,7 +149,7 @@ static void test_extended(void **state)
     put_message(&c, 'P', "ssh", "", "select 1; select 2", 0);
     check_sync(&c, "E:42601 Z:I");
     put_message(&c, 'B', "sshhhib", "", "a", 0, 1, 1, 1, "x", 1);
-    check_sync(&c, "E:08P01 EOF"); /* layout */
+    check_sync(&c, "E:08P01 Z:I"); /* layout */
     client_close(&c);
 }
 
@@ -193,19 +193,34 @@ static void check_bad_message(const void *data, size_t len)
     client_close(&c);
 }
 
+/* A message with a valid type and length but a malformed body fails like a statement. */
+static void check_bad_body(const void *data, size_t len, bool needs_sync)
+{
+    struct client c;
+    client_start(&c);
+    check_query(&c, "begin", "C:BEGIN Z:T");
+    client_send(&c, data, len);
+    if (needs_sync)
+        check_sync(&c, "E:08P01 Z:E");
+    else
+        assert_string_equal(read_until(&c, 'Z'), "E:08P01 Z:E");
+    check_query(&c, "rollback", "C:ROLLBACK Z:I");
+    client_close(&c);
+}
+
 static void test_hostile_messages(void **state)
 {
     check_bad_message("\1\0\0\0\4", 5);
     check_bad_message("Q\0\0\0\3", 5);
     check_bad_message("Q\x7f\xff\xff\xff", 5);
-    check_bad_message("Q\0\0\0\x0cselect 1", 13); /* no terminator */
-    check_bad_message("Q\0\0\0\x07"
-                      "a\0b",
-                      8); /* something behind it */
-    check_bad_message("P\0\0\0\5a", 6);
-    check_bad_message("B\0\0\0\x10\0\0\0\0\0\1\0\0\0\xff\0\0", 17);
-    check_bad_message("D\0\0\0\7Zx\0", 8);
-    check_bad_message("E\0\0\0\6\0\0", 7);
+    check_bad_body("Q\0\0\0\x0cselect 1", 13, false); /* no terminator */
+    check_bad_body("Q\0\0\0\7a\0b", 8, false);        /* something behind it */
+    check_bad_body("F\0\0\0\6\0\0", 7, false);
+    check_bad_body("P\0\0\0\5a", 6, true);
+    check_bad_body("B\0\0\0\x10\0\0\0\0\0\1\0\0\0\xff\0\0", 17, true);
+    check_bad_body("D\0\0\0\7Zx\0", 8, true);
+    check_bad_body("C\0\0\0\7Zx\0", 8, true);
+    check_bad_body("E\0\0\0\6\0\0", 7, true);
     struct client c;
     client_start(&c); /* and the server lives */
     check_query(&c, "select 1", "T D:1 C:SELECT 1 Z:I");
