@@ -543,6 +543,13 @@ static int handle_extended(struct task *task, struct pg_conn *c, char type, stru
     return 0;
 }
 
+/* The client may wait for this ReadyForQuery before it lets a later statement of its pipeline
+ * finish. A connection that is ending sends its output when it closes. */
+static int send_reply(struct task *task, struct pg_conn *c, struct err *err)
+{
+    return c->ending ? 0 : conn_flush(task, c, err);
+}
+
 int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_reader *body,
                    bool *over, struct err *err)
 {
@@ -555,7 +562,7 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
     switch (type) {
     case 'Q':
         handle_query(task, c, body);
-        return 0;
+        return send_reply(task, c, err);
     case 'P':
     case 'B':
     case 'D':
@@ -564,7 +571,7 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
         return handle_extended(task, c, type, body, err);
     case 'S':
         handle_sync(task, c);
-        return conn_pending(c) ? 0 : conn_flush(task, c, err);
+        return send_reply(task, c, err);
     case 'H':
         return conn_flush(task, c, err);
     case 'd':
@@ -573,7 +580,7 @@ int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_r
         return 0; /* what is left of a COPY that failed */
     case 'F':
         handle_function_call(task, c, body);
-        return 0;
+        return send_reply(task, c, err);
     default:
         return err_set(err, ERR_PROTOCOL_VIOLATION, "unexpected message type 0x%02X",
                        (unsigned char)type);

@@ -420,6 +420,28 @@ static void test_transaction_timeout(void **state)
     client_close(&c);
 }
 
+/* The second statement of the pipeline waits until the client has seen the reply to the first. */
+static void test_reply_before_blocked_statement(void **state)
+{
+    struct client c;
+    struct client holder;
+    client_start(&c);
+    client_start(&holder);
+    for (int is_extended = 0; is_extended < 2; is_extended++) {
+        check_query(&holder, "begin; select pg_advisory_xact_lock(1)",
+                    "C:BEGIN T D: C:SELECT 1 Z:T");
+        if (is_extended)
+            put_message(&c, 'S', "");
+        else
+            put_message(&c, 'Q', "s", "");
+        check_query(&c, "select pg_advisory_xact_lock(1)", is_extended ? "Z:I" : "I Z:I");
+        check_query(&holder, "commit", "C:COMMIT Z:I");
+        assert_string_equal(read_until(&c, 'Z'), "T D: C:SELECT 1 Z:I");
+    }
+    client_close(&c);
+    client_close(&holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -439,6 +461,7 @@ int main(void)
         cmocka_unit_test(test_copy_wide),
         cmocka_unit_test(test_idle_session_timeout),
         cmocka_unit_test(test_transaction_timeout),
+        cmocka_unit_test(test_reply_before_blocked_statement),
         cmocka_unit_test(test_large),
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);
