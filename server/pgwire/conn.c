@@ -19,12 +19,17 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
         return err_set(err, ERR_CONNECTION_FAILURE, "connection to client lost");
     if (!c->out.len)
         return 0;
-    int rc = sock_write(task, c->sock, c->out.data, c->out.len, err);
+    size_t unsent = c->out.len - c->out_sent;
+    c->is_writing = true;
+    int rc = unsent ? sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err) : 0;
+    c->is_writing = false;
     c->broken = rc == ERR_CONNECTION_FAILURE;
     /* A wait that was cancelled has sent nothing: answers of earlier statements are still here. */
     if (rc && !c->broken)
         return rc;
     c->flushed += c->out.len;
+    c->out_sent = c->notice_end = 0;
+    core_timer_stop(c->core, &c->notice_timer);
     buf_reset(&c->out);
     if (c->out.cap > 4 * FLUSH_BYTES)
         buf_done(&c->out);
@@ -138,14 +143,16 @@ static void close_conn(struct task *task, struct pg_conn *c)
         struct session *s = c->session;
         session_destroy(task, s);
     }
-    if (!c->broken && c->out.len) {
-        struct file_iov iov = {c->out.data, c->out.len};
+    core_timer_stop(c->core, &c->notice_timer);
+    if (!c->broken && c->out.len > c->out_sent) {
+        struct file_iov iov = {c->out.data + c->out_sent, c->out.len - c->out_sent};
         struct err ignored;
         if (sock_queue(c->sock, &iov, 1, &ignored))
             c->broken = true;
     }
     sock_close(c->sock);
     buf_done(&c->out);
+    buf_done(&c->sent_description);
     free(c->in);
     free(c->facts);
     conn_leave_strangers(c);
@@ -380,6 +387,7 @@ void pgwire_accept(struct core *core, struct sql_node *node, struct sock *take_s
     c->core = core;
     c->sock = take_sock;
     core_timer_init(&c->idle_timer, idle_too_long);
+    notice_init(c);
     struct sql_core *sc = sql_core_of(core);
     sc->n_connections++;
     list_push_back(&sc->connections, &c->link);

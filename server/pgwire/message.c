@@ -98,6 +98,10 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
     put_field(c, 'R', routine_of(e));
     buf_put_u8(&c->out, 0);
     message_end(c, at);
+    if (is_error)
+        buf_reset(&c->sent_description);
+    else
+        notice_send_soon(c);
 }
 
 void message_notifications(struct pg_conn *c)
@@ -152,6 +156,7 @@ static void client_complete(struct session_client *client, const char *tag)
     size_t at = message_begin(c, 'C');
     buf_put(&c->out, tag, strlen(tag) + 1);
     message_end(c, at);
+    buf_reset(&c->sent_description);
 }
 
 static void client_suspended(struct session_client *client)
@@ -184,11 +189,7 @@ static uint64_t client_mark(struct session_client *client)
 static bool client_rewind(struct session_client *client, uint64_t mark)
 {
     struct pg_conn *c = conn_of(client);
-    if (mark < c->flushed)
-        return false;
-    if (mark - c->flushed < c->out.len)
-        c->out.len = mark - c->flushed;
-    return true;
+    return mark >= c->flushed && notice_rewind(c, mark - c->flushed);
 }
 
 static void client_terminate(struct session_client *client)

@@ -46,6 +46,12 @@ struct pg_conn {
     struct buf out;
     uint64_t flushed; /* bytes that left before out.data[0] */
     struct err write_error;
+    /* notice.c */
+    struct core_timer notice_timer;
+    size_t out_sent;             /* This many bytes at the start of `out` have been sent. */
+    size_t notice_end;           /* The offset in `out` after the last notice. */
+    bool is_writing;             /* conn_flush is waiting for the socket. */
+    struct buf sent_description; /* The RowDescription of an attempt that was taken back. */
 };
 
 extern const struct session_client_ops conn_client_ops;
@@ -92,6 +98,16 @@ void message_error(struct pg_conn *c, const struct err *e, const char *severity)
 void message_notifications(struct pg_conn *c);
 void message_ready(struct pg_conn *c);
 void message_parameter(struct session_client *client, const char *name, const char *value);
+
+/* ---- notice.c ---- */
+void notice_init(struct pg_conn *c);
+/* Arranges for the notice at the end of the output to be sent while its statement still runs. */
+void notice_send_soon(struct pg_conn *c);
+/* Takes back the output from offset `at` on, so that the statement can be retried. Returns false
+ * and changes nothing if the client has received a part of the result. */
+bool notice_rewind(struct pg_conn *c, size_t at);
+/* Removes the RowDescription at offset `at` if the client has it from an earlier attempt. */
+void notice_drop_repeated_description(struct pg_conn *c, size_t at);
 
 /* ---- messages in ---- */
 /* Up to its NUL; without one the reader is bad. */

@@ -7,6 +7,7 @@
 void rows_describe(struct session_client *client, const struct result_shape *shape)
 {
     struct pg_conn *c = (struct pg_conn *)client;
+    size_t start = c->out.len;
     size_t at = message_begin(c, 'T');
     buf_put_be16(&c->out, (uint16_t)shape->n);
     for (uint32_t i = 0; i < shape->n; i++) {
@@ -21,6 +22,7 @@ void rows_describe(struct session_client *client, const struct result_shape *sha
         buf_put_be16(&c->out, (uint16_t)col->format);
     }
     message_end(c, at);
+    notice_drop_repeated_description(c, start);
 }
 
 static void put_decimal(struct buf *out, int64_t v)

@@ -442,6 +442,32 @@ static void test_reply_before_blocked_statement(void **state)
     client_close(&holder);
 }
 
+/* The statement is retried after its notice and its RowDescription have left: another transaction
+ * changes its row while it waits. */
+static void test_notice_before_end(void **state)
+{
+    struct client c;
+    struct client holder;
+    client_start(&c);
+    client_start(&holder);
+    check_query(&holder,
+                "create table noticed (n int); insert into noticed values (1); "
+                "create function announce() returns int language plpgsql as "
+                "$$ begin raise notice 'working'; perform pg_advisory_xact_lock(2); return 1; "
+                "end $$",
+                "C:CREATE TABLE C:INSERT 0 1 C:CREATE FUNCTION Z:I");
+    check_query(&holder, "begin; select pg_advisory_xact_lock(2)", "C:BEGIN T D: C:SELECT 1 Z:T");
+    check_query(&c, "set default_transaction_isolation = 'repeatable read'", "C:SET Z:I");
+    put_message(&c, 'Q', "s",
+                "update noticed set n = n + 1 where n >= (select announce()) returning n");
+    client_flush(&c);
+    assert_string_equal(read_until(&c, 'N'), "T N:00000");
+    check_query(&holder, "update noticed set n = 10; commit", "C:UPDATE 1 C:COMMIT Z:I");
+    assert_string_equal(read_until(&c, 'Z'), "N:00000 D:11 C:UPDATE 1 Z:I");
+    client_close(&c);
+    client_close(&holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -462,6 +488,7 @@ int main(void)
         cmocka_unit_test(test_idle_session_timeout),
         cmocka_unit_test(test_transaction_timeout),
         cmocka_unit_test(test_reply_before_blocked_statement),
+        cmocka_unit_test(test_notice_before_end),
         cmocka_unit_test(test_large),
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);

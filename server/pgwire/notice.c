@@ -1,0 +1,82 @@
+/* notice.c: sends notices while their statement is still running.
+ *
+ * A statement can be retried only while its result is still in the output buffer, so a notice must
+ * not simply flush the buffer. A timer sends the start of the buffer instead, up to the last notice
+ * but not beyond the first row of the running statement. The bytes stay in the buffer, because the
+ * fiber may be in the middle of appending a message. A retry is still possible afterwards. The
+ * client then receives the notices of both attempts, but only one RowDescription.
+ */
+#include <string.h>
+
+#include "base/optimization.h"
+#include "server/pgwire/pgwire_int.h"
+
+static size_t message_size(const struct pg_conn *c, size_t at)
+{
+    return 1 + (size_t)load_be32(c->out.data + at + 1);
+}
+
+/* Returns the offset up to which the output can be sent without preventing a retry. */
+static size_t find_sendable_end(const struct pg_conn *c)
+{
+    size_t end = c->notice_end;
+    for (size_t at = c->out_sent; at < c->notice_end; at += message_size(c, at)) {
+        char type = (char)c->out.data[at];
+        if (strchr("CEsZ", type))
+            end = c->notice_end; /* The rows before this message are final. */
+        else if (strchr("DHd", type) && at < end)
+            end = at;
+    }
+    return end;
+}
+
+static void send_notices(struct core *core, struct core_timer *timer)
+{
+    struct pg_conn *c = container_of(timer, struct pg_conn, notice_timer);
+    size_t end = find_sendable_end(c);
+    if (c->broken || c->is_writing || end <= c->out_sent)
+        return;
+    struct file_iov iov = {c->out.data + c->out_sent, end - c->out_sent};
+    struct err err;
+    c->broken = sock_queue(c->sock, &iov, 1, &err) != 0;
+    c->out_sent = end;
+}
+
+void notice_init(struct pg_conn *c)
+{
+    core_timer_init(&c->notice_timer, send_notices);
+}
+
+void notice_send_soon(struct pg_conn *c)
+{
+    uint64_t delay_ns = (uint64_t)OPTIMIZATION(notice_delay_ms) * 1000000;
+    c->notice_end = c->out.len;
+    if (!core_timer_is_armed(&c->notice_timer))
+        core_timer_start(c->core, &c->notice_timer, env_mono_ns(c->node->env) + delay_ns);
+}
+
+bool notice_rewind(struct pg_conn *c, size_t at)
+{
+    for (size_t sent = at; sent < c->out_sent; sent += message_size(c, sent))
+        if (c->out.data[sent] != 'N' && c->out.data[sent] != 'T')
+            return false;
+    for (; at < c->out_sent; at += message_size(c, at)) {
+        if (c->out.data[at] == 'T') {
+            buf_reset(&c->sent_description);
+            buf_put(&c->sent_description, c->out.data + at, message_size(c, at));
+        }
+    }
+    if (at < c->out.len)
+        c->out.len = at;
+    if (at < c->notice_end)
+        c->notice_end = at;
+    return true;
+}
+
+void notice_drop_repeated_description(struct pg_conn *c, size_t at)
+{
+    size_t size = c->out.len - at;
+    if (size == c->sent_description.len &&
+        memcmp(c->out.data + at, c->sent_description.data, size) == 0)
+        c->out.len = at;
+}
