@@ -1,11 +1,13 @@
 /* startup.c: from a connection's first byte to its session: TLS, the startup packet, the login. */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 #include "base/metric.h"
 #include "planner/catalog/role.h"
 #include "server/pgwire/pgwire_int.h"
+#include "server/pgwire/startup_options.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 #include "server/sql/session/activity.h"
@@ -18,40 +20,28 @@ enum { AUTH_OK = 0, AUTH_SASL = 10, AUTH_SASL_CONTINUE = 11, AUTH_SASL_FINAL = 1
 
 struct startup {
     const char *user, *database, *options;
-    const char *pairs[128];
-    uint32_t n_pairs;
-    uint32_t n_unknown; /* _pq_. options */
+    bool wants_replication;
+    struct buf parameters; /* Names and values of settings, as an array of `const char *`. */
+    struct buf settings;   /* The same, preceded by those of `options`, which they override. */
+    struct buf unused;     /* The switches of `options` that have no effect. */
+    uint32_t n_unknown;    /* _pq_. options */
     const char *unknown[16];
-    char *split; /* memory of `options` */
+    struct arena arena;
 };
 
-/* -c name=value --name=value, as PGOPTIONS has them. */
-static void split_options(struct startup *st)
+static bool is_false(const char *value)
 {
-    st->split = mem_strdup(st->options);
-    char *save = NULL;
-    bool takes_value = false;
-    for (char *word = strtok_r(st->split, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
-        char *setting = takes_value ? word : NULL;
-        takes_value = false;
-        if (!setting && strcmp(word, "-c") == 0)
-            takes_value = true;
-        else if (!setting && (strncmp(word, "-c", 2) == 0 || strncmp(word, "--", 2) == 0))
-            setting = word + 2;
-        char *eq = setting ? strchr(setting, '=') : NULL;
-        if (!eq || st->n_pairs + 2 > 128)
-            continue;
-        *eq = 0;
-        for (char *p = setting; *p; p++)
-            *p = *p == '-' ? '_' : *p;
-        st->pairs[st->n_pairs++] = setting;
-        st->pairs[st->n_pairs++] = eq + 1;
-    }
+    static const char *const words[] = {"0", "f", "false", "n", "no", "off"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcasecmp(value, words[i]) == 0)
+            return true;
+    return false;
 }
 
 static int read_startup(struct buf_reader *r, struct startup *st, struct err *err)
 {
     *st = (struct startup){.user = "", .database = ""};
+    arena_init(&st->arena, NULL);
     while (!r->bad && buf_reader_left(r) && *r->at) {
         const char *name = take_text(r), *value = take_text(r);
         if (r->bad)
@@ -63,13 +53,11 @@ static int read_startup(struct buf_reader *r, struct startup *st, struct err *er
         else if (strcmp(name, "options") == 0)
             st->options = value;
         else if (strcmp(name, "replication") == 0)
-            continue;
+            st->wants_replication = !is_false(value);
         else if (strncmp(name, "_pq_.", 5) == 0 && st->n_unknown < 16)
             st->unknown[st->n_unknown++] = name;
-        else if (st->n_pairs + 2 <= 128) {
-            st->pairs[st->n_pairs++] = name;
-            st->pairs[st->n_pairs++] = value;
-        }
+        else
+            buf_put(&st->parameters, (const char *[]){name, value}, 2 * sizeof name);
     }
     if (r->bad || !buf_reader_left(r))
         return err_set(err, ERR_PROTOCOL_VIOLATION,
@@ -79,8 +67,6 @@ static int read_startup(struct buf_reader *r, struct startup *st, struct err *er
                        "no PostgreSQL user name specified in startup packet");
     if (!*st->database)
         st->database = st->user;
-    if (st->options)
-        split_options(st);
     return 0;
 }
 
@@ -230,21 +216,36 @@ static int check_role_limit(struct task *task, const struct session *s, struct e
                                           "too many connections for role \"%s\"", s->session_role);
 }
 
-static int create_session(struct task *task, struct pg_conn *c, const struct startup *st,
-                          struct err *err)
+static void warn_of_unused(struct session *s, struct startup *st)
 {
+    if (st->unused.len)
+        session_notice(s, "WARNING", ERR_WARNING, "connection option %s has no effect here",
+                       buf_text(&st->unused));
+    if (st->wants_replication)
+        session_notice(s, "WARNING", ERR_WARNING,
+                       "connection parameter \"replication\" has no effect here");
+}
+
+static int create_session(struct task *task, struct pg_conn *c, struct startup *st, struct err *err)
+{
+    if (st->options &&
+        startup_options_read(st->options, &st->arena, &st->settings, &st->unused, err))
+        return err->code;
+    if (st->parameters.len)
+        buf_put(&st->settings, st->parameters.data, st->parameters.len);
     struct session_start start = {.client = &c->client,
                                   .user = st->user,
                                   .database = st->database,
                                   .client_address = sock_peer(c->sock),
-                                  .n_options = st->n_pairs,
-                                  .options = st->pairs};
+                                  .n_options = (uint32_t)(st->settings.len / sizeof(char *)),
+                                  .options = (const void *)st->settings.data};
     conn_leave_strangers(c);
     send_auth(c, AUTH_OK, NULL);
     if (session_create(task, c->node, &start, &c->session, err) || check_reserve(c, err) ||
         check_role_limit(task, c->session, err))
         return err->code;
     c->session->login = c->facts;
+    warn_of_unused(c->session, st);
     size_t at = message_begin(c, 'K');
     buf_put_be32(&c->out, c->session->pid);
     buf_put_be32(&c->out, c->session->secret);
@@ -256,7 +257,7 @@ static int create_session(struct task *task, struct pg_conn *c, const struct sta
     return 0;
 }
 
-static int log_in(struct task *task, struct pg_conn *c, const struct startup *st, bool *over,
+static int log_in(struct task *task, struct pg_conn *c, struct startup *st, bool *over,
                   struct err *err)
 {
     int rc = c->node->login ? authenticate(task, c, st, over, err) : 0;
@@ -295,7 +296,10 @@ static int open_session(struct task *task, struct pg_conn *c, const struct buf_r
         send_version_negotiation(c, &st);
     if (!rc)
         rc = log_in(task, c, &st, over, err);
-    free(st.split);
+    buf_done(&st.parameters);
+    buf_done(&st.settings);
+    buf_done(&st.unused);
+    arena_done(&st.arena);
     free(copy);
     return rc;
 }

@@ -468,6 +468,38 @@ static void test_notice_before_end(void **state)
     client_close(&holder);
 }
 
+static void check_options(const char *options, bool warns, const char *query, const char *expected)
+{
+    struct client c;
+    client_connect(&c);
+    put_message(&c, 0, "isssssss", 196608, "user", "cairn", "a.given", "parameter", "options",
+                options, "");
+    client_flush(&c);
+    assert_int_equal(strstr(read_until(&c, 'Z'), "N:01000") != NULL, warns);
+    check_query(&c, query, expected);
+    client_close(&c);
+}
+
+static void test_startup_options(void **state)
+{
+    check_options("-c search_path=tenant1,\\ public", false, "show search_path",
+                  "T D:tenant1, public C:SHOW Z:I");
+    check_options("\t-ca.b=x\\\\y\n--a.c-d=z\\", false,
+                  "select current_setting('a.b'), current_setting('a.c_d')",
+                  "T D:x\\y,z C:SELECT 1 Z:I");
+    check_options("-c a.given=option", false, "show a.given", "T D:parameter C:SHOW Z:I");
+    check_options("-e -S 100", true, "show datestyle", "T D:ISO, DMY C:SHOW Z:I");
+    struct buf many = {0};
+    for (int i = 0; i < 100; i++)
+        buf_printf(&many, " -c a.n%d=%d", i, i);
+    check_options(buf_text(&many), false, "show a.n99", "T D:99 C:SHOW Z:I");
+    buf_done(&many);
+    static const char *const invalid[] = {"search_path=a", "-c search_path=a b", "-c search_path",
+                                          "-c", "-Z"};
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
+        check_refused("cairn", "cairn", "options", invalid[i], "E:42601 EOF");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -489,6 +521,7 @@ int main(void)
         cmocka_unit_test(test_transaction_timeout),
         cmocka_unit_test(test_reply_before_blocked_statement),
         cmocka_unit_test(test_notice_before_end),
+        cmocka_unit_test(test_startup_options),
         cmocka_unit_test(test_large),
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);
