@@ -260,6 +260,8 @@ static const struct {
     {12196, make_pg_stat_all_indexes},
     {12205, make_pg_stat_user_indexes},
     {13900, make_pg_get_keywords},
+    {13910, make_pg_available_extensions},
+    {13911, make_pg_available_extension_versions},
 };
 
 static const struct {

@@ -30,6 +30,7 @@ void make_pg_extension(struct system_rows *rows)
             add_extension(rows, extension_named(obj->name), obj);
 }
 
+/* Only the views, not the functions of the same names, say what is installed. */
 static void add_available(struct system_rows *rows, bool as_versions)
 {
     uint32_t n;
@@ -41,12 +42,13 @@ static void add_available(struct system_rows *rows, bool as_versions)
         system_row_text(rows, "name", x->name);
         system_row_text(rows, as_versions ? "version" : "default_version", x->version);
         if (as_versions) {
-            system_row_bool(rows, "installed", installed);
+            if (cat_column_named(rows->relation, "installed"))
+                system_row_bool(rows, "installed", installed);
             system_row_bool(rows, "superuser", true);
             system_row_bool(rows, "trusted", true);
             system_row_bool(rows, "relocatable", i < n);
             system_row_text(rows, "schema", i < n ? NULL : "pg_catalog");
-        } else {
+        } else if (cat_column_named(rows->relation, "installed_version")) {
             system_row_text(rows, "installed_version", installed ? x->version : NULL);
         }
         system_row_text(rows, "comment", x->comment);
