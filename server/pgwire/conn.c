@@ -17,11 +17,11 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
 {
     if (c->broken)
         return err_set(err, ERR_CONNECTION_FAILURE, "connection to client lost");
-    if (!c->out.len)
-        return 0;
     size_t unsent = c->out.len - c->out_sent;
+    if (!unsent)
+        return 0;
     c->is_writing = true;
-    int rc = unsent ? sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err) : 0;
+    int rc = sock_write(task, c->sock, c->out.data + c->out_sent, unsent, err);
     c->is_writing = false;
     c->broken = rc == ERR_CONNECTION_FAILURE;
     /* A wait that was cancelled has sent nothing: answers of earlier statements are still here. */
@@ -34,6 +34,16 @@ int conn_flush(struct task *task, struct pg_conn *c, struct err *err)
     if (c->out.cap > 4 * FLUSH_BYTES)
         buf_done(&c->out);
     return rc;
+}
+
+void conn_send_early(struct pg_conn *c, size_t end)
+{
+    if (c->broken || c->is_writing || end <= c->out_sent)
+        return;
+    struct file_iov iov = {c->out.data + c->out_sent, end - c->out_sent};
+    struct err err;
+    c->broken = sock_queue(c->sock, &iov, 1, &err) != 0;
+    c->out_sent = end;
 }
 
 /* Long messages are moved with pauses: the bytes are this fiber's. */
@@ -144,12 +154,7 @@ static void close_conn(struct task *task, struct pg_conn *c)
         session_destroy(task, s);
     }
     core_timer_stop(c->core, &c->notice_timer);
-    if (!c->broken && c->out.len > c->out_sent) {
-        struct file_iov iov = {c->out.data + c->out_sent, c->out.len - c->out_sent};
-        struct err ignored;
-        if (sock_queue(c->sock, &iov, 1, &ignored))
-            c->broken = true;
-    }
+    conn_send_early(c, c->out.len);
     sock_close(c->sock);
     buf_done(&c->out);
     buf_done(&c->sent_description);

@@ -548,7 +548,12 @@ static int handle_extended(struct task *task, struct pg_conn *c, char type, stru
  * finish. A connection that is ending sends its output when it closes. */
 static int send_reply(struct task *task, struct pg_conn *c, struct err *err)
 {
-    return c->ending ? 0 : conn_flush(task, c, err);
+    if (c->ending)
+        return 0;
+    if (!conn_pending(c) || c->out.len >= FLUSH_BYTES)
+        return conn_flush(task, c, err);
+    conn_send_early(c, c->out.len); /* A client that is still sending may not read yet. */
+    return 0;
 }
 
 int message_handle(struct task *task, struct pg_conn *c, char type, struct buf_reader *body,

@@ -33,13 +33,7 @@ static size_t find_sendable_end(const struct pg_conn *c)
 static void send_notices(struct core *core, struct core_timer *timer)
 {
     struct pg_conn *c = container_of(timer, struct pg_conn, notice_timer);
-    size_t end = find_sendable_end(c);
-    if (c->broken || c->is_writing || end <= c->out_sent)
-        return;
-    struct file_iov iov = {c->out.data + c->out_sent, end - c->out_sent};
-    struct err err;
-    c->broken = sock_queue(c->sock, &iov, 1, &err) != 0;
-    c->out_sent = end;
+    conn_send_early(c, find_sendable_end(c));
 }
 
 void notice_init(struct pg_conn *c)

@@ -61,6 +61,9 @@ extern const struct session_client_ops conn_client_ops;
 int conn_need(struct task *task, struct pg_conn *c, size_t n, bool *got,
               struct err *err) MUST_CHECK;
 int conn_flush(struct task *task, struct pg_conn *c, struct err *err) MUST_CHECK;
+/* Sends the output up to offset `end` without waiting. The bytes stay in the buffer until the next
+ * conn_flush that has more to send, which limits what a client that does not read can queue. */
+void conn_send_early(struct pg_conn *c, size_t end);
 /* A message whose bytes have arrived completely, as a reader of its body; *got false: the stream
  * ended. */
 int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct buf_reader *body,
