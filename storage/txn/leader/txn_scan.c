@@ -210,6 +210,17 @@ static int look_at_spilled(struct task *task, struct txn_group *g, const struct 
     return code;
 }
 
+/* Returns the transaction that creates the index or makes it valid, if its commit has begun and is
+ * not applied here yet. The catalog may have the index already, but its age (S18) is recorded only
+ * with the outcome. No table lock makes a reader wait for that. */
+static struct lock_txn *find_index_builder(struct txn_group *g, const struct kv_schema *schema)
+{
+    if (schema->home == schema->id)
+        return NULL;
+    const struct lock_row *row = lock_table_find(&g->locks, schema->id, LOCK_SHARD_CHANGES, "", 0);
+    return row && row->writer && row->writer->phase != LOCK_ACTIVE ? row->writer : NULL;
+}
+
 /* Waits until nothing open at or below the limit is left in the spans. */
 static int wait_out_writers(struct task *task, struct txn_group *g, const struct kv_read *read,
                             const struct txn_scan_spec *spec, hlc_time limit,
@@ -217,7 +228,8 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
 {
     struct cleared cleared = {0};
     while (g->locks.prepared_count) {
-        struct lock_txn *writer = find_open_writer(g, spec, &read->txn, limit);
+        struct lock_txn *builder = find_index_builder(g, spec->schema);
+        struct lock_txn *writer = builder ? builder : find_open_writer(g, spec, &read->txn, limit);
         bool ended;
         hlc_time outcome_ts;
         if (!writer) {
@@ -238,7 +250,7 @@ static int wait_out_writers(struct task *task, struct txn_group *g, const struct
             txn_result_elsewhere(g, result);
             return 0;
         }
-        if (prep_ts <= read->read_ts && outcome_ts > read->read_ts &&
+        if (!builder && prep_ts <= read->read_ts && outcome_ts > read->read_ts &&
             may_miss_acknowledged(g, read))
             return txn_fail_restart(result, err);
     }

@@ -450,6 +450,30 @@ static void check_schema_changes(struct fixture *f)
     kv_rows_done(&rows);
 }
 
+/* The commit of several groups is acknowledged before they have applied its outcome. */
+static void check_index_age(struct fixture *f)
+{
+    struct kv_rows_table index;
+    struct kv_rows rows = {0};
+    uint8_t results[6];
+    kv_rows_table_init(&index, 20002, 2, f->t.schema.n_shards);
+    index.schema.home = f->t.schema.id;
+    struct kv_txn *reader = begin(f, 0, KV_REPEATABLE_READ);
+    struct kv_read old = statement(f, reader);
+    struct kv_txn *builder = begin(f, 0, KV_READ_COMMITTED);
+    statement(f, builder);
+    rt_ok(kv_storage_create(f->task, builder, &index.schema, false, &f->arena, &err), &err);
+    rt_ok(kv_rows_bulk(f->task, builder, &index, (int64_t[]){1, 2, 3, 4, 5, 6}, 6, results, &err),
+          &err);
+    rt_ok(kv_commit(f->task, builder, NULL, &err), &err);
+    struct kv_rows_query all = {.table = &index};
+    rt_check(kv_rows_read(f->task, f->c.nodes[0].kv, reader, &old, &all, &rows, &err) ==
+             ERR_OBJECT_NOT_IN_PREREQUISITE_STATE);
+    rt_check(kv_txn_retry(reader) == KV_RETRY_SCHEMA);
+    kv_abort(f->task, reader);
+    kv_rows_done(&rows);
+}
+
 struct shape {
     int nodes;
     uint16_t shards;
@@ -471,6 +495,7 @@ static void run_all(struct task *task, void *arg)
     check_deadlock(&f);
     check_deadlock_number(&f);
     check_schema_changes(&f);
+    check_index_age(&f);
     const char *before = read_now(&f, 0);
     for (int i = 0; i < shape->nodes; i++)
         stop_node(task, &f.c, i);
