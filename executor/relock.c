@@ -19,9 +19,13 @@ static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
                        bool *gone, bool *changed_out, struct err *err)
 {
+    struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
     for (int step = 0; step < MOVES_MAX; step++) {
-        struct bytes_view key =
-            view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
+        if (view_equal(&where.u.bytes, &key)) /* see target_remove */
+            return err_set(err, ERR_SERIALIZATION_FAILURE,
+                           "tuple to be locked was already moved to another partition due to "
+                           "concurrent update");
+        key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
         struct kv_lock_request request = {.schema = l->schema,
                                           .read = &l->x->read,
                                           .mode = l->mode,
@@ -39,10 +43,6 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
             struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
             where = compute_copy_datum(&next, rows->arena);
             batch_destroy(changed);
-            if (view_equal(&where.u.bytes, &key)) /* see target_remove */
-                return err_set(err, ERR_SERIALIZATION_FAILURE,
-                               "tuple to be locked was already moved to another partition due to "
-                               "concurrent update");
             continue;
         }
         *gone = result == KV_ROW_GONE || result == KV_ROW_SKIPPED;
@@ -119,6 +119,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
                                       .read = &read,
                                       .mode = l->mode,
                                       .wait = l->wait,
+                                      .same_row = true,
                                       .n_rows = m,
                                       .keys = keys,
                                       .column_ids = l->ids,

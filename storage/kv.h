@@ -297,7 +297,6 @@ void kv_size_est(struct kv *kv, const struct kv_schema *schema, uint64_t *rows, 
 
 /* For statistics, from the replicas this node holds as they are now: no reading timestamp, no
  * locks, perhaps behind the leaders. Nothing held here: no rows. */
-
 /* About rows_max rows, in runs of neighbours spread over the keys. `take` gets each batch and owns
  * it. */
 int kv_sample(struct task *task, struct kv *kv, const struct kv_schema *schema,
@@ -357,6 +356,7 @@ struct kv_lock_request {
     uint8_t mode; /* enum kv_lock_mode */
     uint8_t wait;
     bool without_row; /* the key alone; every node has to know that (kv_gates_known) */
+    bool same_row;    /* a row that was deleted or moved is GONE or MOVED even if its key is back */
     uint32_t n_rows;
     const struct bytes_view *keys;
     const uint32_t *column_ids; /* columns answered for CHANGED rows */

@@ -30,7 +30,7 @@ void txn_call_encode(const struct txn_call *call, uint64_t now_ns, struct buf *o
     buf_put_le64(out, left);
     buf_put_le64(out, call->lock_timeout_ns);
     buf_put_le16(out, call->n_void);
-    buf_put_le16(out, 0);
+    buf_put_le16(out, call->flags);
     for (uint32_t i = 0; i < call->n_void; i++) {
         buf_put_le32(out, call->voided[i].from);
         buf_put_le32(out, call->voided[i].to);
@@ -64,7 +64,7 @@ int txn_call_decode(const uint8_t *bytes, size_t len, uint64_t now_ns, struct ar
     c.deadline_ns = left ? now_ns + left : 0;
     c.lock_timeout_ns = buf_take_le64(&in);
     c.n_void = buf_take_le16(&in);
-    buf_take_le16(&in);
+    c.flags = buf_take_le16(&in);
     if (format == CALL_FORMAT && buf_reader_left(&in) >= 8u * c.n_void && !in.bad) {
         struct kv_seq_range *voided = arena_array(arena, struct kv_seq_range, c.n_void);
         for (uint32_t i = 0; i < c.n_void; i++) {

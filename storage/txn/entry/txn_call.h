@@ -11,7 +11,7 @@
  *     32  u64 started    40  u64 session    48  u64 lock epoch
  *     56  u64 incarnation                   64  u64 request   72  u64 clock
  *     80  u64 read_ts    88  u64 time left ns (0: none)       96  u64 lock timeout ns
- *    104  u16 n_void    106  u16 zero      108  u32 from, u32 to x n_void, then the body
+ *    104  u16 n_void    106  u16 flags     108  u32 from, u32 to x n_void, then the body
  *
  * Bodies:
  *     OPEN     table (varint), mode of table lock (u8) x n: what the statement needs. Fails if the
@@ -104,6 +104,11 @@ enum txn_status {
     TXN_FAILED,    /* the error says why */
 };
 
+/* Earlier releases send zero and ignore these flags, so a flag may only refine a request. */
+enum txn_call_flags {
+    TXN_CALL_SAME_ROW = 1, /* LOCK: kv_lock_request.same_row */
+};
+
 struct txn_call {
     uint8_t op;
     uint8_t isolation;
@@ -122,6 +127,7 @@ struct txn_call {
     uint64_t deadline_ns; /* local monotonic; 0 = none */
     uint64_t lock_timeout_ns;
     uint16_t n_void;
+    uint16_t flags; /* enum txn_call_flags */
     const struct kv_seq_range *voided;
     const uint8_t *body;
     size_t body_len;

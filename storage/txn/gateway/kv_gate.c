@@ -43,8 +43,8 @@ static int close_gate(struct task *task, struct kv_txn *txn, uint32_t group, con
     kv_txn_part(txn, group)->gated = true;
     buf_put(&body, what->data, what->len);
     buf_put_le64(&body, kv_txn_part(txn, group)->gate);
-    int code =
-        kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE, &body, NULL, &result, err);
+    int code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE, 0, &body, NULL,
+                              &result, err);
     buf_done(&body);
     if (!code && result.body.len != 8)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a table lock is malformed");
@@ -66,7 +66,7 @@ static int pass_gate(struct task *task, struct kv_txn *txn, uint32_t group, cons
     struct txn_call call;
     int code;
     if (wait == KV_WAIT) {
-        code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE_WAIT, body, NULL,
+        code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE_WAIT, 0, body, NULL,
                               &result, err);
     } else {
         kv_txn_call_init(txn, NULL, TXN_OP_OPEN, group, &call);
@@ -137,7 +137,7 @@ int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema 
     buf_put_varint(&body, schema->home);
     buf_put_le32(&body, schema->version);
     for (uint32_t i = 0; i < n && !code; i++)
-        code = kv_txn_request(task, txn, kv_txn_part(txn, groups[i]), TXN_OP_DRAIN, &body, NULL,
+        code = kv_txn_request(task, txn, kv_txn_part(txn, groups[i]), TXN_OP_DRAIN, 0, &body, NULL,
                               &result, err);
     buf_done(&body);
     buf_done(&result.body);

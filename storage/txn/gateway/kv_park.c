@@ -181,7 +181,7 @@ static int adopt_all(struct task *task, struct kv_txn *heir, const struct kv_par
     for (uint32_t i = 0; i < parked->n_groups && !code && *found; i++) {
         struct kv_part *part = kv_txn_part(heir, parked->groups[i]);
         part->rows = true;
-        code = kv_txn_request(task, heir, part, TXN_OP_ADOPT, &body, NULL, &result, err);
+        code = kv_txn_request(task, heir, part, TXN_OP_ADOPT, 0, &body, NULL, &result, err);
         if (code || part->incarnation)
             continue;
         if (i) /* it has lost the anchor, and another has been here */

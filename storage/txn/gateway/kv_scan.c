@@ -307,6 +307,7 @@ static int lock_batch(struct task *task, struct kv_scan *scan, struct batch *tak
         .read = &scan->read,
         .mode = spec->lock,
         .wait = spec->wait,
+        .same_row = true,
         .n_rows = n,
         .keys = keys,
         .column_ids = list_lock_columns(scan),

@@ -154,8 +154,8 @@ struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group)
 }
 
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
-                   const struct buf *body, const struct kv_read *read, struct txn_result *result,
-                   struct err *err)
+                   uint16_t flags, const struct buf *body, const struct kv_read *read,
+                   struct txn_result *result, struct err *err)
 {
     struct txn_call call;
     uint32_t group = part->group;
@@ -163,6 +163,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
     kv_txn_call_init(txn, part, op, group, &call);
     txn->used_seq = txn->seq;
     call.request = ++part->request;
+    call.flags = flags;
     if (read) {
         call.read_ts = read->read_ts;
         call.isolation = read->isolation;

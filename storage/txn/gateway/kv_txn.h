@@ -22,10 +22,10 @@ void kv_txn_free(struct kv_txn *txn);
 void kv_txn_fail(struct kv_txn *txn, enum kv_retry retry);
 struct kv_part *kv_txn_part(struct kv_txn *txn, uint32_t group);
 /* Sends a WRITE, LOCK or CHANGE; keeps what the answer says about the locks there. read: by whose
- * time and isolation versions are judged; NULL: the transaction's. */
+ * time and isolation versions are judged; NULL: the transaction's. flags: enum txn_call_flags. */
 int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, uint8_t op,
-                   const struct buf *body, const struct kv_read *read, struct txn_result *result,
-                   struct err *err) MUST_CHECK;
+                   uint16_t flags, const struct buf *body, const struct kv_read *read,
+                   struct txn_result *result, struct err *err) MUST_CHECK;
 /* kv_read_latest at a timestamp that holds for all groups. */
 int kv_read_all_groups(struct task *task, struct kv_txn *txn, struct kv_read *read,
                        struct err *err) MUST_CHECK;

@@ -170,7 +170,7 @@ static int write_slice(struct task *task, const struct share_work *work, const s
     part->rows |= !code;
     struct kv_read read = {.isolation = txn->options.isolation, .read_ts = write->read_ts};
     if (!code)
-        code = kv_txn_request(task, txn, part, TXN_OP_WRITE, &body, read.read_ts ? &read : NULL,
+        code = kv_txn_request(task, txn, part, TXN_OP_WRITE, 0, &body, read.read_ts ? &read : NULL,
                               &result, err);
     if (!code && result.body.len != share->n)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a write is malformed");
@@ -357,7 +357,9 @@ static int lock_share(struct task *task, const struct share_work *work, const st
         buf_put_varint(&body, share->shards[i]);
         buf_put_sized(&body, view_data(key), key->len);
     }
-    int code = kv_txn_request(task, txn, part, TXN_OP_LOCK, &body, request->read, &result, err);
+    int code =
+        kv_txn_request(task, txn, part, TXN_OP_LOCK, request->same_row ? TXN_CALL_SAME_ROW : 0,
+                       &body, request->read, &result, err);
     if (!code)
         code = take_answers(request, share, &result.body, work->results, work->changed, err);
     buf_done(&body);
@@ -415,7 +417,7 @@ static int change_storage(struct task *task, struct kv_txn *txn, uint8_t op, boo
             continue;
         struct kv_part *part = kv_txn_part(txn, group);
         part->rows = true;
-        code = kv_txn_request(task, txn, part, TXN_OP_CHANGE, &body, NULL, &result, err);
+        code = kv_txn_request(task, txn, part, TXN_OP_CHANGE, 0, &body, NULL, &result, err);
     }
     buf_done(&body);
     buf_done(&result.body);

@@ -865,6 +865,7 @@ void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
     table->bytes -= txn->bytes;
     buf_done(&txn->reply);
     buf_done(&txn->released);
+    replaced_rows_destroy(txn->replaced);
     if (txn->heir)
         *txn->heir = txn->arena;
     else

@@ -45,6 +45,7 @@
 #include "base/list.h"
 #include "base/prng.h"
 #include "storage/txn/entry/txn_command.h"
+#include "storage/txn/group/replaced_rows.h"
 
 enum { LOCK_LEVELS = 12 };
 
@@ -158,6 +159,8 @@ struct lock_txn {
     bool discards;        /* an heir that rolls back */
     uint32_t parked_anchor;
     struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */
+    struct replaced_rows *replaced; /* keys that it deleted and inserted again; may be NULL */
+    bool moved_rows;                /* it has changed the key of some row */
     struct list_node spill_link; /* of table->spilled, when it has one */
 };
 

@@ -14,6 +14,10 @@ static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time ou
         return;
     if (outcome_ts && txn->isolation == KV_SERIALIZABLE)
         serial_note_applied(&g->serial, id, outcome_ts);
+    if (outcome_ts) {
+        replaced_log_add(&g->replaced, txn->replaced, outcome_ts);
+        txn->replaced = NULL;
+    }
     if (outcome_ts && txn->spill_batches) {
         lock_txn_settle(&g->locks, txn, outcome_ts);
         txn_settle_start(g, id);
@@ -245,6 +249,7 @@ void txn_group_started(struct txn_group *g, raft_term term)
     g->read_floor = group_read_floor(g->group);
     serial_table_raise(&g->serial, g->read_floor > g->newest_ts ? g->read_floor : g->newest_ts);
     g->traces_old = g->traces_mark_ns = 0;
+    g->reinserted_ts = hlc_last(g->kv->hlc);
     group_state_seek(g->group, &it, "Y", 1, NULL, 0);
     while (group_state_next(&it, &item))
         if (item.value_len == 9 && load_le64(item.value) > g->young)

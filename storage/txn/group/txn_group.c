@@ -24,6 +24,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
     g->kv = kv;
     g->group = group;
     lock_table_init(&g->locks);
+    replaced_log_init(&g->replaced);
     serial_table_init(&g->serial);
     wait_queue_init(&g->serial_news);
     wait_queue_init(&g->claim_news);
@@ -35,6 +36,7 @@ struct txn_group *txn_group_create(struct kv *kv, struct group *group)
 static void drop_reads(struct txn_group *g)
 {
     serial_table_clear(&g->serial);
+    replaced_log_expire(&g->replaced, HLC_MAX);
     free(g->outcomes);
     g->outcomes = NULL;
     if (g->reads) {

@@ -49,6 +49,8 @@ struct txn_group {
     bool lull;            /* the lead is about to move: nobody begins to lock here */
     struct lock_table locks;
     struct read_cache *reads; /* NULL until something is read */
+    struct replaced_log replaced;
+    hlc_time reinserted_ts; /* no row was inserted over a committed deletion later than this one */
     struct serial_table serial;
     struct wait_queue serial_news; /* woken when one of `serial` ends or takes another stamp */
     struct wait_queue claim_news;  /* woken when a claim that trailed its request has ended */

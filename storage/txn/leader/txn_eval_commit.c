@@ -206,6 +206,7 @@ static int propose_entry(struct task *task, struct committing *c, struct lock_tx
     assert(txn->phase != LOCK_PUBLISHED && !txn->settling && !txn->spilling);
     bool was_prepared =
         txn->phase == LOCK_PREPARED; /* re-staged: the first prepare goes on standing */
+    replaced_rows_roll_back(txn->replaced, c->call->voided, c->call->n_void);
     build_entry(c, txn, &entry);
     hlc_time ts = txn_group_choose_ts(g);
     assert(!was_prepared || c->prepare); /* several groups are never one again */

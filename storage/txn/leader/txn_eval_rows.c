@@ -336,6 +336,27 @@ static bool may_have_changed(const struct serving *s, const uint8_t *key, uint32
     return s->lsm && lsm_may_hold(s->lsm, key, key_len, key, key_len, s->call->read_ts);
 }
 
+/* L2. An INSERT takes a key that another row had. own: what this transaction last did to the key;
+ * newest: its newest committed version, which was looked up only if `own` is none. */
+static void note_reinsert(struct serving *s, const struct lock_row *row, struct replaced_key key,
+                          uint8_t own, const struct lsm_version_info *newest)
+{
+    const struct txn_call *call = s->call;
+    if (newest->found && newest->ts > s->g->reinserted_ts)
+        s->g->reinserted_ts = newest->ts;
+    if (own != LOCK_OP_DELETE || !s->lsm || lsm_schema(s->lsm)->home != s->storage ||
+        s->storage < PLACE_SYSTEM_STORAGES)
+        return;
+    const struct lock_value *deletion =
+        row && row->writer == s->txn ? lock_value_seen(row, UINT32_MAX, call->voided, call->n_void)
+                                     : NULL;
+    if (!deletion && s->txn->moved_rows)
+        return; /* The deletion was spilled, and the row may live on under another key. */
+    struct replaced_row replaced = {call->seq, deletion ? deletion->len : 0,
+                                    deletion ? deletion->data : NULL};
+    replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
+}
+
 static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_t *key,
                      uint32_t key_len, const uint8_t *data, uint32_t data_len, uint8_t *answer,
                      struct err *err)
@@ -386,6 +407,9 @@ static int write_row(struct serving *s, uint8_t op, uint16_t shard, const uint8_
     code = mark_row(s, key, key_len, 0, err);
     if (code)
         return code;
+    if (op == KV_INSERT)
+        note_reinsert(s, row, (struct replaced_key){s->storage, key, key_len}, own, &info);
+    s->txn->moved_rows |= op == KV_DELETE && data_len;
     put_value(s, row, choose_lock_op(op), data, data_len);
     *answer = KV_ROW_OK;
     return check_memory(s, err);
@@ -446,6 +470,7 @@ static void write_claim(struct serving *s, uint8_t op, struct buf_reader *in)
     struct txn_claim *c = &s->claim;
     for (uint32_t i = 0; i < c->n; i++) {
         s->claimed = &c->rows[i];
+        s->txn->moved_rows |= op == KV_DELETE && s->claimed->data_len;
         put_value(s, NULL, choose_lock_op(op), NULL, 0);
     }
     memset(buf_extend(&s->result->body, c->n), KV_ROW_OK, c->n);
@@ -529,6 +554,44 @@ static bool is_table_younger(const struct serving *s)
            txn_state_young(s->g->group, s->storage, &made) > read_ts;
 }
 
+/* L2. Finds out whether the row that the statement read has left its key, whatever has come there
+ * since. If so, sets *ended, and `moved_to` is the row's new key or empty. `newest` is the
+ * timestamp of the key's newest version. */
+static int find_row_end(struct serving *s, struct replaced_key key, hlc_time newest, bool *ended,
+                        struct buf *moved_to, struct err *err)
+{
+    hlc_time read_ts = s->call->read_ts, end_ts = newest;
+    const struct replaced_row *replaced = replaced_log_find(&s->g->replaced, key, read_ts, &end_ts);
+    *ended = replaced != NULL;
+    if (replaced)
+        buf_put(moved_to, replaced->moved_to, replaced->moved_to_len);
+    if (s->g->reinserted_ts <= read_ts)
+        return 0;
+    uint64_t incarnation = s->txn->incarnation;
+    raft_term term = s->g->term;
+    struct lsm_version_info info = {.ts = end_ts};
+    int code = 0;
+    while (!code && s->result->status == TXN_OK && info.ts > read_ts) {
+        struct lsm *lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+        hlc_time below = info.ts - 1;
+        if (!lsm || (code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, NULL, err)) ||
+            !info.found)
+            break;
+        if (info.deleted && info.ts > read_ts &&
+            (lsm = group_tablet(s->g->group, s->storage, s->lsm_shard))) {
+            *ended = true;
+            buf_reset(moved_to);
+            code = lsm_get(s->task, lsm, key.key, key.key_len, below, &info, moved_to, err);
+        }
+        task_tick(s->task, 50);
+        check_still_there(s, term, incarnation);
+    }
+    check_still_there(s, term, incarnation);
+    s->lsm_known = false;
+    s->lsm = group_tablet(s->g->group, s->storage, s->lsm_shard);
+    return code;
+}
+
 /* What the locked row has become since the statement read it. */
 static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_t key_len,
                      struct buf *bytes, uint8_t *answer, struct err *err)
@@ -549,8 +612,13 @@ static int judge_row(struct serving *s, uint8_t own, const uint8_t *key, uint32_
     }
     if (s->call->isolation != KV_READ_COMMITTED)
         return fail_concurrent(s, key, key_len, info.deleted, err);
-    code = find_newest(s, key, key_len, &info, bytes, err);
-    *answer = !info.deleted ? KV_ROW_CHANGED : bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
+    bool ended = false;
+    if (s->call->flags & TXN_CALL_SAME_ROW && s->storage >= PLACE_SYSTEM_STORAGES)
+        code = find_row_end(s, (struct replaced_key){s->storage, key, key_len}, info.ts, &ended,
+                            bytes, err);
+    if (!code && !ended && s->result->status == TXN_OK)
+        code = find_newest(s, key, key_len, &info, bytes, err);
+    *answer = !ended && !info.deleted ? KV_ROW_CHANGED : bytes->len ? KV_ROW_MOVED : KV_ROW_GONE;
     return code;
 }
 

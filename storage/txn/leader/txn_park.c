@@ -92,6 +92,7 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
         return err->code;
     txn->parked = txn->kept = true; /* upkeep does not look at its gateway any more */
     txn->parked_anchor = call->anchor_group;
+    replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);
     build_entry(call, txn, &entry);
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);

@@ -504,6 +504,7 @@ static void tend_group(struct task *task, struct txn_group *g, uint32_t turn)
     raft_term term = g->term;
     if (turn % 2 == 0)
         kv_sizes_tell(g, task_core(task));
+    replaced_log_expire(&g->replaced, group_gc_threshold(g->group));
     tend_prepared(g);
     tend_locks(task, g, term);
     tend_parked(task, g, term);

@@ -1,0 +1,130 @@
+#include "storage/txn/group/replaced_rows.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/hashmap.h"
+#include "base/mem.h"
+#include "storage/txn/entry/kv_read.h"
+
+enum { ROWS_BYTES_MAX = 8 << 20, LOG_BYTES_MAX = 16 << 20, MAP_ENTRY_BYTES = 48 };
+
+struct replaced_rows {
+    struct arena arena;
+    struct hashmap keys; /* From the storage and key to a struct replaced_row. */
+    hlc_time ts;
+    hlc_time ts_max; /* The largest timestamp of this commit and those before it in the log. */
+    struct list_node link;
+};
+
+static size_t measure_rows(const struct replaced_rows *rows)
+{
+    return sizeof *rows + rows->arena.total_bytes + rows->keys.entry_count * MAP_ENTRY_BYTES;
+}
+
+static void encode_key(struct replaced_key key, struct buf *out)
+{
+    buf_put_varint(out, key.storage);
+    buf_put(out, key.key, key.key_len);
+}
+
+void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
+                       struct replaced_row row, const struct kv_seq_range *voided, uint32_t n_void)
+{
+    if (!*rows) {
+        *rows = mem_zalloc(1, sizeof **rows);
+        arena_init(&(*rows)->arena, NULL);
+        hashmap_init(&(*rows)->keys);
+    }
+    if (measure_rows(*rows) >= ROWS_BYTES_MAX)
+        return;
+    struct arena *arena = &(*rows)->arena;
+    struct buf name = {0};
+    encode_key(key, &name);
+    struct replaced_row *known = hashmap_get(&(*rows)->keys, name.data, name.len);
+    if (!known || kv_read_is_void(voided, n_void, known->seq)) {
+        row.moved_to =
+            row.moved_to_len ? arena_memdup(arena, row.moved_to, row.moved_to_len) : NULL;
+        if (known)
+            *known = row;
+        else
+            hashmap_put(&(*rows)->keys, arena_memdup(arena, name.data, name.len), name.len,
+                        arena_memdup(arena, &row, sizeof row));
+    }
+    buf_done(&name);
+}
+
+void replaced_rows_roll_back(struct replaced_rows *rows, const struct kv_seq_range *voided,
+                             uint32_t n_void)
+{
+    for (size_t i = 0; rows && n_void && i < rows->keys.entry_count; i++) {
+        const struct hashmap_entry *entry = &rows->keys.entries[i];
+        const struct replaced_row *row = entry->value;
+        if (row && kv_read_is_void(voided, n_void, row->seq))
+            hashmap_remove(&rows->keys, entry->key, entry->key_len);
+    }
+}
+
+void replaced_rows_destroy(struct replaced_rows *rows)
+{
+    if (!rows)
+        return;
+    hashmap_done(&rows->keys);
+    arena_done(&rows->arena);
+    free(rows);
+}
+
+void replaced_log_init(struct replaced_log *log)
+{
+    list_init(&log->commits);
+    log->size_bytes = 0;
+}
+
+static struct replaced_rows *rows_at(const struct replaced_log *log, const struct list_node *node)
+{
+    return node == &log->commits.head ? NULL : container_of(node, struct replaced_rows, link);
+}
+
+void replaced_log_expire(struct replaced_log *log, hlc_time ts)
+{
+    struct replaced_rows *oldest;
+    while ((oldest = rows_at(log, log->commits.head.next)) &&
+           (oldest->ts <= ts || log->size_bytes > LOG_BYTES_MAX)) {
+        list_remove(&oldest->link);
+        log->size_bytes -= measure_rows(oldest);
+        replaced_rows_destroy(oldest);
+    }
+}
+
+void replaced_log_add(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts)
+{
+    if (!take_rows)
+        return;
+    const struct replaced_rows *last = rows_at(log, log->commits.head.prev);
+    take_rows->ts = ts;
+    take_rows->ts_max = last && last->ts_max > ts ? last->ts_max : ts;
+    list_push_back(&log->commits, &take_rows->link);
+    log->size_bytes += measure_rows(take_rows);
+    replaced_log_expire(log, 0);
+}
+
+const struct replaced_row *replaced_log_find(const struct replaced_log *log,
+                                             struct replaced_key key, hlc_time after, hlc_time *ts)
+{
+    const struct replaced_row *first = NULL;
+    struct buf name = {0};
+    for (const struct replaced_rows *rows = rows_at(log, log->commits.head.prev);
+         rows && rows->ts_max > after; rows = rows_at(log, rows->link.prev)) {
+        if (!name.len)
+            encode_key(key, &name);
+        const struct replaced_row *row =
+            rows->ts > after ? hashmap_get(&rows->keys, name.data, name.len) : NULL;
+        if (row) {
+            first = row;
+            *ts = rows->ts;
+        }
+    }
+    buf_done(&name);
+    return first;
+}

@@ -1,0 +1,56 @@
+/* replaced_rows.h: the keys whose row a transaction deleted and then inserted again.
+ *
+ * The commit of such a transaction stores one new version of the key, just as an UPDATE does. A
+ * READ COMMITTED statement that read the old row must not go on with the new one, so the leader
+ * remembers these keys (docs/transactions.md, L2). A transaction collects them in a struct
+ * replaced_rows, which its commit hands over to the group's struct replaced_log.
+ *
+ * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as
+ * updated.
+ */
+#ifndef CAIRN_STORAGE_TXN_REPLACED_ROWS_H
+#define CAIRN_STORAGE_TXN_REPLACED_ROWS_H
+
+#include "base/list.h"
+#include "storage/kv.h"
+
+struct replaced_rows;
+
+struct replaced_key {
+    storage_id storage;
+    const uint8_t *key;
+    uint32_t key_len;
+};
+
+struct replaced_row {
+    uint32_t seq; /* The sequence number of the insert. */
+    uint32_t moved_to_len;
+    const uint8_t *moved_to; /* The new key of the old row, if an UPDATE moved it. */
+};
+
+struct replaced_log {
+    struct list commits; /* The struct replaced_rows of each commit, in the order of the log. */
+    size_t size_bytes;
+};
+
+/* Remembers a key and creates *rows if it is NULL. The first replacement of a key is the one that
+ * counts, unless it was rolled back. */
+void replaced_rows_add(struct replaced_rows **rows, struct replaced_key key,
+                       struct replaced_row row, const struct kv_seq_range *voided, uint32_t n_void);
+/* Forgets the replacements that were rolled back. `rows` may be NULL. */
+void replaced_rows_roll_back(struct replaced_rows *rows, const struct kv_seq_range *voided,
+                             uint32_t n_void);
+/* Frees `rows`, which may be NULL. */
+void replaced_rows_destroy(struct replaced_rows *rows);
+
+void replaced_log_init(struct replaced_log *log);
+/* Adds the keys of a transaction that committed at `ts`. `take_rows` may be NULL. */
+void replaced_log_add(struct replaced_log *log, struct replaced_rows *take_rows, hlc_time ts);
+/* Forgets the oldest commits as long as their timestamp is at or below `ts`. */
+void replaced_log_expire(struct replaced_log *log, hlc_time ts);
+/* Returns the first replacement of the key that committed after `after`, and its timestamp in *ts.
+ * Returns NULL if none is known. The result is valid until the log changes. */
+const struct replaced_row *replaced_log_find(const struct replaced_log *log,
+                                             struct replaced_key key, hlc_time after, hlc_time *ts);
+
+#endif
