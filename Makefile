@@ -10,17 +10,28 @@ CC ?= cc
 ifeq ($(origin CC),default)
 CC := gcc
 endif
+# Compiles the code generators in tools/, which run during the build. Set it when cross-compiling.
+HOST_CC ?= $(CC) $(CFLAGS) $(LDFLAGS)
 OPT ?= -O2
-WARN := -Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
-        -Wno-unused-parameter -Wno-missing-field-initializers -Wno-sign-compare
-HARDEN := -fstack-protector-strong -D_FORTIFY_SOURCE=2 -fPIE
+DEBUG_INFO ?= -g
+# WERROR=1 makes warnings errors. The test targets set it; a user's build does not, because each new
+# compiler release brings new warnings.
+WERROR ?=
+WARN := -Wall -Wextra $(if $(WERROR),-Werror) -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
+        -Wpointer-arith -Wno-unused-parameter -Wno-missing-field-initializers -Wno-sign-compare
+# Some distributions predefine _FORTIFY_SOURCE.
+HARDEN := -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fPIE
+# Results, hashes and stored bytes must be the same on every architecture. Without these options,
+# aarch64 fuses multiplications with additions and has an unsigned plain char.
+SEMANTICS := -ffp-contract=off -fno-strict-aliasing -fsigned-char
 # Expanded late: the variants below change OPT and HARDEN.
-CFLAGS_ALL = -std=gnu11 -D_GNU_SOURCE -g $(OPT) $(WARN) $(HARDEN) -ffp-contract=off -fno-strict-aliasing \
+CFLAGS_ALL = -std=gnu11 -D_GNU_SOURCE $(DEBUG_INFO) $(OPT) $(WARN) $(HARDEN) $(SEMANTICS) \
               -fno-omit-frame-pointer -I. -I$(B)/gen -MMD -MP $(CFLAGS)
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now,--build-id=sha1 $(LDFLAGS)
 ALLOCATOR := -ljemalloc
 ifeq ($(VARIANT),asan)
-OPT := -O1
+# With these sanitizers, -O1 takes more than twice as long to compile.
+OPT := -Og
 HARDEN := -fPIE -fsanitize=address,undefined -fno-sanitize-recover=undefined \
           -fno-sanitize=nonnull-attribute
 LDFLAGS_ALL += -fsanitize=address,undefined
@@ -32,9 +43,11 @@ HARDEN := -fPIE -fsanitize=thread
 LDFLAGS_ALL += -fsanitize=thread
 ALLOCATOR :=
 endif
-# Instrumented code misleads gcc's guess at what is unset; the plain build judges that.
+# Instrumentation causes false maybe-uninitialized warnings in gcc; the plain build checks for those.
+# Sanitizer reports need only line tables, which compile faster than full debug information.
 ifneq ($(filter asan tsan,$(VARIANT)),)
 WARN += -Wno-maybe-uninitialized
+DEBUG_INFO := -g1
 endif
 LIBS_SYS := -luv -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lgmp -lm -lpthread -ldl $(ALLOCATOR)
 
@@ -71,14 +84,23 @@ $(foreach f,$(FLOORS),$(eval $(call FLOOR_RULES,$(f))))
 
 libs_of = $(foreach n,$(1) $(NEEDS_$(1)),$(B)/lib/lib$(n).a)
 
+# The compiler's diagnostics are printed and also kept in NAME.o.warnings. With WERROR=1, an object that
+# has such a file is compiled again. So `make test` reuses the objects of `make demo` and still fails on
+# each warning in them.
+define COMPILE
+@mkdir -p $(@D)
+$(if $(V),,@echo "  CC    $<")
+$(if $(V),,@)$(CC) $(CFLAGS_ALL) -c -o $@ $< 2>$@.warnings; status=$$?; \
+	if [ -s $@.warnings ]; then cat $@.warnings >&2; else rm $@.warnings; fi; exit $$status
+endef
 $(B)/obj/%.o: %.c
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC    $<")
-	$(if $(V),,@)$(CC) $(CFLAGS_ALL) -c -o $@ $<
+	$(COMPILE)
 $(B)/obj/gen/%.o: $(B)/gen/%.c
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CC    $<")
-	$(if $(V),,@)$(CC) $(CFLAGS_ALL) -c -o $@ $<
+	$(COMPILE)
+ifneq ($(WERROR),)
+.PHONY: recompile
+$(basename $(shell find $(B)/obj -name '*.o.warnings' 2>/dev/null)): recompile
+endif
 
 # Unit tests: tests/unit/<floor>/test_x.c sees exactly the floors <floor> sees, plus tests/support/.
 UNIT_SRC := $(shell find tests/unit -name 'test_*.c' 2>/dev/null | LC_ALL=C sort)
@@ -120,13 +142,14 @@ $(B)/tests/sql/access: $(B)/obj/tests/sql/access.o # random statements about pri
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
 test: # two steps: the rules below find only what is installed when make reads them
 	@deploy/deps.sh build test
-	@$(MAKE) --no-print-directory -j"$$(nproc)" test-programs
+	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 test-programs
 	@tests/run.sh $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
-check: all $(UNIT_BIN)
+check:
+	@$(MAKE) --no-print-directory WERROR=1 all unit
 	@tests/run.sh $(B) unit/
 demo:
-	@deploy/demo.sh
+	@deploy/demo.sh $(B)
 # What is instrumented takes its time.
 asan tsan: export TEST_TIMEOUT ?= 1200
 asan: ; @$(MAKE) --no-print-directory VARIANT=asan check

@@ -4,15 +4,18 @@
 # time; without one it gives a short tour: the node that leads a table is killed, writing goes on, the
 # node comes back, all three agree.
 #
+#   deploy/demo.sh [BUILD_DIR]
+#
 #   CAIRN_DEMO_PORT   first SQL port (7432); rpc ports are 100 above, http ports 200 above
 #   CAIRN_DEMO_DIR    where the data lives (build/demo; the tour: a new directory it removes)
 set -eu
 cd "$(dirname "$0")/.."
+B=${1:-build}
 PORT=${CAIRN_DEMO_PORT:-7432}
 TOUR=
 [ -t 0 ] && [ -t 1 ] || TOUR=yes
 deploy/deps.sh build
-make -s --no-print-directory -j"$(nproc)" all
+make -s --no-print-directory -j"$(nproc)" B="$B" all
 
 mkdir -p build
 DIR=${CAIRN_DEMO_DIR:-$([ "$TOUR" ] && mktemp -d build/tour.XXXXXX || echo build/demo)}
@@ -38,7 +41,7 @@ of() { sed -n "s/^node $1 .*$2=\([^ ]*\).*/\1/p" "$NODES"; }
 sql() { # node, then what cairnsql takes
     url=$(of "$1" sql)
     shift
-    build/cairnsql "$url" "$@"
+    "$B/cairnsql" "$url" "$@"
 }
 say() { printf '\n\033[1m%s\033[0m\n' "$*" | if [ "$TOUR" ]; then sed 's/\x1b\[[0-9]*m//g'; else cat; fi; }
 fail() { echo "demo: $*; the logs are $DIR/*.log" >&2; exit 1; }
@@ -55,7 +58,7 @@ soon() {
 
 start_nodes() {
     # A session of its own: Ctrl-C in the SQL shell must not reach the nodes.
-    setsid build/cairnd demo --nodes 3 --dir "$DIR" --sql-port "$PORT" --no-shell >"$NODES" &
+    setsid "$B/cairnd" demo --nodes 3 --dir "$DIR" --sql-port "$PORT" --no-shell >"$NODES" &
     DEMO=$!
     until grep -q '^ready' "$NODES"; do
         kill -0 "$DEMO" 2>/dev/null || fail "the nodes did not start (CAIRN_DEMO_PORT=8432 make demo takes \
@@ -74,7 +77,7 @@ greet() {
     SELECT name, count(*), min(hours) FROM climbs JOIN peaks ON peaks.id = peak GROUP BY name;
 END
     say "In another terminal"
-    echo "    build/cairnctl status --url http://$(of 1 http)      who leads what"
+    echo "    $B/cairnctl status --url http://$(of 1 http)      who leads what"
     echo "    kill -9 $(of 2 pid)      and go on here: nothing is lost"
     say "\\q ends the shell and the nodes; the data stays in $DIR for the next time."
     echo
@@ -86,7 +89,7 @@ show() { # node, statement
     printf '\nnode %s> %s\n' "$1" "$2"
     sql "$1" -c "$2"
 }
-leader_of() { build/cairnctl tablet ls "$1" --plain --url "$(of 1 http)" | head -n 1 | cut -f 5; }
+leader_of() { "$B/cairnctl" tablet ls "$1" --plain --url "$(of 1 http)" | head -n 1 | cut -f 5; }
 SUM='SELECT count(*), sum(hours), max(day) FROM climbs'
 same_answer() { [ "$(sql "$1" -A -t -c "$SUM")" = "$(sql "$2" -A -t -c "$SUM")" ]; }
 
@@ -106,17 +109,17 @@ tour() {
         "INSERT INTO peaks VALUES (13, 'Rigi', 'Switzerland', 1798) ON CONFLICT DO NOTHING"
     show $other "INSERT INTO climbs VALUES (5001, 13, 'Ada', '2026-01-01', 2.5)"
     show $third 'SELECT name, climber, hours FROM climbs JOIN peaks ON peaks.id = peak WHERE peak = 13'
-    build/cairnctl status --plain --url "$(of $other http)" || true # its status says "degraded"
+    "$B/cairnctl" status --plain --url "$(of $other http)" || true # its status says "degraded"
 
     say "4. The node comes back with the command that started it"
-    set -- build/cairnd start --store "$(of "$victim" store)" --sql "127.0.0.1:$((PORT + victim - 1))" \
+    set -- "$B/cairnd" start --store "$(of "$victim" store)" --sql "127.0.0.1:$((PORT + victim - 1))" \
         --rpc "$(of "$victim" rpc)" --http "$(of "$victim" http)" \
         --join "$(of 1 rpc),$(of 2 rpc),$(of 3 rpc)"
     echo "$*"
     "$@" 2>>"$DIR/n$victim.log" &
     RESTARTED=$!
-    soon "the return of node $victim" build/cairnctl status --url "$(of "$victim" http)"
-    build/cairnctl status --plain --url "$(of "$victim" http)"
+    soon "the return of node $victim" "$B/cairnctl" status --url "$(of "$victim" http)"
+    "$B/cairnctl" status --plain --url "$(of "$victim" http)"
 
     say "5. Three nodes, one answer"
     for n in 1 2 3; do show $n "$SUM"; done

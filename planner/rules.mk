@@ -9,7 +9,7 @@ $(B)/gen/planner/catalog/descriptor.pb-c.h: $(B)/gen/planner/catalog/descriptor.
 
 $(B)/gen/planner/catalog/collation_names.h: tools/collation_names.c
 	@mkdir -p $(@D)
-	@$(CC) -std=gnu11 -o $(B)/gen/collation_names $< -licuuc
+	@$(HOST_CC) -std=gnu11 -o $(B)/gen/collation_names $< -licuuc
 	@$(B)/gen/collation_names > $@.new && mv $@.new $@
 
 # Bodies of routines and the constants of their calls, mutated without libFuzzer.

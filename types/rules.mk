@@ -4,27 +4,29 @@ GEN_HDR_types := $(B)/gen/types/func/func_index.h $(B)/gen/types/charset/charset
 
 $(B)/gen/types/func/func_index.h: tools/types_index.c types/func/func.def types/func/oper.def
 	@mkdir -p $(@D)
-	@$(CC) -std=gnu11 -I. -o $(B)/gen/types_index tools/types_index.c
+	@$(HOST_CC) -std=gnu11 -I. -o $(B)/gen/types_index tools/types_index.c
 	@$(B)/gen/types_index > $@.new && mv $@.new $@
 $(B)/gen/types/charset/charset_tables.h: tools/charset_tables.c types/charset/charset.def types/charset/charset_diff.def
 	@mkdir -p $(@D)
-	@$(CC) -std=gnu11 -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c
+	@$(HOST_CC) -std=gnu11 -O1 -I. -o $(B)/gen/charset_tables tools/charset_tables.c
 	@$(B)/gen/charset_tables > $@.new && mv $@.new $@
 
 # The stemmers are linked in: indexes hold their answers, which an upgrade of the system must not change.
 LIBS_SYS += -l:libstemmer.a -lcrypt -lz
+STOP_WORDS_DIR ?= /usr/share/perl5/Lingua/StopWords
 $(B)/gen/types/search/stop_words.h: tools/stop_words.sh
 	@mkdir -p $(@D)
-	@tools/stop_words.sh > $@.new && mv $@.new $@
+	@tools/stop_words.sh $(STOP_WORDS_DIR) > $@.new && mv $@.new $@
 
 LIBS_SYS += -licui18n -licuuc -lxml2
 # Its headers name each other from a folder that no compiler searches.
+LIBXML2_INCLUDE ?= /usr/include/libxml2
 $(B)/gen/libxml:
 	@mkdir -p $(@D)
-	@ln -sfn /usr/include/libxml2/libxml $@
+	@ln -sfn $(LIBXML2_INCLUDE)/libxml $@
 
 # Kernels are loops over vectors: the vectorizer pays.
-$(B)/obj/types/func/kern_%.o: CFLAGS_ALL += -O3
+$(B)/obj/types/func/kern_%.o: CFLAGS_ALL += $(if $(filter asan tsan,$(VARIANT)),,-O3)
 
 # The fuzzers of types/, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_expr, then run it.
 FUZZ_TYPES := form numeric datetime expr value json regex
