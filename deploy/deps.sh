@@ -1,22 +1,110 @@
 #!/bin/sh
-# deps.sh KIND...: installs the Debian packages of these kinds (run, build, test, bench, image) from
-# packages.txt. Asks for nothing; becomes root through sudo when it is not.
+# deps.sh KIND...: installs the packages of these kinds (run, build, test, bench, image) from
+# packages.txt. It asks no questions, and uses sudo when it does not run as root.
+#
+# On a system without apt it installs nothing. It checks for the headers, libraries and programs that
+# packages.txt lists, using CC, CFLAGS and LDFLAGS, and names those that are missing.
 set -eu
 HERE=$(cd "$(dirname "$0")" && pwd)
 [ $# -gt 0 ] || set -- build test
-packages=
+
+# One word per package: the fields of its line after the kind, joined with commas.
+entries=
 for kind in "$@"; do
-    found=$(awk -v kind="$kind" '$1 == kind { print $2 }' "$HERE/packages.txt")
+    found=$(awk -v kind="$kind" -v OFS=, '$1 == kind { $1 = ""; print substr($0, 2) }' "$HERE/packages.txt")
     [ -n "$found" ] || { echo "deps.sh: no kind '$kind' in packages.txt" >&2; exit 2; }
-    packages="$packages $found"
+    entries="$entries $found"
 done
-missing=
-for p in $packages; do
-    dpkg-query -W -f '${Status}' "$p" 2>/dev/null | grep -q 'ok installed' || missing="$missing $p"
-done
-[ -n "$missing" ] || { echo "deps: everything is there"; exit 0; }
+names_of() { echo "$1" | tr , '\n' | grep -v :; }
+checks_of() { echo "$1" | tr , '\n' | grep : || true; }
+
+# ---- with apt ----
+
+is_installed() {
+    for name in $(names_of "$1"); do
+        dpkg-query -W -f '${Status}' "$name" 2>/dev/null | grep -q 'ok installed' && return
+    done
+    return 1
+}
+
+# Prints the name that this release offers. If it offers none, prints the first, for apt to report.
+available_name() {
+    for name in $(names_of "$1"); do
+        if LC_ALL=C apt-cache policy "$name" | grep -q 'Candidate: [0-9]'; then
+            echo "$name"
+            return
+        fi
+    done
+    echo "${1%%,*}"
+}
+
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
-export DEBIAN_FRONTEND=noninteractive
-as_root apt-get update -q
+
+install_with_apt() {
+    missing=
+    for entry in $entries; do
+        is_installed "$entry" || missing="$missing $entry"
+    done
+    [ -n "$missing" ] || { echo "deps: everything is there"; return; }
+    as_root apt-get update -q
+    # shellcheck disable=SC2046
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
+        $(for entry in $missing; do available_name "$entry"; done)
+}
+
+# ---- without apt ----
+
+# Prints what is missing, or nothing if the check passes.
 # shellcheck disable=SC2086
-as_root apt-get install -y -q --no-install-recommends $missing
+run_check() {
+    what=${1#*:}
+    case $1 in
+    header:*)
+        echo "#include <$what>" | ${CC:-gcc} ${CFLAGS:-} -I/usr/include/postgresql -E -xc - >/dev/null 2>&1 ||
+            echo "the header $what"
+        ;;
+    library:*)
+        echo 'int main(void) { return 0; }' | ${CC:-gcc} ${LDFLAGS:-} -o /dev/null -xc - "-l:$what" 2>/dev/null ||
+            echo "the library $what"
+        ;;
+    program:*) command -v "$what" >/dev/null || echo "the program $what" ;;
+    file:*) [ -e "$what" ] || echo "$what" ;;
+    path:*)
+        path=$(printenv "${what%%=*}") || path=${what#*=}
+        [ -e "$path" ] || echo "$path, or set ${what%%=*} to its location"
+        ;;
+    *) echo "a valid check in packages.txt instead of '$1'" ;;
+    esac
+}
+
+list_missing() {
+    for entry in $entries; do
+        checks=$(checks_of "$entry")
+        [ -n "$checks" ] || echo "    ${entry%%,*}: cannot be checked without apt"
+        for check in $checks; do
+            run_check "$check" | sed "s/^/    ${entry%%,*}: /"
+        done
+    done
+}
+
+check_without_apt() {
+    compiler=${CC:-gcc}
+    if ! command -v "${compiler%% *}" >/dev/null; then
+        echo "deps: the C compiler '$compiler' is missing. Install gcc, or set CC to another compiler." >&2
+        exit 1
+    fi
+    missing=$(list_missing)
+    [ -n "$missing" ] || { echo "deps: everything is there"; return; }
+    cat >&2 <<END
+deps: this system has no apt, so nothing was installed. These packages (by their Debian names) are missing:
+$missing
+Install them with your package manager and try again. For libraries in other locations, set CFLAGS and LDFLAGS.
+END
+    exit 1
+}
+
+if command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; then
+    install_with_apt
+else
+    check_without_apt
+fi

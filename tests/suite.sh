@@ -26,6 +26,7 @@ done
 [ -x "$B/tests/tidy/tidy" ] && run tidy/checker tests/tidy/tidy_test.sh "$B/tests/tidy/tidy"
 [ -x "$B/tests/tidy/tidy" ] && run tidy/tree "$B/tests/tidy/tidy" .
 run tidy/symbols tests/tidy/symbols.sh "$B"
+run tidy/build tests/tidy/build_test.sh
 for t in $(find tests/cluster -name 'test_*.sh' 2>/dev/null | LC_ALL=C sort); do
     run "${t#tests/}" "$t" "$B"
 done

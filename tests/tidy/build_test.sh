@@ -1,0 +1,73 @@
+#!/bin/sh
+# build_test.sh: checks how the build treats warnings, and what deploy/deps.sh says without apt.
+# Ends with "N passed, N failed".
+set -u
+DIR=$(mktemp -d)
+trap 'rm -rf "$DIR"' EXIT
+unset MAKEFLAGS MFLAGS WERROR VARIANT
+passed=0
+failed=0
+
+# expect NAME STATUS TEXT COMMAND...: the command exits with STATUS and prints TEXT.
+expect() {
+    name=$1 wanted=$2 text=$3
+    shift 3
+    "$@" >"$DIR/out" 2>&1
+    status=$?
+    if [ "$status" -eq "$wanted" ] && grep -qF -e "$text" "$DIR/out"; then
+        passed=$((passed + 1))
+    else
+        failed=$((failed + 1))
+        echo "$name: expected status $wanted and '$text', got status $status and:"
+        cat "$DIR/out"
+    fi
+}
+
+# ---- warnings ----
+
+compile() {
+    LC_ALL=C make B="$DIR/build" OPT=-O1 CFLAGS="-include $DIR/extra.h" "$@" "$DIR/build/obj/base/mem_wrap.o"
+}
+echo '#warning planted' >"$DIR/extra.h"
+expect "a user's build prints a warning and succeeds" 0 'planted' compile
+expect "a user's build does not compile the file again" 0 'is up to date' compile
+expect 'the test build fails on the earlier warning' 2 'error: ' compile WERROR=1
+expect 'the test build fails a second time' 2 'error: ' compile WERROR=1
+: >"$DIR/extra.h"
+expect "a user's build compiles the corrected file" 0 'CC ' compile
+expect 'the test build reuses an object without warnings' 0 'is up to date' compile WERROR=1
+
+# ---- a system without apt ----
+
+mkdir "$DIR/bin"
+for program in awk cat dirname grep printenv sed tr as ld make gcc; do
+    ln -s "$(command -v "$program")" "$DIR/bin/"
+done
+cp deploy/deps.sh "$DIR/"
+cat >"$DIR/packages.txt" <<END
+present libc6-dev header:stdio.h library:libm.so program:make file:$DIR path:CAIRN_TEST_DIR=$DIR
+absent libone-dev libone-t64 header:cairn_absent.h
+absent libtwo-dev library:libcairn_absent.so
+absent three program:cairn_absent
+absent four path:CAIRN_TEST_DIR=$DIR/absent
+END
+deps() { env PATH="$DIR/bin" CC=gcc "$@"; }
+expect 'nothing is missing' 0 'everything is there' deps "$DIR/deps.sh" present
+expect 'a header' 1 'libone-dev: the header cairn_absent.h' deps "$DIR/deps.sh" absent
+expect 'a library' 1 'libtwo-dev: the library libcairn_absent.so' deps "$DIR/deps.sh" absent
+expect 'a program' 1 'three: the program cairn_absent' deps "$DIR/deps.sh" absent
+expect 'a directory' 1 "four: $DIR/absent, or set CAIRN_TEST_DIR" deps "$DIR/deps.sh" absent
+expect 'a directory that a variable names' 1 "libc6-dev: $DIR/other" \
+    deps CAIRN_TEST_DIR="$DIR/other" "$DIR/deps.sh" present
+expect 'the compiler' 1 "compiler 'cairn_cc' is missing" deps CC=cairn_cc "$DIR/deps.sh" present
+
+# Every package that `make test` needs has a check, and the check finds it.
+cp deploy/packages.txt "$DIR/"
+# shellcheck disable=SC2013
+for program in $(grep -v '^#' deploy/packages.txt | grep -o 'program:[^ ]*'); do
+    ln -sf "$(command -v "${program#*:}")" "$DIR/bin/"
+done
+expect 'the real list' 0 'everything is there' deps "$DIR/deps.sh" build test
+
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]
