@@ -20,7 +20,7 @@ enum {
     BALLAST_BYTES = 256 << 10, /* for edits on a full disk: most of them give room back */
     RETRY_NS = 500000000,      /* how often a full disk is tried again */
 };
-static const uint8_t magic[8] = "CAIRNMAN";
+static const uint8_t magic[] = "CAIRNMAN";
 
 struct manifest_commit {
     struct manifest *manifest;

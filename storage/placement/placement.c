@@ -534,11 +534,13 @@ static int learn_addresses(struct task *task, struct placement *p, struct bootst
                            struct err *err)
 {
     const struct store_identity *id = &p->config.dir->identity;
-    if (!stand->has_identity || stand->node_id == 0 || stand->node_id > id->n_nodes ||
-        memcmp(stand->cluster_id, id->cluster_id, 16) != 0)
+    if (!stand->has_identity || stand->node_id == 0 || stand->node_id > id->n_nodes)
         return 0;
     const struct store_node *node = &id->nodes[stand->node_id - 1];
     if (strcmp(node->sql, stand->sql) == 0 && strcmp(node->http, stand->http) == 0)
+        return 0;
+    /* Compared last: otherwise gcc 13 and later take the strings above for parts of cluster_id. */
+    if (memcmp(stand->cluster_id, id->cluster_id, 16) != 0)
         return 0;
     return store_dir_update(task, p->config.dir, set_addresses, stand, err);
 }

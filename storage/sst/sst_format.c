@@ -5,7 +5,7 @@
 #include "base/crc32c.h"
 #include "storage/sst/sst_compress.h"
 
-static const char head_magic[8] = "CAIRNSST", tail_magic[8] = "CAIRNEND";
+static const char head_magic[] = "CAIRNSST", tail_magic[] = "CAIRNEND";
 
 size_t sst_block_begin(struct buf *out)
 {

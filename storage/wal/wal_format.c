@@ -2,7 +2,7 @@
 
 #include "base/crc32c.h"
 
-static const char magic[8] = "CAIRNWAL";
+static const char magic[] = "CAIRNWAL";
 
 void wal_seg_header_write(const struct wal_seg_header *header, uint8_t out[WAL_HEADER_BYTES])
 {
