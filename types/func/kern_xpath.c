@@ -7,6 +7,7 @@
 #include "base/stack.h"
 #include "types/func/kern_row.h"
 #include "types/type/xml.h"
+#include "types/type/xml_library.h"
 
 /* The library cannot give way within one expression: it may take so many steps, and its recursion
  * needs so much stack at the depth where it stops by itself. */
@@ -20,7 +21,7 @@ struct search {
     struct err *err;
 };
 
-static void ignore_error(void *ctx, xmlError *error)
+static void ignore_error(void *ctx, XML_ERROR_CONST xmlError *error)
 {
 }
 

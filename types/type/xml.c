@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/stack.h"
 #include "types/type/text.h"
+#include "types/type/xml_library.h"
 
 enum {
     CHUNK_BYTES = 32 << 10,
@@ -98,7 +99,7 @@ static void declare_entity(void *ctx, const xmlChar *name, int type, const xmlCh
                       NULL, NULL, content && !system_id ? content : (xmlChar *)"");
 }
 
-static void note_problem(void *ctx, xmlError *error)
+static void note_problem(void *ctx, XML_ERROR_CONST xmlError *error)
 {
     struct parsing *p = ((xmlParserCtxt *)ctx)->_private;
     if (p && !p->problem[0] && error->level >= XML_ERR_ERROR && error->code != XML_WAR_NS_URI)
@@ -138,7 +139,8 @@ static int run_parser(void *arg)
                       XML_PARSE_NOENT | XML_PARSE_DTDATTR | XML_PARSE_NONET | XML_PARSE_IGNORE_ENC);
     int rc = feed(parser, p);
     p->doc = parser->myDoc;
-    p->is_sound = parser->wellFormed && !parser->disableSAX && xmlDocGetRootElement(p->doc);
+    p->is_sound =
+        parser->wellFormed && !xml_parser_is_stopped(parser) && xmlDocGetRootElement(p->doc);
     p->has_sound_names = parser->nsWellFormed || !p->problem[0];
     xmlFreeParserCtxt(parser);
     return rc;
