@@ -26,7 +26,6 @@
 
 enum {
     STACK_COUNT_MAX = 20000,
-    PAGE = 4096,
     KEEP_SEGMENTS = 8,
     KEEP_STACKS = 256,
     WARM_STACKS = 64,
@@ -51,21 +50,28 @@ __attribute__((noinline)) struct stack_thread *stack_thread(void)
 
 /* ---- mappings ---- */
 
+/* On aarch64 a page has 4, 16 or 64 KiB, depending on the kernel. */
+static size_t page_bytes(void)
+{
+    return (size_t)getpagesize();
+}
+
 static struct stack *map_stack(size_t bytes)
 {
+    size_t guard = page_bytes();
     if (atomic_fetch_add_explicit(&stack_count, 1, memory_order_relaxed) >= STACK_COUNT_MAX)
         goto out;
-    char *base = mmap(NULL, bytes + PAGE, PROT_READ | PROT_WRITE,
+    char *base = mmap(NULL, bytes + guard, PROT_READ | PROT_WRITE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
     if (base == MAP_FAILED)
         goto out;
-    if (mprotect(base, PAGE, PROT_NONE) != 0) {
-        munmap(base, bytes + PAGE);
+    if (mprotect(base, guard, PROT_NONE) != 0) {
+        munmap(base, bytes + guard);
         goto out;
     }
-    struct stack *stack = (struct stack *)(void *)(base + PAGE + bytes - 128);
+    struct stack *stack = (struct stack *)(void *)(base + guard + bytes - 128);
     _Static_assert(sizeof(struct stack) <= 128, "struct stack outgrew its place");
-    *stack = (struct stack){.lo = base + PAGE, .top = (char *)stack, .bytes = bytes};
+    *stack = (struct stack){.lo = base + guard, .top = (char *)stack, .bytes = bytes};
 #if defined(VALGRIND_STACK_REGISTER)
     stack->valgrind_id = VALGRIND_STACK_REGISTER(stack->lo, stack->top);
 #endif
@@ -86,7 +92,7 @@ static void unmap_stack(struct stack *stack)
     stack_san_fiber_destroy(stack->san_fiber);
     char *lo = stack->lo;
     size_t bytes = stack->bytes;
-    munmap(lo - PAGE, bytes + PAGE);
+    munmap(lo - page_bytes(), bytes + page_bytes());
     atomic_fetch_sub_explicit(&stack_count, 1, memory_order_relaxed);
 }
 
@@ -128,7 +134,7 @@ void stack_pool_empty(struct stack_pool *pool)
 
 void stack_trim(struct stack *stack, void *sp)
 {
-    uintptr_t end = ((uintptr_t)sp - 512) & ~(uintptr_t)(PAGE - 1);
+    uintptr_t end = ((uintptr_t)sp - 512) & ~(uintptr_t)(page_bytes() - 1);
     if (end > (uintptr_t)stack->lo)
         madvise(stack->lo, end - (uintptr_t)stack->lo, MADV_DONTNEED);
 }
@@ -558,7 +564,7 @@ int stack_call_sized(size_t bytes, stack_fn *fn, void *arg, struct err *err)
     struct stack_thread *t = stack_thread();
     if (stack_left() >= bytes)
         return fn(arg);
-    struct stack *segment = map_stack((bytes + PAGE) & ~(size_t)(PAGE - 1));
+    struct stack *segment = map_stack((bytes + page_bytes()) & ~(page_bytes() - 1));
     if (!segment)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for a deeper stack");
     int result = run_on(t, segment, 0, fn, arg);
