@@ -42,7 +42,7 @@ enum { BUGS = sizeof bugs / sizeof *bugs };
 /* In a process of its own: crashed nodes leave their fibers' memory behind. */
 static int run_child(const struct kv_sim_config *config, struct kv_sim_result *result)
 {
-    int pipe_fds[2], status;
+    int pipe_fds[2], status = -1;
     if (pipe(pipe_fds))
         return -1;
     fflush(stdout);

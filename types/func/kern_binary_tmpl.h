@@ -37,6 +37,7 @@ KERNEL(B_NAME)
             bad |= B_OP(xs[i], ys[i], &rs[i]);
     }
     (void)err;
+    (void)bad;
 #ifdef B_FAIL
     if (__builtin_expect(bad, 0)) {
         for (uint32_t i = 0; i < n; i++) {

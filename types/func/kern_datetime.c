@@ -393,11 +393,11 @@ static int add_intervals(struct func_call *call, bool minus, struct err *err)
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
         struct interval a = arg_interval(call, 0, row), b = arg_interval(call, 1, row);
-        bool over = minus ? __builtin_sub_overflow(a.us, b.us, &a.us) |
-                                __builtin_sub_overflow(a.days, b.days, &a.days) |
+        bool over = minus ? __builtin_sub_overflow(a.us, b.us, &a.us) ||
+                                __builtin_sub_overflow(a.days, b.days, &a.days) ||
                                 __builtin_sub_overflow(a.months, b.months, &a.months)
-                          : __builtin_add_overflow(a.us, b.us, &a.us) |
-                                __builtin_add_overflow(a.days, b.days, &a.days) |
+                          : __builtin_add_overflow(a.us, b.us, &a.us) ||
+                                __builtin_add_overflow(a.days, b.days, &a.days) ||
                                 __builtin_add_overflow(a.months, b.months, &a.months);
         if (over)
             return fail_row(call, i, interval_range(err));

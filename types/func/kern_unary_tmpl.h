@@ -19,6 +19,7 @@ KERNEL(U_NAME)
             bad |= U_OP(xs[i], &rs[i]);
     }
     (void)err;
+    (void)bad;
 #ifdef U_FAIL
     if (__builtin_expect(bad, 0)) {
         for (uint32_t i = 0; i < n; i++) {

@@ -118,7 +118,7 @@ static void add_setting(struct system_rows *rows, const struct setting_line *l,
     system_row_text(rows, "name", l->name);
     system_row_text(rows, "setting", v->now);
     system_row_text(rows, "unit", units[info->unit]);
-    system_row_text(rows, "category", l->pg ? l->pg->category : "Cairn");
+    system_row_text(rows, "category", l->pg ? l->pg->group->name : "Cairn");
     system_row_text(rows, "short_desc", l->doc);
     system_row_text(rows, "context", l->pg && !l->info ? l->pg->context : when[info->when]);
     system_row_text(rows, "vartype", types[info->type]);

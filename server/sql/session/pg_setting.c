@@ -4,96 +4,92 @@
 #include <string.h>
 #include <strings.h>
 
-/* What pg_settings calls a group, and why its settings do nothing here. */
-struct category {
-    const char *name, *no_effect;
-};
-static const struct category autovacuum = {"Autovacuum", "storage cleans up after itself"};
-static const struct category locale_and_formatting = {
+static const struct pg_group autovacuum = {"Autovacuum", "storage cleans up after itself"};
+static const struct pg_group locale_and_formatting = {
     "Client Connection Defaults / Locale and Formatting",
     "messages and formats are those of the C locale"};
-static const struct category other_defaults = {"Client Connection Defaults / Other Defaults",
+static const struct pg_group other_defaults = {"Client Connection Defaults / Other Defaults",
                                                "nothing here depends on it"};
-static const struct category shared_library_preloading = {
+static const struct pg_group shared_library_preloading = {
     "Client Connection Defaults / Shared Library Preloading",
     "no libraries are loaded into the server"};
-static const struct category statement_behavior = {
+static const struct pg_group statement_behavior = {
     "Client Connection Defaults / Statement Behavior", "nothing here depends on it"};
-static const struct category authentication = {"Connections and Authentication / Authentication",
+static const struct pg_group authentication = {"Connections and Authentication / Authentication",
                                                "passwords are SCRAM-SHA-256 alone"};
-static const struct category connection_settings = {
+static const struct pg_group connection_settings = {
     "Connections and Authentication / Connection Settings",
     "where a node listens stands on its command line"};
-static const struct category ssl = {"Connections and Authentication / SSL",
+static const struct pg_group ssl = {"Connections and Authentication / SSL",
                                     "certificates lie in the store, or where --certs says"};
-static const struct category developer_options = {"Developer Options",
+static const struct pg_group developer_options = {"Developer Options",
                                                   "they steer PostgreSQL's own code"};
-static const struct category error_handling = {
+static const struct pg_group error_handling = {
     "Error Handling", "a node starts again by itself where its service manager does"};
-static const struct category file_locations = {
+static const struct pg_group file_locations = {
     "File Locations", "where a node keeps its data stands on its command line"};
-static const struct category lock_management = {"Lock Management",
+static const struct pg_group lock_management = {"Lock Management",
                                                 "locks have no table of a fixed size"};
-static const struct category preset_options = {"Preset Options", "a fact of the server"};
-static const struct category genetic_query_optimizer = {"Query Tuning / Genetic Query Optimizer",
+static const struct pg_group preset_options = {"Preset Options", "a fact of the server"};
+static const struct pg_group genetic_query_optimizer = {"Query Tuning / Genetic Query Optimizer",
                                                         "the planner has one way to order joins"};
-static const struct category other_planner_options = {
+static const struct pg_group other_planner_options = {
     "Query Tuning / Other Planner Options", "the planner compares plans by their cost alone"};
-static const struct category planner_cost_constants = {
+static const struct pg_group planner_cost_constants = {
     "Query Tuning / Planner Cost Constants", "costs are those of this server's operators"};
-static const struct category planner_method_configuration = {
+static const struct pg_group planner_method_configuration = {
     "Query Tuning / Planner Method Configuration",
     "the planner compares plans by their cost alone"};
-static const struct category primary_server = {
+static const struct pg_group primary_server = {
     "Replication / Primary Server", "Raft replicates every write; each node takes writes"};
-static const struct category sending_servers = {
+static const struct pg_group sending_servers = {
     "Replication / Sending Servers", "Raft replicates every write; each node takes writes"};
-static const struct category standby_servers = {
+static const struct pg_group standby_servers = {
     "Replication / Standby Servers", "Raft replicates every write; each node takes writes"};
-static const struct category subscribers = {"Replication / Subscribers",
+static const struct pg_group subscribers = {"Replication / Subscribers",
                                             "Raft replicates every write; each node takes writes"};
-static const struct category process_title = {"Reporting and Logging / Process Title",
+static const struct pg_group process_title = {"Reporting and Logging / Process Title",
                                               "a node is one process"};
-static const struct category what_to_log = {"Reporting and Logging / What to Log",
+static const struct pg_group what_to_log = {"Reporting and Logging / What to Log",
                                             "the node's log has lines of its own"};
-static const struct category when_to_log = {"Reporting and Logging / When to Log",
+static const struct pg_group when_to_log = {"Reporting and Logging / When to Log",
                                             "the node's log has lines of its own"};
-static const struct category where_to_log = {"Reporting and Logging / Where to Log",
+static const struct pg_group where_to_log = {"Reporting and Logging / Where to Log",
                                              "the node writes its log to standard error"};
-static const struct category asynchronous_behavior = {
+static const struct pg_group asynchronous_behavior = {
     "Resource Usage / Asynchronous Behavior",
     "max_parallel_workers_per_gather alone bounds the cores of a statement"};
-static const struct category background_writer = {"Resource Usage / Background Writer",
+static const struct pg_group background_writer = {"Resource Usage / Background Writer",
                                                   "storage decides when it writes"};
-static const struct category cost_based_vacuum_delay = {"Resource Usage / Cost-Based Vacuum Delay",
+static const struct pg_group cost_based_vacuum_delay = {"Resource Usage / Cost-Based Vacuum Delay",
                                                         "storage cleans up after itself"};
-static const struct category disk = {"Resource Usage / Disk",
+static const struct pg_group disk = {"Resource Usage / Disk",
                                      "statements spill as much as they need"};
-static const struct category kernel_resources = {"Resource Usage / Kernel Resources",
+static const struct pg_group kernel_resources = {"Resource Usage / Kernel Resources",
                                                  "a node takes the files it needs"};
-static const struct category memory = {"Resource Usage / Memory",
+static const struct pg_group memory = {"Resource Usage / Memory",
                                        "statement_mem_limit and node_mem_limit bound memory"};
-static const struct category cumulative_query_and_index_statistics = {
+static const struct pg_group cumulative_query_and_index_statistics = {
     "Statistics / Cumulative Query and Index Statistics", "the /metrics page measures always"};
-static const struct category monitoring = {"Statistics / Monitoring",
+static const struct pg_group monitoring = {"Statistics / Monitoring",
                                            "the /metrics page measures always"};
-static const struct category other_platforms_and_clients = {
+static const struct pg_group other_platforms_and_clients = {
     "Version and Platform Compatibility / Other Platforms and Clients",
     "there are no older clients to agree with"};
-static const struct category previous_postgresql_versions = {
+static const struct pg_group previous_postgresql_versions = {
     "Version and Platform Compatibility / Previous PostgreSQL Versions",
     "there are no older versions to agree with"};
-static const struct category archive_recovery = {
+static const struct pg_group archive_recovery = {
     "Write-Ahead Log / Archive Recovery", "there is no archive: Raft replicates every write"};
-static const struct category archiving = {"Write-Ahead Log / Archiving",
+static const struct pg_group archiving = {"Write-Ahead Log / Archiving",
                                           "there is no archive: Raft replicates every write"};
-static const struct category checkpoints = {"Write-Ahead Log / Checkpoints",
+static const struct pg_group checkpoints = {"Write-Ahead Log / Checkpoints",
                                             "storage decides when it writes"};
-static const struct category recovery = {"Write-Ahead Log / Recovery",
+static const struct pg_group recovery = {"Write-Ahead Log / Recovery",
                                          "a node recovers from its own log and its peers"};
-static const struct category recovery_target = {"Write-Ahead Log / Recovery Target",
+static const struct pg_group recovery_target = {"Write-Ahead Log / Recovery Target",
                                                 "a node recovers from its own log and its peers"};
-static const struct category settings = {"Write-Ahead Log / Settings",
+static const struct pg_group settings = {"Write-Ahead Log / Settings",
                                          "every commit is durable on a majority of its replicas"};
 
 /* When a change is allowed, and pg_settings' word for it. */
@@ -106,8 +102,7 @@ static const struct category settings = {"Write-Ahead Log / Settings",
 #define IN_internal .context = "internal", .info.when = WHEN_FIXED
 
 #define ROW(n, in, c, v, t)                                                                        \
-    .info.name = #n, .info.type = t, IN_##in, .category = c.name, .no_effect = c.no_effect,        \
-    .boot = v
+    .info.name = #n, .info.type = t, IN_##in, .group = &c, .boot = v
 #define PG_BOOL(n, in, c, v) {ROW(n, in, c, v, SETTING_BOOL)},
 #define PG_TEXT(n, in, c, v) {ROW(n, in, c, v, SETTING_TEXT)},
 #define PG_ENUM(n, in, c, v, words) {ROW(n, in, c, v, SETTING_ENUM), .info.choices = words},
@@ -179,7 +174,7 @@ static const char *describe(const struct pg_setting *p, struct arena *arena)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)
         return "Whether text that becomes xml must be a document or may be content.";
-    return arena_printf(arena, "No effect here: %s.", p->no_effect);
+    return arena_printf(arena, "No effect here: %s.", p->group->no_effect);
 }
 
 static int compare_lines(const void *a, const void *b)

@@ -11,11 +11,15 @@
 #include "base/arena.h"
 #include "base/setting.h"
 
+/* A category of pg_settings, and the reason why its settings have no effect here. */
+struct pg_group {
+    const char *name, *no_effect;
+};
+
 struct pg_setting {
     struct setting_info info; /* offset, int_default and real_default are not used */
     const char *context;      /* "user", "sighup", ... */
-    const char *category;
-    const char *no_effect; /* why */
+    const struct pg_group *group;
     const char *boot;
 };
 
