@@ -365,10 +365,8 @@ int coerce_common(struct binder *b, struct expr *const *exprs, uint32_t n, const
                   uint32_t *type, struct err *err)
 {
     uint32_t best = TYPE_UNKNOWN;
-    bool same = true;
     for (uint32_t i = 0; i < n; i++) {
         uint32_t t = exprs[i]->type;
-        same &= t == exprs[0]->type;
         if (t == TYPE_UNKNOWN || t == best)
             continue;
         const struct type_info *have = type_info(best), *next = type_info(t);
