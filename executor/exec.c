@@ -9,7 +9,7 @@
 #include "base/optimization.h"
 #include "base/stack.h"
 #include "executor/lanes.h"
-#include "executor/writers.h"
+#include "executor/trigger_host.h"
 
 /* ---- plans ---- */
 
@@ -371,8 +371,7 @@ static int build(struct exec *x, struct err *err)
     return op_create(x, f->root, &x->root, err);
 }
 
-int exec_open(struct exec_plan *plan, const struct exec_env *env, struct exec **out,
-              struct err *err)
+static struct exec *create_exec(struct exec_plan *plan, const struct exec_env *env)
 {
     struct arena first;
     arena_init(&first, env->account);
@@ -391,6 +390,25 @@ int exec_open(struct exec_plan *plan, const struct exec_env *env, struct exec **
                                     .n_params = env->n_params,
                                     .subplan = exec_subplan_call,
                                     .subplan_ctx = x};
+    return x;
+}
+
+struct exec *exec_open_context(struct exec_plan *plan, const struct exec *like)
+{
+    struct exec_env env = like->env;
+    env.read = &like->read;
+    env.params = NULL;
+    env.n_params = 0;
+    env.log = NULL;
+    return create_exec(plan, &env);
+}
+
+int exec_open(struct exec_plan *plan, const struct exec_env *env, struct exec **out,
+              struct err *err)
+{
+    struct exec *x = create_exec(plan, env);
+    if (env->before && !env->lane_of)
+        x->affected = x->source_affected = env->before->source_affected;
     bool computes = compute_open(env->task);
     int rc = build(x, err);
     compute_close(env->task, computes);
@@ -408,9 +426,16 @@ int exec_next(struct exec *x, uint32_t rows_max, struct batch **out, struct err 
     bool computes = compute_open(task);
     if (!x->root->actual.executed) /* who begins with a few rows may stop there */
         x->root->drained = rows_max >= BATCH_ROWS && (x->plan->head->flags & PLAN_READ_ONLY);
+    /* Statements that a referential action's triggers and functions run have their own queues. */
+    struct trigger_host *host = x->env.lane_of ? NULL : x->env.triggers;
+    struct after_queue *action_queue = host ? host->action_queue : NULL;
+    if (action_queue)
+        host->action_queue = NULL;
     int rc = op_next(x->root, rows_max > BATCH_ROWS ? BATCH_ROWS : rows_max, out, err);
-    if (!rc && !*out && x->writers)
-        rc = writers_finish(x, err);
+    if (!rc && !*out && x->finish_writers)
+        rc = x->finish_writers(x, err);
+    if (action_queue)
+        host->action_queue = action_queue;
     if (!rc && (rc = compute_check(0, err))) {
         batch_destroy(*out);
         *out = NULL;
@@ -455,7 +480,8 @@ void exec_close(struct exec *x)
     if (x->recorded && x->root && x->root->actual.executed)
         cost_log_add(x->env.log, &x->plan->plan, exec_actuals(x),
                      (int64_t)(env_wall_us(x->env.task->env) - ACTUAL_EPOCH_US));
-    writers_close(x);
+    if (x->close_writers)
+        x->close_writers(x);
     for (uint32_t i = 0; x->subplans && i < x->plan->head->subplans.n; i++) {
         op_close(x->subplans[i].root);
         memo_close(x->subplans[i].memo);

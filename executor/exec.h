@@ -55,6 +55,11 @@ struct exec_foreign {
     const uint32_t *types;       /* of the values, in the constraint's order */
     const struct datum *key;     /* the referenced key: removed, changed or missing */
     const struct datum *new_key; /* NULL: the row was deleted, or a violation */
+    uint32_t key_count;          /* An ON DELETE action may have several consecutive keys. */
+    bool is_immediate;           /* The violation may not be deferred. */
+    /* The violation is void if the referenced key exists again (reverse), or if no row references
+     * the missing key any more. */
+    bool rechecks;
 };
 
 /* When a pipeline runs on several cores (executor/lanes.h). All zero: never. */
@@ -86,7 +91,7 @@ struct exec_env {
     /* Which row of the source's last batch could not be written; may be NULL. */
     uint32_t *failed_row;
     /* An execution that failed within the source's last batch, because its plan no longer held. The
-     * new one goes on from there: count and foreign keys of the batches before become its own. */
+     * new one goes on from there: count and queued events of the batches before become its own. */
     struct exec *before;
     struct exec_lanes lanes;
     const struct op *lane_of; /* a lane: run the pipeline that ends in this operator */

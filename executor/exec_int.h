@@ -52,7 +52,7 @@ struct op {
     struct op *child[2];
     bool pure;        /* nothing below or here can fail, is volatile or waits on the host */
     bool in_turn;     /* below or here is a call that minds its turn among others (EXPR_IN_TURN) */
-    bool by_row;      /* INSERT, UPDATE: RETURNING wants each row before the next one is computed */
+    bool by_row;      /* a writer: RETURNING wants each row before the next one is computed */
     bool keeps_first; /* children[0] answers the same again: not started over with its parent */
     bool stays;       /* one of its own programs needs the session: it runs in no lane */
     bool drained;     /* its consumer will take all its rows */
@@ -85,6 +85,16 @@ struct entries_asked {
     uint32_t most; /* the plan's reply: its plan_apply.repeats */
 };
 
+/* An execution's use of a queue of after-events (after_queue.h). */
+struct exec_after {
+    struct after_queue *queue; /* NULL until there is an event. */
+    bool is_action;            /* It is a referential action, and does not own the queue. */
+    bool has_succeeded;
+    uint64_t statement;       /* Its number among the executions that use the queue. */
+    uint64_t start;           /* The queue's position when it was opened. */
+    uint64_t source_position; /* The queue's position before the last batch of env.source. */
+};
+
 struct exec {
     struct exec_env env;
     struct kv_read read;
@@ -103,10 +113,15 @@ struct exec {
     struct entries_asked asked;
     struct exec_subplan *subplans;
     struct program *programs;
-    bool sees_writes; /* one of them has EXPR_SEES_WRITES: rows are written one at a time */
+    bool sees_writes; /* they or a trigger may read written rows: rows are written singly */
     bool has_impure;  /* one of them is not pure, and so may make values of any length */
     struct writers *writers; /* writers.h; NULL until they share something */
+    /* Set by writers_open: they run after the last row, and when the execution is closed. */
+    int (*finish_writers)(struct exec *x, struct err *err);
+    void (*close_writers)(struct exec *x);
+    struct exec_after after;
     uint64_t affected;
+    uint64_t source_affected; /* The value of `affected` before the last batch of env.source. */
     bool wrote;
     bool recorded; /* its pipelines go to env.log */
     struct cpu_clock cpu;
@@ -140,6 +155,9 @@ int op_create(struct exec *x, plan_off at, struct op **out, struct err *err);
 /* In a lane: the statement's own operator of the same plan. Else NULL. */
 struct op *op_original(const struct op *op);
 void *op_alloc(struct exec *x, size_t bytes);
+/* Opens an execution of a plan that has no operators, with the session and the snapshot of another
+ * execution. It serves to open the plan's targets and programs, and is closed by exec_close. */
+struct exec *exec_open_context(struct exec_plan *plan, const struct exec *like);
 
 /* ---- programs ---- */
 int program_open(struct exec *x, plan_off at, struct program *out, struct err *err);
@@ -253,6 +271,7 @@ struct spool {
     struct batch_list store;
     bool done;
     struct batch_list *working; /* recursion: readers see this instead */
+    struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */
 };
 struct spool *exec_spool(struct exec *x, uint32_t slot);
 

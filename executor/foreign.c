@@ -1,16 +1,16 @@
-/* foreign.c: foreign keys at the end of a statement: does the parent exist, does a child still
- * point at what went, and what the session does for keys that act or wait. */
+#include "executor/foreign.h"
+
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/compute.h"
+#include "executor/trigger_host.h"
 #include "types/type/type.h"
 
-#include "executor/write_int.h"
-
-static int report_foreign(struct target *t, const struct plan_foreign_key *f, struct batch *rows,
-                          uint32_t row, struct err *err)
+static int report_foreign(struct target *t, const struct plan_foreign_key *f,
+                          const struct datum *values, struct err *err)
 {
     const struct plan *bytes = &t->x->plan->plan;
     struct buf text;
@@ -23,10 +23,9 @@ static int report_foreign(struct target *t, const struct plan_foreign_key *f, st
     bool any_null = false; /* only MATCH FULL asks about such a key */
     for (uint32_t k = 0; k < f->columns.n; k++) {
         uint32_t c = plan_list_get(bytes, f->columns, k);
-        struct datum d = vec_datum(&rows->cols[c], row);
-        any_null |= d.null;
+        any_null |= values[k].null;
         buf_put_text(&text, k ? ", " : "");
-        target_put_value(t, t->cols[c]->type_oid, &d, &text);
+        target_put_value(t, t->cols[c]->type_oid, &values[k], &text);
     }
     buf_put_text(&text, ")");
     const char *table = plan_str(bytes, f->table), *other = plan_str(bytes, f->other_table),
@@ -89,8 +88,6 @@ static bool convert_key(struct exec *x, uint32_t from, const struct datum *value
     buf_done(&text);
     return rc == 0 && type_compare(from, value, &back) == 0;
 }
-
-enum { FOREIGN_COLUMNS_MAX = 64 };
 
 struct search {
     const struct plan_foreign_key *f;
@@ -334,164 +331,43 @@ static int find_row(struct target *t, const struct plan_foreign_key *f, struct k
     return rc;
 }
 
-/* The key's values in the constraint's order. */
-static void take_key(struct target *t, const struct plan_foreign_key *f, const struct batch *rows,
-                     uint32_t row, uint32_t *types, struct datum *values)
+/* ---- which rows are affected ---- */
+
+static uint32_t read_key(const struct target *t, const struct plan_foreign_key *f,
+                         const struct batch *rows, uint32_t row, struct datum *values)
 {
-    const struct plan *bytes = &t->x->plan->plan;
+    uint32_t null_count = 0;
     for (uint32_t k = 0; k < f->columns.n; k++) {
-        uint32_t c = plan_list_get(bytes, f->columns, k), at = plan_list_get(bytes, f->places, k);
-        types[at] = t->cols[c]->type_oid;
-        values[at] = vec_datum(&rows->cols[c], row);
+        values[k] = vec_datum(&rows->cols[plan_list_get(&t->x->plan->plan, f->columns, k)], row);
+        null_count += values[k].null;
     }
+    return null_count;
 }
 
-static int tell_session(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                        const struct batch *rows, const struct batch *moved, uint32_t row,
-                        char action, bool *settled, struct err *err)
+static bool is_equal_key(const struct target *t, const struct plan_foreign_key *f,
+                         const struct datum *a, const struct datum *b)
 {
-    struct exec *x = fk->t->x;
-    uint32_t types[FOREIGN_COLUMNS_MAX];
-    struct datum key[FOREIGN_COLUMNS_MAX], new_key[FOREIGN_COLUMNS_MAX];
-    take_key(fk->t, f, rows, row, types, key);
-    if (moved)
-        take_key(fk->t, f, moved, row, types, new_key);
-    struct exec_foreign event = {.constraint_oid = f->oid,
-                                 .child_oid = f->reverse ? f->other_oid : fk->t->plan->table_oid,
-                                 .reverse = f->reverse,
-                                 .action = action,
-                                 .n = f->columns.n,
-                                 .types = types,
-                                 .key = key,
-                                 .new_key = moved ? new_key : NULL};
-    if (bug_if(!x->env.foreign, err))
-        return err->code;
-    bool computes = compute_hold(x->env.task);
-    int rc = x->env.foreign(x->env.foreign_ctx, x->env.task, &event, settled, err);
-    compute_close(x->env.task, computes);
-    return rc;
-}
-
-static bool same_key(struct target *t, const struct plan_foreign_key *f, const struct batch *a,
-                     uint32_t at_a, const struct batch *b, uint32_t at_b)
-{
-    const struct plan *bytes = &t->x->plan->plan;
-    for (uint32_t k = 0; k < f->columns.n; k++) {
-        uint32_t c = plan_list_get(bytes, f->columns, k);
-        struct datum x = vec_datum(&a->cols[c], at_a), y = vec_datum(&b->cols[c], at_b);
-        if (x.null != y.null || (!x.null && type_compare(t->cols[c]->type_oid, &x, &y) != 0))
+    for (uint32_t k = 0; k < f->columns.n; k++)
+        if (a[k].null != b[k].null ||
+            (!a[k].null && type_compare(own_type(t, f, k), &a[k], &b[k]) != 0))
             return false;
-    }
     return true;
 }
 
-/* moved: the row's new version, at the same place; NULL: none. */
-static int check_row(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                     struct kv_read *read, struct batch *rows, const struct batch *moved,
-                     uint32_t row, struct err *err)
-{
-    struct target *t = fk->t;
-    const struct plan *bytes = &t->x->plan->plan;
-    struct datum values[FOREIGN_COLUMNS_MAX];
-    uint32_t nulls = 0, n = f->columns.n;
-    if (bug_if(n > FOREIGN_COLUMNS_MAX, err))
-        return err->code;
-    for (uint32_t k = 0; k < n; k++) {
-        values[k] = vec_datum(&rows->cols[plan_list_get(bytes, f->columns, k)], row);
-        nulls += values[k].null;
-    }
-    if (nulls == n || (nulls && (f->reverse || !f->match_full)))
-        return 0;
-    if (nulls)
-        return report_foreign(t, f, rows, row, err);
-    bool found, seen, settled = false;
-    int rc = 0;
-    if (f->action) {
-        rc = tell_session(fk, f, rows, moved, row, f->action, &settled, err);
-        if (rc || (f->action != 'd' && t->x->read.isolation == KV_READ_COMMITTED))
-            return rc;
-        if (f->action == 'c' && moved && same_key(t, f, rows, row, moved, row))
-            return 0; /* only spelled anew: whoever points at it has a parent */
-        /* A row whose default is the very key that goes still points at it; so does one that others
-         * wrote since this transaction's snapshot, which the action did not see. */
-        rc = kv_read_latest(t->x->env.task, t->x->env.txn, &t->x->plan->schemas[f->schema], 1, read,
-                            err);
-        settled = false;
-    }
-    bool may_go = f->reverse && f->deferrable && !f->action;
-    if (rc == 0)
-        rc = find_row(t, f, read, values, may_go, &seen, &found, err);
-    if (rc || found != f->reverse)
-        return rc;
-    bool changed = seen || (f->action && f->action != 'd'); /* since the snapshot */
-    if (f->deferrable && !f->action)
-        rc = tell_session(fk, f, rows, NULL, row, 0, &settled, err);
-    if (!rc && !settled && may_go) { /* asked now: its end is waited for */
-        rc = find_row(t, f, read, values, false, &seen, &found, err);
-        settled = !found;
-    }
-    if (rc || settled)
-        return rc;
-    if (changed)
-        return err_set(err, ERR_SERIALIZATION_FAILURE,
-                       "could not serialize access due to concurrent update");
-    return report_foreign(t, f, rows, row, err);
-}
-
-enum { NO_MOVE = UINT32_MAX }; /* row_table_find: not there */
-
-static const struct vec *key_vectors(struct target *t, const struct plan_foreign_key *f,
-                                     struct batch *rows, uint64_t **hashes, struct arena *arena)
-{
-    const struct plan *bytes = &t->x->plan->plan;
-    uint32_t cols[FOREIGN_COLUMNS_MAX], types[FOREIGN_COLUMNS_MAX], n = f->columns.n;
-    struct vec *keys = arena_array(arena, struct vec, n + 1);
-    for (uint32_t k = 0; k < n; k++) {
-        cols[k] = plan_list_get(bytes, f->columns, k);
-        types[k] = t->cols[cols[k]]->type_oid;
-    }
-    keys_canon(t->x, rows, cols, types, n, keys, arena);
-    *hashes = arena_array(arena, uint64_t, rows->n_rows + 1);
-    keys_hash(keys, n, rows->n_rows, *hashes);
-    return keys;
-}
-
-/* A removed key that the same statement gave to another row is still there: the keys it gave. */
-static void list_added(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                       struct row_table *added_keys)
-{
-    for (uint32_t b = 0; b < fk->added.n; b++) {
-        struct batch *rows = fk->added.batches[b];
-        uint64_t *hashes;
-        bool added;
-        const struct vec *keys = key_vectors(fk->t, f, rows, &hashes, added_keys->arena);
-        for (uint32_t r = 0; r < rows->n_rows; r++)
-            row_table_find(added_keys, keys, r, hashes[r], true, &added);
-    }
-}
-
-/* ---- ON UPDATE CASCADE ---- */
-
-/* A row whose key changed, among all of its statement. */
-struct move {
-    uint32_t batch, row;
-    uint32_t next; /* the move to the key that this one leaves, or NO_MOVE */
-    bool waits;    /* another move leaves the key that this one takes */
-};
-
-bool foreign_is_spelled_anew(struct target *t, const struct plan_foreign_key *f,
-                             const struct batch *old, const struct batch *new, uint32_t row)
+/* Equal keys can still differ, such as 1.0 and 1.00, -0 and 0, or 'a' and 'A' in citext. */
+static bool has_other_text(struct target *t, const struct plan_foreign_key *f,
+                           const struct datum *old, const struct datum *new_key)
 {
     bool differs = false;
     for (uint32_t k = 0; k < f->columns.n && !differs; k++) {
-        uint32_t c = plan_list_get(&t->x->plan->plan, f->columns, k);
-        struct datum x = vec_datum(&old->cols[c], row), y = vec_datum(&new->cols[c], row);
-        if (x.null || (x.kind != PHYS_BYTES && y.kind == x.kind && x.dec_scale == y.dec_scale) ||
-            (x.kind == PHYS_BYTES && y.kind == x.kind && view_equal(&x.u.bytes, &y.u.bytes)))
+        const struct datum *a = &old[k], *b = &new_key[k];
+        if (a->kind == b->kind && a->dec_scale == b->dec_scale &&
+            (a->kind == PHYS_BYTES ? view_equal(&a->u.bytes, &b->u.bytes)
+                                   : memcmp(&a->u, &b->u, phys_width[a->kind]) == 0))
             continue;
         struct buf was = {0}, is = {0};
-        target_put_value(t, t->cols[c]->type_oid, &x, &was);
-        target_put_value(t, t->cols[c]->type_oid, &y, &is);
+        target_put_value(t, own_type(t, f, k), a, &was);
+        target_put_value(t, own_type(t, f, k), b, &is);
         differs = strcmp(buf_text(&was), buf_text(&is)) != 0;
         buf_done(&was);
         buf_done(&is);
@@ -499,191 +375,341 @@ bool foreign_is_spelled_anew(struct target *t, const struct plan_foreign_key *f,
     return differs;
 }
 
-/* Moves are numbered as their old keys are in the table. Nothing points at a key with a null. */
-static uint32_t list_moves(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                           struct row_table *old_keys, struct move *moves)
+bool foreign_is_affected(struct target *t, const struct plan_foreign_key *f,
+                         const struct batch *old, const struct batch *new_rows, uint32_t row)
 {
-    uint32_t n = 0;
-    for (uint32_t b = 0; b < fk->removed.n; b++) {
-        struct batch *rows = fk->removed.batches[b];
-        uint64_t *hashes;
-        const struct vec *keys = key_vectors(fk->t, f, rows, &hashes, old_keys->arena);
-        for (uint32_t r = 0; r < rows->n_rows; r++) {
-            const struct batch *moved = fk->moved->batches[b];
-            bool added, skip = same_key(fk->t, f, rows, r, moved, r) &&
-                               !foreign_is_spelled_anew(fk->t, f, rows, moved, r);
-            for (uint32_t k = 0; k < f->columns.n; k++)
-                skip |= vec_is_null(&keys[k], r);
-            if (skip)
-                continue;
-            row_table_find(old_keys, keys, r, hashes[r], true, &added);
-            if (added)
-                moves[n++] = (struct move){.batch = b, .row = r, .next = NO_MOVE};
-        }
-    }
-    return n;
+    const struct batch *rows = f->reverse ? old : new_rows, *other = f->reverse ? new_rows : old;
+    struct datum values[FOREIGN_COLUMNS_MAX], other_values[FOREIGN_COLUMNS_MAX];
+    if (!rows)
+        return false;
+    uint32_t null_count = read_key(t, f, rows, row, values);
+    if (null_count == f->columns.n || (null_count && (f->reverse || !f->match_full)))
+        return false;
+    if (!other)
+        return true;
+    read_key(t, f, other, row, other_values);
+    if (!is_equal_key(t, f, values, other_values))
+        return true;
+    return (f->action || f->restricts) && has_other_text(t, f, values, other_values);
 }
 
-static void link_moves(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                       struct row_table *old_keys, struct move *moves, uint32_t n)
-{
-    const struct vec *keys = NULL;
-    uint64_t *hashes = NULL;
-    for (uint32_t i = 0; i < n; i++) {
-        if (i == 0 || moves[i].batch != moves[i - 1].batch)
-            keys =
-                key_vectors(fk->t, f, fk->moved->batches[moves[i].batch], &hashes, old_keys->arena);
-        uint32_t r = moves[i].row;
-        bool added;
-        uint32_t left = row_table_find(old_keys, keys, r, hashes[r], false, &added);
-        moves[i].waits = left != NO_MOVE && left != i;
-        if (moves[i].waits)
-            moves[left].next = i;
-    }
-}
+/* ---- requests to the session ---- */
 
-/* Each move takes along the rows that point at its old key. Those of one row must not arrive at a
- * key before another's have left it, or they would be taken further: the last of a chain of moves
- * goes first. Moves in a circle have no last. */
-static int cascade_moves(struct foreign_keys *fk, const struct plan_foreign_key *f,
-                         struct kv_read *read, struct err *err)
+/* Fills in the constraint and its keys, with the columns in the constraint's order. */
+static int ask_session(struct foreign_key *key, struct exec_foreign event,
+                       const struct datum *values, const struct datum *new_values, bool *settled,
+                       struct err *err)
 {
+    const struct plan_foreign_key *f = key->plan;
+    struct exec *x = key->target->x;
+    uint32_t types[FOREIGN_COLUMNS_MAX], n = f->columns.n;
     struct arena arena;
-    struct row_table old_keys;
-    if (bug_if(f->columns.n > FOREIGN_COLUMNS_MAX, err))
+    if (bug_if(!x->env.foreign, err))
         return err->code;
-    arena_init(&arena, fk->t->x->env.account);
-    row_table_init(&old_keys, f->columns.n, &arena);
-    struct move *moves = arena_array(&arena, struct move, fk->removed.rows + 1);
-    uint32_t n = list_moves(fk, f, &old_keys, moves), n_run = 0;
-    link_moves(fk, f, &old_keys, moves, n);
-    int rc = 0;
-    for (uint32_t i = 0; i < n && !rc; i++) {
-        for (uint32_t m = moves[i].waits ? NO_MOVE : i; m != NO_MOVE && !rc; m = moves[m].next) {
-            uint32_t b = moves[m].batch;
-            rc = check_row(fk, f, read, fk->removed.batches[b], fk->moved->batches[b], moves[m].row,
-                           err);
-            n_run++;
-        }
+    arena_init(&arena, x->env.account);
+    struct datum *keys = arena_array(&arena, struct datum, (size_t)(event.key_count + 1) * n);
+    for (uint32_t k = 0; k < n; k++) {
+        uint32_t at = plan_list_get(&x->plan->plan, f->places, k);
+        types[at] = own_type(key->target, f, k);
+        for (size_t i = 0; i < event.key_count; i++)
+            keys[i * n + at] = values[i * n + k];
+        if (new_values)
+            keys[n + at] = new_values[k];
     }
-    if (!rc && n_run < n) {
-        const struct plan *bytes = &fk->t->x->plan->plan;
-        rc = err_set(err, ERR_FEATURE_NOT_SUPPORTED,
-                     "rows that exchange their keys under ON UPDATE CASCADE are not supported");
-        err_detail(err, "Foreign key constraint \"%s\" on table \"%s\" follows the keys.",
-                   plan_str(bytes, f->name), plan_str(bytes, f->other_table));
-        err_hint(err, "Move one of the rows to an unused key first.");
-    }
-    row_table_done(&old_keys);
+    event.constraint_oid = f->oid;
+    event.child_oid = f->reverse ? f->other_oid : key->target->plan->table_oid;
+    event.reverse = f->reverse;
+    event.n = n;
+    event.types = types;
+    event.key = keys;
+    event.new_key = new_values ? keys + n : NULL;
+    bool computes = compute_hold(x->env.task);
+    int rc = x->env.foreign(x->env.foreign_ctx, x->env.task, &event, settled, err);
+    compute_close(x->env.task, computes);
     arena_done(&arena);
     return rc;
 }
 
-/* ---- all keys of a statement ---- */
-
-enum { PARENTS_KEPT_MAX = 16384 };
-
-/* Where the keys of a statement are searched. */
-struct searched {
-    const struct plan_foreign_key *f,
-        *last; /* the key; as it is for the storage that `read` is of */
-    struct kv_read read;
-    struct program choice;
-};
-
-static int turn_to_partition(struct exec *x, struct searched *s, uint32_t oid, struct err *err)
+int foreign_act(struct foreign_key *key, const struct datum *values, const struct datum *new_values,
+                uint32_t count, struct err *err)
 {
-    const struct plan *bytes = &x->plan->plan;
-    const struct plan_foreign_key *found = s->f;
-    for (uint32_t low = 0, high = s->f->partitions.n; low < high && found == s->f;) {
+    struct trigger_host *host = key->target->x->env.triggers;
+    struct exec_foreign event = {.action = key->plan->action, .key_count = count};
+    bool settled;
+    if (bug_if(!host, err))
+        return err->code;
+    host->action_queue = key->queue;
+    int rc = ask_session(key, event, values, new_values, &settled, err);
+    host->action_queue = NULL;
+    key->searched = NULL;
+    return rc;
+}
+
+/* A row whose default is the removed key still references it. So does a row that was committed
+ * after this transaction's snapshot, which the action did not see. */
+bool foreign_checks_action(const struct foreign_key *key)
+{
+    return key->plan->action == 'd' || key->target->x->read.isolation != KV_READ_COMMITTED;
+}
+
+int foreign_enforce(struct foreign_key *key, const struct datum *values,
+                    const struct datum *new_values, struct err *err)
+{
+    if (foreign_act(key, values, new_values, 1, err))
+        return err->code;
+    if (!foreign_checks_action(key) ||
+        (new_values && is_equal_key(key->target, key->plan, values, new_values)))
+        return 0;
+    return foreign_check(key, values, err);
+}
+
+/* ---- checking one key ---- */
+
+static const struct plan_foreign_key *find_partition(const struct plan *bytes,
+                                                     const struct plan_foreign_key *f, uint32_t oid)
+{
+    for (uint32_t low = 0, high = f->partitions.n; low < high;) {
         uint32_t middle = (low + high) / 2;
-        const struct plan_foreign_key *f =
-            plan_at(bytes, plan_list_get(bytes, s->f->partitions, middle), struct plan_foreign_key);
-        if (f->other_oid == oid)
-            found = f;
-        else if (f->other_oid < oid)
+        const struct plan_foreign_key *partition =
+            plan_at(bytes, plan_list_get(bytes, f->partitions, middle), struct plan_foreign_key);
+        if (partition->other_oid == oid)
+            return partition;
+        if (partition->other_oid < oid)
             low = middle + 1;
         else
             high = middle;
     }
-    if (found == s->last)
+    return f;
+}
+
+/* Returns the variant of the key for the partition that would hold the referenced row. */
+static int choose_partition(struct foreign_key *key, const struct datum *values,
+                            const struct plan_foreign_key **out, struct err *err)
+{
+    const struct plan_foreign_key *f = *out = key->plan;
+    struct exec *x = key->target->x;
+    if (!f->choice)
         return 0;
-    s->last = found;
-    return kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[found->schema], 1, &s->read,
+    if (program_is_absent(&key->choice) && program_open(x, f->choice, &key->choice, err))
+        return err->code;
+    struct batch *row = batch_for(x, key->target->n_row);
+    uint32_t type = TYPE_OID, n_ok;
+    struct vec oid;
+    row->n_rows = 1;
+    for (uint32_t k = 0; k < f->columns.n; k++)
+        vec_const(&row->cols[plan_list_get(&x->plan->plan, f->columns, k)], &values[k], 1,
+                  row->arena);
+    int rc = programs_eval(x, &key->choice, 1, &type, row, &oid, &n_ok, err);
+    if (!rc)
+        *out = find_partition(&x->plan->plan, f, (uint32_t)vec_datum(&oid, 0).u.i64);
+    batch_destroy(row);
+    return rc;
+}
+
+static int take_snapshot(struct foreign_key *key, const struct plan_foreign_key *f, struct err *err)
+{
+    struct exec *x = key->target->x;
+    if (key->searched == f)
+        return 0;
+    key->searched = f;
+    return kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[f->schema], 1, &key->read,
                           err);
 }
 
-/* other: the same rows' other versions, or NULL. stay: keys that need no look, or NULL: a parent's
- * that are there still; a child's that were looked for before, and are locked or waited for. */
-static int check_batch(struct foreign_keys *fk, struct searched *s, struct batch *rows,
-                       struct batch *other, struct row_table *stay, struct err *err)
+static bool has_null(const struct datum *values, uint32_t count)
 {
-    const struct plan_foreign_key *f = s->f;
-    uint64_t *hashes = NULL;
-    uint32_t type = TYPE_OID, n_ok;
-    struct vec oids;
-    bool added;
-    int rc = f->choice ? programs_eval(fk->t->x, &s->choice, 1, &type, rows, &oids, &n_ok, err) : 0;
-    const struct vec *keys = stay ? key_vectors(fk->t, f, rows, &hashes, rows->arena) : NULL;
-    for (uint32_t r = 0; r < rows->n_rows && !rc; r++) {
-        if (other && same_key(fk->t, f, rows, r, other, r))
-            continue;
-        bool keeps = stay && !f->reverse && stay->n < PARENTS_KEPT_MAX;
-        if (stay && row_table_find(stay, keys, r, hashes[r], keeps, &added) != NO_MOVE && !added)
-            continue;
-        if (f->choice)
-            rc = turn_to_partition(fk->t->x, s, (uint32_t)vec_datum(&oids, r).u.i64, err);
-        if (!rc)
-            rc = check_row(fk, s->last, &s->read, rows, f->reverse ? other : NULL, r, err);
-    }
-    return rc;
+    for (uint32_t k = 0; k < count; k++)
+        if (values[k].null)
+            return true;
+    return false;
 }
 
-static int check_key(struct foreign_keys *fk, const struct plan_foreign_key *f, struct err *err)
+int foreign_check(struct foreign_key *key, const struct datum *values, struct err *err)
 {
-    struct exec *x = fk->t->x;
-    struct batch_list *s = f->reverse ? &fk->removed : &fk->added;
-    /* UPDATE: the same rows' other versions. INSERT: removed are those of DO UPDATE alone. */
-    const struct batch_list *others = fk->moved;
-    if (!f->reverse)
-        others = fk->moved == &fk->added ? &fk->removed : NULL;
-    struct searched where = {f, f};
-    if (!s->n)
-        return 0;
-    /* Actions of the keys before this one have written. */
-    int rc =
-        kv_read_latest(x->env.task, x->env.txn, &x->plan->schemas[f->schema], 1, &where.read, err);
-    if (!rc && f->action == 'c' && fk->moved)
-        return cascade_moves(fk, f, &where.read, err);
-    if (!rc)
-        rc = program_open(x, f->choice, &where.choice, err);
-    struct arena arena;
-    struct row_table added;
-    bool may_stay = f->reverse && !f->action && !f->restricts && fk->added.n;
-    if (rc || bug_if(f->columns.n > FOREIGN_COLUMNS_MAX, err))
+    struct target *t = key->target;
+    const struct plan_foreign_key *f = key->plan;
+    if (has_null(values, f->columns.n))
+        return report_foreign(t, f, values, err);
+    /* Under NO ACTION another row may have taken the key, or the check may be deferred. The
+     * referencing row is therefore not locked before the session has been asked. */
+    bool is_no_action = f->reverse && !f->restricts && (!f->action || f->action == 'd');
+    bool seen, found, settled = false;
+    if (choose_partition(key, values, &f, err) || take_snapshot(key, f, err) ||
+        find_row(t, f, &key->read, values, is_no_action, &seen, &found, err))
         return err->code;
-    arena_init(&arena, x->env.account);
-    row_table_init(&added, f->columns.n, &arena);
-    if (may_stay)
-        list_added(fk, f, &added);
-    for (uint32_t b = 0; b < s->n && !rc; b++)
-        rc = check_batch(fk, &where, s->batches[b], others ? others->batches[b] : NULL,
-                         may_stay || (!f->reverse && s->rows > 1) ? &added : NULL, err);
-    row_table_done(&added);
-    arena_done(&arena);
+    if (found != f->reverse)
+        return 0;
+    bool is_concurrent = seen || (f->action && f->action != 'd');
+    struct exec_foreign event = {.key_count = 1,
+                                 .is_immediate = !f->deferrable || f->action,
+                                 .rechecks = f->reverse ? is_no_action : key->rows_may_be_gone};
+    if ((!event.is_immediate || event.rechecks) &&
+        ask_session(key, event, values, NULL, &settled, err))
+        return err->code;
+    if (!settled && is_no_action) {
+        if (find_row(t, f, &key->read, values, false, &seen, &found, err))
+            return err->code;
+        settled = !found;
+    }
+    if (settled)
+        return 0;
+    if (is_concurrent)
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "could not serialize access due to concurrent update");
+    return report_foreign(t, f, values, err);
+}
+
+/* ---- checking many keys ---- */
+
+struct probe {
+    const struct plan_foreign_key *f;
+    struct kv_span span;
+    uint32_t index; /* Of the key in the caller's array. */
+    bool is_seen, is_found;
+    struct bytes_view row_key;
+};
+
+static int compare_keys(const struct probe *a, const struct probe *b)
+{
+    if (a->f != b->f)
+        return a->f < b->f ? -1 : 1;
+    struct bytes_view x = view_of(a->span.start, a->span.start_len);
+    struct bytes_view y = view_of(b->span.start, b->span.start_len);
+    return view_compare(&x, &y);
+}
+
+static int compare_probes(const void *left, const void *right)
+{
+    const struct probe *a = left, *b = right;
+    int order = compare_keys(a, b);
+    return order ? order : (a->index > b->index) - (a->index < b->index);
+}
+
+/* Sets is_found and row_key of the probes, which are sorted, distinct and of one storage. */
+static int scan_probes(struct exec *x, const struct kv_read *read, struct probe *probes,
+                       uint32_t count, struct arena *arena, struct err *err)
+{
+    struct kv_span *spans = arena_array(arena, struct kv_span, count);
+    for (uint32_t i = 0; i < count; i++) {
+        spans[i] = probes[i].span;
+        spans[i].wants_one = !spans[i].point;
+        probes[i].is_found = false;
+    }
+    struct kv_scan_spec spec = {.schema = x->plan->schemas[probes[0].f->schema],
+                                .spans = spans,
+                                .n_spans = count,
+                                .with_key = true,
+                                .with_span = true};
+    struct kv_scan *scan;
+    struct batch *rows;
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, read, &spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &rows, err)) && rows) {
+        for (uint32_t c = 0; c < rows->n_cols; c++)
+            vec_flatten(&rows->cols[c], rows->sel, rows->n_sel, rows->arena);
+        for (uint32_t i = 0; i < batch_count(rows); i++) {
+            struct probe *probe = &probes[vec_datum(&rows->cols[1], batch_row(rows, i)).u.i32];
+            struct datum row_key = vec_datum(&rows->cols[0], batch_row(rows, i));
+            if (!probe->is_found)
+                probe->row_key = datum_copy(&row_key, arena).u.bytes;
+            probe->is_found = true;
+        }
+        task_tick(x->env.task, batch_count(rows));
+        batch_destroy(rows);
+    }
+    kv_scan_close(x->env.task, scan);
     return rc;
 }
 
-int foreign_check(struct foreign_keys *fk, struct err *err)
+/* Locks the referenced rows that were found. A key passes if its row has not changed meanwhile. */
+static int lock_probes(struct foreign_key *key, const struct probe *probes, uint32_t count,
+                       bool *passes, struct arena *arena, struct err *err)
 {
-    const struct plan *bytes = &fk->t->x->plan->plan;
-    for (uint32_t i = 0; i < fk->t->plan->foreign_keys.n; i++) {
-        int rc = check_key(fk,
-                           plan_at(bytes, plan_list_get(bytes, fk->t->plan->foreign_keys, i),
-                                   struct plan_foreign_key),
-                           err);
-        if (rc)
-            return rc;
+    struct exec *x = key->target->x;
+    struct bytes_view *row_keys = arena_array(arena, struct bytes_view, count);
+    uint32_t *indexes = arena_array(arena, uint32_t, count);
+    uint8_t *results = arena_array(arena, uint8_t, count);
+    struct kv_lock_request request = {.schema = x->plan->schemas[probes[0].f->schema],
+                                      .read = &key->read,
+                                      .mode = KV_LOCK_KEY_SHARE,
+                                      .wait = KV_WAIT,
+                                      .keys = row_keys};
+    for (uint32_t i = 0; i < count; i++) {
+        if (!probes[i].is_seen || !probes[i].is_found)
+            continue;
+        indexes[request.n_rows] = probes[i].index;
+        row_keys[request.n_rows++] = probes[i].row_key;
+    }
+    struct batch *changed = NULL;
+    int rc =
+        request.n_rows ? kv_lock(x->env.task, x->env.txn, &request, results, &changed, err) : 0;
+    batch_destroy(changed);
+    for (uint32_t i = 0; !rc && i < request.n_rows; i++)
+        passes[indexes[i]] = results[i] == KV_ROW_OK;
+    return rc;
+}
+
+static int check_probes(struct foreign_key *key, struct probe *probes, uint32_t count, bool *passes,
+                        struct arena *arena, struct err *err)
+{
+    struct exec *x = key->target->x;
+    bool needs_snapshot = !key->plan->reverse && x->read.isolation != KV_READ_COMMITTED;
+    if (needs_snapshot) {
+        struct kv_read snapshot = kv_read_now(x->env.txn, &x->read);
+        if (scan_probes(x, &snapshot, probes, count, arena, err))
+            return err->code;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        probes[i].is_seen = !needs_snapshot || probes[i].is_found;
+    if (take_snapshot(key, probes[0].f, err) ||
+        scan_probes(x, &key->read, probes, count, arena, err))
+        return err->code;
+    if (!key->plan->reverse)
+        return lock_probes(key, probes, count, passes, arena, err);
+    for (uint32_t i = 0; i < count; i++)
+        passes[probes[i].index] = !probes[i].is_found;
+    return 0;
+}
+
+/* Makes a probe for each key that an index can be searched for. A key that fails here is left to
+ * foreign_check, which reports the error in its turn. */
+static uint32_t make_probes(struct foreign_key *key, const struct datum *values, uint32_t count,
+                            struct probe *probes, struct arena *arena)
+{
+    uint32_t n = key->plan->columns.n, probe_count = 0;
+    struct err ignored;
+    for (uint32_t i = 0; i < count; i++, values += n) {
+        struct datum converted[FOREIGN_COLUMNS_MAX];
+        struct search search = {0};
+        compute_tick(1);
+        if (has_null(values, n) || choose_partition(key, values, &search.f, &ignored) ||
+            search.f->full_scan || !convert_keys(key->target, search.f, values, arena, converted) ||
+            search_key(key->target, &search, converted, arena, &ignored))
+            continue;
+        probes[probe_count++] =
+            (struct probe){.f = search.f, .span = search.spec.spans[0], .index = i};
+    }
+    return probe_count;
+}
+
+int foreign_check_batch(struct foreign_key *key, const struct datum *values, uint32_t count,
+                        bool *passes, struct arena *arena, struct err *err)
+{
+    struct probe *probes = arena_array(arena, struct probe, count);
+    uint32_t probe_count = make_probes(key, values, count, probes, arena), distinct = 0;
+    qsort(probes, probe_count, sizeof *probes, compare_probes);
+    for (uint32_t i = 0; i < probe_count; i++) {
+        if (!distinct || compare_keys(&probes[distinct - 1], &probes[i]) != 0)
+            probes[distinct++] = probes[i];
+        else /* The check of the first row that references a key decides for the others. */
+            passes[probes[i].index] = !key->plan->reverse;
+    }
+    for (uint32_t first = 0, end = 0; first < distinct; first = end) {
+        while (end < distinct && probes[end].f == probes[first].f)
+            end++;
+        if (check_probes(key, probes + first, end - first, passes, arena, err))
+            return err->code;
     }
     return 0;
 }

@@ -19,6 +19,7 @@ struct trigger_call {
     struct datum old_table, new_table;
 };
 
+struct after_queue;
 struct batch;
 
 /* One of the statements that rules have made of the one that runs. */
@@ -42,6 +43,13 @@ struct trigger_host {
     int (*is_quiet)(void *ctx, struct task *task, uint32_t trigger_oid, bool *quiet,
                     struct err *err);
     int (*run_step)(void *ctx, struct task *task, struct step_call *call, struct err *err);
+    /* Returns whether the result of deleting rows from these tables is the same in whichever order
+     * the referential actions run. */
+    bool (*is_order_free)(void *ctx, const uint32_t *table_oids, uint32_t count);
+    /* Removes the values from a constraint violation if the user may not read the table. */
+    void (*hide_detail)(void *ctx, uint32_t table_oid, struct err *err);
+    /* While the session starts a referential action: the queue that receives its events. */
+    struct after_queue *action_queue;
     /* session_replication_role = replica: only triggers enabled for that fire, and foreign keys
      * neither check nor act. */
     bool is_replica;

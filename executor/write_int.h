@@ -43,8 +43,8 @@ struct target {
     /* Of the rows that were noted, when the statement ends (exclusion_end_statement). */
     int (*check_rows)(struct target *t, struct err *err);
     struct triggers *triggers; /* trigger.h */
-    /* What they do at the end of the statement; NULL: there are none. */
-    int (*at_end)(struct target *t, struct err *err);
+    struct after_source *after_source; /* after_queue.h; NULL until it has queued an event */
+    bool is_settled_later;             /* check_rows waits for the other writers */
     uint32_t writes_seen;      /* target_watch */
     const uint32_t *ids;       /* target_ids, once they were needed for that */
 };
@@ -130,8 +130,11 @@ int target_replace(struct target *t, struct batch *old, struct batch *new_rows, 
  * keep their keys. results: as kv_write_unchanged has them. */
 int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint32_t n,
                            struct batch *new_rows, uint8_t *results, struct err *err);
-/* target_replace for a statement of many batches. */
-int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
+/* The two halves of target_replace. A statement of many batches that changes unique keys removes
+ * the old entries of all batches before it adds new ones. */
+int target_replace_old(struct target *t, struct batch *old, struct batch *new_rows,
+                       struct err *err);
+int target_replace_new(struct target *t, struct batch *old, struct batch *new_rows,
                        struct err *err);
 /* leaving: NULL, or the keys of rows that go to another table. They are stored as having moved to
  * where they were, which tells who waits for one that it was not deleted (relock.c). */
@@ -147,17 +150,5 @@ uint32_t *target_ids(struct target *t);
  * not wait). *row NULL: gone. key: the table's key of it, in the row's arena. */
 int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,
                  struct batch **row, struct bytes_view *key, struct err *err);
-
-/* Foreign keys: old and new rows gathered over the statement. */
-struct foreign_keys {
-    struct target *t;
-    bool waits; /* for writers_finish */
-    struct batch_list added, removed;
-    const struct batch_list *moved; /* what became of the removed ones, pairwise; NULL: deleted */
-};
-int foreign_check(struct foreign_keys *f, struct err *err);
-/* Of keys that are equal, as 'a' and 'A' of citext or 1.0 and 1.00: CASCADE hands that on. */
-bool foreign_is_spelled_anew(struct target *t, const struct plan_foreign_key *f,
-                             const struct batch *old, const struct batch *new, uint32_t row);
 
 #endif

@@ -139,8 +139,6 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
     const bool *pick = pick_changed(t, x, old, new_rows, arena);
     const struct plan_target_index *ix = t->indexes[x].plan;
     c->gone.arena = c->added.arena = arena;
-    if (t->indexes[x].exclusion && target_note_rows(t, x, new_rows, pick, err))
-        return err->code;
     if (ix->items.n)
         return target_compare_items(t, x, old, new_rows, pick, &c->gone, &c->added, err);
     int rc = target_keys(t, x, old, pick, old_keys, arena, err);
@@ -225,18 +223,39 @@ static int insert_new(struct target *t, struct batch *new_rows, struct index_cha
     return rc;
 }
 
-int target_replace(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+enum { REPLACE_OLD = 1, REPLACE_NEW = 2 };
+
+static int replace_rows(struct target *t, struct batch *old, struct batch *new_rows,
+                        uint32_t halves, struct err *err)
 {
     struct arena arena;
     struct index_change *changes;
     arena_init(&arena, t->x->env.account);
     int rc = compare_all(t, old, new_rows, &changes, &arena, err);
-    if (rc == 0)
+    for (uint32_t x = t->first_index; rc == 0 && (halves & REPLACE_NEW) && x < t->n_indexes; x++)
+        if (t->indexes[x].exclusion)
+            rc = target_note_rows(t, x, new_rows, pick_changed(t, x, old, new_rows, &arena), err);
+    if (rc == 0 && (halves & REPLACE_OLD))
         rc = delete_old(t, old, changes, &arena, err);
-    if (rc == 0)
+    if (rc == 0 && (halves & REPLACE_NEW))
         rc = insert_new(t, new_rows, changes, &arena, err);
     arena_done(&arena);
     return rc;
+}
+
+int target_replace(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_OLD | REPLACE_NEW, err);
+}
+
+int target_replace_old(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_OLD, err);
+}
+
+int target_replace_new(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_NEW, err);
 }
 
 int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint32_t n,
@@ -256,24 +275,6 @@ int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint
                          .read_ts = x->read.read_ts};
     x->wrote = true;
     return rc ? rc : kv_write_unchanged(x->env.task, x->env.txn, &w, results, err);
-}
-
-int target_replace_all(struct target *t, struct batch_list *old, struct batch_list *new_rows,
-                       struct err *err)
-{
-    struct arena arena;
-    arena_init(&arena, t->x->env.account);
-    struct index_change **changes = arena_array(&arena, struct index_change *, old->n + 1);
-    int rc = 0;
-    for (uint32_t b = 0; rc == 0 && b < old->n; b++) {
-        rc = compare_all(t, old->batches[b], new_rows->batches[b], &changes[b], &arena, err);
-        if (rc == 0)
-            rc = delete_old(t, old->batches[b], changes[b], &arena, err);
-    }
-    for (uint32_t b = 0; rc == 0 && b < old->n; b++)
-        rc = insert_new(t, new_rows->batches[b], changes[b], &arena, err);
-    arena_done(&arena);
-    return rc;
 }
 
 int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,

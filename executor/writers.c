@@ -1,7 +1,7 @@
 #include "executor/writers.h"
 
-#include "executor/trigger_host.h"
-#include "executor/write_int.h"
+#include "executor/after_queue.h"
+#include "executor/trigger.h"
 
 struct written {
     struct written *next;
@@ -11,7 +11,7 @@ struct written {
 
 struct unsettled {
     struct unsettled *next;
-    struct foreign_keys *keys;
+    struct target *target;
 };
 
 struct writers {
@@ -62,44 +62,54 @@ void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, u
     }
 }
 
-static int check_keys(struct foreign_keys *f, struct err *err)
+int writers_settle(struct target *t, struct plan_role role, struct err *err)
 {
-    const struct trigger_host *host = f->t->x->env.triggers;
-    int rc = f->t->check_rows(f->t, err);
-    if (!rc && !(host && host->is_replica))
-        rc = foreign_check(f, err);
-    batch_list_clear(&f->added);
-    batch_list_clear(&f->removed);
-    return rc || !f->t->at_end ? rc : f->t->at_end(f->t, err);
-}
-
-int writers_settle(struct foreign_keys *f, bool shares, struct err *err)
-{
-    if (!shares)
-        return check_keys(f, err);
-    if (f->waits)
+    if (after_queue_add_statement(t, err))
+        return err->code;
+    if (!role.shares) {
+        if (t->check_rows && t->check_rows(t, err))
+            return err->code;
+        /* The consumer of RETURNING may stop before the last row. */
+        return role.returns ? after_queue_fire(t->x, err) : 0;
+    }
+    if (t->is_settled_later || !t->check_rows)
         return 0;
-    f->waits = true;
-    struct writers *all = writers_of(f->t->x);
-    struct unsettled *u = op_alloc(f->t->x, sizeof *u);
-    u->keys = f;
+    t->is_settled_later = true;
+    struct writers *all = writers_of(t->x);
+    struct unsettled *u = op_alloc(t->x, sizeof *u);
+    u->target = t;
     *all->last = u;
     all->last = &u->next;
     return 0;
 }
 
-int writers_finish(struct exec *x, struct err *err)
+bool writers_interleave(const struct target *t, struct plan_role role)
 {
-    int rc = 0;
-    for (struct unsettled *u; !rc && x->writers && (u = x->writers->first);) {
-        x->writers->first = u->next;
-        rc = check_keys(u->keys, err);
-    }
-    return rc;
+    return role.shares && role.returns && !role.counts && triggers_follow_rows(t);
 }
 
-void writers_close(struct exec *x)
+static int finish_writers(struct exec *x, struct err *err)
+{
+    for (struct unsettled *u; x->writers && (u = x->writers->first);) {
+        x->writers->first = u->next;
+        if (u->target->check_rows(u->target, err))
+            return err->code;
+    }
+    return after_queue_fire(x, err);
+}
+
+static void close_writers(struct exec *x)
 {
     for (struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
         row_table_done(&w->keys);
+    after_queue_detach(x);
+}
+
+void writers_open(struct exec *x)
+{
+    if (x->finish_writers)
+        return;
+    x->finish_writers = finish_writers;
+    x->close_writers = close_writers;
+    after_queue_attach(x);
 }

@@ -9,16 +9,10 @@ struct fire_op {
     struct op op;
     const struct plan_fire *plan;
     struct target target;
-    struct foreign_keys end; /* has none: its place among the writers that wait for the end */
     struct program *set;
     uint32_t *types;
     bool done;
 };
-
-static int check_nothing(struct target *t, struct err *err)
-{
-    return 0;
-}
 
 static int compute_new_rows(struct fire_op *f, struct batch *old, struct batch *new_rows,
                             struct err *err)
@@ -76,11 +70,13 @@ static int write_instead(struct fire_op *f, struct batch *take_in, struct batch 
     return rc;
 }
 
-static int pull(struct fire_op *f, struct batch **out, struct err *err)
+static int pull(struct fire_op *f, bool by_row, struct batch **out, struct err *err)
 {
     struct target **whole = writers_whole(f->op.x), *outer = *whole;
     *whole = &f->target;
-    int rc = op_next(f->op.child[0], BATCH_ROWS, out, err);
+    if (!f->plan->instead)
+        f->op.child[0]->by_row |= f->op.by_row;
+    int rc = op_next(f->op.child[0], by_row && f->plan->instead ? 1 : BATCH_ROWS, out, err);
     *whole = outer;
     return rc;
 }
@@ -88,14 +84,14 @@ static int pull(struct fire_op *f, struct batch **out, struct err *err)
 static int next_fire(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct fire_op *f = (struct fire_op *)op;
-    bool by_row;
+    bool by_row = false;
     int rc = f->target.triggers ? triggers_begin(&f->target, &by_row, err) : 0;
     while (!rc && !*out && !f->done) {
         struct batch *in = NULL;
-        rc = pull(f, &in, err);
+        rc = pull(f, op->by_row || op->x->sees_writes, &in, err);
         f->done = !rc && !in;
         if (f->done)
-            rc = writers_settle(&f->end, f->plan->role.shares, err);
+            rc = writers_settle(&f->target, f->plan->role, err);
         else if (!rc && f->plan->instead)
             rc = write_instead(f, in, out, err);
         else
@@ -104,31 +100,26 @@ static int next_fire(struct op *op, uint32_t rows_max, struct batch **out, struc
     return rc;
 }
 
-static void close_fire(struct op *op)
+static void rewind_fire(struct op *op)
 {
-    triggers_close(&((struct fire_op *)op)->target);
+    ((struct fire_op *)op)->done = false;
 }
 
-static const struct op_vtable fire_vtable = {next_fire, NULL, close_fire};
+static const struct op_vtable fire_vtable = {next_fire, rewind_fire, NULL};
 
 int op_plan_fire(struct exec *x, const struct plan_fire *plan, struct op **out, struct err *err)
 {
-    struct exec *before = x->env.before;
     if (!x->env.txn)
         return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+    writers_open(x);
     if (op_new(x, &plan->op, sizeof(struct fire_op), &fire_vtable, out, err))
         return err->code;
     struct fire_op *f = (struct fire_op *)*out;
-    struct target *t = f->end.t = &f->target;
+    struct target *t = &f->target;
     f->plan = plan;
     f->op.pure = false;
     if (target_open(x, plan->target, t, err) || triggers_open(t, err))
         return err->code;
-    t->check_rows = check_nothing;
-    if (before && before->root->vt == &fire_vtable) {
-        triggers_take_over(t, &((struct fire_op *)before->root)->target);
-        x->affected = before->affected;
-    }
     f->set = op_alloc(x, sizeof *f->set * (plan->set.n + 1));
     f->types = op_alloc(x, sizeof *f->types * (plan->set.n + 1));
     for (uint32_t i = 0; i < plan->set.n; i++) {

@@ -4,6 +4,8 @@
 
 #include "base/compute.h"
 #include "base/optimization.h"
+#include "executor/after_queue.h"
+#include "executor/batch_queue.h"
 #include "executor/exclusion.h"
 #include "executor/trigger.h"
 #include "executor/write_int.h"
@@ -15,12 +17,9 @@ struct insert_op {
     struct op op;
     const struct plan_insert *plan;
     struct target target;
-    struct foreign_keys foreign;
-    struct batch_list moved; /* foreign.moved: what DO UPDATE made of rows */
     struct program *set;
     struct program where;
-    struct batch_list out;    /* RETURNING: rows as stored */
-    uint32_t at;
+    struct batch_queue out; /* RETURNING: rows as stored */
     bool done, returns, bulk;
     uint8_t lock; /* enum kv_lock_mode of the rows it finds in the way */
     /* Indexes as they are written: arbiters first, for a row that conflicts there is not inserted,
@@ -187,26 +186,14 @@ static int return_rows(struct insert_op *ins, const struct batch *rows, bool upd
     if (!ins->returns)
         return 0;
     if (ins->op.plan->n_cols <= n)
-        return batch_list_add(ins->op.x, &ins->out, rows, "INSERT", err);
+        return batch_queue_push(ins->op.x, &ins->out, rows, "INSERT", err);
     struct batch with = *rows;
     struct datum xmax = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = updated};
     with.cols = arena_array(rows->arena, struct vec, n + 1);
     memcpy(with.cols, rows->cols, n * sizeof *with.cols);
     vec_const(&with.cols[n], &xmax, rows->n_rows, rows->arena);
     with.n_cols = n + 1;
-    return batch_list_add(ins->op.x, &ins->out, &with, "INSERT", err);
-}
-
-/* DO UPDATE: both ends of its foreign keys may have changed. */
-static int note_update(struct insert_op *ins, const struct batch *old, const struct batch *new_row,
-                       struct err *err)
-{
-    struct batch gone = *old;
-    gone.n_cols = ins->target.n_row;
-    int rc = batch_list_add(ins->op.x, &ins->foreign.removed, &gone, "INSERT", err);
-    if (rc == 0)
-        rc = batch_list_add(ins->op.x, &ins->moved, new_row, "INSERT", err);
-    return rc ? rc : batch_list_add(ins->op.x, &ins->foreign.added, new_row, "INSERT", err);
+    return batch_queue_push(ins->op.x, &ins->out, &with, "INSERT", err);
 }
 
 /* False: this statement wrote the row before. */
@@ -234,10 +221,8 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
         rc = target_check_untouched(t, old, key, "updated", err);
     if (rc == 0)
         rc = target_replace(t, old, new_row, err);
-    if (rc == 0 && t->plan->foreign_keys.n)
-        rc = note_update(ins, old, new_row, err);
-    if (rc == 0 && t->triggers)
-        rc = triggers_note(t, old, new_row, err);
+    if (rc == 0)
+        rc = after_queue_add_rows(t, old, new_row, err);
     if (rc == 0)
         rc = return_rows(ins, new_row, true, err);
     if (rc == 0 && ins->plan->role.counts)
@@ -396,10 +381,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         rc = check_written(ins, rows, &written, err);
         if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE || ins->plan->role.shares))
             rc = touch_rows(ins, &written, err);
-        if (rc == 0 && t->plan->foreign_keys.n)
-            rc = batch_list_add(x, &ins->foreign.added, &written, "INSERT", err);
-        if (rc == 0 && t->triggers)
-            rc = triggers_note(t, NULL, &written, err);
+        if (rc == 0)
+            rc = after_queue_add_rows(t, NULL, &written, err);
         if (rc == 0)
             rc = return_rows(ins, &written, false, err);
     }
@@ -452,7 +435,7 @@ static int run_insert(struct insert_op *ins, struct err *err)
     /* A COPY may go on in another execution, with other indexes. */
     ins->target.gathers = !looks && !ins->op.by_row && !ins->plan->role.shares && !x->env.source &&
                           ins->plan->on_conflict == PLAN_CONFLICT_ERROR;
-    while (!ins->op.by_row || ins->at == ins->out.n) {
+    while (!ins->op.by_row || batch_queue_is_empty(&ins->out)) {
         struct batch *in;
         /* DO UPDATE must see each of its own rows: they are taken one by one. */
         bool single = looks || ins->op.by_row || ins->plan->on_conflict == PLAN_CONFLICT_UPDATE;
@@ -480,43 +463,32 @@ static int run_insert(struct insert_op *ins, struct err *err)
     }
     if (target_write_gathered(&ins->target, ins->bulk, err))
         return err->code;
-    return ins->done ? writers_settle(&ins->foreign, ins->plan->role.shares, err) : 0;
+    return ins->done ? writers_settle(&ins->target, ins->plan->role, err) : 0;
 }
 
 static int next_insert(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct insert_op *ins = (struct insert_op *)op;
-    if (!ins->done) {
+    if (!ins->done && batch_queue_is_empty(&ins->out)) {
         int rc = run_insert(ins, err);
         if (rc)
             return rc;
     }
-    if (ins->at == ins->out.n)
-        return 0;
-    *out = ins->out.batches[ins->at];
-    ins->out.batches[ins->at++] = NULL;
-    return 0;
+    return batch_queue_pop(op->x, &ins->out, out, err);
 }
 
 static void close_insert(struct op *op)
 {
     struct insert_op *ins = (struct insert_op *)op;
-    batch_list_clear(&ins->out);
-    batch_list_clear(&ins->foreign.added);
-    batch_list_clear(&ins->foreign.removed);
-    batch_list_clear(&ins->moved);
+    batch_queue_clear(&ins->out);
     target_drop_gathered(&ins->target);
-    triggers_close(&ins->target);
 }
 
 /* For a partition's next rows, of the same statement. */
 static void rewind_insert(struct op *op)
 {
     struct insert_op *ins = (struct insert_op *)op;
-    batch_list_clear(&ins->out);
-    if (!ins->plan->role.shares)
-        batch_list_clear(&ins->moved);
-    ins->at = 0;
+    batch_queue_clear(&ins->out);
     ins->done = false;
 }
 
@@ -553,11 +525,7 @@ static int take_over(struct insert_op *ins, struct exec *before, struct err *err
     if (bug_if(before->root->vt != &insert_vtable || ins->returns, err))
         return err->code;
     struct insert_op *old = (struct insert_op *)before->root;
-    ins->op.x->affected = before->affected;
     exclusion_take_over(&ins->target, &old->target);
-    triggers_take_over(&ins->target, &old->target);
-    ins->foreign.added = old->foreign.added;
-    old->foreign.added = (struct batch_list){0};
     return 0;
 }
 
@@ -565,6 +533,7 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
 {
     if (!x->env.txn)
         return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+    writers_open(x);
     int rc = op_new(x, &plan->op, sizeof(struct insert_op), &insert_vtable, out, err);
     if (rc)
         return rc;
@@ -572,11 +541,10 @@ int op_plan_insert(struct exec *x, const struct plan_insert *plan, struct op **o
     ins->plan = plan;
     ins->op.pure = false;
     ins->returns = plan->role.returns;
-    ins->foreign.t = &ins->target;
-    ins->foreign.moved = &ins->moved;
     rc = target_open(x, plan->target, &ins->target, err);
     if (rc == 0)
         rc = triggers_open(&ins->target, err);
+    ins->op.by_row = writers_interleave(&ins->target, plan->role);
     ins->target.check_rows = exclusion_end_statement;
     if (rc == 0)
         order_indexes(ins);

@@ -1,8 +1,9 @@
 /* modify.c: UPDATE and DELETE.
  *
- * All input is read before the first write. Each row is locked; if it changed since the statement's
- * snapshot (READ COMMITTED), the statement's qualification runs again on the new version with the
- * other relations' columns as they were read.
+ * All input is read before the first write, unless a volatile function could tell the difference.
+ * Each row is locked; if it changed since the statement's snapshot (READ COMMITTED), the
+ * statement's qualification runs again on the new version with the other relations' columns as they
+ * were read.
  *
  * Many rows that nothing else in the statement minds are written with the request that locks them
  * (kv_write_unchanged); only those that have changed go the way above. A DELETE sends several
@@ -12,6 +13,9 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/optimization.h"
+#include "executor/after_queue.h"
+#include "executor/batch_queue.h"
 #include "executor/exclusion.h"
 #include "executor/relock.h"
 #include "executor/removals.h"
@@ -20,17 +24,17 @@
 #include "executor/writers.h"
 #include "types/type/type.h"
 
-enum { MANY_ROWS = 64 };
-
 struct modify_op {
     struct op op;
     const struct plan_modify *plan;
     struct target target;
-    struct foreign_keys foreign;
     struct program *set;
     struct program recheck;
     struct relock lock;
-    struct batch_list in, old_rows, new_rows, out;
+    struct batch_queue in, out;
+    /* Pairs of old and new batches whose new index entries are added at the end. */
+    struct batch_queue postponed;
+    struct batch *current; /* The input batch that is being taken row by row, up to `at`. */
     struct removals removals;
     const uint8_t *deleted; /* kv_row_result of the next rows, which were sent ahead */
     struct row_table touched;
@@ -39,6 +43,9 @@ struct modify_op {
     bool update, filled, done, returns;
     bool may_repeat;  /* a row may come more than once */
     bool writes_each; /* a trigger may look for the rows before its own */
+    bool streams;     /* The child computes each row after the previous one has been written. */
+    bool postpones;   /* A row may take a unique key that a row of a later batch gives up. */
+    bool is_watching; /* target_watch has been called. */
 };
 
 /* A target row joined more than once is changed once. */
@@ -100,51 +107,6 @@ static int make_new_rows(struct modify_op *m, struct batch *rows, struct batch *
     return 0;
 }
 
-static bool foreign_changed(struct modify_op *m, struct batch *old, struct batch *new_rows,
-                            uint32_t row)
-{
-    const struct plan *bytes = &m->op.x->plan->plan;
-    for (uint32_t i = 0; i < m->target.plan->foreign_keys.n; i++) {
-        const struct plan_foreign_key *f = plan_at(
-            bytes, plan_list_get(bytes, m->target.plan->foreign_keys, i), struct plan_foreign_key);
-        for (uint32_t k = 0; k < f->columns.n; k++) {
-            uint32_t c = plan_list_get(bytes, f->columns, k);
-            struct datum a = vec_datum(&old->cols[c], row), b = vec_datum(&new_rows->cols[c], row);
-            if (a.null != b.null ||
-                (!a.null && type_compare(m->target.cols[c]->type_oid, &a, &b) != 0))
-                return true;
-        }
-        if (f->action == 'c' && foreign_is_spelled_anew(&m->target, f, old, new_rows, row))
-            return true;
-    }
-    return false;
-}
-
-static int note_foreign(struct modify_op *m, struct batch *old, struct batch *new_rows,
-                        struct err *err)
-{
-    if (m->target.plan->foreign_keys.n == 0)
-        return 0;
-    uint16_t *sel = arena_array(old->arena, uint16_t, old->n_rows + 1);
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < old->n_rows; i++)
-        if (!new_rows || foreign_changed(m, old, new_rows, i))
-            sel[n++] = (uint16_t)i;
-    if (n == 0)
-        return 0;
-    struct batch gone = *old;
-    gone.n_cols = m->target.n_row;
-    gone.sel = sel;
-    gone.n_sel = n;
-    int rc = batch_list_add(m->op.x, &m->foreign.removed, &gone, "UPDATE", err);
-    if (rc || !new_rows)
-        return rc;
-    struct batch come = *new_rows;
-    come.sel = sel;
-    come.n_sel = n;
-    return batch_list_add(m->op.x, &m->foreign.added, &come, "UPDATE", err);
-}
-
 static const struct bytes_view *keys_of(const struct modify_op *m, const struct batch *rows)
 {
     return rows->cols[m->target.n_row].data;
@@ -179,16 +141,27 @@ static int add_output(struct modify_op *m, struct batch *old, struct batch *new_
     memcpy(cols + n_row, old->cols + n_row + 1, m->plan->n_carried * sizeof *cols);
     view.cols = cols;
     view.n_cols = n;
-    return batch_list_add(m->op.x, &m->out, &view, "RETURNING", err);
+    return batch_queue_push(m->op.x, &m->out, &view, "RETURNING", err);
 }
 
 static bool may_write_at_once(const struct modify_op *m, const struct batch *rows)
 {
     const struct exec *x = m->op.x;
-    return rows->n_rows >= MANY_ROWS && !m->target.triggers && !m->writes_each &&
-           !m->plan->role.shares && !m->plan->role.leaves && !m->plan->key_changes &&
-           !(m->update && m->target.plan->generated.n) && !rows->cols[m->target.n_row].valid &&
-           kv_may_write_unchanged(x->env.txn, &x->read);
+    return rows->n_rows >= OPTIMIZATION(write_unlocked_rows) && !m->target.triggers &&
+           !m->writes_each && !m->plan->role.shares && !m->plan->role.leaves &&
+           !m->plan->key_changes && !(m->update && m->target.plan->generated.n) &&
+           !rows->cols[m->target.n_row].valid && kv_may_write_unchanged(x->env.txn, &x->read);
+}
+
+/* Counts, returns and queues the events of rows that have been written. */
+static int report_rows(struct modify_op *m, struct batch *old, struct batch *new_rows,
+                       struct err *err)
+{
+    if (m->plan->role.counts)
+        m->op.x->affected += old->n_rows;
+    if (m->returns && add_output(m, old, new_rows, err))
+        return err->code;
+    return after_queue_add_rows(&m->target, old, new_rows, err);
 }
 
 /* All else that goes with rows which the table has taken. */
@@ -196,15 +169,11 @@ static int follow_table(struct modify_op *m, struct batch *old, struct batch *ne
                         struct err *err)
 {
     struct target *t = &m->target;
-    int rc = note_foreign(m, old, new_rows, err);
     t->first_index = 1;
-    if (rc == 0)
-        rc = new_rows ? target_replace(t, old, new_rows, err)
-                      : removals_add(&m->removals, t, old, err);
+    int rc =
+        new_rows ? target_replace(t, old, new_rows, err) : removals_add(&m->removals, t, old, err);
     t->first_index = 0;
-    if (m->plan->role.counts)
-        m->op.x->affected += old->n_rows;
-    return rc || !m->returns ? rc : add_output(m, old, new_rows, err);
+    return rc ? rc : report_rows(m, old, new_rows, err);
 }
 
 /* Of the live rows those that have changed since they were read stay live. As in PostgreSQL, their
@@ -245,8 +214,24 @@ static int write_at_once(struct modify_op *m, struct batch *rows, bool *live, st
     return rc;
 }
 
-/* Locks, re-checks and computes one batch; what to write is kept until all batches are through. */
-static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
+static int write_locked(struct modify_op *m, struct batch *old, struct batch *new_rows,
+                        struct err *err)
+{
+    struct target *t = &m->target;
+    if (target_check_untouched(t, old, keys_of(m, old), m->update ? "updated" : "deleted", err))
+        return err->code;
+    if (!m->update)
+        return target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err);
+    if (!m->postpones)
+        return target_replace(t, old, new_rows, err);
+    if (target_replace_old(t, old, new_rows, err) ||
+        batch_queue_push(m->op.x, &m->postponed, old, "UPDATE", err))
+        return err->code;
+    return batch_queue_push(m->op.x, &m->postponed, new_rows, "UPDATE", err);
+}
+
+/* Locks, re-checks, computes and writes one batch. */
+static int modify_batch(struct modify_op *m, struct batch *in, struct err *err)
 {
     struct exec *x = m->op.x;
     struct batch *rows = in, *kept, *new_rows = NULL;
@@ -274,62 +259,29 @@ static int prepare_batch(struct modify_op *m, struct batch *in, struct err *err)
         rc = run_triggers(m, &kept, &new_rows, err);
     if (rc == 0 && m->update)
         rc = target_complete(&m->target, new_rows, err);
-    if (rc == 0)
-        rc = note_foreign(m, kept, new_rows, err);
     if (rc == 0 && kept->n_rows)
-        rc = batch_list_add(x, &m->old_rows, kept, "UPDATE", err);
-    if (rc == 0 && kept->n_rows && m->update)
-        rc = batch_list_add(x, &m->new_rows, new_rows, "UPDATE", err);
+        rc = write_locked(m, kept, new_rows, err);
+    if (rc == 0 && kept->n_rows)
+        rc = report_rows(m, kept, new_rows, err);
     batch_destroy(new_rows);
     batch_destroy(kept);
     return rc;
 }
 
-static int write_all(struct modify_op *m, struct err *err)
-{
-    struct target *t = &m->target;
-    int rc = 0;
-    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++)
-        rc = target_check_untouched(t, m->old_rows.batches[b], keys_of(m, m->old_rows.batches[b]),
-                                    m->update ? "updated" : "deleted", err);
-    /* A statement in one batch frees and takes keys in any order; larger ones move keys batch by
-     * batch after all deletes. */
-    if (rc == 0 && m->update && m->old_rows.n > 1 && m->plan->key_changes)
-        return target_replace_all(t, &m->old_rows, &m->new_rows, err);
-    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++) {
-        struct batch *old = m->old_rows.batches[b];
-        rc = m->update ? target_replace(t, old, m->new_rows.batches[b], err)
-                       : target_remove(t, old, m->plan->role.leaves ? keys_of(m, old) : NULL, err);
-    }
-    return rc;
-}
-
-/* Writes what was prepared. */
-static int write_prepared(struct modify_op *m, struct err *err)
-{
-    int rc = write_all(m, err);
-    for (uint32_t b = 0; rc == 0 && b < m->old_rows.n; b++) {
-        struct batch *old = m->old_rows.batches[b];
-        struct batch *new_rows = m->update ? m->new_rows.batches[b] : NULL;
-        if (m->plan->role.counts)
-            m->op.x->affected += old->n_rows;
-        if (m->returns && !m->op.by_row)
-            rc = add_output(m, old, new_rows, err);
-        if (rc == 0 && m->target.triggers)
-            rc = triggers_note(&m->target, old, new_rows, err);
-    }
-    batch_list_clear(&m->old_rows);
-    batch_list_clear(&m->new_rows);
-    return rc;
-}
-
 static int finish_modify(struct modify_op *m, struct err *err)
 {
-    batch_list_clear(&m->in);
     int rc = removals_write(&m->removals, &m->target, err);
-    if (rc == 0)
-        rc = write_prepared(m, err);
-    return rc ? rc : writers_settle(&m->foreign, m->plan->role.shares, err);
+    while (rc == 0 && !batch_queue_is_empty(&m->postponed)) {
+        struct batch *old = NULL, *new_rows = NULL;
+        if (batch_queue_pop(m->op.x, &m->postponed, &old, err) ||
+            batch_queue_pop(m->op.x, &m->postponed, &new_rows, err) ||
+            target_replace_new(&m->target, old, new_rows, err) || compute_check(0, err))
+            rc = err->code;
+        batch_destroy(new_rows);
+        batch_destroy(old);
+    }
+    m->done = true;
+    return rc ? rc : writers_settle(&m->target, m->plan->role, err);
 }
 
 /* Columns of the row that a DELETE has no use for; NULL: none. A row that has changed is read anew.
@@ -337,8 +289,7 @@ static int finish_modify(struct modify_op *m, struct err *err)
 static bool *find_unused(struct modify_op *m)
 {
     const struct target *t = &m->target;
-    if (m->update || m->returns || t->triggers || t->plan->foreign_keys.n || m->plan->role.shares ||
-        m->plan->role.leaves)
+    if (m->update || m->returns || t->triggers || m->plan->role.shares || m->plan->role.leaves)
         return NULL;
     bool *unused = memset(arena_alloc(&m->arena, t->n_row), 1, t->n_row);
     for (const struct target_index *x = t->indexes; x < t->indexes + t->n_indexes; x++) {
@@ -349,6 +300,13 @@ static bool *find_unused(struct modify_op *m)
                 unused[x->parts[k]->column] = false;
         for (uint32_t i = 0; i < x->plan->inputs.n; i++)
             unused[plan_list_get(&t->x->plan->plan, x->plan->inputs, i)] = false;
+    }
+    const struct plan *bytes = &t->x->plan->plan;
+    for (uint32_t i = 0; i < t->plan->foreign_keys.n; i++) {
+        const struct plan_foreign_key *key =
+            plan_at(bytes, plan_list_get(bytes, t->plan->foreign_keys, i), struct plan_foreign_key);
+        for (uint32_t k = 0; k < key->columns.n; k++)
+            unused[plan_list_get(bytes, key->columns, k)] = false;
     }
     return unused;
 }
@@ -367,7 +325,7 @@ static int keep_used(struct modify_op *m, const bool *unused, struct err *err)
             if (unused[c])
                 vec_const(&used.cols[c], &null, in->n_rows, in->arena);
         }
-        rc = batch_list_add(m->op.x, &m->in, &used, "DELETE", err);
+        rc = batch_queue_push(m->op.x, &m->in, &used, "DELETE", err);
         batch_destroy(in);
     }
     return rc;
@@ -375,38 +333,41 @@ static int keep_used(struct modify_op *m, const bool *unused, struct err *err)
 
 static int read_input(struct modify_op *m, struct err *err)
 {
-    target_watch(&m->target);
+    struct exec *x = m->op.x;
+    /* A writer that is rewound gets rows which were read before its earlier triggers ran. */
+    if (!m->is_watching || (!m->target.triggers && !x->sees_writes))
+        target_watch(&m->target);
+    m->is_watching = m->filled = true;
     int rc = m->target.triggers ? triggers_begin(&m->target, &m->writes_each, err) : 0;
-    m->writes_each |= m->op.x->sees_writes;
-    if (rc)
+    m->writes_each |= x->sees_writes;
+    m->streams = m->writes_each && m->op.child[0]->in_turn;
+    if (rc || m->streams)
         return rc;
     const bool *unused = find_unused(m);
-    return unused ? keep_used(m, unused, err)
-                  : batch_list_fill(&m->in, m->op.child[0], "UPDATE", err);
-}
-
-static int write_each(struct modify_op *m, const struct batch *rows, struct err *err)
-{
-    int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < batch_count(rows); i++) {
-        struct batch *row = batch_slice(m->op.x, rows, i, 1);
-        rc = prepare_batch(m, row, err);
-        batch_destroy(row);
-        if (rc == 0)
-            rc = write_prepared(m, err);
-    }
+    rc = unused ? keep_used(m, unused, err)
+                : batch_queue_fill(&m->in, m->op.child[0], "UPDATE", err);
+    m->postpones =
+        m->plan->key_changes && !m->writes_each && (m->op.by_row || m->in.pushed_count > 1);
     return rc;
 }
 
-/* Batches from `first` on that are deleted by one request. */
-static uint32_t count_together(const struct modify_op *m, uint32_t first, uint32_t *rows)
+/* Changes the next row of the input, or finishes if there is none. */
+static int modify_next_row(struct modify_op *m, struct err *err)
 {
-    uint32_t b = first;
-    *rows = 0;
-    while (!m->update && !m->may_repeat && b < m->in.n && may_write_at_once(m, m->in.batches[b]) &&
-           *rows + m->in.batches[b]->n_rows <= REMOVALS_REQUEST_ROWS)
-        *rows += m->in.batches[b++]->n_rows;
-    return b - first;
+    if (!m->current || m->at == batch_count(m->current)) {
+        batch_destroy(m->current);
+        m->current = NULL;
+        m->at = 0;
+        if (m->streams ? op_next(m->op.child[0], 1, &m->current, err)
+                       : batch_queue_pop(m->op.x, &m->in, &m->current, err))
+            return err->code;
+    }
+    if (!m->current)
+        return finish_modify(m, err);
+    struct batch *row = batch_slice(m->op.x, m->current, m->at++, 1);
+    int rc = modify_batch(m, row, err);
+    batch_destroy(row);
+    return rc;
 }
 
 static int delete_together(struct modify_op *m, struct batch **batches, uint32_t n, uint32_t rows,
@@ -421,94 +382,88 @@ static int delete_together(struct modify_op *m, struct batch **batches, uint32_t
     int rc = target_write_unchanged(&m->target, keys, rows, NULL, results, err);
     m->deleted = results;
     for (uint32_t b = 0; rc == 0 && b < n; b++)
-        rc = prepare_batch(m, batches[b], err);
+        rc = modify_batch(m, batches[b], err);
     m->deleted = NULL;
     arena_done(&arena);
     return rc;
 }
 
-static int run_modify(struct modify_op *m, struct err *err)
+/* Batches that wait to be deleted by one request. */
+struct delete_group {
+    struct batch *batches[REMOVALS_REQUEST_ROWS / 64];
+    uint32_t count, row_count;
+};
+
+static void clear_group(struct delete_group *group)
 {
-    int rc = read_input(m, err);
-    for (uint32_t b = 0, n, rows; rc == 0 && b < m->in.n; b += n ? n : 1) {
-        n = count_together(m, b, &rows);
-        if (n > 1)
-            rc = delete_together(m, m->in.batches + b, n, rows, err);
-        else
-            rc = m->writes_each ? write_each(m, m->in.batches[b], err)
-                                : prepare_batch(m, m->in.batches[b], err);
-    }
-    return rc ? rc : finish_modify(m, err);
+    while (group->count)
+        batch_destroy(group->batches[--group->count]);
+    group->row_count = 0;
 }
 
-/* The next row as it will be, before the one after it is computed; all are written at the end. */
-static int next_by_row(struct modify_op *m, struct batch **out, struct err *err)
+static int flush_group(struct modify_op *m, struct delete_group *group, struct err *err)
 {
-    struct exec *x = m->op.x;
-    uint32_t at = m->at / BATCH_ROWS;
-    int rc = m->filled ? 0 : read_input(m, err);
-    m->filled = true;
-    for (; rc == 0 && !*out && at < m->in.n; at = m->at / BATCH_ROWS) {
-        struct batch *rows = m->in.batches[at], *row;
-        uint32_t i = m->at % BATCH_ROWS, before = m->old_rows.n;
-        m->at = i + 1 < batch_count(rows) ? m->at + 1 : (at + 1) * BATCH_ROWS;
-        row = batch_slice(x, rows, i, 1);
-        rc = prepare_batch(m, row, err);
-        batch_destroy(row);
-        if (rc == 0 && m->old_rows.n > before)
-            rc = add_output(m, m->old_rows.batches[before],
-                            m->update ? m->new_rows.batches[before] : NULL, err);
-        if (rc == 0 && m->writes_each)
-            rc = write_prepared(m, err);
-        if (rc == 0 && m->out.n) {
-            *out = m->out.batches[0];
-            m->out.n = 0;
-        }
+    int rc = 0;
+    if (group->count > 1)
+        rc = delete_together(m, group->batches, group->count, group->row_count, err);
+    else if (group->count)
+        rc = modify_batch(m, group->batches[0], err);
+    clear_group(group);
+    return rc;
+}
+
+static int modify_all(struct modify_op *m, struct err *err)
+{
+    struct delete_group group;
+    struct batch *rows;
+    int rc = 0;
+    group.count = group.row_count = 0;
+    while (!rc && !(rc = batch_queue_pop(m->op.x, &m->in, &rows, err)) && rows) {
+        bool may_group = !m->update && !m->may_repeat && may_write_at_once(m, rows);
+        if (!may_group || group.count == sizeof group.batches / sizeof(struct batch *) ||
+            group.row_count + rows->n_rows > REMOVALS_REQUEST_ROWS)
+            rc = flush_group(m, &group, err);
+        group.batches[group.count++] = rows;
+        group.row_count += rows->n_rows;
+        if (!rc && !may_group)
+            rc = flush_group(m, &group, err);
+        if (!rc)
+            rc = compute_check(0, err);
     }
-    if (rc || *out || m->done)
-        return rc;
-    m->done = true;
-    return finish_modify(m, err);
+    if (!rc)
+        rc = flush_group(m, &group, err);
+    clear_group(&group);
+    return rc ? rc : finish_modify(m, err);
 }
 
 static int next_modify(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
 {
     struct modify_op *m = (struct modify_op *)op;
-    if (op->by_row)
-        return next_by_row(m, out, err);
-    if (!m->done) {
-        int rc = run_modify(m, err);
-        if (rc)
-            return rc;
-        m->done = true;
-    }
-    if (m->at == m->out.n)
-        return 0;
-    *out = m->out.batches[m->at];
-    m->out.batches[m->at++] = NULL;
-    return 0;
-}
-
-static void close_modify(struct op *op)
-{
-    struct modify_op *m = (struct modify_op *)op;
-    struct batch_list *all[] = {&m->in,  &m->old_rows,      &m->new_rows,
-                           &m->out, &m->foreign.added, &m->foreign.removed};
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-        batch_list_clear(all[i]);
-    removals_done(&m->removals);
-    triggers_close(&m->target);
-    row_table_done(&m->touched);
-    arena_done(&m->arena);
+    int rc = m->filled ? 0 : read_input(m, err);
+    while (!rc && !m->done && (!op->by_row || batch_queue_is_empty(&m->out)))
+        rc = op->by_row || m->writes_each ? modify_next_row(m, err) : modify_all(m, err);
+    return rc ? rc : batch_queue_pop(op->x, &m->out, out, err);
 }
 
 /* For a partition's next rows, of the same statement. */
 static void rewind_modify(struct op *op)
 {
     struct modify_op *m = (struct modify_op *)op;
-    batch_list_clear(&m->out);
-    m->at = 0;
+    batch_queue_clear(&m->in);
+    batch_queue_clear(&m->out);
+    batch_queue_clear(&m->postponed);
+    batch_destroy(m->current);
+    m->current = NULL;
     m->done = m->filled = false;
+}
+
+static void close_modify(struct op *op)
+{
+    struct modify_op *m = (struct modify_op *)op;
+    rewind_modify(op);
+    removals_done(&m->removals);
+    row_table_done(&m->touched);
+    arena_done(&m->arena);
 }
 
 static bool is_one_scan(const struct op *op)
@@ -524,6 +479,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
 {
     if (!x->env.txn)
         return err_set(err, ERR_INTERNAL_ERROR, "a fragment may not write");
+    writers_open(x);
     int rc = op_new(x, &plan->op, sizeof(struct modify_op), &modify_vtable, out, err);
     if (rc)
         return rc;
@@ -533,8 +489,6 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
     m->update = plan->command == PLAN_UPDATE;
     m->returns = plan->role.returns;
     m->may_repeat = !is_one_scan(m->op.child[0]);
-    m->foreign.t = &m->target;
-    m->foreign.moved = m->update ? &m->foreign.added : NULL;
     arena_init(&m->arena, x->env.account);
     row_table_init(&m->touched, 1, &m->arena);
     rc = target_open(x, plan->target, &m->target, err);
@@ -543,6 +497,7 @@ int op_plan_modify(struct exec *x, const struct plan_modify *plan, struct op **o
         rc = triggers_open(&m->target, err);
     if (rc)
         return rc;
+    m->op.by_row = writers_interleave(&m->target, plan->role);
     uint32_t n = m->target.n_row, *columns = op_alloc(x, sizeof *columns * (n + 1)),
              *types = op_alloc(x, sizeof *types * (n + 1));
     for (uint32_t i = 0; i < n; i++) {

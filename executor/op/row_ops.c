@@ -216,9 +216,11 @@ int op_plan_project(struct exec *x, const struct plan_project *plan, struct op *
     }
     struct op *child = p->op.child[0];
     p->singly = here && child->in_turn && is_over_source(child);
-    p->in_turn = here && child->in_turn && !p->singly;
-    child->by_row =
-        p->in_turn && (child->plan->kind == PLAN_OP_INSERT || child->plan->kind == PLAN_OP_MODIFY);
+    uint16_t kind = child->plan->kind;
+    bool is_returning = kind == PLAN_OP_INSERT || kind == PLAN_OP_MODIFY || kind == PLAN_OP_ROUTE ||
+                        kind == PLAN_OP_FIRE;
+    p->in_turn = here && (child->in_turn || is_returning) && !p->singly;
+    child->by_row |= p->in_turn && is_returning;
     return rc;
 }
 

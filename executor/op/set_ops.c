@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "executor/batch_queue.h"
 #include "executor/exec_int.h"
 #include "executor/key_table.h"
 
@@ -215,6 +216,8 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
 {
     struct cte_op *c = (struct cte_op *)op;
     struct spool *s = exec_spool(op->x, c->slot);
+    if (s->feed)
+        return batch_queue_pop(op->x, s->feed, out, err);
     struct batch_list *from = s->working ? s->working : &s->store;
     while (c->at == from->n) {
         if (s->working || s->done || !s->source)

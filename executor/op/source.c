@@ -2,6 +2,7 @@
  */
 #include <string.h>
 
+#include "executor/after_queue.h"
 #include "executor/exec_int.h"
 
 /* ---- VALUES ---- */
@@ -113,6 +114,9 @@ static int next_source(struct op *op, uint32_t rows_max, struct batch **out, str
     struct exec *x = op->x;
     if (bug_if(!x->env.source, err))
         return err->code;
+    /* An execution that continues this one (exec_env.before) starts from here. */
+    x->source_affected = x->affected;
+    x->after.source_position = after_queue_position(x);
     return x->env.source(x->env.source_ctx, x->env.task, BATCH_ROWS, out, err);
 }
 

@@ -484,6 +484,7 @@ void describe_node(struct planner *p, const struct pnode *n, struct buf *title, 
         buf_printf(title, "%s on %s",
                    n->query->command == PLAN_INSERT   ? "Insert"
                    : n->query->command == PLAN_UPDATE ? "Update"
+                   : n->query->command == PLAN_MERGE  ? "Merge"
                                                       : "Delete",
                    n->rel->object->name);
         return;

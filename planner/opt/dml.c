@@ -192,10 +192,9 @@ static struct pnode *make_choices(struct planner *p, struct query *q, struct pno
     return n;
 }
 
-/* The writer of one kind of action, over the choices that `pick` lets through. */
+/* The writer of one kind of action. */
 static int plan_action(struct planner *p, const struct query *q, uint8_t command,
-                       const struct pnode *choices, struct expr *pick, struct pnode **out,
-                       struct err *err)
+                       struct pnode *rows, struct pnode **out, struct err *err)
 {
     struct query *part = arena_new(p->arena, struct query);
     *part = (struct query){.command = command,
@@ -204,32 +203,44 @@ static int plan_action(struct planner *p, const struct query *q, uint8_t command
                            .targets = q->targets,
                            .set_exprs = command == PLAN_UPDATE ? q->set_exprs : NULL,
                            .shares = true};
-    struct pnode *scan = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
-    scan->slot = q->merge->slot;
-    scan->rows = choices->rows;
-    scan->outs = choices->outs;
-    scan->n_outs = choices->n_outs;
-    node_price(p, scan);
-    struct pnode *rows = node_filter(p, scan, arena_memdup(p->arena, &pick, sizeof pick), 1);
     return plan_writer(p, part, rows, out, err);
 }
 
-/* Rows go first, then change, then come: a key that one frees, another may take. */
+/* The actions follow the order of the source where a trigger or a volatile function could tell.
+ * Otherwise all rows are deleted first, then updated, then inserted, in large batches. */
+static enum plan_route_order choose_merge_order(struct planner *p, const struct query *q)
+{
+    const struct rel *rel = p->b->rels[q->target_rel];
+    uint32_t updates = 0, inserts = 0;
+    for (uint32_t i = 0; i < rel->n_visible; i++)
+        updates |= q->set_exprs[i] ? expr_traits(q->set_exprs[i]) : 0;
+    for (uint32_t i = 0; i < q->n_targets; i++)
+        inserts |= expr_traits(q->targets[i].expr);
+    bool is_seen = ((updates | inserts) & EXPR_SEES_WRITES) || (updates & inserts & EXPR_IN_TURN) ||
+                   dispatch_has_triggers(p, rel->object);
+    return is_seen ? PLAN_ROUTE_RUNS : PLAN_ROUTE_PHASES;
+}
+
 static int plan_merge(struct planner *p, struct query *q, struct pnode *pairs, struct pnode **out,
                       struct err *err)
 {
-    static const uint8_t commands[MERGE_SLOTS] = {PLAN_DELETE, PLAN_UPDATE, PLAN_INSERT};
-    const struct merge *merge = q->merge;
-    struct expr *picks[MERGE_SLOTS] = {merge->deletes, merge->updates, merge->inserts};
-    struct pnode *choices = make_choices(p, q, pairs), *all = NULL;
-    for (uint32_t i = 0; i < MERGE_SLOTS; i++) {
-        struct pnode *writer = NULL;
-        if (picks[i] && plan_action(p, q, commands[i], choices, picks[i], &writer, err))
-            return err->code;
-        if (writer)
-            all = all ? plan_spool(p, merge->slot + i, writer, q, all) : writer;
+    enum { ACTION_KINDS = 3 };
+    uint8_t commands[ACTION_KINDS] = {PLAN_DELETE, PLAN_UPDATE, PLAN_INSERT};
+    struct expr *picks[ACTION_KINDS] = {q->merge->deletes, q->merge->updates, q->merge->inserts};
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ACTION_KINDS; i++) {
+        commands[count] = commands[i];
+        picks[count] = picks[i];
+        count += picks[i] != NULL;
     }
-    *out = all ? plan_spool(p, merge->slot, choices, NULL, all) : choices;
+    *out = make_choices(p, q, pairs);
+    if (count < 2)
+        return count ? plan_action(p, q, commands[0], *out, out, err) : 0;
+    *out = dispatch_create(p, q, *out, picks, count, choose_merge_order(p, q));
+    for (uint32_t i = 0; i < count; i++)
+        if (plan_action(p, q, commands[i], dispatch_input(p, *out), &(*out)->route->ways[i].writer,
+                        err))
+            return err->code;
     return 0;
 }
 

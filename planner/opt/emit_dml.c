@@ -220,13 +220,28 @@ static bool sets_any(const struct cat_relation *r, struct expr *const *set, cons
 }
 
 struct key_list {
-    uint32_t *items, n, capacity;
+    struct plan_foreign_key *items;
+    uint32_t n, capacity;
 };
 
 static void add_key(struct planner *p, struct key_list *keys, const struct plan_foreign_key *f)
 {
     keys->items = bind_grow(p->b, keys->items, keys->n, &keys->capacity, sizeof *keys->items);
-    keys->items[keys->n++] = plan_put(&p->pb, f, sizeof *f);
+    keys->items[keys->n++] = *f;
+}
+
+static int compare_oids(const void *a, const void *b)
+{
+    uint32_t x = ((const struct plan_foreign_key *)a)->oid,
+             y = ((const struct plan_foreign_key *)b)->oid;
+    return x < y ? -1 : x > y;
+}
+
+/* Foreign keys fire in the order of their creation, as in PostgreSQL. */
+static void sort_foreign_keys(struct key_list *keys, uint32_t first)
+{
+    if (keys->n > first + 1)
+        qsort(keys->items + first, keys->n - first, sizeof *keys->items, compare_oids);
 }
 
 /* Keys that point at `above`: the written table, or one that it is a partition of. A row that
@@ -283,12 +298,20 @@ static int emit_foreign_keys(struct planner *p, const struct rel *rel, uint8_t c
             return err->code;
         add_key(p, &keys, &f);
     }
-    for (const struct cat_object *above = rel->object; above && (command == PLAN_DELETE || set);
-         above = partition_parent(p->opt->view, above))
-        if (add_keys_to(p, rel, above, command, set, false, &keys, err) ||
-            add_keys_to(p, rel, above, command, set, true, &keys, err))
-            return err->code;
-    *out = plan_put_list(&p->pb, keys.items, keys.n);
+    sort_foreign_keys(&keys, 0);
+    for (int of_partitions = 0; of_partitions < 2 && (command == PLAN_DELETE || set);
+         of_partitions++) {
+        uint32_t first = keys.n;
+        for (const struct cat_object *above = rel->object; above;
+             above = partition_parent(p->opt->view, above))
+            if (add_keys_to(p, rel, above, command, set, of_partitions, &keys, err))
+                return err->code;
+        sort_foreign_keys(&keys, first);
+    }
+    uint32_t *items = arena_array(p->arena, uint32_t, keys.n + 1);
+    for (uint32_t i = 0; i < keys.n; i++)
+        items[i] = plan_put(&p->pb, &keys.items[i], sizeof *keys.items);
+    *out = plan_put_list(&p->pb, items, keys.n);
     return 0;
 }
 

@@ -1,5 +1,7 @@
 #include "planner/opt/emit_trigger.h"
 
+#include <string.h>
+
 #include "planner/bind/bind_routine.h"
 
 /* A generated column may follow any other. */
@@ -37,6 +39,13 @@ static int emit_when(struct planner *p, const struct cat_object *table, const ch
               : emit_program(p, row_node(p, rows[0]), row_node(p, rows[1]), &e, 1, false, out, err);
 }
 
+static enum plan_trigger_rank rank_name(const char *name)
+{
+    if (strcmp(name, "RI_ConstraintTrigger_a_") <= 0)
+        return PLAN_TRIGGER_FIRST;
+    return strcmp(name, "RI_ConstraintTrigger_c_") <= 0 ? PLAN_TRIGGER_BETWEEN : PLAN_TRIGGER_LAST;
+}
+
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
                   struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
                   struct err *err)
@@ -54,6 +63,7 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
         struct plan_trigger trigger = {.oid = all[i]->oid,
                                        .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),
                                        .enabled = t->enabled,
+                                       .rank = (uint8_t)rank_name(all[i]->name),
                                        .has_tables = t->old_table || t->new_table};
         if (!(t->type & events) || t->enabled == 'D' ||
             choice == (t->type & TRIGGER_ROW ? FIRE_STATEMENT : FIRE_ROWS))

@@ -20,6 +20,7 @@
 
 #include "planner/opt/opt.h"
 #include "planner/opt/prune.h"
+#include "planner/plan/plan_route.h"
 
 struct stand_in {
     struct rel *rel;
@@ -39,7 +40,7 @@ static inline void stand_in_swap(struct planner *p, struct stand_in *s)
 
 /* What a Route does with the rows that have one table's OID. */
 struct route_way {
-    const struct cat_object *table;
+    const struct cat_object *table; /* NULL: the way is named by its position (dispatch_create) */
     struct pnode *writer; /* NULL: the table is partitioned, and has no partition for them */
     bool holds_back;      /* as in plan_route_way */
     struct stand_in target, excluded;
@@ -48,6 +49,7 @@ struct route_way {
 struct route {
     uint32_t slot; /* of the spool that writers read */
     struct expr *oid;
+    uint8_t order; /* enum plan_route_order */
     uint32_t n_ways;
     struct route_way *ways;
 };
@@ -56,6 +58,16 @@ struct route {
 int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                           const struct expr_order *order, uint32_t n_order, struct pnode **out,
                           struct err *err) MUST_CHECK;
+
+/* partitioned_write.c: returns a Route with `count` ways. A row takes the first way whose condition
+ * is true, and the last way has no condition. The caller then builds the writer of each way over a
+ * dispatch_input of its own. */
+struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *rows,
+                              struct expr *const *conditions, uint32_t count,
+                              enum plan_route_order order);
+struct pnode *dispatch_input(struct planner *p, const struct pnode *dispatch);
+/* Returns whether the table, or a partition or child table of it, has a trigger. */
+bool dispatch_has_triggers(struct planner *p, const struct cat_object *table);
 
 /* partitioned_write.c: the statement's writer over the rows that its FROM gives, with what
  * RETURNING reads as its columns. `make` gives the writer of one table. */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/inherit.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
 
@@ -73,6 +74,56 @@ static struct expr *make_oid(struct planner *p, const struct cat_object *table)
 {
     struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
     return expr_const(p->arena, TYPE_OID, -1, &oid);
+}
+
+/* ---- rows for several kinds of writers ---- */
+
+static struct expr *make_way_number(struct planner *p, uint32_t number)
+{
+    struct datum value = datum_i64(number);
+    return expr_const(p->arena, TYPE_OID, -1, &value);
+}
+
+struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *rows,
+                              struct expr *const *conditions, uint32_t count,
+                              enum plan_route_order order)
+{
+    struct route *route = arena_new(p->arena, struct route);
+    *route = (struct route){.slot = p->b->n_ctes++, .order = (uint8_t)order, .n_ways = count};
+    route->oid = expr_column(p->arena, UINT32_MAX - 3, UINT16_MAX, TYPE_OID, -1);
+    route->ways = arena_array(p->arena, struct route_way, count);
+    struct expr *way = expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, count * 2 - 1);
+    for (size_t i = 0; i + 1 < count; i++) {
+        way->args[i * 2] = conditions[i];
+        way->args[i * 2 + 1] = make_way_number(p, (uint32_t)i);
+    }
+    way->args[way->n_args - 1] = make_way_number(p, count - 1);
+    struct pnode *n = node_new(p, PLAN_OP_ROUTE, add_values(p, rows, &route->oid, &way, 1), NULL);
+    n->route = route;
+    n->query = q;
+    n->rel = p->b->rels[q->target_rel];
+    n->n_order = n->n_outs = 0;
+    node_price(p, n);
+    return n;
+}
+
+struct pnode *dispatch_input(struct planner *p, const struct pnode *dispatch)
+{
+    struct pnode *rows = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
+    rows->slot = dispatch->route->slot;
+    rows->rows = dispatch->child[0]->rows;
+    node_outs(p, rows, dispatch->child[0]->outs, dispatch->child[0]->n_outs);
+    node_price(p, rows);
+    return rows;
+}
+
+bool dispatch_has_triggers(struct planner *p, const struct cat_object *table)
+{
+    const struct cat_object **triggers, *below;
+    bool has_any = cat_triggers_of(p->b->view, table->oid, p->arena, &triggers) > 0;
+    for (uint64_t at = 0; !has_any && (below = inherit_next(p->b->view, table, &at));)
+        has_any = dispatch_has_triggers(p, below);
+    return has_any;
 }
 
 /* ---- the statement as one partition has it ---- */
@@ -233,6 +284,7 @@ static struct pnode *make_route(struct writing *w, struct query *q, struct pnode
     struct pnode *n = node_new(p, PLAN_OP_ROUTE, rows, NULL);
     struct route *route = n->route = arena_new(p->arena, struct route);
     *route = (struct route){.slot = p->b->n_ctes++, .oid = w->oid};
+    route->order = w->fires ? PLAN_ROUTE_RUNS : PLAN_ROUTE_GROUPS;
     n->query = q;
     n->rel = w->rel;
     n->n_order = 0;
@@ -246,7 +298,10 @@ static struct pnode *make_route(struct writing *w, struct query *q, struct pnode
     route->ways = arena_array(p->arena, struct route_way, count);
     for (const struct partition_node *node = tables; node && !w->rc; node = node->next) {
         struct route_way *way = &route->ways[route->n_ways++];
+        const struct cat_object **triggers;
         way->table = node->table;
+        if (cat_triggers_of(p->b->view, node->table->oid, p->arena, &triggers))
+            route->order = PLAN_ROUTE_RUNS;
         if (!is_partitioned(node->table))
             make_way(w, q, n, way);
     }
@@ -358,17 +413,6 @@ static struct pnode *compute_rows(struct writing *w, struct query *q, struct pno
     return add_values(p, add_values(p, rows, names, values, n), stays, &choice, 1);
 }
 
-static struct pnode *read_some(struct planner *p, uint32_t slot, const struct pnode *spooled,
-                               struct expr *term)
-{
-    struct pnode *rows = node_new(p, PLAN_OP_CTE_SCAN, NULL, NULL);
-    rows->slot = slot;
-    rows->rows = spooled->rows;
-    node_outs(p, rows, spooled->outs, spooled->n_outs);
-    node_price(p, rows);
-    return node_filter(p, rows, arena_memdup(p->arena, &term, sizeof(struct expr *)), 1);
-}
-
 static bool is_watched(struct planner *p, const struct cat_object *table)
 {
     enum { WATCHES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
@@ -383,7 +427,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
                                     const struct partition_node *tables)
 {
     struct planner *p = w->p;
-    uint32_t width = w->rel->n_visible, slot = p->b->n_ctes++;
+    uint32_t width = w->rel->n_visible;
     struct expr **row = arena_array(p->arena, struct expr *, width + 1), *stays;
     for (uint32_t i = 0; !w->rc && i < q->n_returning; i++)
         if (q->returning[i].expr->rel != w->rel->number)
@@ -392,6 +436,12 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
                         "RETURNING columns of other tables from an UPDATE of a partition key is "
                         "not supported");
     struct pnode *all = compute_rows(w, q, source, tables, row, &stays);
+    if (w->rc)
+        return source;
+    /* Triggers see the DELETE and the INSERT of one row before those of the next. */
+    struct pnode *both = dispatch_create(
+        p, q, all, &stays, 2,
+        dispatch_has_triggers(p, w->rel->object) ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
     struct query *parts = arena_array(p->arena, struct query, 3);
     struct columns moved = {.p = p};
     parts[0] = parts[1] = parts[2] = *q;
@@ -408,16 +458,17 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     parts[2].command = PLAN_INSERT;
     parts[1].set_exprs = parts[2].set_exprs = NULL;
     set_returned(p, &parts[1], &moved);
-    struct pnode *kept = make_route(w, &parts[0], read_some(p, slot, all, stays), w->rel->read);
-    struct pnode *gone =
-        make_route(w, &parts[1], read_some(p, slot, all, expr_not(p->arena, stays)), w->rel->read);
+    struct pnode *kept = make_route(w, &parts[0], dispatch_input(p, both), w->rel->read);
+    struct pnode *gone = make_route(w, &parts[1], dispatch_input(p, both), w->rel->read);
     for (uint32_t i = 0; i < gone->route->n_ways; i++) {
         struct route_way *way = &gone->route->ways[i];
         way->holds_back = is_watched(p, way->table);
     }
-    struct pnode *both = node_new(p, PLAN_OP_APPEND, kept, insert_rows(w, &parts[2], gone, row));
-    node_price(p, both);
-    return plan_spool(p, slot, all, NULL, both);
+    both->route->ways[0].writer = kept;
+    both->route->ways[1].writer = insert_rows(w, &parts[2], gone, row);
+    both->outs = kept->outs;
+    both->n_outs = kept->n_outs;
+    return both;
 }
 
 /* ---- the statement ---- */

@@ -1,5 +1,6 @@
-/* plan_route.h: the operator that hands rows to the writers of their partitions. At the gateway
- * only.
+/* plan_route.h: the operator that hands each row to one of several writers. It runs only at the
+ * gateway. The writers are those of a table's partitions, those of the actions of a MERGE, or those
+ * for the rows that stay in their partition and the rows that leave it.
  *
  * The child's column `oid` names a way for each row. Rows of one way are put into spool `slot`, and
  * its writer, a tree that reads that spool, runs to its end and is rewound for the next ones. The
@@ -20,9 +21,21 @@ struct plan_route_way {
     struct plan_list key, key_types;
 };
 
+/* How many rows a writer gets at once. The executor uses a stricter order where RETURNING or a
+ * volatile function would show the difference. */
+enum plan_route_order {
+    PLAN_ROUTE_PHASES, /* All rows of the statement, way after way. */
+    PLAN_ROUTE_GROUPS, /* All its rows of one batch. */
+    PLAN_ROUTE_RUNS,   /* Consecutive rows. */
+    PLAN_ROUTE_ROWS,   /* One row. */
+};
+
 struct plan_route {
     struct plan_op op;
     uint16_t slot, oid;
+    uint8_t order; /* enum plan_route_order */
+    /* The ways are DELETE, UPDATE and INSERT. Their statement triggers fire even without rows. */
+    bool is_merge;
     uint32_t n_ways;
     plan_off ways; /* struct plan_route_way[n_ways], by OID */
 };

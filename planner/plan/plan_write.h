@@ -87,12 +87,20 @@ struct plan_foreign_key {
     struct plan_list partitions;
 };
 
+/* Where a trigger's name sorts among the names that PostgreSQL gives to foreign key triggers. */
+enum plan_trigger_rank {
+    PLAN_TRIGGER_FIRST,   /* Before "RI_ConstraintTrigger_a_...", of the referenced side. */
+    PLAN_TRIGGER_BETWEEN, /* Before "RI_ConstraintTrigger_c_...", of the referencing side. */
+    PLAN_TRIGGER_LAST,
+};
+
 /* One of the table's triggers that the operator may fire. */
 struct plan_trigger {
     uint32_t oid;
     uint32_t type;   /* enum cat_trigger_type, with only those events that the operator has */
     char enabled;    /* 'O', 'R', 'A' */
     bool has_tables; /* REFERENCING */
+    uint8_t rank;    /* enum plan_trigger_rank */
     plan_off when;   /* program over the old full row and the new one; 0 = always */
 };
 
@@ -105,7 +113,7 @@ struct plan_target {
     struct plan_list indexes;      /* offsets of struct plan_target_index; [0] = the table */
     struct plan_list not_null;     /* full-row positions */
     struct plan_list checks;       /* offsets of struct plan_check */
-    struct plan_list foreign_keys; /* offsets of struct plan_foreign_key */
+    struct plan_list foreign_keys; /* offsets of struct plan_foreign_key, in firing order */
     bool hidden_rowid;
     struct plan_list generated; /* offsets of struct plan_generated */
     struct plan_list triggers;  /* offsets of struct plan_trigger, in the order of their names */

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "planner/catalog/routine_def.h"
 #include "server/sql/routine/routine_int.h"
+#include "server/sql/run/cascade_order.h"
 #include "server/sql/run/step.h"
 
 /* ---- the function ---- */
@@ -294,6 +295,10 @@ static int fire(void *session, struct task *task, struct trigger_call *call, str
 
 void routine_session_init(struct session *s)
 {
-    s->triggers = (struct trigger_host){
-        .ctx = s, .fire = fire, .is_quiet = is_quiet, .run_step = statement_run_step};
+    s->triggers = (struct trigger_host){.ctx = s,
+                                        .fire = fire,
+                                        .is_quiet = is_quiet,
+                                        .run_step = statement_run_step,
+                                        .is_order_free = cascade_is_order_free,
+                                        .hide_detail = foreign_hide_detail};
 }

@@ -18,10 +18,11 @@
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/session_role.h"
+#include "types/type/array.h"
 #include "types/type/type.h"
 
-/* A row whose key goes may take others along, and they others: each is a statement inside the one
- * before, on a stack of its own. */
+/* The events of an action join the queue of its statement, so actions do not nest by themselves.
+ * They do through BEFORE triggers and rules. Each level runs on a stack of its own. */
 enum { ACTION_DEPTH_MAX = 1000 };
 
 /* What SET CONSTRAINTS said of one constraint, the last word first; never changed. */
@@ -100,6 +101,23 @@ static void put_match(const struct key *k, const struct cat_object *table, const
     }
 }
 
+/* The same for several keys. Each parameter is an array of one column's values. */
+static void put_match_any(const struct key *k, struct buf *sql)
+{
+    const struct cat_constraint *c = k->constraint;
+    for (uint32_t i = 0; i < c->n_columns; i++) {
+        buf_put_text(sql, i ? ", " : " WHERE (");
+        system_def_name(sql, cat_column_at(k->child->relation, c->columns[i])->name);
+    }
+    if (c->n_columns == 1) {
+        buf_put_text(sql, ") = ANY ($1)");
+        return;
+    }
+    for (uint32_t i = 0; i < c->n_columns; i++)
+        buf_printf(sql, "%spg_catalog.unnest($%u)", i ? ", " : ") IN (SELECT ", i + 1);
+    buf_put_text(sql, ")");
+}
+
 static void put_action(struct session *s, const struct key *k, const struct exec_foreign *e,
                        struct buf *sql)
 {
@@ -118,7 +136,10 @@ static void put_action(struct session *s, const struct key *k, const struct exec
         else
             buf_put_text(sql, e->action == 'n' ? " = NULL" : " = DEFAULT");
     }
-    put_match(k, k->child, c->columns, e->types, sql);
+    if (e->key_count > 1)
+        put_match_any(k, sql);
+    else
+        put_match(k, k->child, c->columns, e->types, sql);
 }
 
 /* ---- actions ---- */
@@ -129,6 +150,16 @@ struct action {
     const struct exec_foreign *event;
     struct err *err;
 };
+
+static struct datum make_key_array(const struct exec_foreign *e, uint32_t column,
+                                   struct arena *arena)
+{
+    struct array_builder values;
+    array_begin(&values, e->types[column]);
+    for (size_t i = 0; i < e->key_count; i++)
+        array_add(&values, &e->key[i * e->n + column]);
+    return array_end(&values, arena);
+}
 
 static int run_action(void *arg)
 {
@@ -146,6 +177,10 @@ static int run_action(void *arg)
     for (uint32_t i = 0; i < n; i++) {
         types[i] = e->types[i % e->n];
         values[i] = i < e->n ? e->key[i] : e->new_key[i - e->n];
+        if (e->key_count > 1) {
+            types[i] = array_type_of(e->types[i]);
+            values[i] = make_key_array(e, i, &arena);
+        }
     }
     put_action(a->s, &k, e, &sql);
     /* The child's triggers and defaults are its owner's business, not that of who wrote here. */
@@ -406,18 +441,45 @@ static int check_followed(struct task *task, struct session *s, const struct exe
     return settle_held(task, s, &w, &k, err);
 }
 
+/* Decides whether a violation is deferred or void (exec_foreign.rechecks). */
+static int judge_violation(struct task *task, struct session *s, const struct exec_foreign *e,
+                           bool *settled, struct err *err)
+{
+    struct key k;
+    *settled = false;
+    if (!find_key(s, e->child_oid, e->constraint_oid, &k))
+        return 0;
+    if (!e->is_immediate && waits(s, k.constraint)) {
+        *settled = true;
+        remember(s, e);
+        return 0;
+    }
+    if (!e->rechecks)
+        return 0;
+    struct foreign_wait w = {.n = e->n, .types = e->types, .key = e->key};
+    bool exists, reads_latest = s->txn.reads_latest;
+    s->txn.reads_latest = true;
+    int rc = any_row(task, s, &k, e->reverse, &w, e->reverse ? " FOR KEY SHARE" : " LIMIT 1",
+                     &exists, err);
+    s->txn.reads_latest = reads_latest;
+    *settled = !rc && exists == e->reverse;
+    return rc;
+}
+
+void foreign_hide_detail(void *session, uint32_t table_oid, struct err *err)
+{
+    const struct session *s = session;
+    const struct cat_object *table = catalog_view_object(&s->view, table_oid);
+    if (table)
+        portal_cut_detail_of(s, table, err);
+}
+
 int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                   struct err *err)
 {
     struct session *s = ctx;
-    struct key k;
-    if (!event->action) {
-        *settled =
-            find_key(s, event->child_oid, event->constraint_oid, &k) && waits(s, k.constraint);
-        if (*settled)
-            remember(s, event);
-        return 0;
-    }
+    if (!event->action)
+        return judge_violation(task, s, event, settled, err);
     *settled = true;
     if (s->txn.foreign_depth == ACTION_DEPTH_MAX)
         return err_set(err, ERR_STATEMENT_TOO_COMPLEX,

@@ -267,6 +267,8 @@ void portal_take_params(struct session *s, struct portal *p);
 /* exec_env.foreign; ctx is the session. */
 int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event, bool *settled,
                   struct err *err) MUST_CHECK;
+/* trigger_host.hide_detail */
+void foreign_hide_detail(void *session, uint32_t table_oid, struct err *err);
 /* A child's value is compared in its parent's type: the cast to write behind it where = would take
  * another, else "". */
 const char *foreign_cast(uint32_t type, uint32_t parent);

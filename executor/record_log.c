@@ -1,0 +1,120 @@
+#include "executor/record_log.h"
+
+#include <stdio.h>
+
+#include "base/env.h"
+#include "base/optimization.h"
+#include "executor/spill.h"
+
+enum { READ_BYTES = 64 * 1024, PATH_BYTES = 560 };
+
+static void format_path(const struct record_log *log, char path[PATH_BYTES])
+{
+    snprintf(path, PATH_BYTES, "%s/%llu", log->space->dir, (unsigned long long)log->file_number);
+}
+
+uint64_t record_log_begin(struct record_log *log)
+{
+    uint64_t offset = record_log_size(log);
+    buf_extend(&log->tail, RECORD_LOG_HEADER_BYTES);
+    return offset;
+}
+
+static int write_tail(struct task *task, struct record_log *log, struct err *err)
+{
+    if (!log->file) {
+        enum fs_result result;
+        char path[PATH_BYTES];
+        log->file_number = atomic_fetch_add(&log->space->next, 1);
+        format_path(log, path);
+        if (file_open(task, path, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result,
+                      &log->file, err))
+            return err->code;
+    }
+    if (file_pwrite(task, log->file, log->tail.data, log->tail.len, log->file_bytes, err))
+        return err->code;
+    log->file_bytes += log->tail.len;
+    buf_reset(&log->tail);
+    return 0;
+}
+
+int record_log_end(struct task *task, struct record_log *log, uint64_t offset, struct err *err)
+{
+    size_t start = (size_t)(offset - log->file_bytes);
+    size_t length = log->tail.len - start - RECORD_LOG_HEADER_BYTES;
+    if (length > UINT32_MAX)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "row is too big for a trigger event");
+    store_le32(log->tail.data + start, (uint32_t)length);
+    if (log->tail.cap > log->charged_bytes) {
+        mem_charge_always(log->account, log->tail.cap - log->charged_bytes);
+        log->charged_bytes = log->tail.cap;
+    }
+    bool is_full = (int64_t)log->tail.len >= OPTIMIZATION(after_event_bytes);
+    return is_full && log->space ? write_tail(task, log, err) : 0;
+}
+
+/* Appends `count` bytes that are either all in the file or all in memory. */
+static int read_bytes(struct task *task, const struct record_log *log, uint64_t offset,
+                      size_t count, struct buf *out, struct err *err)
+{
+    size_t got = 0;
+    if (offset >= log->file_bytes) {
+        buf_put(out, log->tail.data + (offset - log->file_bytes), count);
+        return 0;
+    }
+    if (file_pread(task, log->file, buf_extend(out, count), count, offset, &got, err))
+        return err->code;
+    if (got == count)
+        return 0;
+    char path[PATH_BYTES];
+    format_path(log, path);
+    return err_set(err, ERR_IO_ERROR, "temporary file \"%s\" ends early", path);
+}
+
+int record_log_read(struct task *task, const struct record_log *log, uint64_t offset, uint64_t end,
+                    struct buf *out, struct err *err)
+{
+    if (offset < log->file_bytes && end > log->file_bytes)
+        end = log->file_bytes;
+    buf_reset(out);
+    if (bug_if(offset + RECORD_LOG_HEADER_BYTES > end || end > record_log_size(log), err) ||
+        read_bytes(task, log, offset, end - offset < READ_BYTES ? end - offset : READ_BYTES, out,
+                   err))
+        return err->code;
+    size_t complete = RECORD_LOG_HEADER_BYTES + (size_t)load_le32(out->data);
+    if (bug_if(offset + complete > end, err))
+        return err->code;
+    if (complete > out->len)
+        return read_bytes(task, log, offset + out->len, complete - out->len, out, err);
+    while (complete + RECORD_LOG_HEADER_BYTES <= out->len) {
+        size_t next = complete + RECORD_LOG_HEADER_BYTES + load_le32(out->data + complete);
+        if (next > out->len)
+            break;
+        complete = next;
+    }
+    out->len = complete;
+    return 0;
+}
+
+void record_log_truncate(struct record_log *log, uint64_t offset)
+{
+    if (offset < log->file_bytes)
+        log->file_bytes = offset;
+    log->tail.len = (size_t)(offset - log->file_bytes);
+}
+
+void record_log_done(struct task *task, struct record_log *log)
+{
+    if (log->file) {
+        enum fs_result result;
+        struct err ignored;
+        char path[PATH_BYTES];
+        format_path(log, path);
+        file_close(task, log->file);
+        /* A file that cannot be removed now is removed when the node starts again. */
+        if (fs_unlink(task, path, &result, &ignored) != 0)
+            err_clear(&ignored);
+    }
+    mem_release(log->account, log->charged_bytes);
+    buf_done(&log->tail);
+}
