@@ -191,15 +191,18 @@ static X509 *begin_cert(EVP_PKEY *key, const X509 *issuer, const struct cert_wis
 {
     X509 *cert = X509_new();
     BIGNUM *serial = BN_new();
-    bool ok = cert && serial && X509_set_version(cert, X509_VERSION_3) &&
+    X509_NAME *subject = X509_NAME_new();
+    bool ok = cert && serial && subject && X509_set_version(cert, X509_VERSION_3) &&
               BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) &&
               BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(cert)) &&
               ASN1_TIME_set(X509_getm_notBefore(cert), wish->now_s - CERT_EARLY_S) &&
               ASN1_TIME_set(X509_getm_notAfter(cert), wish->now_s + wish->days * CERT_DAY_S) &&
-              X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), "CN", MBSTRING_UTF8,
+              X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
                                          (const unsigned char *)wish->common_name, -1, -1, 0) &&
+              X509_set_subject_name(cert, subject) &&
               X509_set_issuer_name(cert, X509_get_subject_name(issuer ? issuer : cert)) &&
               X509_set_pubkey(cert, key);
+    X509_NAME_free(subject);
     BN_free(serial);
     if (!ok)
         X509_free(cert);
