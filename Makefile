@@ -111,6 +111,9 @@ SUPPORT_FIRST_planner := $(B)/lib/libsupport.a
 SUPPORT_FIRST_executor := $(B)/lib/libsupport.a
 SUPPORT_LAST_storage := $(B)/lib/libsupportkv.a
 SUPPORT_LAST_server := $(B)/lib/libsupportkv.a
+# cmocka 2 deprecates assertions whose replacements cmocka 1 does not have.
+UNIT_CFLAGS := -Wno-deprecated-declarations
+$(UNIT_SRC:%.c=$(B)/obj/%.o): CFLAGS_ALL += $(UNIT_CFLAGS)
 define UNIT_RULES
 $$(B)/tests/unit/$(1)/%: $$(B)/obj/tests/unit/$(1)/%.o $$(call libs_of,$(1)) $$(SUPPORT_FIRST_$(1)) \
 		$$(SUPPORT_LAST_$(1))
