@@ -293,7 +293,9 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     if (rc)
         return rc;
     uint64_t batch_rows = (uint64_t)OPTIMIZATION(first_batch_rows) + op->actual.batches;
-    rc = pull(op, rows_max < batch_rows ? rows_max : (uint32_t)batch_rows, out, err);
+    if (batch_rows < rows_max && !x->asked.is_running)
+        rows_max = (uint32_t)batch_rows;
+    rc = pull(op, rows_max, out, err);
     op->actual.executed = true;
     op->actual.batches++;
     if (*out) {

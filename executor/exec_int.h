@@ -83,6 +83,7 @@ struct exec_subplan {
 struct entries_asked {
     uint32_t skipped, repeats;
     uint32_t most; /* the plan's reply: its plan_apply.repeats */
+    bool is_running; /* Its operators answer one batch with one batch, which must stay whole. */
 };
 
 /* An execution's use of a queue of after-events (after_queue.h). */

@@ -191,7 +191,10 @@ static int run_many(struct exec *x, struct exec_subplan *s, struct batch *asking
         return rc;
     spool->working = &list;
     op_rewind(s->root);
+    bool was_running = x->asked.is_running;
+    x->asked.is_running = true;
     rc = op_next(s->root, BATCH_ROWS, out, err);
+    x->asked.is_running = was_running;
     spool->working = NULL;
     return rc;
 }

@@ -1,0 +1,23 @@
+#!/bin/sh
+# Random statements (tests/sql/rand.c) get the same answers from three nodes with every fast path
+# and retry forced as from one node with every fast path switched off. SEEDS selects other seeds.
+. "$(dirname "$0")/common.sh"
+export OPTIMIZATIONS=eager,retry CORES=2
+start_cluster "$1"
+
+port=$(free_port $(($$ + 500)))
+plain=postgresql://cairn@127.0.0.1:$port/cairn
+echo "debug_optimizations = 'off'" >"$DIR/plain.conf"
+"$1/cairnd" start --store "$DIR/nodes/plain" --sql "127.0.0.1:$port" --rpc "127.0.0.1:$((port + 100))" \
+    --http "127.0.0.1:$((port + 200))" --cores 1 --settings "$DIR/plain.conf" --insecure \
+    >"$DIR/nodes/plain.log" 2>&1 &
+STARTED="$STARTED $!"
+for url in "$plain" "$(node_url 1)"; do
+    eventually sql "$url" -c "ALTER SYSTEM SET privileges = enforce"
+done
+
+for generator in "" --prepared --features; do
+    "$1/tests/sql/rand" --seeds "${SEEDS:-1..12}" $generator --url "$URLS" --against "$plain"
+    round_is "rand $generator" $?
+done
+end_rounds
