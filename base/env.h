@@ -102,6 +102,7 @@ struct env_ops {
     void (*random)(struct env *env, void *out, size_t len);
     void (*memory)(struct env *env, struct env_memory *out);
     uint32_t (*cpu_count)(struct env *env);
+    uint64_t (*cpu_wait_ns)(struct env *env, struct core *core); /* NULL: always 0 */
     int (*zoneinfo)(struct task *task, struct env *env, const char *name, struct buf *out,
                     enum fs_result *result, struct err *err);
     void (*log_write)(struct env *env, const char *line, size_t len);
@@ -221,6 +222,12 @@ static inline void env_memory(struct env *env, struct env_memory *out)
 static inline uint32_t env_cpu_count(struct env *env)
 {
     return env->ops->cpu_count(env);
+}
+/* The total time for which the thread of a core was ready to run but had no CPU, or 0 if the system
+ * does not tell. Time in which the process was stopped does not count. Any thread may ask. */
+static inline uint64_t env_cpu_wait_ns(struct env *env, struct core *core)
+{
+    return env->ops->cpu_wait_ns ? env->ops->cpu_wait_ns(env, core) : 0;
 }
 /* The TZif bytes of a zone ("Europe/Berlin"); FS_NOT_FOUND for unknown or unsafe names. "": the
  * names there are, one a line, some of them no zones; the simulator knows none. */

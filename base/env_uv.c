@@ -115,6 +115,18 @@ static void get_memory(struct env *env, struct env_memory *out)
     }
 }
 
+/* The second number in the schedstat file of a thread is its time in the run queue. */
+static uint64_t get_cpu_wait(struct env *env, struct core *core)
+{
+    const struct uv_core *uc = core->env_core;
+    int fd = uc ? atomic_load(&uc->schedstat_fd) : -1;
+    char text[96] = "";
+    if (fd < 0 || pread(fd, text, sizeof text - 1, 0) <= 0)
+        return 0;
+    const char *space = strchr(text, ' ');
+    return space ? strtoull(space, NULL, 10) : 0;
+}
+
 static uint32_t get_cpu_count(struct env *env)
 {
     return of(env)->cpu_count;
@@ -350,6 +362,7 @@ static void *run_core(void *arg)
     struct uv_core *uc = arg;
     struct core *core = uc->core;
     core->scheduler_fiber = stack_san_fiber_current();
+    uc->schedstat_fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
     uv_watch_thread_init();
     uv_watch_add(of(core->env), uc);
     for (;;) {
@@ -381,6 +394,7 @@ static int start_core(struct env *env, struct core *core, struct err *err)
     if (!uc)
         return err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
     uc->core = core;
+    uc->schedstat_fd = -1;
     core->env_core = uc;
     uint32_t cores = core->runtime->serving_count;
     /* Under a quota, time spent polling would be missing for work. */
@@ -435,6 +449,8 @@ static void free_core(struct env *env, struct core *core)
     uv_walk(&uc->loop, close_handle, NULL);
     uv_run(&uc->loop, UV_RUN_DEFAULT);
     uv_loop_close(&uc->loop);
+    if (uc->schedstat_fd >= 0)
+        close(uc->schedstat_fd);
     free(uc);
     core->env_core = NULL;
 }
@@ -448,6 +464,7 @@ const struct env_ops env_uv_ops = {
     .random = fill_random,
     .memory = get_memory,
     .cpu_count = get_cpu_count,
+    .cpu_wait_ns = get_cpu_wait,
     .zoneinfo = uv_zoneinfo,
     .log_write = write_log,
     .core_start = start_core,

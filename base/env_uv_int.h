@@ -75,6 +75,7 @@ struct uv_core {
     mono_ns armed_at; /* 0 = not */
     pthread_t thread;
     pthread_t self; /* the same, as the thread itself knows it */
+    _Atomic int schedstat_fd; /* Of the thread, or -1. */
     bool may_poll;
     struct idle_poll idle;
     bool has_long_work;                /* a fiber gave way in the last turn */

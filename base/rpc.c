@@ -332,6 +332,12 @@ void rpc_peer_why(struct task *task, struct rpc *rpc, node_id id, char out[RPC_W
     core_call(task, rpc->runtime->cores[0], TASK_TXN, copy_why, &call);
 }
 
+bool rpc_peer_is_unreachable(struct rpc *rpc, node_id id)
+{
+    const struct rpc_peer *peer = intmap_get(&rpc->cores[0]->peers, id);
+    return peer && peer->why[0];
+}
+
 /* ---- finding a connection ---- */
 
 /* The connection to use, dialling if need be; 08003 when there is no way to the node now. */

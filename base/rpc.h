@@ -161,6 +161,9 @@ enum { RPC_WHY_MAX = 160 };
  * its business. */
 void rpc_peer_why(struct task *task, struct rpc *rpc, node_id id, char out[RPC_WHY_MAX]);
 
+/* Whether the last attempt to connect to a node for liveness failed. Only core 0 may ask. */
+bool rpc_peer_is_unreachable(struct rpc *rpc, node_id id);
+
 #define RPC_NO_TIMEOUT UINT64_MAX
 
 /* ---- calls ---- */

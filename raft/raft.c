@@ -522,6 +522,7 @@ void raft_step(struct raft *r, const struct raft_event *event, struct raft_effec
     if (event->read_limit > r->own_read_limit)
         r->own_read_limit = event->read_limit;
     r->last_read = event->last_read;
+    r->patience_us = event->patience_us;
     if (event->log_alive_us > r->log_alive_us)
         r->log_alive_us = event->log_alive_us;
     dispatch(r, event, out);

@@ -41,6 +41,9 @@
  *     configuration and leaving it to one of its sides (raft_change.c).
  * 10. Lease and read limit are those of the configuration in force: a change may lower them, and
  *     ends a sole voter's endless lease. New voters are told the read floor before they decide.
+ * 11. Patience only delays. A follower campaigns and votes that much later after its support has
+ *     ended, and a leader resigns that much later. The lease does not grow, so the driver may pass
+ *     any value with any event.
  *
  * Memory: the core holds a reference on each cached log entry; effects hold one on each entry in
  * them, until reset. A struct raft and its effects belong to one core.
@@ -151,6 +154,7 @@ struct raft_event {
     uint64_t now_us;
     uint64_t read_limit;   /* HLC + max_clock_offset, sent with heartbeats; 0 = as before */
     uint64_t last_read;    /* HLC: no read served here lies above; 0 = successors are not told */
+    uint64_t patience_us;  /* Added to the timeouts that end a leadership (invariant 11). */
     uint64_t log_alive_us; /* when the log's writer last got on; 0 = as before */
 
     raft_replica_id peer;

@@ -269,6 +269,8 @@ void raft_election_tick(struct raft *r, struct raft_effects *out)
         until = raft_support_until(r);
         if (until < r->silent_until_us)
             until = r->silent_until_us;
+        if (until <= r->now_us) /* Only patience is left, and it may end at any moment. */
+            until = r->now_us + ms_to_us(r->config.heartbeat_ms);
         raft_schedule_election(r, until);
         return;
     }

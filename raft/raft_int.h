@@ -123,6 +123,8 @@ struct raft {
     uint64_t leader_epoch;
     uint64_t election_at_us;
     uint8_t tries; /* campaigns since a leader was heard */
+    uint64_t woken_us;        /* When quiescence last ended. */
+    uint64_t patience_us;     /* From the last event. */
     uint64_t silent_until_us; /* no vote or campaign before: support given in an earlier boot */
     int8_t votes[RAFT_MEMBERS_MAX];
     bool campaign_transfer;

@@ -139,7 +139,7 @@ static bool has_stood_still(const struct raft *r, uint32_t ms)
     since = r->writes[r->writes_head & (r->writes_cap - 1)].submitted_us;
     if (r->log_alive_us > since)
         since = r->log_alive_us;
-    return r->now_us > since + ms_to_us(ms);
+    return r->now_us > since + ms_to_us(ms) + r->patience_us;
 }
 
 bool raft_is_stalled(const struct raft *r)

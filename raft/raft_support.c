@@ -55,7 +55,11 @@ bool raft_is_supporting(const struct raft *r)
         return true;
     if (has_bug(r, RAFT_BUG_IGNORE_SUPPORT))
         return false;
-    return r->role == RAFT_LEADER || r->now_us < raft_support_until(r);
+    uint64_t until = raft_support_until(r);
+    /* A quiescent leader owes no heartbeat until it has been woken. */
+    if (until != 0 && r->patience_us != 0 && r->woken_us > until)
+        until = r->woken_us + ms_to_us(r->config.support_ms);
+    return r->role == RAFT_LEADER || (until != 0 && r->now_us < until + r->patience_us);
 }
 
 /* An append or snapshot of the present term's leader: supported from now on. Support for an earlier
@@ -233,7 +237,7 @@ uint64_t raft_read_limit(const struct raft *r)
 bool raft_has_contact(const struct raft *r)
 {
     uint64_t values[RAFT_MEMBERS_MAX];
-    uint64_t grace_us = ms_to_us(r->config.support_ms);
+    uint64_t grace_us = ms_to_us(r->config.support_ms) + r->patience_us;
 
     if (r->now_us < r->elected_us + grace_us)
         return true;
@@ -253,6 +257,7 @@ void raft_wake(struct raft *r, struct raft_effects *out)
     if (!r->quiescent)
         return;
     r->quiescent = false;
+    r->woken_us = r->now_us;
     if (r->role != RAFT_LEADER) {
         raft_schedule_election(r, r->now_us + ms_to_us(r->config.support_ms));
         return;

@@ -24,7 +24,7 @@ $(B)/tests/unit/support/%: $(B)/obj/tests/unit/support/%.o $(B)/lib/libsupport.a
 
 # The protocols' explorers and the benchmark programs: C programs of their own, linked with no floor.
 OBJ_explorer := $(patsubst %.c,$(B)/obj/%.o,tests/model/search.c tests/model/explorer.c)
-PROTOCOLS := txn schema roster copy serial park
+PROTOCOLS := txn schema roster copy serial park lease
 EXPLORERS := $(PROTOCOLS:%=$(B)/tests/model/%_explorer)
 define EXPLORER_RULES
 $(B)/tests/model/$(1)_explorer: $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/model/$(1)_*.c))) $(OBJ_explorer)

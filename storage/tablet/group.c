@@ -16,6 +16,9 @@ void group_step(struct group *group, struct raft_event *event)
         return;
     event->now_us = store_now_us(group->store);
     event->log_alive_us = atomic_load_explicit(&group->store->log_alive_us, memory_order_relaxed);
+    event->patience_us = group->role == RAFT_LEADER
+                             ? store_patience_any_us(group->store)
+                             : store_patience_us(group->store, group->leader_node);
     if (group->role == RAFT_LEADER)
         event->read_limit = store_read_limit_now(group->store);
     if (group->role == RAFT_LEADER && store_level(group->store) >= STORE_LAST_READ_LEVEL)

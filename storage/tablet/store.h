@@ -210,8 +210,17 @@ int store_roster_propose(struct task *task, struct store *store, const struct st
 
 /* ---- liveness ---- */
 
-/* Does this node believe `node` is up (an answer within the support interval)? Itself: true. */
+/* Does this node believe `node` is up (an answer within the support interval and the patience for
+ * it)? Itself: true. */
 bool store_node_alive(const struct store *store, uint32_t node);
+/* How much longer than usual `node` may be silent, because it or this node is starved of CPU or
+ * this node has just paused. It is 0 for a node that is lost or refuses connections. No lease
+ * depends on it. */
+uint64_t store_patience_us(const struct store *store, uint32_t node);
+/* The largest patience for any node, this one included. */
+uint64_t store_patience_any_us(const struct store *store);
+/* The total time for which this node has paused. Timeouts subtract it. */
+uint64_t store_paused_us(const struct store *store);
 /* Boot epoch last heard of; 0 = never heard. */
 uint32_t store_node_epoch(const struct store *store, uint32_t node);
 /* May this node serve, and has it the support of a majority of those that count (may it go on
@@ -220,14 +229,17 @@ bool store_has_quorum(const struct store *store);
 /* The same, without a moment of having none since then (store_clock_us): what was read then is
  * still what a quorum would let this node go by. */
 bool store_has_quorum_since(const struct store *store, uint64_t since_us);
+/* Whether this node has a quorum and no majority has revoked its support since then. There may
+ * have been lapses, but no schema change has ignored this node's locks during them. */
+bool store_is_unrevoked_since(const struct store *store, uint64_t since_us);
 /* For how long it has had none. */
 uint64_t store_cut_off_ms(const struct store *store);
 /* Gives the error a hint that names those of these nodes that are not alive; returns its code. */
 int store_name_silent(const struct store *store, node_set among, struct err *err);
 uint64_t store_clock_us(const struct store *store);
-/* May `node` still believe in this node's support, or could it `grace_us` ago? False once the last
- * answer it got from here has run out, whoever else supports it. */
-bool store_supports(const struct store *store, uint32_t node, uint64_t grace_us);
+/* Revokes this node's support for `node` if its last promise and the patience for it ended at
+ * least `grace_us` ago, and returns whether it has. `node` learns of it with its next answer. */
+bool store_revoke_support(const struct store *store, uint32_t node, uint64_t grace_us);
 /* Another value whenever this node has renewed its support for `node`. */
 uint64_t store_support_until(const struct store *store, uint32_t node);
 /* Rises whenever another node's support begins or ends, and when one has restarted. */

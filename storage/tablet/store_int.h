@@ -18,6 +18,7 @@
 #include "base/sync.h"
 #include "raft/raft.h"
 #include "storage/lsm/lsm.h"
+#include "storage/tablet/starvation.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
 #include "storage/wal/wal.h"
@@ -54,7 +55,15 @@ struct store_peer {
     _Atomic uint32_t drained_epoch;  /* the roster's */
     uint64_t counts_until_us;        /* core 0: alive_until, by answers that count for the lease */
     struct store_report report;      /* core 0 */
-    bool was_alive, clock_ahead;     /* core 0 */
+    _Atomic bool was_alive;          /* It has answered and has not been declared lost since. */
+    bool clock_ahead;                /* core 0 */
+    _Atomic bool is_unreachable;     /* A connection to it has failed, so it gets no patience. */
+    _Atomic uint32_t patience_ms;    /* What it asks for because it is starved of CPU. */
+    _Atomic uint64_t lost_at_us;     /* When the patience for it last ran out. */
+    _Atomic uint32_t revocations;    /* How often this node has reported its support for it over. */
+    /* Core 0: its own count of revocations for this node, and since when that has not changed. */
+    uint32_t seen_revocations, seen_boot_epoch;
+    uint64_t unrevoked_since_us;
 };
 
 struct store_out {
@@ -72,6 +81,7 @@ struct store_core {
     bool resume_posted;
     struct core_msg tend; /* a node was lost, or this one is fenced: look at who leads */
     _Atomic bool tend_posted;
+    struct starvation starvation; /* Only core 0 touches it. */
 };
 
 struct store_route_entry {
@@ -117,7 +127,14 @@ struct store {
     _Atomic uint64_t log_alive_us; /* when the log writer was last seen to make progress */
     uint64_t log_syncs_seen;
     uint32_t live_turns;
-    uint64_t live_fired_us;
+    _Atomic uint64_t live_fired_us;  /* The last heartbeat turn; 0 while heartbeats do not run. */
+    _Atomic uint32_t patience_ms;    /* What this node asks for because it is starved of CPU. */
+    _Atomic uint32_t patience_any_ms; /* The largest among this node and its live peers. */
+    _Atomic uint64_t pause_us, pause_counts_until_us; /* The last pause of this node. */
+    _Atomic uint64_t paused_us;      /* The sum of all pauses. */
+    _Atomic uint64_t locks_since_us; /* No majority has revoked its support since then. */
+    uint64_t lease_end_us;           /* Core 0: the end of the last lease that was in force, */
+    uint32_t lease_roster_version;   /* and the membership under which it was held. */
     _Atomic uint32_t live_changes;
     _Atomic uint64_t quorum_since_us; /* a majority has supported us without a lapse since then */
     _Atomic uint64_t quorum_until_us; /* and does until then */
@@ -198,6 +215,9 @@ int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, st
                        struct err *err);
 void store_live_start(struct store *store);
 void store_live_stop(struct store *store);
+/* store_patience.c: measures pauses and CPU starvation once in each heartbeat turn, on core 0.
+ * Returns whether this turn ends a pause. */
+bool store_patience_update(struct store *store, uint64_t now_us);
 /* Support came, or other nodes count: how long is there a majority? */
 void store_live_recount(struct store *store);
 

@@ -4,6 +4,7 @@
  *     u64 sent (the sender's boot clock, us; a pong repeats the ping's) | u64 wall clock sent
  *     u64 wall clock of the writer | u64 hlc
  *     u32 version of its roster | u8 in place | u8 leads  (older programs neither say nor read it)
+ *     u32 patience asked for, ms | u32 revocations of support for the receiver  (likewise)
  *     payload: the roster, for who has not said that he has it
  *
  * Each node pings each other every 50 ms on the liveness connection, from core 0. An answer means
@@ -17,6 +18,9 @@
  * sending, and promised, what we promised it, counted from our answer: the second ends later. So
  * once a majority says that its promises to a node have run out, that node knows by its own clock
  * that it is cut off, and whoever supports it again begins a new period (quorum_since).
+ *
+ * A lapse of that support ends the node's table locks only if a majority has told a schema change
+ * about it. Each pong says how often its sender has done so (docs/transactions.md, S12).
  *
  * A node whose log writer owes a sync for longer than STORE_GRAY_MS sends nothing: a stalled disk
  * shall look like a dead node.
@@ -37,6 +41,9 @@ struct heartbeat {
     uint64_t wall_us;
     hlc_time hlc;
     struct store_report report;
+    uint32_t patience_ms;
+    uint32_t revocations;
+    bool has_revocations;
 };
 
 static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
@@ -52,6 +59,8 @@ static void put_heartbeat(struct buf *out, const struct heartbeat *hb)
     buf_put_le32(out, hb->report.roster_version);
     buf_put_u8(out, hb->report.in_place);
     buf_put_u8(out, hb->report.leads);
+    buf_put_le32(out, hb->patience_ms);
+    buf_put_le32(out, hb->revocations);
 }
 
 static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
@@ -70,6 +79,11 @@ static bool take_heartbeat(const struct rpc_in *in, struct heartbeat *hb)
         hb->report.in_place = buf_take_u8(&msg);
         hb->report.leads = buf_take_u8(&msg);
     }
+    hb->has_revocations = buf_reader_left(&msg) != 0;
+    if (hb->has_revocations) {
+        hb->patience_ms = buf_take_le32(&msg);
+        hb->revocations = buf_take_le32(&msg);
+    }
     return !msg.bad && version == HEARTBEAT_VERSION && (hb->kind == PING || hb->kind == PONG);
 }
 
@@ -79,6 +93,7 @@ static struct heartbeat make_heartbeat(struct store *store, uint8_t kind)
                               .boot_epoch = store_boot_epoch(store),
                               .wall_us = env_wall_us(store->env),
                               .hlc = hlc_last(&store->hlc),
+                              .patience_ms = atomic_load(&store->patience_ms),
                               .report = store_report_of(store, store->node)};
 }
 
@@ -117,7 +132,8 @@ static bool log_is_stuck(struct store *store, uint64_t now_us)
         store->log_syncs_seen = stats.syncs;
         atomic_store(&store->log_alive_us, now_us);
     }
-    return now_us - atomic_load(&store->log_alive_us) > STORE_GRAY_MS * 1000u;
+    return now_us - atomic_load(&store->log_alive_us) >
+           STORE_GRAY_MS * 1000u + store_patience_us(store, store->node);
 }
 
 /* Groups of this core that believe a lost node leads them elect; those a fenced node leads are
@@ -154,6 +170,8 @@ static void tend_fence(struct store *store)
 
 static void note_lost(struct store *store, struct store_peer *peer)
 {
+    if (store_patience_us(store, peer->node))
+        atomic_store(&peer->lost_at_us, store_now_us(store));
     peer->was_alive = false;
     atomic_fetch_add(&store->live_changes, 1);
     if (store->log)
@@ -162,17 +180,27 @@ static void note_lost(struct store *store, struct store_peer *peer)
     post_tending(store);
 }
 
+/* Whether only patience keeps a majority alive: the lease is expected to come back. */
+static bool awaits_slow_majority(const struct store *store)
+{
+    node_set counted = store_nodes_counted(store), slow = node_set_of(store->node);
+    for (uint32_t node = 0; (node = node_set_next(counted, node));)
+        if (store_patience_us(store, node) && store_node_alive(store, node))
+            slow |= node_set_of(node);
+    return node_set_has(store_nodes_serving(store), store->node) &&
+           node_set_is_majority(slow, counted);
+}
+
 static void fire_heartbeat(struct core *core, struct core_timer *timer)
 {
     struct store *store = container_of(timer, struct store, live_timer);
     uint64_t now_us = store_now_us(store);
+    /* After a pause of our own everybody looks dead: let answers come in first. */
+    bool late = store_patience_update(store, now_us);
     struct heartbeat hb = make_heartbeat(store, PING);
     hb.sent_us = now_us;
     hb.sent_wall_us = hb.wall_us;
     bool stuck = log_is_stuck(store, now_us);
-    /* After a pause of our own everybody looks dead: let answers come in first. */
-    bool late = now_us - store->live_fired_us > 4 * STORE_HEARTBEAT_MS * 1000u;
-    store->live_fired_us = now_us;
     for (uint32_t node = 1; node <= store->n_nodes; node++) {
         struct store_peer *peer = &store->peers[node];
         if (node == store->node)
@@ -181,12 +209,16 @@ static void fire_heartbeat(struct core *core, struct core_timer *timer)
             send_heartbeat(store, node, &hb);
         if (peer->was_alive && !late && !store_node_alive(store, node))
             note_lost(store, peer);
-        if (peer->heard_us && !late && now_us - peer->heard_us > STORE_SILENT_MS * 1000u) {
+        uint64_t silent_us = STORE_SILENT_MS * 1000u + store_patience_us(store, store->node);
+        if (peer->heard_us && !late && !peer->was_alive && now_us - peer->heard_us > silent_us) {
             peer->heard_us = 0;
             rpc_peer_silent(store->rpc, node);
         }
     }
-    store->cut_off_ms = store_has_quorum(store) ? 0 : store->cut_off_ms + STORE_HEARTBEAT_MS;
+    if (store_has_quorum(store))
+        store->cut_off_ms = 0;
+    else if (!awaits_slow_majority(store))
+        store->cut_off_ms += STORE_HEARTBEAT_MS;
     tend_fence(store);
     if (++store->live_turns % IDLE_TICK_EVERY == 0)
         wal_idle_tick(store->wal);
@@ -211,12 +243,42 @@ static uint64_t quorum_end(const struct store *store)
     return end;
 }
 
+/* Whether a majority that supports this node now has revoked nothing since the last lease ended. */
+static bool lapse_was_harmless(const struct store *store, uint64_t now_us)
+{
+    node_set counted = store_nodes_counted(store), unrevoked = node_set_of(store->node);
+    for (uint32_t node = 0; (node = node_set_next(counted, node));) {
+        const struct store_peer *peer = &store->peers[node];
+        if (peer->counts_until_us > now_us && peer->unrevoked_since_us < store->lease_end_us)
+            unrevoked |= node_set_of(node);
+    }
+    return store->lease_end_us && store->lease_roster_version == store_roster_version(store) &&
+           node_set_is_majority(unrevoked, counted);
+}
+
 void store_live_recount(struct store *store)
 {
-    uint64_t now_us = store_now_us(store);
-    if (atomic_load(&store->quorum_until_us) <= now_us)
+    uint64_t now_us = store_now_us(store), end = quorum_end(store);
+    if (atomic_load(&store->quorum_until_us) <= now_us) {
         atomic_store(&store->quorum_since_us, now_us); /* first: who sees it sees its beginning */
-    atomic_store(&store->quorum_until_us, quorum_end(store));
+        if (end > now_us && !lapse_was_harmless(store, now_us))
+            atomic_store(&store->locks_since_us, now_us);
+    }
+    atomic_store(&store->quorum_until_us, end);
+    if (end > now_us) {
+        store->lease_end_us = end;
+        store->lease_roster_version = store_roster_version(store);
+    }
+}
+
+/* An older program does not count its revocations, so any of its pongs may follow one. */
+static void note_revocations(struct store_peer *peer, const struct heartbeat *hb, uint64_t now_us)
+{
+    if (!hb->has_revocations || hb->revocations != peer->seen_revocations ||
+        hb->boot_epoch != peer->seen_boot_epoch)
+        peer->unrevoked_since_us = now_us;
+    peer->seen_revocations = hb->revocations;
+    peer->seen_boot_epoch = hb->boot_epoch;
 }
 
 static void hear_pong(struct store *store, struct store_peer *peer, const struct heartbeat *hb)
@@ -225,8 +287,10 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     if (hb->sent_us > now_us || hb->sent_us < store->boot_us)
         return; /* to an earlier boot of ours */
     /* docs/members.md, M3 */
-    if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us)
+    if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us) {
         peer->counts_until_us = until;
+        note_revocations(peer, hb, now_us);
+    }
     store_live_recount(store);
     if (atomic_load(&peer->alive_until_us) <= now_us)
         atomic_fetch_add(&store->live_changes, 1);
@@ -235,6 +299,7 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     hlc_sample(&store->hlc, peer->node, hb->sent_wall_us, hb->wall_us, env_wall_us(store->env));
     if (peer->was_alive || until <= now_us)
         return;
+    atomic_store(&peer->is_unreachable, false);
     peer->was_alive = true;
     rpc_peer_down(store->rpc, peer->node, false);
     if (store->log)
@@ -273,6 +338,9 @@ static void hear(struct task *task, void *arg)
         return;
     peer->heard_us = store_now_us(store);
     peer->report = h->hb.report;
+    atomic_store(&peer->patience_ms, h->hb.patience_ms < STARVATION_PATIENCE_MS_MAX
+                                         ? h->hb.patience_ms
+                                         : STARVATION_PATIENCE_MS_MAX);
     atomic_store(&peer->disk_full, h->hb.report.disk_full);
     uint32_t known = atomic_exchange(&peer->boot_epoch, h->hb.boot_epoch);
     if (known != h->hb.boot_epoch)
@@ -295,6 +363,7 @@ static void hear(struct task *task, void *arg)
     if (log_is_stuck(store, store_now_us(store)))
         return;
     atomic_store(&peer->promised_us, store_now_us(store) + SUPPORT_US);
+    pong.revocations = atomic_load(&peer->revocations); /* After the promise, never before it. */
     send_heartbeat(store, h->from, &pong);
 }
 
@@ -317,6 +386,7 @@ int store_on_heartbeat(struct task *task, void *ctx, const struct rpc_in *in, st
 
 void store_live_start(struct store *store)
 {
+    atomic_store(&store->live_fired_us, store_now_us(store));
     core_timer_init(&store->live_timer, fire_heartbeat);
     core_timer_start(store->runtime->cores[0], &store->live_timer, env_mono_ns(store->env));
 }
@@ -324,6 +394,7 @@ void store_live_start(struct store *store)
 void store_live_stop(struct store *store)
 {
     core_timer_stop(store->runtime->cores[0], &store->live_timer);
+    atomic_store(&store->live_fired_us, 0);
 }
 
 bool store_node_drains(const struct store *store, uint32_t node)
@@ -352,8 +423,9 @@ bool store_node_alive(const struct store *store, uint32_t node)
         return true;
     if (node == 0 || node > store->n_nodes)
         return false;
-    return atomic_load_explicit(&store->peers[node].alive_until_us, memory_order_relaxed) >
-           store_now_us(store);
+    uint64_t until = atomic_load_explicit(&store->peers[node].alive_until_us, memory_order_relaxed);
+    uint64_t now_us = store_now_us(store);
+    return until > now_us || until + store_patience_us(store, node) > now_us;
 }
 
 uint32_t store_node_epoch(const struct store *store, uint32_t node)
@@ -372,6 +444,12 @@ bool store_has_quorum_since(const struct store *store, uint64_t since_us)
 {
     return store->n_nodes == 1 ||
            (store_has_quorum(store) && atomic_load(&store->quorum_since_us) < since_us);
+}
+
+bool store_is_unrevoked_since(const struct store *store, uint64_t since_us)
+{
+    return store->n_nodes == 1 ||
+           (store_has_quorum(store) && atomic_load(&store->locks_since_us) < since_us);
 }
 
 uint64_t store_cut_off_ms(const struct store *store)
@@ -398,15 +476,22 @@ uint64_t store_clock_us(const struct store *store)
     return store_now_us(store);
 }
 
-bool store_supports(const struct store *store, uint32_t node, uint64_t grace_us)
+bool store_revoke_support(const struct store *store, uint32_t node, uint64_t grace_us)
 {
-    if (node == store->node)
-        return true;
+    struct store_peer *peer = &store->peers[node];
+    if (store_node_alive(store, node))
+        return false;
     /* What an earlier boot of ours promised is forgotten, so it counts as promised at this one. */
-    uint64_t until = atomic_load(&store->peers[node].promised_us);
+    uint64_t promised = atomic_load(&peer->promised_us), until = promised;
     if (until < store->boot_us + SUPPORT_US)
         until = store->boot_us + SUPPORT_US;
-    return store_now_us(store) < until + grace_us;
+    if (until < atomic_load(&peer->lost_at_us))
+        until = atomic_load(&peer->lost_at_us);
+    if (store_now_us(store) < until + grace_us)
+        return false;
+    /* A pong that core 0 sends meanwhile either carries the new count or changes the promise. */
+    atomic_fetch_add(&peer->revocations, 1);
+    return atomic_load(&peer->promised_us) == promised;
 }
 
 uint64_t store_support_until(const struct store *store, uint32_t node)

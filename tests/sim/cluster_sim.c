@@ -334,6 +334,7 @@ static void heal(struct world *w)
     heal_event(w->sim, w);
     for (uint32_t i = 0; i < w->n; i++) {
         resume_event(w->sim, &w->machines[i]);
+        sim_node_starve(w->sim, i, false);
         calm_disk_event(w->sim, &w->machines[i]);
         if (sim_node_state(w->sim, i) != SIM_UP)
             boot(w, i);
@@ -437,6 +438,10 @@ static void run_load(struct world *w, uint32_t ms)
     double rate = (0.1 + 0.3 * prng_double(prng)) / (w->config->members ? 2 : 1);
     if (w->config->slow_disk)
         slow_down(w);
+    if (w->config->starved)
+        world_starve(w);
+    if (!w->config->calm && w->config->seed % 5 == 2)
+        sim_node_starve(w->sim, (uint32_t)(w->config->seed / 5 % w->n), true);
     for (uint32_t at = 0; at < ms && !w->result->failed; at += 200) {
         sim_run_for(w->sim, 200 * SIM_MS);
         if (!w->config->calm && prng_chance(prng, rate))
@@ -500,7 +505,7 @@ static void prepare(struct world *w)
     work->result = w->result;
     work->verbose = w->config->verbose;
     work->changes = w->config->changes;
-    work->calm = w->config->calm;
+    work->calm = w->config->calm && !w->config->starved;
     work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
     work->members = w->config->members;
     work->backs_up = w->config->backup;

@@ -9,6 +9,7 @@
  *     cluster_audit.c      the nodes from inside: catalog against tablets, indexes against tables,
  *                          copies against each other, locks left behind
  *     cluster_members.c    an operator, where up to five machines come and go
+ *     cluster_starve.c     nodes that are starved of CPU
  *     cluster_damage.c     bits that flip on one machine's disk
  *     cluster_versions.c   older and newer programs, there and back, and an operator who finalises
  *     cluster_backup.c     cairnctl's own backups and restores, in cluster_backup_world.c
@@ -43,6 +44,7 @@ struct cluster_config {
     bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
     bool backup;      /* one is taken all along, and restored */
     bool big;         /* a transaction of a few rows spills, and its files are adopted */
+    bool starved;     /* The nodes are starved of CPU and stand still in turn. */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */
 };

@@ -10,6 +10,7 @@
  *       --members                  nodes join, leave, stay dead and lose their disks
  *       --lanes                    two cores a node; every scan that can be cut runs on both
  *       --slow-disk                one node has a disk 200 times as slow
+ *       --starved                  with --calm: starved nodes keep their leaders and locks
  *       --damage                   one node's disk flips bits
  *       --versions                 nodes run the level before or this one, until it is finalised
  *       --backup                   a backup is taken all along, and restored
@@ -81,7 +82,7 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
-                    "[--lanes] "
+                    "[--lanes] [--starved] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--verbose]\n");
     return 2;
@@ -147,7 +148,8 @@ static bool take_flag(struct orders *o, const char *name)
                  {"--lanes", &c->lanes},         {"--big", &c->big},
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
-                 {"--backup", &c->backup},       {"--verbose", &c->verbose}};
+                 {"--backup", &c->backup},       {"--verbose", &c->verbose},
+                 {"--starved", &c->starved}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;

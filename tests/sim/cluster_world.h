@@ -41,6 +41,8 @@ struct world {
 
 void world_say(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Machine i, if it is up; it starts again after down_ns. */
+/* The scenario of cluster_starve.c. It leaves one node down. */
+void world_starve(struct world *w);
 void world_crash(struct world *w, uint32_t i, uint64_t down_ns);
 void world_stop(struct world *w, uint32_t i, uint64_t down_ns);
 /* How many nodes there are, if all agree that everything is on three of them; else 0. */

@@ -197,6 +197,12 @@ static void get_memory(struct env *env, struct env_memory *out)
                                .system_available_bytes = UINT64_C(4) << 30};
 }
 
+static uint64_t get_cpu_wait(struct env *env, struct core *core)
+{
+    const struct sim_node *n = sim_node_of(env);
+    return n->cpu_wait_ns + (n->starved ? (sim_now(n->sim) - n->cpu_wait_since) / 10 * 9 : 0);
+}
+
 static uint32_t get_cpu_count(struct env *env)
 {
     return sim_node_of(env)->sim->config.cores_per_node;
@@ -616,6 +622,14 @@ void sim_node_slow(struct sim *sim, uint32_t i, uint32_t factor)
     sim->nodes[i].slow_factor = factor;
 }
 
+void sim_node_starve(struct sim *sim, uint32_t i, bool starved)
+{
+    struct sim_node *n = &sim->nodes[i];
+    n->cpu_wait_ns = get_cpu_wait(&n->env, NULL);
+    n->cpu_wait_since = sim_now(sim);
+    n->starved = starved;
+}
+
 enum sim_node_state sim_node_state(const struct sim *sim, uint32_t i)
 {
     return sim->nodes[i].state;
@@ -662,6 +676,7 @@ const struct env_ops env_sim_ops = {
     .random = fill_random,
     .memory = get_memory,
     .cpu_count = get_cpu_count,
+    .cpu_wait_ns = get_cpu_wait,
     .zoneinfo = read_zoneinfo,
     .log_write = write_log,
     .core_start = start_core,

@@ -99,6 +99,8 @@ void sim_node_vanish(struct sim *sim, uint32_t i);
 void sim_node_pause(struct sim *sim, uint32_t i, bool paused);
 /* Every turn takes `factor` times as long. */
 void sim_node_slow(struct sim *sim, uint32_t i, uint32_t factor);
+/* Its cores report that they wait for a CPU nine tenths of the time. This does not slow them. */
+void sim_node_starve(struct sim *sim, uint32_t i, bool starved);
 struct env *sim_node_env(struct sim *sim, uint32_t i);
 struct runtime *sim_node_runtime(struct sim *sim, uint32_t i); /* NULL unless up */
 struct fault_set *sim_node_faults(struct sim *sim, uint32_t i);

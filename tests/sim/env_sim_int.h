@@ -57,6 +57,8 @@ struct sim_node {
     enum sim_node_state state;
     bool paused, vanished;
     uint32_t slow_factor;
+    bool starved;
+    uint64_t cpu_wait_ns, cpu_wait_since; /* The wait up to that time. */
     int64_t wall_offset_us;
     int32_t drift_ppm;
     uint64_t drift_since;

@@ -698,6 +698,17 @@ node_set store_nodes(const struct store *store)
     return node_set_upto(store->node->sim->n_nodes);
 }
 
+/* The nodes of this model never pause and are never starved of CPU. */
+uint64_t store_patience_any_us(const struct store *store)
+{
+    return 0;
+}
+
+uint64_t store_paused_us(const struct store *store)
+{
+    return 0;
+}
+
 bool store_node_alive(const struct store *store, uint32_t id)
 {
     const struct sim_node *self = store->node, *other = &self->sim->nodes[id];

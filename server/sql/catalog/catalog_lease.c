@@ -56,6 +56,20 @@ bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us)
     return !node->store || store_has_quorum_since(node->store, since_us);
 }
 
+int catalog_lease_unrevoked_since(struct task *task, struct sql_node *node, uint64_t since_us,
+                                  bool *is_unrevoked, struct err *err)
+{
+    int rc;
+    do { /* The lease may lapse again at any moment. */
+        rc = wait_for_quorum(task, node, err);
+        uint64_t asked_us = store_clock_us(node->store);
+        *is_unrevoked = !rc && store_is_unrevoked_since(node->store, since_us);
+        if (*is_unrevoked || store_has_quorum_since(node->store, asked_us + 1))
+            break;
+    } while (!rc);
+    return rc == ERR_CANNOT_CONNECT_NOW ? 0 : rc;
+}
+
 void catalog_lease_watch(struct task *task, struct sql_node *node)
 {
     struct err err;
@@ -114,7 +128,7 @@ int catalog_lease_forward(struct task *task, struct sql_node *node, const struct
         answer = granted ? ANSWERED_YES : ANSWERED;
     } else if (node->store) {
         uint64_t until = store_support_until(node->store, c.to);
-        if (!store_supports(node->store, c.to, c.locks ? GRACE_US : 0)) {
+        if (store_revoke_support(node->store, c.to, c.locks ? GRACE_US : 0)) {
             answer = SUPPORT_OVER;
             buf_put_le64(&reply, until);
         }
@@ -188,7 +202,7 @@ static bool ask_others(struct task *task, struct sql_node *node, const struct ca
     if (!node_set_has(store_nodes(node->store), c->to))
         return true; /* it is gone */
     untils[self] = store_support_until(node->store, c->to);
-    if (!store_supports(node->store, c->to, c->locks ? GRACE_US : 0))
+    if (store_revoke_support(node->store, c->to, c->locks ? GRACE_US : 0))
         over = node_set_of(self);
     for (node_id other = 0;
          !node_set_is_majority(over, counted) && (other = node_set_next(others, other));) {

@@ -11,9 +11,9 @@
  * Then, and only then, the node has no lease, and will read what was committed before it uses its
  * catalog again. That one link is down, or that this node alone hears nothing, is no proof.
  *
- * Object locks rest on the same lease: a transaction may commit only if its node's lease had no
- * lapse since it took its first one (ddl_before_commit). Who counts on that for a node that is gone
- * adds GRACE: by then the leaders have dropped the row locks of its transactions (txn_upkeep.c).
+ * Object locks rest on the same lease: a transaction may commit only if no majority has revoked
+ * its node's lease since it took its first one (object_locks_check). A revocation for that purpose
+ * waits GRACE: by then the leaders have dropped the row locks of its transactions (txn_upkeep.c).
  *
  * DDL that was committed but not told, because its node died, is no client's knowledge yet; the
  * others learn it from a look at the catalog whenever a node went or came.
@@ -30,6 +30,10 @@ enum { CATALOG_METHOD_FORWARD = 163 };
 int catalog_lease_hold(struct task *task, struct sql_node *node, struct err *err) MUST_CHECK;
 /* Without a lapse since then (store_clock_us)? */
 bool catalog_lease_held_since(const struct sql_node *node, uint64_t since_us);
+/* Waits for a lease and tells whether no majority has revoked it since then. A node that stays cut
+ * off counts as revoked. Fails when the task is canceled or the node stops. */
+int catalog_lease_unrevoked_since(struct task *task, struct sql_node *node, uint64_t since_us,
+                                  bool *is_unrevoked, struct err *err) MUST_CHECK;
 
 struct catalog_call {
     node_id to;

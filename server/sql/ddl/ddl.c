@@ -458,15 +458,6 @@ int ddl_put(struct ddl *d, const struct cat_object *old, struct cat_object *take
 
 /* ---- the transaction's end ---- */
 
-int ddl_before_commit(struct session *s, struct err *err)
-{
-    if (object_locks_held(s))
-        return 0;
-    err_set(err, ERR_SERIALIZATION_FAILURE,
-            "could not commit: this node was cut off while the transaction held object locks");
-    return err_hint(err, "The transaction might succeed if retried.");
-}
-
 int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts, struct err *err)
 {
     struct arena arena;

@@ -2,7 +2,7 @@
  *
  * A DDL statement reads s->view, makes changed objects, puts them into s->txn.overlay (so that the
  * rest of the transaction sees them), writes their rows through catalog_store.h and their storages
- * through kv.h, all in session_kv(s). At COMMIT the session calls ddl_before_commit, kv_commit,
+ * through kv.h, all in session_kv(s). At COMMIT the session calls object_locks_check, kv_commit,
  * ddl_after_commit.
  *
  * Before it looks at what it changes it locks that: against its users everywhere (server/sql/lock)
@@ -58,8 +58,6 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
 int ddl_go_on(struct task *task, struct session *s, struct command_result *result,
               struct err *err) MUST_CHECK;
 
-/* Before kv_commit of a transaction that wrote: its object locks must still hold everywhere. */
-int ddl_before_commit(struct session *s, struct err *err) MUST_CHECK;
 /* After kv_commit of one whose overlay is not empty. 40003: committed, but not every node knows. */
 int ddl_after_commit(struct task *task, struct session *s, hlc_time commit_ts,
                      struct err *err) MUST_CHECK;

@@ -62,6 +62,12 @@ static struct object_mark take_mark(struct buf_reader *in)
     return m;
 }
 
+/* A renewal may be late while its sender or this node is starved of CPU. */
+static mono_ns mark_life_ns(const struct sql_node *node, const struct object_mark *m)
+{
+    return LIFE_NS + (node->store ? store_patience_us(node->store, m->owner.gateway) * 1000 : 0);
+}
+
 /* ---- who uses it? ---------------------------------------------------------------------------- */
 
 struct users_call {
@@ -98,7 +104,7 @@ static void answer_mark(struct task *task, struct sql_node *node, const struct o
     mono_ns now = env_mono_ns(node->env);
     bool own = m->owner.gateway == kv_self(node->kv);
     uint64_t number = object_marks_put(&node->locks->marks, &m->owner, m->oid, m->mode,
-                                       own ? TASK_FOREVER : now + LIFE_NS, now);
+                                       own ? TASK_FOREVER : now + mark_life_ns(node, m), now);
     struct buf ids = {0};
     struct users_call call = {.mark = m, .ids = &ids};
     for (uint32_t i = 0; i < node->runtime->core_count; i++)
@@ -138,7 +144,7 @@ static int serve(struct task *task, void *ctx, const struct rpc_in *in, struct r
         else if (in->method == METHOD_CONFIRM)
             buf_put_u8(&out->msg, object_marks_stands(marks, &m, now));
         else if (in->method == METHOD_RENEW)
-            object_marks_put(marks, &m.owner, m.oid, m.mode, now + LIFE_NS, now);
+            object_marks_put(marks, &m.owner, m.oid, m.mode, now + mark_life_ns(node, &m), now);
         else
             object_marks_drop(marks, &m.owner, m.oid, m.mode);
     } while (buf_reader_left(&r));
@@ -399,6 +405,15 @@ static bool is_held(const struct object_locks *l, uint32_t oid, storage_id stora
     return object_modes_cover(modes, mode);
 }
 
+static void remember_marks(const struct asking *a, struct object_hold *hold)
+{
+    for (uint32_t to = 0; (to = next_node(a->s->node, to));)
+        hold->n_marks = to + 1;
+    hold->marks = arena_array(&a->s->txn.arena, uint64_t, hold->n_marks);
+    for (uint32_t to = 0; to < hold->n_marks; to++)
+        hold->marks[to] = a->nodes[to].number;
+}
+
 int object_lock(struct task *task, struct session *s, uint32_t oid, const struct kv_schema *table,
                 uint8_t mode, bool nowait, bool *held, struct err *err)
 {
@@ -433,7 +448,52 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
         l->held[at].waits = false;
         l->held[at].storage = storage;
     }
+    if (!rc && !table)
+        remember_marks(&a, &l->held[at]);
     return rc;
+}
+
+/* Objects without a gate are guarded by marks alone, and these may have expired during a lapse. */
+static int confirm_held(struct task *task, struct session *s, bool *stood, struct err *err)
+{
+    const struct object_locks *l = s->txn.locks;
+    struct asking a = {.task = task, .s = s};
+    int rc = 0;
+    for (uint32_t to = 0; !rc && *stood && (to = next_node(s->node, to));) {
+        struct buf msg = {0}, answer = {0};
+        bool answered = false;
+        for (const struct object_hold *h = l->held; h < l->held + l->n; h++) {
+            if (!h->marks)
+                continue;
+            put_mark(&msg, &l->id, h->oid, h->mode);
+            buf_put_le64(&msg, to < h->n_marks ? h->marks[to] : 0);
+        }
+        if (msg.len)
+            rc = ask(&a, to, METHOD_CONFIRM, &msg, &answer, &answered, err);
+        *stood = !answered || (answer.len && !memchr(answer.data, 0, answer.len));
+        buf_done(&msg);
+        buf_done(&answer);
+    }
+    return rc;
+}
+
+int object_locks_check(struct task *task, struct session *s, struct err *err)
+{
+    const struct object_locks *l = s->txn.locks;
+    bool held = false;
+    if (!l || catalog_lease_held_since(s->node, l->since_us))
+        return 0;
+    int rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
+    if (!rc && held && l->id.number) {
+        rc = confirm_held(task, s, &held, err);
+        if (!rc && held) /* The confirmation took time. */
+            rc = catalog_lease_unrevoked_since(task, s->node, l->since_us, &held, err);
+    }
+    if (rc || held)
+        return rc;
+    err_set(err, ERR_SERIALIZATION_FAILURE,
+            "could not commit: this node was cut off while the transaction held object locks");
+    return err_hint(err, "The transaction might succeed if retried.");
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */

@@ -28,6 +28,9 @@ struct object_hold {
     storage_id storage; /* whose gates are closed; 0: none are */
     uint8_t mode;       /* enum kv_table_lock */
     bool waits;
+    /* For a strong lock without a gate: the number of its mark on each node, by node id. */
+    uint32_t n_marks;
+    uint64_t *marks;
 };
 struct object_locks { /* session.txn.locks, in the transaction's arena */
     uint32_t n, capacity;
@@ -64,8 +67,9 @@ int object_lock(struct task *task, struct session *s, uint32_t oid, const struct
 /* With kv_unlock_since: all but the first n go. */
 void object_unlock_to(struct task *task, struct session *s, uint32_t n);
 void object_unlock_all(struct task *task, struct session *s);
-/* Were its locks respected everywhere, as far as nodes' leases say? */
-bool object_locks_held(const struct session *s);
+/* Checks before a commit that the transaction's locks were respected on all nodes, and fails with
+ * serialization_failure (40001) otherwise. It waits only if this node's lease has had a lapse. */
+int object_locks_check(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 
 /* "AccessExclusiveLock" */
 const char *object_mode_name(uint8_t mode);

@@ -45,11 +45,6 @@ uint32_t object_modes_held(const struct object_locks *l, uint32_t oid)
     return modes;
 }
 
-bool object_locks_held(const struct session *s)
-{
-    return !s->txn.locks || catalog_lease_held_since(s->node, s->txn.locks->since_us);
-}
-
 /* ---- waiting --------------------------------------------------------------------------------- */
 
 const char *object_mode_name(uint8_t mode)

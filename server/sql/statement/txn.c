@@ -84,7 +84,7 @@ int txn_commit(struct task *task, struct session *s, struct err *err)
     if (!rc)
         rc = sequence_settle(task, s, err);
     if (!rc && t->kv && kv_txn_wrote(t->kv))
-        rc = ddl_before_commit(s, err);
+        rc = object_locks_check(task, s, err);
     if (!rc && t->notify)
         rc = notify_before_commit(task, s, err);
     if (rc) {
@@ -280,7 +280,7 @@ static int prepare_block(struct task *task, struct session *s,
     if (!rc)
         rc = sequence_settle(task, s, err);
     if (!rc && s->txn.kv && kv_txn_wrote(s->txn.kv))
-        rc = ddl_before_commit(s, err);
+        rc = object_locks_check(task, s, err);
     if (!rc) {
         portal_drop_since(task, s, 0, true);
         rc = session_park(task, s, stmt->name, err);

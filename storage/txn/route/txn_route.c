@@ -163,21 +163,35 @@ static node_id learn_route(struct kv *kv, const struct txn_call *call, node_id a
     return hint;
 }
 
+/* The clock by which a request gives up. It stands still while this node is paused. */
+static int64_t running_ns(const struct kv *kv)
+{
+    uint64_t now = env_mono_ns(kv->env);
+    return (int64_t)now - (int64_t)store_paused_us(kv->store) * 1000;
+}
+
+/* How long one attempt may take. A leader that dies ends the connection in any case. */
+static uint64_t attempt_timeout_ns(const struct kv *kv, const struct txn_call *call, uint64_t now)
+{
+    uint64_t usual = TXN_CALL_NS / 2 + store_patience_any_us(kv->store) * 1000;
+    uint64_t left = call->deadline_ns ? call->deadline_ns - now : RPC_NO_TIMEOUT;
+    return may_wait(call->op) || left < usual ? left : usual;
+}
+
 int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repeatable,
              struct txn_result *result, struct err *err)
 {
-    uint64_t heard = env_mono_ns(kv->env); /* when a leader was last there */
+    int64_t heard = running_ns(kv); /* when a leader was last there */
     uint64_t until = call->deadline_ns ? call->deadline_ns : TASK_FOREVER;
     uint64_t pause = TXN_MS;
     node_id hint = 0;
     assert(call->group && call->group <= TXN_GROUP_ID_MAX);
     for (uint32_t attempt = 0;; attempt++) {
         uint64_t now = env_mono_ns(kv->env);
-        if (now >= until || now - heard >= TXN_CALL_NS || atomic_load(&kv->stopping))
+        int64_t gives_up = heard + (int64_t)(TXN_CALL_NS + store_patience_any_us(kv->store) * 1000);
+        if (now >= until || running_ns(kv) >= gives_up || atomic_load(&kv->stopping))
             return fail_no_leader(call, now, result->status, err);
-        uint64_t left = until - now < TXN_CALL_NS / 2 ? until - now : TXN_CALL_NS / 2;
-        if (may_wait(call->op)) /* a leader that dies ends the connection */
-            left = until == TASK_FOREVER ? RPC_NO_TIMEOUT : until - now;
+        uint64_t left = attempt_timeout_ns(kv, call, now);
         bool maybe;
         node_id to = choose_node(kv, call->group, attempt, hint);
         call->clock = hlc_last(kv->hlc);
@@ -200,7 +214,7 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             return code;
         if (may_wait(call->op) && (result->status == TXN_BUSY || result->clock ||
                                    (maybe && store_node_alive(kv->store, to))))
-            heard = env_mono_ns(kv->env);
+            heard = running_ns(kv);
         hint = learn_route(kv, call, to, result);
         if (hint && attempt < 3)
             continue;

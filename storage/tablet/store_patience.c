@@ -1,0 +1,99 @@
+/* store_patience.c: how much longer than usual this node waits before it takes another for dead.
+ *
+ * Silence proves little while either node is starved of CPU (starvation.h), or when this node has
+ * itself just been paused. Patience then delays elections, resignations, the loss of a node and the
+ * revocation of its lease. It never extends a lease, so a wrong value costs time and nothing else.
+ * A node that cannot be connected to gets no patience, because a slow process still accepts
+ * connections and a dead one does not.
+ */
+#include "storage/tablet/store_int.h"
+
+enum { PAUSE_US_MIN = 4 * STORE_HEARTBEAT_MS * 1000 };
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* The length of a pause that the heartbeat timer has not seen the end of, or 0. */
+static uint64_t open_pause_us(const struct store *store, uint64_t now_us)
+{
+    uint64_t fired_us = atomic_load(&store->live_fired_us);
+    return fired_us && now_us > fired_us + PAUSE_US_MIN ? now_us - fired_us : 0;
+}
+
+/* A pause counts until the other nodes have had one support interval to answer. */
+static uint64_t recent_pause_us(const struct store *store)
+{
+    uint64_t now_us = store_now_us(store);
+    uint64_t open_us = open_pause_us(store, now_us);
+    bool counts = now_us < atomic_load(&store->pause_counts_until_us);
+    return larger(open_us, counts ? atomic_load(&store->pause_us) : 0);
+}
+
+static bool deserves_patience(const struct store_peer *peer)
+{
+    return atomic_load(&peer->was_alive) && !atomic_load(&peer->is_unreachable);
+}
+
+static uint32_t sample_cores(struct store *store, uint64_t now_us)
+{
+    uint32_t patience_ms = 0;
+    for (uint32_t i = 0; i < store->runtime->core_count; i++) {
+        struct store_core *sc = &store->cores[i];
+        uint64_t waited_us = env_cpu_wait_ns(store->env, sc->core) / 1000;
+        patience_ms =
+            (uint32_t)larger(patience_ms, starvation_sample(&sc->starvation, now_us, waited_us));
+    }
+    bool was_starved = atomic_exchange(&store->patience_ms, patience_ms) != 0;
+    if (store->log && patience_ms && !was_starved)
+        log_event(store->log, LOG_WARN, "cpu_starved", LOG_U64("patience_ms", patience_ms));
+    if (store->log && !patience_ms && was_starved)
+        log_event(store->log, LOG_INFO, "cpu_starvation_ended", LOG_U64("patience_ms", 0));
+    return patience_ms;
+}
+
+bool store_patience_update(struct store *store, uint64_t now_us)
+{
+    uint64_t pause_us = open_pause_us(store, now_us);
+    if (pause_us && (pause_us >= atomic_load(&store->pause_us) ||
+                     now_us >= atomic_load(&store->pause_counts_until_us))) {
+        atomic_store(&store->pause_us, pause_us);
+        atomic_store(&store->pause_counts_until_us, now_us + STORE_SUPPORT_MS * UINT64_C(1000));
+    }
+    /* Another core may count this pause twice for a moment, but it never misses it. */
+    atomic_fetch_add(&store->paused_us, pause_us ? pause_us - PAUSE_US_MIN : 0);
+    atomic_store(&store->live_fired_us, now_us);
+
+    uint64_t any_ms = sample_cores(store, now_us);
+    for (uint32_t node = 1; node <= store->n_nodes; node++) {
+        struct store_peer *peer = &store->peers[node];
+        atomic_store(&peer->is_unreachable, rpc_peer_is_unreachable(store->rpc, node));
+        if (deserves_patience(peer))
+            any_ms = larger(any_ms, atomic_load(&peer->patience_ms));
+    }
+    atomic_store(&store->patience_any_ms, (uint32_t)any_ms);
+    return pause_us != 0;
+}
+
+uint64_t store_patience_us(const struct store *store, uint32_t node)
+{
+    uint64_t patience_ms = atomic_load(&store->patience_ms);
+    if (node != store->node) {
+        if (node == 0 || node > store->n_nodes || !deserves_patience(&store->peers[node]))
+            return 0;
+        patience_ms = larger(patience_ms, atomic_load(&store->peers[node].patience_ms));
+    }
+    return larger(patience_ms * 1000, recent_pause_us(store));
+}
+
+uint64_t store_patience_any_us(const struct store *store)
+{
+    return larger(atomic_load(&store->patience_any_ms) * UINT64_C(1000), recent_pause_us(store));
+}
+
+uint64_t store_paused_us(const struct store *store)
+{
+    uint64_t open_us = open_pause_us(store, store_now_us(store));
+    return atomic_load(&store->paused_us) + (open_us ? open_us - PAUSE_US_MIN : 0);
+}
