@@ -182,6 +182,12 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
         part->incarnation = result->incarnation;
         part->lock_epoch = result->lock_epoch;
     }
+    if (!code && result->status == TXN_UNSURE) {
+        result->retry = KV_RETRY_TXN;
+        err_set(err, ERR_SERIALIZATION_FAILURE,
+                "could not serialize access: the leader of group %u changed during a write", group);
+        code = err_hint(err, "The transaction might succeed if retried.");
+    }
     if (!code && result->status != TXN_OK)
         code = err_set(err, ERR_SYSTEM_ERROR, "group %u did not answer", group);
     if (code == ERR_DEADLOCK_DETECTED)
