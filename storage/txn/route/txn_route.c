@@ -202,9 +202,9 @@ int txn_send(struct task *task, struct kv *kv, struct txn_call *call, bool repea
             return code;
         if (result->clock)
             (void)!hlc_merge(kv->hlc, result->clock);
-        /* A node without a replica may have guessed right: fragments of plans go by this too. */
-        if (result->status == TXN_OK && to && to != kv->self)
-            store_leader_hint(kv->store, call->group, to);
+        /* A guess may have been right, also at this node. Plans have no fragments without it. */
+        if (result->status == TXN_OK)
+            store_leader_hint(kv->store, call->group, to ? to : kv->self);
         bool unsure = maybe || result->status == TXN_UNSURE; /* it may have been done */
         if ((unsure && !repeatable) || result->status == TXN_OK || result->status == TXN_REFUSED ||
             (result->status == TXN_UNSURE && !maybe && to == kv->self))

@@ -927,6 +927,24 @@ static void test_annex_outdated(void **state)
     rt_test_run(run_annex_outdated, NULL);
 }
 
+/* A late answer may erase the hint of a node that leads the group itself. */
+static void run_leader_hint_returns(struct task *task, void *arg)
+{
+    struct fixture f = {0};
+    node_id leader = 0;
+    init_fixture(task, &f, 1, 1, 0);
+    store_leader_hint(f.c.nodes[0].store, f.t.schema.groups[0], 0);
+    read_now(&f, 0);
+    kv_place(f.c.nodes[0].kv, &f.t.schema, &leader);
+    rt_check(leader == 1);
+    free_fixture(&f);
+}
+
+static void test_leader_hint_returns(void **state)
+{
+    rt_test_run(run_leader_hint_returns, NULL);
+}
+
 static void test_big(void **state)
 {
     rt_test_run(run_big, &(struct shape){1, 1, 200000});
@@ -942,6 +960,7 @@ int main(void)
         cmocka_unit_test(test_big),          cmocka_unit_test(test_behind_claim),
         cmocka_unit_test(test_behind_drop),  cmocka_unit_test(test_behind_unlock),
         cmocka_unit_test(test_behind_floor), cmocka_unit_test(test_behind_clock),
+        cmocka_unit_test(test_leader_hint_returns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
