@@ -1,9 +1,11 @@
 /* roster_msg.h: an order on its way to the steward (STORE_METHOD_ORDER), and the answer.
  *
  *     order    u8 version = 1 | u8 verb | u8 dry run | u32 node | u64 nonce
- *              sized rpc, sql, http address | sized address dialled
- *     answer   u32 node | u8 changed | u8 done | sized text
+ *              sized rpc, sql, http address | sized address dialled | [u64 sequence number]
+ *     answer   u32 node | u8 changed | u8 done | sized text | [u64 expected sequence number]
  *              payload, to JOIN: the roster that has the node (store_dir.h); to EXPLAIN: JSON
+ *
+ * Older programs neither send nor read the fields in brackets.
  *
  * Fails: PROTOCOL_VIOLATION for anything else.
  */

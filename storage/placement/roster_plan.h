@@ -51,6 +51,8 @@ struct roster_order {
     bool dry_run;
     struct store_node node;          /* its id; JOIN: its addresses and nonce */
     char dialled[STORE_ADDRESS_MAX]; /* JOIN: where it has reached the cluster */
+    bool has_sequence;               /* Older programs, and stores that ask to join, send none. */
+    uint64_t sequence; /* What the steward expects next, as far as the sender knows. */
 };
 
 enum { ROSTER_TEXT_MAX = 300 };
@@ -60,6 +62,8 @@ struct roster_outcome {
     bool changed;               /* the roster: its version is the next one */
     bool done;                  /* nothing is left to wait for */
     char text[ROSTER_TEXT_MAX]; /* how it stands, for the operator and the log */
+    /* If not 0, the order was not carried out, and has to be sent again with this number. */
+    uint64_t expected_sequence;
 };
 
 /* Refuses with 42704 (no such node), 55000 (not like this) or 54000 (no id left); `id` is of no use

@@ -20,6 +20,7 @@ enum {
     JOINED_LATELY_MS = 600000,
     FIND_MS = 5000,
     FIND_AGAIN_MS = 50,
+    SEQUENCE_TRIES = 8, /* More than two are needed only when other orders come in between. */
 };
 #define MS UINT64_C(1000000)
 
@@ -33,7 +34,9 @@ struct steward {
     struct balancer *balancer;
     /* Counted in its own turns, so that standing still itself makes nobody look dead. */
     uint64_t silent_ms[STORE_NODES_MAX + 1];
-    mono_ns joined_at; /* when it last let a node in; 0 = never */
+    mono_ns joined_at;        /* when it last let a node in; 0 = never */
+    uint32_t orders_taken;    /* The low half of the next sequence number. */
+    uint32_t ordered_version; /* The last roster that it proposed for an order. */
     uint32_t spread_version;
     mono_ns spread_at; /* since then a majority has had that version; 0 = not seen yet */
 };
@@ -111,6 +114,11 @@ static int propose(struct task *task, struct store *store, const struct store_id
     return 0;
 }
 
+static bool is_sequenced(const struct roster_order *order)
+{
+    return !order->dry_run && order->verb != ROSTER_EXPLAIN;
+}
+
 /* Obeys, or without an order takes the step that is due. */
 static int decide(struct task *task, struct steward *s, struct store *store,
                   const struct roster_order *order, struct roster_outcome *out, struct err *err)
@@ -129,7 +137,17 @@ static int decide(struct task *task, struct steward *s, struct store *store,
         rc = roster_obey(next, &sight, order, out, err);
     else if (!rc)
         roster_tend(next, &sight, out);
-    if (!rc && out->changed && !(order && order->dry_run))
+    bool proposes = !rc && out->changed && !(order && order->dry_run);
+    /* The roster of an earlier order may still be on its way through the log. An order that changes
+     * nothing competes for the same version, so the earlier one cannot take effect after it. */
+    if (!rc && order && is_sequenced(order) && !out->changed &&
+        s->ordered_version > next->roster.version) {
+        next->roster.version++;
+        proposes = true;
+    }
+    if (proposes && order)
+        s->ordered_version = next->roster.version;
+    if (proposes)
         rc = propose(task, store, next, out->text, err);
     free(next);
     return rc;
@@ -211,19 +229,39 @@ struct obeying {
     int rc;
 };
 
+/* Each sequence number is good for one order (docs/members.md, M7). It contains the leader's term,
+ * so no other leader, and no other boot of this one, expects it. Returns 0 if the order may be
+ * carried out, and otherwise the number that is expected. */
+static uint64_t take_sequence(struct steward *s, const struct roster_order *order, uint64_t term)
+{
+    uint64_t expected = term << 32 | s->orders_taken;
+    if (!is_sequenced(order))
+        return 0;
+    if (order->has_sequence && order->sequence != expected)
+        return expected;
+    s->orders_taken++;
+    return 0;
+}
+
 static void obey(struct task *task, void *arg)
 {
     struct obeying *o = arg;
     struct steward *s = o->steward;
     struct store *store = atomic_load(&s->store);
-    struct roster_outcome outcome;
-    bool leads = false;
-    o->rc = store ? store_roster_refresh(task, store, &leads, o->err) : 0;
+    struct roster_outcome outcome = {0};
+    uint64_t term = 0;
+    o->rc = store ? store_roster_refresh(task, store, &term, o->err) : 0;
+    bool leads = term != 0;
     if (!o->rc && leads && o->order.verb == ROSTER_JOIN)
         o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
     /* A newcomer that has dialled a node that is gone would take its address for ours. */
     if (!o->rc && !(leads && node_set_has(store_nodes(store), o->from)))
         o->rc = refuse_for_now(o->err);
+    outcome.expected_sequence = o->rc ? 0 : take_sequence(s, &o->order, term);
+    if (outcome.expected_sequence) {
+        roster_outcome_put(&o->out->msg, &outcome);
+        return;
+    }
     if (!o->rc)
         o->rc = decide(task, s, store, &o->order, &outcome, o->err);
     if (o->rc)
@@ -240,24 +278,52 @@ static void obey(struct task *task, void *arg)
     store_identity_encode(&s->dir->identity, &o->out->payload);
 }
 
+/* Sends the order, and again with the number that the steward expects. A late copy of the message
+ * has no sender that would do so. */
+static int call_steward(struct task *task, struct steward *s, node_id to,
+                        struct roster_order *order, struct rpc_reply *reply, struct err *err)
+{
+    for (int tries = 0; tries < SEQUENCE_TRIES; tries++) {
+        struct buf msg = {0};
+        struct roster_outcome outcome;
+        roster_order_put(&msg, order);
+        struct rpc_call call = {.to = to,
+                                .method = STORE_METHOD_ORDER,
+                                .cls = RPC_STATEMENT,
+                                .msg = msg.data,
+                                .msg_len = msg.len,
+                                .timeout_ns = FIND_MS * MS};
+        int rc = rpc_call(task, s->rpc, &call, reply, err);
+        buf_done(&msg);
+        if (rc)
+            return rc;
+        rc = roster_outcome_take(reply->msg, reply->msg_len, &outcome, err);
+        if (!rc && !outcome.expected_sequence)
+            return 0;
+        rpc_reply_done(reply);
+        if (rc)
+            return rc;
+        order->sequence = outcome.expected_sequence;
+    }
+    return refuse_for_now(err);
+}
+
 /* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */
-static int pass_on(struct task *task, struct steward *s, uint8_t verb, const struct buf *msg,
+static int pass_on(struct task *task, struct steward *s, const struct roster_order *given,
                    struct rpc_reply *reply, struct err *err)
 {
     mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
-    struct rpc_call call = {.method = STORE_METHOD_ORDER,
-                            .cls = RPC_STATEMENT,
-                            .msg = msg->data,
-                            .msg_len = msg->len,
-                            .timeout_ns = FIND_MS * MS};
+    struct roster_order order = *given;
+    order.has_sequence = true;
+    order.sequence = 0;
     const struct store *store;
     while ((store = atomic_load(&s->store)) && env_mono_ns(task->env) < until) {
-        for (call.to = 0; (call.to = node_set_next(store_nodes(store), call.to));) {
-            if (!store_node_alive(store, call.to))
+        for (node_id to = 0; (to = node_set_next(store_nodes(store), to));) {
+            if (!store_node_alive(store, to))
                 continue;
-            int rc = check_versions(s, node_set_of(call.to), verb, err);
+            int rc = check_versions(s, node_set_of(to), order.verb, err);
             if (!rc)
-                rc = rpc_call(task, s->rpc, &call, reply, err);
+                rc = call_steward(task, s, to, &order, reply, err);
             if (!placement_may_ask_again(rc))
                 return rc;
         }
@@ -280,8 +346,7 @@ static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struc
         return o.rc;
     }
     struct rpc_reply reply = {0};
-    struct buf msg = {.data = (uint8_t *)in->msg, .len = in->msg_len};
-    rc = pass_on(task, o.steward, o.order.verb, &msg, &reply, err);
+    rc = pass_on(task, o.steward, &o.order, &reply, err);
     if (rc)
         return rc;
     buf_put(&out->msg, reply.msg, reply.msg_len);
@@ -294,11 +359,8 @@ static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struc
 static int give_order(struct task *task, struct steward *steward, const struct roster_order *order,
                       struct roster_outcome *out, struct buf *payload, struct err *err)
 {
-    struct buf msg = {0};
     struct rpc_reply reply = {0};
-    roster_order_put(&msg, order);
-    int rc = pass_on(task, steward, order->verb, &msg, &reply, err);
-    buf_done(&msg);
+    int rc = pass_on(task, steward, order, &reply, err);
     if (rc)
         return rc;
     rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);

@@ -201,8 +201,9 @@ struct store_report {
 };
 /* These on core 0. */
 struct store_report store_report_of(const struct store *store, uint32_t node);
-/* *leads: this node leads group 1, and its identity has the newest roster now. */
-int store_roster_refresh(struct task *task, struct store *store, bool *leads,
+/* *leading_term is the term in which this node leads group 1, or 0. A leader has the newest roster
+ * afterwards. */
+int store_roster_refresh(struct task *task, struct store *store, uint64_t *leading_term,
                          struct err *err) MUST_CHECK;
 /* It counts if none of its version came first. *taken false: not so far; it may still. */
 int store_roster_propose(struct task *task, struct store *store, const struct store_identity *next,

@@ -145,6 +145,7 @@ struct agreed {
     const struct buf *propose; /* NULL: it only looks */
     bool confirm;              /* that this replica leads and has applied all there is */
     bool leads;
+    raft_term term;
     struct buf newer;
 };
 
@@ -157,6 +158,7 @@ static void ask_group(struct task *task, void *arg)
     size_t len;
     if (a->confirm && group_read_barrier(task, group, &a->leads, &ignored))
         a->leads = false;
+    a->term = group_term(group);
     mono_ns until = env_mono_ns(group->store->env) + PROPOSE_MS * MS;
     bool proposed = a->propose && group_propose_roster(group, a->propose->data, a->propose->len);
     while (proposed && group_roster(group, &bytes, &len) <= a->known && group_is_leader(group) &&
@@ -181,11 +183,12 @@ static int follow_group(struct task *task, struct store *store, struct agreed *a
     return rc;
 }
 
-int store_roster_refresh(struct task *task, struct store *store, bool *leads, struct err *err)
+int store_roster_refresh(struct task *task, struct store *store, uint64_t *leading_term,
+                         struct err *err)
 {
     struct agreed a = {.known = store_roster_version(store), .confirm = true};
     int rc = follow_group(task, store, &a, NULL, err);
-    *leads = a.leads;
+    *leading_term = a.leads ? a.term : 0;
     return rc;
 }
 
