@@ -306,7 +306,7 @@ static void end_reads(struct group *group)
 
 void group_close(struct task *task, struct group *group)
 {
-    group->stopped = true;
+    group->stopped = group->closing = true;
     core_timer_stop(group->sc->core, &group->timer);
     end_reads(group);
     group_writes_abandon(group);

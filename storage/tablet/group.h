@@ -102,6 +102,9 @@ struct group_machine_ops {
     bool (*lull)(void *machine, bool on, bool anyway);
     /* Its apply will call group_tablet_adopt: it runs as that of a large one. May be NULL. */
     bool (*adopts)(const uint8_t *bytes, size_t size_bytes);
+    /* Whether this or a later command may adopt files from a tablet of this storage, as far as the
+     * state store tells. Required if `adopts` is set. */
+    bool (*may_adopt_from)(void *machine, uint64_t storage);
 };
 
 /* ---- inside apply ---- */

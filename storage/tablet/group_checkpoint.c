@@ -345,6 +345,8 @@ static int load_checkpoint(struct task *task, struct group *group, struct err *e
 struct recovered {
     struct raft_entry **entries;
     size_t count, cap;
+    raft_index end_index; /* Where a log that was discarded on purpose ended, or 0. */
+    raft_term end_term;
 };
 
 static void drop_entries(struct recovered *rec)
@@ -454,6 +456,10 @@ static int start_raft(struct group *group, const struct raft_hard_state *hard_st
         start.read_limit =
             store_read_limit_now(store) + hlc_make(store_max_clock_offset_us(store), 0);
     tell_end(group, &start);
+    if (rec->end_index) {
+        start.end_index = rec->end_index;
+        start.end_term = rec->end_term;
+    }
     start.snapshot.index = group->checkpoint;
     start.snapshot.term = group->checkpoint_term;
     start.snapshot.conf = group->conf;
@@ -467,10 +473,11 @@ static int start_raft(struct group *group, const struct raft_hard_state *hard_st
 }
 
 int group_restart_raft(struct group *group, const struct raft_hard_state *hard_state,
-                       struct err *err)
+                       raft_index end_index, raft_term end_term, struct err *err)
 {
     struct raft *before = group->raft;
-    int rc = start_raft(group, hard_state, &(struct recovered){0}, store_now_us(group->store), err);
+    struct recovered empty = {.end_index = end_index, .end_term = end_term};
+    int rc = start_raft(group, hard_state, &empty, store_now_us(group->store), err);
     if (!rc)
         raft_destroy(before);
     return rc;

@@ -9,6 +9,7 @@
  *     group_snapshot.c    snapshots out and in
  *     group_steer.c       replicas and the lead move to other nodes
  *     group_shed.c        what is left of a replica that has moved
+ *     group_space.c       room on the disk for a snapshot or for ingested files
  *
  * How a turn goes. Whatever happens (a message, a completed write, a timer, a proposal) is stepped
  * into raft at once and marks the group; at the end of the core's turn group_act acts on everything
@@ -85,6 +86,7 @@ struct group {
     /* stepping */
     struct raft_effects effects;
     bool marked, acting, stopped;
+    bool closing; /* It stays stopped. */
     struct group *dirty_next;
     struct core_timer timer;
     uint64_t timer_us; /* what it was set for */
@@ -231,6 +233,20 @@ void group_follow_advice(struct task *task, struct group *group, uint32_t heir, 
 /* Gives up log, state and tablets, if there are any and nothing is at work on them. Not while the
  * store closes. */
 void group_shed(struct task *task, struct group *group, node_set holders);
+/* The same for a stale member that needs the room for a snapshot. It stays a voter, and until the
+ * node restarts it votes as if it still had its log. Returns whether it was discarded. */
+bool group_discard(struct task *task, struct group *group);
+
+/* ---- group_space.c ---- */
+
+/* Makes room for the snapshot of that size that `offer` announces. Fails with disk_full (53100) if
+ * it cannot. Any core may call it. */
+int group_make_room(struct task *task, struct store *store, const struct store_route_entry *route,
+                    const struct raft_message *offer, uint64_t bytes, struct err *err) MUST_CHECK;
+/* Drops the tablets that the leader has dropped in later entries. It waits, inside an apply. */
+void group_drop_ahead(struct group_apply *apply);
+int group_on_list_tablets(struct task *task, void *ctx, const struct rpc_in *in,
+                          struct rpc_out *out, struct err *err);
 
 /* ---- group_log.c ---- */
 
@@ -299,8 +315,10 @@ void group_checkpoint_start(struct group *group, raft_index upto);
 /* State store, tablets, log: everything a start needs. */
 int group_recover(struct task *task, struct group *group, struct err *err) MUST_CHECK;
 
-/* Another raft, of the checkpoint and an empty log. */
+/* Another raft, of the checkpoint and an empty log. `end_index` and `end_term` say where the log
+ * ended before, or are 0. */
 int group_restart_raft(struct group *group, const struct raft_hard_state *hard_state,
+                       raft_index end_index, raft_term end_term,
                        struct err *err) MUST_CHECK;
 
 /* ---- group_mend.c ---- */

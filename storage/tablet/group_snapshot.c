@@ -4,9 +4,11 @@
  * the files of every tablet as they are then (they may be ahead of the checkpoint; replay leaves
  * that alone, as after a crash). The receiver writes the files beside its own, and only when all of
  * it is there and verified asks raft whether it still wants it. A stream that breaks starts from
- * zero, and waits longer each time when it was a file of the sender that could not be read.
+ * zero, and waits longer each time when a file of the sender could not be read or the receiver had
+ * no room (group_space.c).
  *
  *     opening   u8 version = 1 | u32 group | u32 tablets | sized raft SNAPSHOT message (raft_msg.h)
+ *               u64 bytes of all files (older programs neither send nor read it)
  *     elements  tablet_stream.h
  */
 #include <stdlib.h>
@@ -16,6 +18,7 @@
 #include "storage/tablet/tablet_stream.h"
 
 enum { SNAPSHOT_VERSION = 1, SNAPSHOT_WAIT_MS = 1000, SNAPSHOT_WAIT_MS_MAX = 64000 };
+enum { NO_ROOM_WAIT_MS_MAX = 8000 }; /* A refusal is cheap, and room may come at any moment. */
 
 /* ---- sending ---- */
 
@@ -38,6 +41,18 @@ static void pin_tablets(struct sending *s)
         tablet_pin(group->tablets[i]->lsm, s->meta.index, &s->tablets[s->n_tablets++]);
 }
 
+static uint64_t count_bytes(const struct sending *s)
+{
+    uint64_t bytes = s->state.len;
+    for (size_t i = 0; i < s->n_tablets; i++) {
+        size_t n_files;
+        const struct manifest_file *files = lsm_snapshot_files(s->tablets[i].files, &n_files);
+        for (size_t k = 0; k < n_files; k++)
+            bytes += files[k].size_bytes;
+    }
+    return bytes;
+}
+
 /* The opening: names the group and carries what raft there will be asked. */
 static int open_stream(struct task *task, struct sending *s, struct err *err)
 {
@@ -51,6 +66,7 @@ static int open_stream(struct task *task, struct sending *s, struct err *err)
     buf_put_le32(&msg, s->group->id);
     buf_put_le32(&msg, (uint32_t)s->n_tablets);
     buf_put_sized(&msg, raft.data, raft.len);
+    buf_put_le64(&msg, count_bytes(s));
     struct rpc_call call = {.to = s->request.to_node,
                             .method = STORE_METHOD_SNAPSHOT,
                             .cls = RPC_BULK,
@@ -121,14 +137,15 @@ static void report_sent(struct sending *s, int rc, const struct err *err)
                   LOG_U64("to", s->request.to_node), LOG_U64("index", s->meta.index));
 }
 
-/* Raft asks again at once: after a file that could not be read it hears of the failure later, twice
- * as late each time. */
-static void wait_longer(struct task *task, struct group *group, bool unread)
+/* Raft asks again at once: after a file that could not be read, or a full disk, it hears of the
+ * failure later, twice as late each time. */
+static void wait_longer(struct task *task, struct group *group, int rc)
 {
-    if (!unread || !group->snapshot_wait_ms)
-        group->snapshot_wait_ms = unread ? SNAPSHOT_WAIT_MS : 0;
-    else if (group->snapshot_wait_ms < SNAPSHOT_WAIT_MS_MAX)
-        group->snapshot_wait_ms *= 2;
+    uint32_t most = rc == ERR_DISK_FULL     ? NO_ROOM_WAIT_MS_MAX
+                    : lsm_is_unreadable(rc) ? SNAPSHOT_WAIT_MS_MAX
+                                            : 0;
+    uint32_t next = group->snapshot_wait_ms ? 2 * group->snapshot_wait_ms : SNAPSHOT_WAIT_MS;
+    group->snapshot_wait_ms = next < most ? next : most;
     group_pause(task, group, group->snapshot_wait_ms);
 }
 
@@ -141,10 +158,10 @@ static void run_sending(struct task *task, void *arg)
     int rc = send_all(task, s, &err);
     if (s->stream)
         rpc_stream_close(task, s->stream);
-    wait_longer(task, group, lsm_is_unreadable(rc));
-    report_sent(s, rc, &err);
     for (size_t i = 0; i < s->n_tablets; i++)
         tablet_unpin(&s->tablets[i]);
+    wait_longer(task, group, rc);
+    report_sent(s, rc, &err);
     free(s->tablets);
     buf_done(&s->state);
     free(s);
@@ -165,6 +182,7 @@ struct receiving {
     struct store_route_entry *route;
     struct raft_message message;
     struct tablets_in in;
+    uint64_t bytes; /* As announced; 0 if the sender does not say. */
     /* of the installation */
     bool taken; /* the files are the tablets' now, or recovery decides */
     struct err *err;
@@ -185,6 +203,7 @@ static int read_opening(const struct store *store, struct receiving *r, const st
     uint32_t n_tablets = buf_take_le32(&msg);
     size_t raft_len, used;
     const uint8_t *raft = buf_take_sized(&msg, &raft_len);
+    r->bytes = buf_reader_left(&msg) ? buf_take_le64(&msg) : 0;
     if (msg.bad || version != SNAPSHOT_VERSION || n_tablets > 1u << 20)
         return refuse(err);
     r->route = store_find(store, id);
@@ -343,7 +362,14 @@ int group_on_snapshot(struct task *task, void *ctx, const struct rpc_in *in,
     tablets_in_init(&r.in, store->lsm, &store->stopping);
     int rc = read_opening(store, &r, in, err);
     if (!rc)
+        rc = group_make_room(task, store, r.route, &r.message, r.bytes, err);
+    if (!rc) {
+        atomic_fetch_add(&store->incoming_bytes, r.bytes);
         rc = tablets_in_receive(task, &r.in, stream, err);
+        atomic_fetch_sub(&store->incoming_bytes, r.bytes);
+    }
+    if (rc == ERR_DISK_FULL)
+        atomic_store(&store->wants_room, true);
     if (!rc) {
         core_call(task, task_core(task)->runtime->cores[r.route->core], TASK_BACKGROUND,
                   run_install, &r);

@@ -209,42 +209,51 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
     return write_row(apply, storage, shard, &write);
 }
 
-static int flush_patiently(struct task *task, struct group *group, struct lsm *lsm, struct err *err)
+static int flush_and_adopt(struct group_apply *apply, struct lsm *lsm, struct lsm *source,
+                           hlc_time ts, bool *is_full, struct err *err)
 {
-    struct store *store = group->store;
-    for (bool told = false;; told = true) {
-        int rc = lsm_flush(task, lsm, err);
-        if (rc != ERR_DISK_FULL || group->stopped || atomic_load(&store->stopping))
-            return rc;
-        if (!told && store->log)
-            log_event(store->log, LOG_WARN, "adoption_waits_for_room", LOG_U64("group", group->id),
-                      LOG_U64("storage", lsm_id(lsm).storage));
-        group_resign_full(group); /* elected meanwhile, it would never begin to serve */
-        group_pause(task, group, FULL_WAIT_MS);
-    }
+    bool skips = store_has_bug(apply->group->store, STORE_BUG_ADOPTS_UNFLUSHED);
+    int rc = skips ? 0 : lsm_flush(apply->task, source, err);
+    if (!rc)
+        rc = lsm_flush(apply->task, lsm, err);
+    *is_full = rc == ERR_DISK_FULL;
+    return rc ? rc : lsm_adopt(apply->task, lsm, source, ts, apply->index, err);
 }
 
-/* No other command runs meanwhile, and no snapshot is put in place: the two tablets stay. */
+static void wait_for_room(struct group_apply *apply)
+{
+    atomic_store(&apply->group->store->wants_room, true);
+    group_resign_full(apply->group); /* elected meanwhile, it would never begin to serve */
+    group_drop_ahead(apply);
+    group_pause(apply->task, apply->group, FULL_WAIT_MS);
+}
+
+/* No other command runs meanwhile, and no snapshot is put in place: only wait_for_room drops
+ * tablets. */
 bool group_tablet_adopt(struct group_apply *apply, struct group_tablet_name to,
                         struct group_tablet_name from, hlc_time ts)
 {
     struct group *group = apply->group;
-    struct lsm *lsm = group_tablet(group, to.storage, to.shard);
-    struct lsm *source = group_tablet(group, from.storage, from.shard);
+    struct store *store = group->store;
     struct err err; /* who fails ends the store, unless that is ending anyway */
     assert(apply->task && group->applying);
-    if (!lsm || !source || lsm_flushed(lsm) >= apply->index)
-        return true; /* the latter: replay, and it has them */
-    int rc = store_has_bug(group->store, STORE_BUG_ADOPTS_UNFLUSHED)
-                 ? 0
-                 : flush_patiently(apply->task, group, source, &err);
-    if (!rc)
-        rc = flush_patiently(apply->task, group, lsm, &err);
-    if (!rc)
-        rc = lsm_adopt(apply->task, lsm, source, ts, apply->index, &err);
-    if (rc)
-        group->refused = true;
-    return !rc;
+    for (bool told = false;; told = true) {
+        struct lsm *lsm = group_tablet(group, to.storage, to.shard);
+        struct lsm *source = group_tablet(group, from.storage, from.shard);
+        bool is_full;
+        if (!lsm || !source || lsm_flushed(lsm) >= apply->index)
+            return true; /* the latter: replay, and it has them */
+        if (!flush_and_adopt(apply, lsm, source, ts, &is_full, &err))
+            return true;
+        if (!is_full || group->stopped || atomic_load(&store->stopping)) {
+            group->refused = true;
+            return false;
+        }
+        if (!told && store->log)
+            log_event(store->log, LOG_WARN, "adoption_waits_for_room", LOG_U64("group", group->id),
+                      LOG_U64("storage", to.storage));
+        wait_for_room(apply);
+    }
 }
 
 /* ---- looking ---- */

@@ -12,6 +12,7 @@
 
 enum { PINS_MAX = 32, TURN_NS = 1000000 };
 enum { QUIET_TURNS = 2, QUIET_SHARE = 4096 }; /* of log_bytes_max, in a turn of upkeep */
+enum { ROOM_SHARE = 32 };                     /* of log_bytes_max, between two shrinks for room */
 
 /* ---- port ---- */
 
@@ -23,6 +24,7 @@ struct store_port *store_port_create(struct rpc *rpc)
     rpc_handle(rpc, STORE_METHOD_LIVENESS, "liveness", store_on_heartbeat, port);
     rpc_handle_stream(rpc, STORE_METHOD_SNAPSHOT, "snapshot", group_on_snapshot, port);
     rpc_handle_stream(rpc, STORE_METHOD_COPY, "tablet_copy", group_on_copy, port);
+    rpc_handle(rpc, STORE_METHOD_TABLETS, "tablet_list", group_on_list_tablets, port);
     return port;
 }
 
@@ -184,6 +186,20 @@ static void shrink_quiet_log(struct store *store, struct log_watch *watch)
         watch->last_shrink = bytes;
 }
 
+/* Shrinking begins a new segment, so it is repeated only after the log has grown again. */
+static void shrink_log_for_room(struct store *store, struct log_watch *watch)
+{
+    struct wal_stats stats;
+    if (!atomic_exchange(&store->wants_room, false))
+        return;
+    wal_stats_get(store->wal, &stats);
+    uint64_t grown = stats.appended_bytes - watch->last_shrink;
+    if (watch->last_shrink && grown < store->config.log_bytes_max / ROOM_SHARE)
+        return;
+    if (wal_shrink(store->wal))
+        watch->last_shrink = stats.appended_bytes;
+}
+
 /* Keeps the log short: groups that hold old segments are checkpointed, and those that recovery
  * would read much of. */
 static void run_upkeep(struct task *task, void *arg)
@@ -194,6 +210,7 @@ static void run_upkeep(struct task *task, void *arg)
     while (!task_sleep(task, STORE_UPKEEP_MS * UINT64_C(1000000), &err)) {
         mend_tablets(task, store);
         shrink_quiet_log(store, &watch);
+        shrink_log_for_room(store, &watch);
         struct wal_pin pins[PINS_MAX];
         size_t n = 0;
         int rc = wal_maintain(task, store->wal, pins, PINS_MAX, &n, &err);

@@ -144,6 +144,8 @@ struct store {
     _Atomic bool stopping;
     _Atomic bool failed;
     _Atomic bool disk_full;
+    _Atomic bool wants_room;         /* A replica waits for disk space: the WAL is to shrink. */
+    _Atomic uint64_t incoming_bytes; /* The sizes of the snapshots that are being received. */
     struct err fatal;
     struct core_msg fatal_msg;
     _Atomic bool fatal_posted;

@@ -86,6 +86,20 @@ static bool lull(void *machine, bool on, bool anyway)
     return is_calm;
 }
 
+/* Files are adopted from annexes, which share the storage of their side tablet. */
+static bool may_adopt_from(void *machine, uint64_t storage)
+{
+    const struct txn_group *g = machine;
+    struct group_state_iter it;
+    struct group_state_item item;
+    struct txn_held held;
+    group_state_seek(g->group, &it, "H", 1, NULL, 0);
+    while (group_state_next(&it, &item))
+        if (txn_held_decode(item.value, item.value_len, &held) && held.storage == storage)
+            return true;
+    return false;
+}
+
 const struct group_machine_ops kv_machine_ops = {
     .create = create_machine,
     .destroy = destroy_machine,
@@ -95,6 +109,7 @@ const struct group_machine_ops kv_machine_ops = {
     .leader_stopped = leader_stopped,
     .lull = lull,
     .adopts = txn_command_adopts,
+    .may_adopt_from = may_adopt_from,
 };
 
 /* ---- the node's life ------------------------------------------------------------------------ */
