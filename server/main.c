@@ -16,6 +16,7 @@
 
 #include "base/env_uv.h"
 #include "base/env_uv_key.h"
+#include "base/flag.h"
 #include "base/keyring.h"
 #include "base/mem.h"
 #include "base/optimization.h"
@@ -78,6 +79,7 @@ static const char help_text[] =
     "  --insecure             likewise\n"
     "  --no-shell             do not open a shell; stop with SIGTERM or Ctrl-C\n"
     "\n"
+    "A switch takes a value as in --insecure=false. Repeated --join and --names add up.\n"
     "Exit codes: 0 stopped, 1 could not start, 2 wrong arguments, 3 the node has left its "
     "cluster, 70 the store failed.\n";
 
@@ -104,25 +106,66 @@ static bool take_number(const char *text, int lo, int hi, int *out)
     return true;
 }
 
-/* "--name value" or "--name=value". */
+struct flag {
+    const char *name;
+    const char **text;
+    struct buf *list; /* With `text`: the flag may be repeated, and its values add up. */
+    int *number, lo, hi;
+    bool *flag;
+    const char *only;  /* the command that heeds it; NULL: both */
+    const char *given; /* The last value on the command line. */
+};
+
+/* Appends those items of a comma-separated value that the list does not have yet. */
+static void add_to_list(struct buf *list, const char *value)
+{
+    for (size_t len; *value; value += len + (value[len] == ',')) {
+        len = strcspn(value, ",");
+        const char *item = buf_text(list);
+        while (*item && (strcspn(item, ",") != len || strncmp(item, value, len) != 0))
+            item += strcspn(item, ",") + (strchr(item, ',') != NULL);
+        if (!*item)
+            buf_printf(list, "%s%.*s", list->len ? "," : "", (int)len, value);
+    }
+}
+
+static int apply_flag(struct flag *f, const char *value)
+{
+    static const struct setting_info boolean = {.name = "flag", .type = SETTING_BOOL};
+    char truth[SETTING_TEXT_MAX];
+    struct err err;
+    if (f->list && f->given) {
+        add_to_list(f->list, f->given);
+        add_to_list(f->list, value);
+        *f->text = buf_text(f->list);
+        return 0;
+    }
+    flag_store("cairnd", f->name, &f->given, value);
+    if (f->text)
+        *f->text = value;
+    else if (f->number && !take_number(value, f->lo, f->hi, f->number))
+        return complain("not a valid number for option", f->name);
+    else if (f->flag && setting_check(&boolean, value, truth, &err))
+        return complain("the value must be true or false for option", f->name);
+    else if (f->flag)
+        *f->flag = strcmp(truth, "on") == 0;
+    return 0;
+}
+
+/* "--name value" or "--name=value". A Boolean flag takes its value only in the second form. */
 static int read_options(int argc, char **argv, struct options *o)
 {
-    const struct {
-        const char *name;
-        const char **text;
-        int *number, lo, hi;
-        bool *flag;
-        const char *only; /* the command that heeds it; NULL: both */
-    } known[] = {
+    static struct buf join, names;
+    struct flag known[] = {
         {"--store", .text = &o->store, .only = "start"},
         {"--sql", .text = &o->sql, .only = "start"},
         {"--rpc", .text = &o->rpc, .only = "start"},
         {"--http", .text = &o->http, .only = "start"},
-        {"--join", .text = &o->join, .only = "start"},
+        {"--join", .text = &o->join, .list = &join, .only = "start"},
         {"--recover", .text = &o->recover, .only = "start"},
         {"--token", .text = &o->token, .only = "start"},
         {"--token-file", .text = &o->token_file, .only = "start"},
-        {"--names", .text = &o->names, .only = "start"},
+        {"--names", .text = &o->names, .list = &names, .only = "start"},
         {"--certs", .text = &o->certs, .only = "start"},
         {"--socket-dir", .text = &o->socket_dir, .only = "start"},
         {"--of-demo", .flag = &o->of_demo, .only = "start"},
@@ -147,18 +190,17 @@ static int read_options(int argc, char **argv, struct options *o)
         if (known[k].only && strcmp(known[k].only, argv[1]))
             fprintf(stderr, "cairnd: warning: %s does nothing here: it is an option of cairnd %s\n",
                     known[k].name, known[k].only);
-        if (known[k].flag) {
-            *known[k].flag = true;
-            continue;
-        }
-        const char *value = argv[i][n] == '=' ? argv[i] + n + 1 : i + 1 < argc ? argv[++i] : NULL;
+        const char *value = argv[i][n] == '=' ? argv[i] + n + 1
+                            : known[k].flag   ? "true"
+                            : i + 1 < argc    ? argv[++i]
+                                              : NULL;
         if (!value)
             return complain("a value is missing after", argv[i]);
-        if (known[k].text)
-            *known[k].text = value;
-        else if (!take_number(value, known[k].lo, known[k].hi, known[k].number))
-            return complain("not a valid number for option", known[k].name);
+        if (apply_flag(&known[k], value))
+            return 2;
     }
+    if (o->token && o->token_file)
+        flag_warn_unused("cairnd", "--token", "with --token-file");
     return 0;
 }
 
@@ -276,6 +318,8 @@ static int read_early_settings(const char *path, struct runtime_config *config, 
     struct setting_file file = {take_early_setting, &settings};
     if (settings_read_file(text, n, &file, err))
         settings_init(&settings);
+    if (config->core_count && settings.core_count && config->core_count != settings.core_count)
+        flag_warn_unused("cairnd", "core_count in the settings file", "with --cores");
     if (!config->core_count)
         config->core_count = (uint32_t)settings.core_count;
     config->stall_ns = (uint64_t)settings.core_stall_ms * 1000000;

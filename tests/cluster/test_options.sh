@@ -1,0 +1,20 @@
+#!/bin/sh
+# Flags and settings either take effect, are refused, or give a warning.
+. "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/secure.sh"
+
+# ---- cairnd ----
+has 'a switch with a wrong value' '2 cairnd: the value must be true or false for option --insecure' \
+    "$(node_ends 2 --insecure=never)"
+has 'the first of two --join counts' 'from this machine alone' \
+    "$(node_ends 2 --insecure --join 10.77.0.1:7500 --join "$(rpc_of 2)" >/dev/null; cat "$DIR/ended")"
+printf 'core_count = 2\n' >"$DIR/settings"
+node_up 1 --insecure --insecure=false --accept-loss=no --names a.example --names b.example,a.example \
+    --settings "$DIR/settings"
+said 1 '^ready'
+check '--insecure=false' on "$(ask 1 'SHOW ssl')"
+check 'repeated --names' 'a.example b.example' "$(at 1 cert ls | grep -o '[ab].example' | xargs)"
+has 'a replaced value' 'warning: --insecure is given more than once' "$(cat "$DIR/n1.log")"
+has 'an overridden setting' 'core_count in the settings file has no effect with --cores' "$(cat "$DIR/n1.log")"
+
+end_rounds
