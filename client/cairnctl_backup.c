@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/env_uv_key.h"
+#include "base/flag.h"
 #include "client/backup/backup.h"
 #include "client/backup/backup_sealed.h"
 #include "client/backup/backup_text.h"
@@ -99,7 +100,8 @@ static const struct {
 struct line {
     const char *words[4], *values[OPTION_COUNT];
     int n_words;
-    const char *wrong; /* an option that is unknown or lacks its value */
+    bool is_replaced[OPTION_COUNT]; /* The option was given with two different values. */
+    const char *wrong;              /* an option that is unknown or lacks its value */
 };
 
 static struct line read_line(int argc, char **argv)
@@ -116,10 +118,13 @@ static struct line read_line(int argc, char **argv)
         while (o < OPTION_COUNT &&
                (strncmp(arg, options[o].name, len) != 0 || options[o].name[len]))
             o++;
-        if (o == OPTION_COUNT || (o < JSON ? !arg[len] && i + 1 == argc : arg[len] != 0))
+        if (o == OPTION_COUNT || (o < JSON ? !arg[len] && i + 1 == argc : arg[len] != 0)) {
             line.wrong = arg;
-        else
-            line.values[o] = o >= JSON ? arg : arg[len] ? arg + len + 1 : argv[++i];
+            continue;
+        }
+        const char *value = o >= JSON ? arg : arg[len] ? arg + len + 1 : argv[++i];
+        line.is_replaced[o] |= line.values[o] && strcmp(line.values[o], value) != 0;
+        line.values[o] = value;
     }
     return line;
 }
@@ -348,6 +353,9 @@ int ctl_backup_main(int argc, char **argv)
         return complain("one argument too many:", words[2]);
     if ((line.values[ENDPOINT] || line.values[REGION]) && !is_bucket(words[1]))
         return complain("--endpoint and --region are for s3://BUCKET, not for", words[1]);
+    for (int o = 0; o < OPTION_COUNT; o++)
+        if (line.is_replaced[o])
+            flag_warn_repeated("cairnctl", options[o].name);
     if (read_values(line.values, verb, &job))
         return CTL_WRONG_ARGUMENTS;
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */

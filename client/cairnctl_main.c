@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/flag.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_advise.h"
 #include "client/cairnctl_ask.h"
@@ -617,13 +618,13 @@ static int read_options(int argc, char **argv, struct options *o, const char *wo
         else if (strcmp(argv[i], "--wait") == 0)
             o->wait = true;
         else if (strcmp(argv[i], "--url") == 0 && i + 1 < argc)
-            o->url = argv[++i];
+            flag_store("cairnctl", "--url", &o->url, argv[++i]);
         else if (strncmp(argv[i], "--url=", 6) == 0)
-            o->url = argv[i] + 6;
+            flag_store("cairnctl", "--url", &o->url, argv[i] + 6);
         else if (strcmp(argv[i], "--timeout") == 0)
-            o->timeout = i + 1 < argc ? argv[++i] : "";
+            flag_store("cairnctl", "--timeout", &o->timeout, i + 1 < argc ? argv[++i] : "");
         else if (strncmp(argv[i], "--timeout=", 10) == 0)
-            o->timeout = argv[i] + 10;
+            flag_store("cairnctl", "--timeout", &o->timeout, argv[i] + 10);
         else if (argv[i][0] == '-')
             return complain(strcmp(argv[i], "--url") ? "unknown option"
                                                      : "an address is missing after",
@@ -707,6 +708,8 @@ static int run(const struct options *o, bool tablets)
 {
     static struct look l;
     char told[sizeof l.cluster.summary] = "";
+    if (o->plain && (o->json || o->order.verb))
+        flag_warn_unused("cairnctl", "--plain", o->json ? "with --json" : "on this command");
     while (!take_look(o, &l) && o->wait && !o->order.verb && ctl_clock_ms() < o->until_ms) {
         const char *now = l.has_joined ? l.cluster.summary
                           : l.first    ? "the node has not joined its cluster yet"

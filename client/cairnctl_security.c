@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/cert.h"
+#include "base/flag.h"
 #include "base/token.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_exit.h"
@@ -56,6 +57,7 @@ struct command {
     const char *words[WORDS_MAX], *argument;
     const char *url, *certs, *out, *days;
     const char *wrong; /* the first argument that makes no sense */
+    const char *replaced; /* A flag that was given with two different values. */
     bool wants_help;
     struct ctl_cluster cluster;
 };
@@ -562,17 +564,33 @@ static void read_command(int argc, char **argv, struct command *c)
         size_t len = strcspn(argv[i], "="), k = 0;
         while (k < 4 && (strlen(names[k]) != len || strncmp(names[k], argv[i], len) != 0))
             k++;
-        if (k < 4 && (argv[i][len] || i + 1 < argc))
-            *values[k] = argv[i][len] ? argv[i] + len + 1 : argv[++i];
-        else if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
+        if (k < 4 && (argv[i][len] || i + 1 < argc)) {
+            const char *value = argv[i][len] ? argv[i] + len + 1 : argv[++i];
+            if (*values[k] && strcmp(*values[k], value) != 0)
+                c->replaced = names[k];
+            *values[k] = value;
+        } else if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             c->wants_help = true;
-        else if (n_words < WORDS_MAX && (argv[i][0] != '-' || !argv[i][1]))
+        } else if (n_words < WORDS_MAX && (argv[i][0] != '-' || !argv[i][1])) {
             c->words[n_words++] = argv[i];
-        else if (!c->wrong)
+        } else if (!c->wrong) {
             c->wrong = argv[i];
+        }
     }
     c->argument = c->words[2];
-    c->out = c->out ? c->out : ".";
+}
+
+static void warn_of_unused_flags(const struct command *c, const struct verb *v)
+{
+    bool signs = v->run == create_node || v->run == create_client;
+    if (c->replaced)
+        flag_warn_repeated("cairnctl", c->replaced);
+    if (c->out && !signs && v->run != add_user)
+        flag_warn_unused("cairnctl", "--out", "on this command");
+    if (c->days && !signs)
+        flag_warn_unused("cairnctl", "--days", "on this command");
+    if (c->url && (c->certs || v->run == make_first_token))
+        flag_warn_unused("cairnctl", "--url", "on this command, which contacts no node");
 }
 
 bool ctl_security_is_meant(int argc, char **argv)
@@ -604,6 +622,8 @@ int ctl_security_main(int argc, char **argv)
     if (v->files == (c.certs ? NO_FILES : FILES_ONLY) || (c.days && !c.certs))
         return fail(CTL_WRONG_ARGUMENTS, v->verb,
                     c.certs ? "it takes no --certs" : "--certs DIR is missing");
+    warn_of_unused_flags(&c, v);
+    c.out = c.out ? c.out : ".";
     int rc = v->run(&c);
     cluster_done(&c.cluster);
     return rc;

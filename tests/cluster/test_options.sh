@@ -17,4 +17,12 @@ check 'repeated --names' 'a.example b.example' "$(at 1 cert ls | grep -o '[ab].e
 has 'a replaced value' 'warning: --insecure is given more than once' "$(cat "$DIR/n1.log")"
 has 'an overridden setting' 'core_count in the settings file has no effect with --cores' "$(cat "$DIR/n1.log")"
 
+# ---- cairnctl ----
+has 'two --url' 'warning: --url is given more than once' "$(at 1 status --url "$(http_of 2)")"
+has 'two --out' 'warning: --out is given more than once' "$(at 1 cert ca --out a --out b)"
+has 'two --table' 'warning: --table is given more than once' "$(at 1 restore "$DIR/none" --table a --table b)"
+has '--days for an authority' 'warning: --days has no effect' \
+    "$("$BUILD/cairnctl" cert create-ca --certs "$DIR/own" --days 3 2>&1)"
+has '--plain with --json' 'warning: --plain has no effect with --json' "$(at 1 status --plain --json)"
+
 end_rounds
