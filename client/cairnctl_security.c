@@ -51,12 +51,12 @@ static const char usage[] =
     "\n"
     "Exit status: 0 done, 1 no node answered, 2 wrong arguments, 4 not now, 5 refused\n";
 
-enum { WORDS_MAX = 3, PASSWORD_BYTES = 16, DAYS_MAX = 36500 };
+enum { WORDS_MAX = 3, PASSWORD_BYTES = 16, DAYS_MAX = 36500, NAME_BYTES_MAX = 63 };
 
 struct command {
     const char *words[WORDS_MAX], *argument;
     const char *url, *certs, *out, *days;
-    const char *wrong; /* the first argument that makes no sense */
+    const char *wrong;    /* the first argument that makes no sense */
     const char *replaced; /* A flag that was given with two different values. */
     bool wants_help;
     struct ctl_cluster cluster;
@@ -219,7 +219,17 @@ static void put_coded(struct buf *out, const char *text)
 
 /* ---- user ---- */
 
-/* The server gets the verifier alone. Without its database the role goes again. */
+static int run_on(PGconn *conn, const char *command, const char *quoted_name, const char *rest)
+{
+    struct buf sql = {0};
+    buf_printf(&sql, "%s %s%s", command, quoted_name, rest);
+    int rc = run_sql(conn, buf_text(&sql), NULL);
+    buf_done(&sql);
+    return rc;
+}
+
+/* The server receives only the password's verifier. No other role may connect to the new database.
+ * If a step fails, the earlier steps are undone. */
 static int create_user(PGconn *conn, const char *name, const char *password)
 {
     char *role = PQescapeIdentifier(conn, name, strlen(name));
@@ -234,10 +244,10 @@ static int create_user(PGconn *conn, const char *name, const char *password)
         buf_reset(&sql);
         buf_printf(&sql, "CREATE DATABASE %s OWNER %s", role, role);
         rc = run_sql(conn, buf_text(&sql), NULL);
-        buf_reset(&sql);
-        buf_printf(&sql, "DROP ROLE %s", role);
+        if (!rc && (rc = run_on(conn, "REVOKE ALL ON DATABASE", role, " FROM PUBLIC")))
+            run_on(conn, "DROP DATABASE", role, "");
         if (rc)
-            run_sql(conn, buf_text(&sql), NULL);
+            run_on(conn, "DROP ROLE", role, "");
     }
     buf_done(&sql);
     PQfreemem(role);
@@ -269,6 +279,8 @@ static int add_user(struct command *c)
     uint8_t random[PASSWORD_BYTES];
     char password[2 * PASSWORD_BYTES + 1];
     PGconn *conn = NULL;
+    if (strlen(c->argument) > NAME_BYTES_MAX)
+        return fail(CTL_WRONG_ARGUMENTS, c->argument, "a role's name can have at most 63 bytes");
     if (RAND_bytes(random, sizeof random) != 1 ||
         !OPENSSL_buf2hexstr_ex(password, sizeof password, NULL, random, sizeof random, 0))
         return fail(CTL_UNAVAILABLE, "the system has no random bytes", "");

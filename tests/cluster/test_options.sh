@@ -25,4 +25,10 @@ has '--days for an authority' 'warning: --days has no effect' \
     "$("$BUILD/cairnctl" cert create-ca --certs "$DIR/own" --days 3 2>&1)"
 has '--plain with --json' 'warning: --plain has no effect with --json' "$(at 1 status --plain --json)"
 
+at 1 user add shop --out "$DIR" >/dev/null
+check 'the database of user add is private' 't|f' \
+    "$(ask 1 "SELECT has_database_privilege('shop', 'shop', 'CONNECT'),
+                     has_database_privilege('public', 'shop', 'CONNECT, TEMPORARY')")"
+has 'a name that would be truncated' 'at most 63 bytes' "$(at 1 user add "$(printf %064d 0)" --out "$DIR")"
+
 end_rounds
