@@ -6,9 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/flag.h"
+#include "base/mem.h"
 #include "client/cairnsql.h"
 
 /* ---- options ---- */
+
+enum { OPTION_HELP = 256 };
 
 struct action {
     char kind; /* 'c' or 'f' */
@@ -17,7 +21,7 @@ struct action {
 
 struct options {
     const char *host, *port, *user, *dbname;
-    struct action actions[256];
+    struct action *actions;
     int action_count;
     bool list;
     bool no_history;
@@ -41,7 +45,7 @@ static void print_help(const char *progname)
            "  --csv, -H      output as CSV, as HTML; -T ATTRIBUTES of its table\n"
            "  -P NAME=VALUE  as \\pset\n"
            "  -o FILE        write results to a file or |COMMAND\n"
-           "  -1             run what -c and -f say as one transaction\n"
+           "  -1             run -c and -f, or else standard input, as one transaction\n"
            "  -n             no line editing\n"
            "  -w             never ask for a password\n"
            "  -X             (accepted: there is no start-up file)\n"
@@ -124,12 +128,18 @@ static bool apply_output_option(struct cairnsql *shell, int option, const char *
 
 static void add_action(struct options *options, char kind, const char *text)
 {
-    if (options->action_count < (int)(sizeof options->actions / sizeof options->actions[0]))
-        options->actions[options->action_count++] = (struct action){kind, text};
+    size_t count = (size_t)options->action_count++;
+    options->actions = mem_resize(options->actions, (count + 1) * sizeof *options->actions);
+    options->actions[count] = (struct action){kind, text};
 }
 
 static void open_output(struct cairnsql *shell, const char *path)
 {
+    if (shell->out != stdout) {
+        flag_warn_repeated(shell->progname, "--output");
+        (void)cairnsql_close(shell, shell->out_path, shell->out);
+        free(shell->out_path);
+    }
     shell->out = cairnsql_open(shell, path, "w");
     shell->out_path = strdup(path);
     if (!shell->out)
@@ -145,16 +155,16 @@ static bool apply_run_option(struct cairnsql *shell, struct options *options, in
         add_action(options, (char)option, arg);
         return true;
     case 'h':
-        options->host = arg;
+        flag_store(shell->progname, "--host", &options->host, arg);
         return true;
     case 'p':
-        options->port = arg;
+        flag_store(shell->progname, "--port", &options->port, arg);
         return true;
     case 'U':
-        options->user = arg;
+        flag_store(shell->progname, "--username", &options->user, arg);
         return true;
     case 'd':
-        options->dbname = arg;
+        flag_store(shell->progname, "--dbname", &options->dbname, arg);
         return true;
     case 'l':
         options->list = true;
@@ -181,9 +191,9 @@ static bool apply_run_option(struct cairnsql *shell, struct options *options, in
     }
 }
 
-static void refuse_option(const struct cairnsql *shell)
+static void refuse_option(const struct cairnsql *shell, int option, const char *argument)
 {
-    if (optopt == 0 || optopt == '?') {
+    if (option == OPTION_HELP || strcmp(argument, "-?") == 0) {
         print_help(shell->progname);
         exit(EXIT_DONE);
     }
@@ -225,7 +235,7 @@ static void read_options(struct cairnsql *shell, struct options *options, int ar
                                           {"no-psqlrc", 0, NULL, 'X'},
                                           {"no-password", 0, NULL, 'w'},
                                           {"version", 0, NULL, 'V'},
-                                          {"help", 0, NULL, '?'},
+                                          {"help", 0, NULL, OPTION_HELP},
                                           {NULL, 0, NULL, 0}};
     int option;
     while ((option = getopt_long(argc, argv, "c:f:h:p:U:d:lv:qaebEAtxHT:F:zR:0P:o:1nXwV?", longs,
@@ -233,14 +243,30 @@ static void read_options(struct cairnsql *shell, struct options *options, int ar
         if (apply_output_option(shell, option, optarg))
             continue;
         if (!apply_run_option(shell, options, option, optarg))
-            refuse_option(shell);
+            refuse_option(shell, option, argv[optind - 1]);
     }
     for (; optind < argc; optind++) {
         if (!options->dbname)
             options->dbname = argv[optind];
         else if (!options->user)
             options->user = argv[optind];
+        else
+            fprintf(stderr, "%s: warning: extra command-line argument \"%s\" ignored\n",
+                    shell->progname, argv[optind]);
     }
+}
+
+static void check_combination(struct cairnsql *shell, struct options *options)
+{
+    if (options->list && options->action_count)
+        flag_warn_unused(shell->progname, options->actions[0].kind == 'c' ? "--command" : "--file",
+                         "with --list");
+    if (options->list || !options->single_transaction || options->action_count)
+        return;
+    if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))
+        flag_warn_unused(shell->progname, "--single-transaction", "in an interactive session");
+    else
+        add_action(options, 'f', "-");
 }
 
 /* ---- connection ---- */
@@ -340,8 +366,11 @@ int main(int argc, char **argv)
     shell.progname = slash ? slash + 1 : argv[0];
     cairnsql_vars_init(&shell.vars);
     read_options(&shell, &options, argc, argv);
-    if (!connect_first(&shell, &options))
+    check_combination(&shell, &options);
+    if (!connect_first(&shell, &options)) {
+        free(options.actions);
         return EXIT_NO_CONNECTION;
+    }
     cairnsql_catch_interrupts();
     enum cairnsql_exit result;
     bool known;
@@ -355,6 +384,7 @@ int main(int argc, char **argv)
         (void)cairnsql_close(&shell, shell.out_path, shell.out);
     cairnsql_cancel_with(NULL);
     PQfinish(shell.conn);
+    free(options.actions);
     buf_done(&shell.query);
     buf_done(&shell.previous);
     cairnsql_vars_done(&shell.vars);

@@ -31,4 +31,14 @@ check 'the database of user add is private' 't|f' \
                      has_database_privilege('public', 'shop', 'CONNECT, TEMPORARY')")"
 has 'a name that would be truncated' 'at most 63 bytes' "$(at 1 user add "$(printf %064d 0)" --out "$DIR")"
 
+# ---- cairnsql ----
+shell() { "$BUILD/cairnsql" -h 127.0.0.1 -p "$PORT" -U cairn -d cairn -qAt "$@" 2>&1; }
+shell --no-such-flag -c 'SELECT 1' >/dev/null
+check 'an unknown flag' 1 $?
+has 'an extra argument' 'extra command-line argument "more" ignored' "$(shell more -c 'SELECT 1')"
+# shellcheck disable=SC2046
+check 'many commands' 300 "$(shell $(seq -f '-cVALUES(%g)' 300) | tail -n 1)"
+echo 'CREATE TABLE undone (); SELECT 1/0;' | shell -1 >/dev/null
+check '-1 with standard input' '' "$(ask 1 "SELECT to_regclass('undone')")"
+
 end_rounds
