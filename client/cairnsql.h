@@ -54,6 +54,9 @@ struct cairnsql_source {
     FILE *file;
     const char *name; /* for messages; NULL = standard input or a terminal */
     unsigned long line;
+    char *cr_text;       /* A first line that holds carriage returns, as a whole CR script does. */
+    const char *cr_rest; /* What has not been read of it, or NULL. */
+    bool follows_cr;     /* A carriage return stood before the line that was read last. */
     bool interactive;
     bool is_over;                   /* \q */
     struct cairnsql_branch *branch; /* the innermost one */

@@ -18,11 +18,31 @@ static void drop_mark(struct cairnsql *shell, char *line, size_t len)
         cairnsql_error(shell, "the script is UTF-16: save it as UTF-8");
 }
 
+/* A carriage return at the very end may belong to a CRLF line. */
+static bool has_cr_line_ends(const char *line)
+{
+    const char *first = strchr(line, '\r');
+    return first && first[1];
+}
+
+static char *take_cr_line(struct cairnsql_source *source)
+{
+    size_t len = strcspn(source->cr_rest, "\r");
+    char *line = strndup(source->cr_rest, len);
+    source->cr_rest += len + (source->cr_rest[len] != 0);
+    if (!*source->cr_rest)
+        source->cr_rest = NULL;
+    return line;
+}
+
 char *cairnsql_read_line(struct cairnsql *shell, const char *prompt)
 {
     struct cairnsql_source *source = shell->source;
     char *line = NULL;
-    if (source->interactive) {
+    source->follows_cr = source->cr_rest != NULL;
+    if (source->cr_rest) {
+        line = take_cr_line(source);
+    } else if (source->interactive) {
         (void)cairnsql_interrupted(); /* one that cancelled a statement is used up */
         fflush(stdout);
         line = cairnsql_type_line(prompt ? prompt : "");
@@ -39,6 +59,10 @@ char *cairnsql_read_line(struct cairnsql *shell, const char *prompt)
         }
         if (line && !source->line)
             drop_mark(shell, line, (size_t)n);
+        if (line && !source->line && has_cr_line_ends(line)) {
+            source->cr_rest = source->cr_text = line;
+            line = take_cr_line(source);
+        }
     }
     source->line += line != NULL;
     return line;
@@ -146,7 +170,7 @@ static bool run_line(struct cairnsql *shell, const char *line)
     size_t before = shell->query.len;
     size_t newline_at = 0;
     if (before) {
-        buf_put_text(&shell->query, "\n");
+        buf_put_text(&shell->query, shell->source->follows_cr ? "\r" : "\n");
         newline_at = shell->query.len;
     }
     while (line[at] && !shell->quit && !shell->source->is_over) {
@@ -283,6 +307,7 @@ enum cairnsql_exit cairnsql_loop(struct cairnsql *shell, struct cairnsql_source 
     shell->previous = previous;
     shell->split = split;
     shell->source = source->outer;
+    free(source->cr_text);
     return result;
 }
 

@@ -185,7 +185,7 @@ enum cairnsql_split_end cairnsql_split_line(struct cairnsql_split *split,
         char c = line[i];
         bool comment = c == '-' && line[i + 1] == '-';
         if (comment || isspace((unsigned char)c)) {
-            size_t n = comment ? strlen(line + i) : 1;
+            size_t n = comment ? strcspn(line + i, "\r") : 1;
             if (query->len)
                 buf_put(query, line + i, n);
             i += n;

@@ -41,4 +41,8 @@ check 'many commands' 300 "$(shell $(seq -f '-cVALUES(%g)' 300) | tail -n 1)"
 echo 'CREATE TABLE undone (); SELECT 1/0;' | shell -1 >/dev/null
 check '-1 with standard input' '' "$(ask 1 "SELECT to_regclass('undone')")"
 
+check 'a script with CR line ends' '1|x|Ada|610d62' "$(printf '%s\r' '-- a comment' 'CREATE TEMP TABLE t (n int, v text);' \
+    '\set who Ada' 'COPY t FROM stdin;' '1	x' '\.' "SELECT n, v, :'who', encode('a" "b', 'hex') FROM t;" | shell)"
+check 'a comment that ends with CR' '1 2' "$(printf 'SELECT 1;\n-- a comment\rSELECT 2;\n' | shell | xargs)"
+
 end_rounds
