@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/control_character.h"
 #include "base/core.h"
 #include "base/env.h"
 
@@ -45,7 +46,8 @@ static bool is_plain(const char *text, size_t n)
         return false;
     for (size_t i = 0; i < n; i++) {
         unsigned char c = (unsigned char)text[i];
-        if (c <= ' ' || c == '"' || c == '=' || c == '\\' || c == 0x7f)
+        if (c <= ' ' || c == '"' || c == '=' || c == '\\' ||
+            control_character_size(text + i, n - i))
             return false;
     }
     return true;
@@ -65,6 +67,8 @@ static void put_text(struct line *line, const char *text, size_t n)
             put(line, pair, 2);
         } else if (c < ' ' || c == 0x7f) {
             put_number(line, "\\x%02x", c);
+        } else if (control_character_size(text + i, n - i)) {
+            put_number(line, "\\u%04x", (unsigned char)text[++i]);
         } else {
             put(line, text + i, 1);
         }

@@ -16,6 +16,7 @@
 #include "client/cairnctl_cost.h"
 #include "client/cairnctl_json.h"
 #include "client/cairnctl_order.h"
+#include "client/cairnctl_output.h"
 #include "client/cairnctl_security.h"
 #include "client/cairnsql_print.h"
 
@@ -787,6 +788,7 @@ int main(int argc, char **argv)
     struct options o = {0};
     const char *words[3] = {0};
     int n_words = 0;
+    ctl_output_escape_controls();
     if (ctl_backup_is_meant(argc, argv))
         return ctl_backup_main(argc, argv);
     if (ctl_security_is_meant(argc, argv))

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/control_character.h"
 #include "client/cairnsql.h"
 
 /* ---- messages ---- */
@@ -18,7 +19,12 @@ void cairnsql_say(struct cairnsql *shell, const char *message)
     if (shell->source && shell->source->name)
         fprintf(stderr, "%s:%s:%lu: ", shell->progname, shell->source->name, shell->source->line);
     size_t len = strlen(message);
-    fprintf(stderr, "%s%s", message, len && message[len - 1] == '\n' ? "" : "\n");
+    const char *line_end = len && message[len - 1] == '\n' ? "" : "\n";
+    struct buf escaped = {0};
+    if (isatty(STDERR_FILENO))
+        control_character_escape(message, len, &escaped);
+    fprintf(stderr, "%s%s", escaped.len ? buf_text(&escaped) : message, line_end);
+    buf_done(&escaped);
 }
 
 static void tell(struct cairnsql *shell, const char *level, const char *fmt, va_list args)

@@ -6,6 +6,7 @@
 #include <wchar.h>
 
 #include "base/buf.h"
+#include "base/control_character.h"
 
 /* A cell as it is shown: its lines, each with its width. */
 struct line {
@@ -57,6 +58,11 @@ static size_t put_char(struct buf *out, const char *text, int *width)
         buf_printf(out, "\\x%02X", c);
         *width += 4;
         return 1;
+    }
+    if (control_character_size(text, 2)) {
+        buf_printf(out, "\\u%04X", (unsigned char)text[1]);
+        *width += 6;
+        return 2;
     }
     mbstate_t state = {0};
     wchar_t wide;

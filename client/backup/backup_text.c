@@ -73,11 +73,11 @@ void backup_progress(uint64_t *shown_us, const char *fmt, ...)
     va_start(args, fmt);
     vfprintf(stderr, fmt, args);
     va_end(args);
-    fputs(is_terminal ? "\033[K\r" : "\n", stderr);
+    dprintf(STDERR_FILENO, "%s", is_terminal ? "\033[K\r" : "\n");
 }
 
 void backup_progress_clear(void)
 {
     if (isatty(STDERR_FILENO))
-        fputs("\033[K", stderr);
+        dprintf(STDERR_FILENO, "\033[K");
 }

@@ -45,4 +45,16 @@ check 'a script with CR line ends' '1|x|Ada|610d62' "$(printf '%s\r' '-- a comme
     '\set who Ada' 'COPY t FROM stdin;' '1	x' '\.' "SELECT n, v, :'who', encode('a" "b', 'hex') FROM t;" | shell)"
 check 'a comment that ends with CR' '1 2' "$(printf 'SELECT 1;\n-- a comment\rSELECT 2;\n' | shell | xargs)"
 
+# ---- control characters ----
+csi=$(printf '\302\233')
+ask 1 "CREATE TABLE \"a${csi}b\" (n int); SELECT \"c${csi}d\"" >/dev/null
+ask 1 "CREATE TABLE \"a${csi}b\" (n int)" >/dev/null
+has 'U+009B in a table of cairnsql' 'a\u009Bb' "$(shell -P format=aligned -c '\dt')"
+has 'U+009B and ESC in a message of cairnctl' 'a\u009b\u001bb' "$(at 1 tablet ls "a$csi$(printf '\033')b")"
+check 'U+009B in the status' 0 "$({ at 1 status; at 1 status --json; } | grep -c "$csi")"
+ask 1 "ALTER SYSTEM SET audit = 'all'"
+sql -w -h 127.0.0.1 -p "$PORT" -U "x${csi}y" cairn -c '' 2>/dev/null
+has 'U+009B in the audit log' '"login":"x\u009by"' "$(cat "$DIR/n1.log")"
+check 'U+009B in the log' 0 "$(grep -c "$csi" "$DIR/n1.log")"
+
 end_rounds

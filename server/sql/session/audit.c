@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/control_character.h"
 #include "base/hash.h"
 #include "base/metric.h"
 #include "base/utf8.h"
@@ -67,9 +68,13 @@ static void put_string(struct buf *line, const char *text)
     size_t len = utf8_cut(text, strlen(text), TEXT_BYTES_MAX);
     bool is_text = utf8_valid_prefix(text, len) == len;
     buf_put_text(line, "\"");
-    for (const unsigned char *c = (const unsigned char *)text; len--; c++) {
-        if (*c < ' ' || *c == '"' || *c == '\\' || (*c > '~' && !is_text))
-            buf_printf(line, *c == '"' || *c == '\\' ? "\\%c" : "\\u%04x", *c);
+    for (const unsigned char *c = (const unsigned char *)text, *end = c + len; c < end; c++) {
+        size_t control_size = control_character_size(c, (size_t)(end - c));
+        c += control_size > 1;
+        if (*c == '"' || *c == '\\')
+            buf_printf(line, "\\%c", *c);
+        else if (control_size || (*c > '~' && !is_text))
+            buf_printf(line, "\\u%04x", *c);
         else
             buf_put(line, c, 1);
     }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/control_character.h"
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/activity.h"
@@ -15,9 +16,11 @@ static void put_string(struct buf *out, const char *text)
 {
     buf_put_u8(out, '"');
     for (const unsigned char *p = (const unsigned char *)text; *p; p++) {
+        size_t control_size = control_character_size(p, 2);
+        p += control_size > 1;
         if (*p == '"' || *p == '\\')
             buf_printf(out, "\\%c", *p);
-        else if (*p < 0x20)
+        else if (control_size)
             buf_printf(out, "\\u%04x", *p);
         else
             buf_put_u8(out, *p);
