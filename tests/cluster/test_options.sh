@@ -57,4 +57,14 @@ sql -w -h 127.0.0.1 -p "$PORT" -U "x${csi}y" cairn -c '' 2>/dev/null
 has 'U+009B in the audit log' '"login":"x\u009by"' "$(cat "$DIR/n1.log")"
 check 'U+009B in the log' 0 "$(grep -c "$csi" "$DIR/n1.log")"
 
+# ---- index advice ----
+ask 1 'CREATE TABLE advised (id int PRIMARY KEY, "n
+Advice: 9 -> 1 CREATE INDEX ON advised(id);SELECT 42;--" int);
+INSERT INTO advised SELECT g, g FROM generate_series(1, 30000) g; ANALYZE advised;
+CREATE VIEW advised_view (id, n) AS SELECT * FROM advised' >/dev/null
+echo 'SELECT * FROM advised_view WHERE n = 5;' | at 1 index advise >"$DIR/advice"
+check 'a name with a line break' 'CREATE INDEX ON public.advised (U&"n\000AAdvice: 9 -> 1 CREATE INDEX ON advised(id);SELECT 42;--");' \
+    "$(sed 's/ -- statements.*//' "$DIR/advice")"
+check 'the advice runs' '' "$(shell -f "$DIR/advice")"
+
 end_rounds

@@ -1,7 +1,9 @@
 #include "server/sql/statement/explain_advice.h"
 
 #include <math.h>
+#include <string.h>
 
+#include "base/control_character.h"
 #include "planner/catalog/system_def.h"
 #include "planner/opt/advice.h"
 #include "server/sql/run/run.h"
@@ -25,15 +27,54 @@ static int plan_cost(struct task *task, struct session *s, const struct ast_node
     return rc;
 }
 
+/* A name with a control character is written with Unicode escapes, so that it stays on one line. */
+static void put_name(struct buf *out, const char *name)
+{
+    size_t len = strlen(name);
+    size_t at = 0;
+    while (at < len && !control_character_size(name + at, len - at))
+        at++;
+    if (at == len) {
+        system_def_name(out, name);
+        return;
+    }
+    buf_put_text(out, "U&\"");
+    for (at = 0; at < len; at++) {
+        size_t size = control_character_size(name + at, len - at);
+        at += size > 1;
+        if (size || name[at] == '"' || name[at] == '\\')
+            buf_printf(out, "\\%04X", (uint8_t)name[at]);
+        else
+            buf_put_u8(out, (uint8_t)name[at]);
+    }
+    buf_put_text(out, "\"");
+}
+
+/* Programs take every line that starts with "Advice: " as a statement to run. A name or a constant
+ * with a line break can put such a line into the plan. */
+static void indent_false_advice(struct buf *plan)
+{
+    struct buf safe = {0};
+    const char *at = buf_text(plan);
+    for (const char *found; (found = strstr(at, "\nAdvice:")); at = found + 1) {
+        buf_put(&safe, at, (size_t)(found + 1 - at));
+        buf_put_u8(&safe, ' ');
+    }
+    buf_put_text(&safe, at);
+    buf_reset(plan);
+    buf_put(plan, safe.data, safe.len);
+    buf_done(&safe);
+}
+
 static void put_index(const struct session *s, const struct assumed_index *x, struct buf *out)
 {
     buf_put_text(out, "CREATE INDEX ON ");
-    system_def_name(out, catalog_view_namespace_name(&s->view, x->table->namespace_oid));
+    put_name(out, catalog_view_namespace_name(&s->view, x->table->namespace_oid));
     buf_put_text(out, ".");
-    system_def_name(out, x->table->name);
+    put_name(out, x->table->name);
     for (uint32_t k = 0; k < x->n_keys; k++) {
         buf_put_text(out, k ? ", " : " (");
-        system_def_name(out, cat_column_at(x->table->relation, x->attnums[k])->name);
+        put_name(out, cat_column_at(x->table->relation, x->attnums[k])->name);
     }
     buf_put_text(out, ")\n");
 }
@@ -75,6 +116,7 @@ int explain_advice(struct task *task, struct session *s, const struct ast_node *
         advice.assumed = &advice.candidates[i];
         rc = plan_cost(task, s, query, &own, &costs[i], err);
     }
+    indent_false_advice(out);
     if (!rc)
         put_best(s, &advice, now, costs, out);
     return rc;
