@@ -746,11 +746,12 @@ KERNEL(timestamptz_bin)
 
 KERNEL(timestamptz_trunc_zone)
 {
+    struct zone_ref z = {0};
     for (uint32_t i = 0; i < call->n; i++) {
         uint32_t row = call_row(call, i);
-        struct zone_ref z;
         int64_t us = 0;
-        int rc = zone_find(call, arg_bytes(call, 2, row), &z, err);
+        bool is_known = i > 0 && call->args[2].form == VEC_CONST;
+        int rc = is_known ? 0 : zone_find(call, arg_bytes(call, 2, row), &z, err);
         const struct tz *zone = z.fixed ? tz_fixed(z.seconds, call->arena) : z.zone;
         if (rc == 0)
             rc = trunc_point(arg_bytes(call, 0, row), arg_i64(call, 1, row), zone, true, &us, err);

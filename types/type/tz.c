@@ -330,7 +330,8 @@ const struct tz *tz_posix(const char *spec, size_t len, struct arena *arena)
     struct rule rule;
     if (!parse_rule(spec, len, &rule))
         return NULL;
-    struct tz *z = new_zone(arena_strndup(arena, spec, len), 2 * (RULE_YEARS + 2), arena);
+    uint32_t transitions_max = rule.has_dst ? 2 * (RULE_YEARS + 2) : 0;
+    struct tz *z = new_zone(arena_strndup(arena, spec, len), transitions_max, arena);
     z->types = arena_array(arena, struct zone_type, 2);
     uint8_t std = find_type(z, &rule.std);
     if (rule.has_dst) {

@@ -47,7 +47,7 @@ static int read_setting(struct ddl *d, const struct ast_variable_set_stmt *set,
             err_set(err, ERR_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"", name);
     if (!rc && sets)
         rc = session_settings_with(s->settings, s->settings_start, name, buf_text(&value),
-                                   s->node->zones, &tried, err);
+                                   session_zones(s), &tried, err);
     if (!rc) {
         (void)session_settings_show(s->settings, name, &ignored, &name);
         put_setting(routine, name, sets ? buf_text(&value) : NULL);

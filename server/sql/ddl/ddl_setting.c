@@ -36,7 +36,7 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
         return session_unsupported(err, "a role that sessions begin with");
     if (!rc)
         rc = session_settings_with(d->s->settings, d->s->settings_start, *name, *value,
-                                   d->s->node->zones, &tried, err);
+                                   session_zones(d->s), &tried, err);
     if (!rc)
         session_settings_unref(tried);
     return rc;

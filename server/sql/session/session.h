@@ -258,6 +258,7 @@ struct session {
         *settings_session;                   /* without SET LOCAL: what a commit leaves in force */
     struct session_settings *settings_start; /* RESET and DISCARD ALL go back to it */
     const struct session_settings *defaults; /* the node's, that the three began with */
+    struct zone_cache *zones;                /* session_zones; NULL until it is needed */
     struct type_env type_env; /* of settings; names and now_us are filled per statement */
     char *reported[8];        /* ParameterStatus values last told */
     struct session_settings *reported_settings; /* counted: the snapshot they were taken from */

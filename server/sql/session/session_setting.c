@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "base/hash.h"
-#include "base/lock.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "server/sql/session/pg_setting.h"
@@ -16,111 +15,6 @@
 #include "server/sql/session/session_role.h"
 #include "types/charset/charset.h"
 #include "types/type/tz.h"
-
-/* ---- zones ----------------------------------------------------------------------------------- */
-
-struct zone_cache {
-    struct env *env;
-    struct lock lock;
-    struct arena arena;
-    struct hashmap zones; /* lower-case name -> struct zone_entry */
-};
-struct zone_entry {
-    const struct tz *zone; /* NULL: looked for, not there */
-};
-
-struct zone_cache *zone_cache_create(struct env *env)
-{
-    struct zone_cache *zones = mem_zalloc(1, sizeof *zones);
-    zones->env = env;
-    lock_init(&zones->lock);
-    arena_init(&zones->arena, NULL);
-    hashmap_init(&zones->zones);
-    return zones;
-}
-
-void zone_cache_destroy(struct zone_cache *zones)
-{
-    hashmap_done(&zones->zones);
-    arena_done(&zones->arena);
-    lock_done(&zones->lock);
-    free(zones);
-}
-
-/* "europe/berlin" -> "Europe/Berlin", "etc/gmt+3" -> "Etc/GMT+3": the files' names are mixed case,
- * PostgreSQL's look-up is not. */
-static void guess_spelling(const char *lower, size_t len, char *out)
-{
-    bool start = true;
-    for (size_t i = 0; i < len; i++) {
-        char c = lower[i];
-        out[i] = start && c >= 'a' && c <= 'z' ? (char)(c - 32) : c;
-        start = c == '/' || c == '_' || c == '-';
-    }
-    out[len] = 0;
-}
-
-/* A small file, nearly always in the page cache: read where it is needed first, once a node. */
-static const struct tz *read_zone(struct zone_cache *zones, const char *name, size_t len)
-{
-    struct task thread;
-    task_init_thread(&thread, zones->env);
-    char tries[3][80];
-    memcpy(tries[0], name, len);
-    tries[0][len] = 0;
-    for (size_t i = 0; i <= len; i++)
-        tries[1][i] =
-            (char)(tries[0][i] >= 'a' && tries[0][i] <= 'z' ? tries[0][i] - 32 : tries[0][i]);
-    char lower[80];
-    for (size_t i = 0; i <= len; i++)
-        lower[i] =
-            (char)(tries[0][i] >= 'A' && tries[0][i] <= 'Z' ? tries[0][i] + 32 : tries[0][i]);
-    guess_spelling(lower, len, tries[2]);
-    const struct tz *zone = NULL;
-    for (int i = 0; i < 3 && !zone; i++) {
-        struct buf data = {0};
-        enum fs_result result;
-        struct err err;
-        if (!env_zoneinfo(&thread, tries[i], &data, &result, &err) && result == FS_OK)
-            zone = tz_parse(tries[i], data.data, data.len, &zones->arena);
-        buf_done(&data);
-    }
-    if (!zone)
-        zone = tz_posix(name, len, &zones->arena);
-    return zone;
-}
-
-const struct tz *zone_cache_find(struct zone_cache *zones, const char *name, size_t len)
-{
-    if (!len || len >= 64)
-        return NULL;
-    lock_take(&zones->lock);
-    struct zone_entry *entry = hashmap_get(&zones->zones, name, len);
-    if (!entry && zones->zones.count < 4096) {
-        entry = arena_new(&zones->arena, struct zone_entry);
-        entry->zone = read_zone(zones, name, len);
-        hashmap_put(&zones->zones, arena_memdup(&zones->arena, name, len), len, entry);
-    }
-    const struct tz *zone = entry ? entry->zone : NULL;
-    lock_give(&zones->lock);
-    return zone;
-}
-
-/* An offset, seconds east of Greenwich. */
-static const struct tz *zone_cache_fixed(struct zone_cache *zones, int32_t seconds)
-{
-    char name[32];
-    size_t len = (size_t)snprintf(name, sizeof name, "\001%d", seconds);
-    lock_take(&zones->lock);
-    struct zone_entry *entry = hashmap_get(&zones->zones, name, len);
-    if (!entry) {
-        entry = arena_new(&zones->arena, struct zone_entry);
-        entry->zone = tz_fixed(seconds, &zones->arena);
-        hashmap_put(&zones->zones, arena_memdup(&zones->arena, name, len), len, entry);
-    }
-    lock_give(&zones->lock);
-    return entry->zone;
-}
 
 /* ---- snapshots ---- */
 
@@ -259,9 +153,10 @@ static int spell_zone(const char *value, struct zone_cache *zones, const struct 
     char *end;
     double hours = strtod(value, &end);
     if (end != value && !*end) {
-        if (hours < -168 || hours > 168)
+        if (!(hours >= -168 && hours <= 168))
             return refuse("TimeZone", value, err);
-        *zone = zone_cache_fixed(zones, (int32_t)(hours * 3600));
+        if (zone_cache_define_fixed(zones, (int32_t)(hours * 3600), zone, err))
+            return err->code;
         snprintf(out, SETTING_TEXT_MAX, "%s", tz_name(*zone));
         return 0;
     }
@@ -272,6 +167,8 @@ static int spell_zone(const char *value, struct zone_cache *zones, const struct 
         return 0;
     }
     *zone = zone_cache_find(zones, value, strlen(value));
+    if (!*zone && zone_cache_define(zones, value, zone, err))
+        return err->code;
     if (!*zone)
         return refuse("TimeZone", value, err);
     const char *name = tz_name(*zone);
@@ -592,6 +489,13 @@ static void take_over(struct session_settings **at, struct session_settings *nex
     *at = next;
 }
 
+struct zone_cache *session_zones(struct session *s)
+{
+    if (!s->zones)
+        s->zones = zone_cache_create_local(s->node->zones, &s->account);
+    return s->zones;
+}
+
 void session_settings_follow(struct session *s)
 {
     const struct session_settings *fresh = s->node->defaults;
@@ -608,11 +512,11 @@ int session_setting_set(struct session *s, const char *name, const char *value, 
                         struct err *err)
 {
     struct session_settings *next, *kept = NULL;
-    int rc = session_settings_with(s->settings, s->settings_start, name, value, s->node->zones,
+    int rc = session_settings_with(s->settings, s->settings_start, name, value, session_zones(s),
                                    &next, err);
     if (!rc && !local && s->settings_session != s->settings) {
         rc = session_settings_with(s->settings_session, s->settings_start, name, value,
-                                   s->node->zones, &kept, err);
+                                   session_zones(s), &kept, err);
         if (rc)
             session_settings_unref(next);
     }

@@ -16,10 +16,8 @@
 #define CAIRN_SERVER_SQL_SESSION_SETTING_H
 
 #include "base/setting.h"
+#include "server/sql/session/zone_cache.h"
 #include "types/type/type.h"
-
-struct env;
-struct zone_cache;
 
 struct session_custom {
     char *name, *value;
@@ -57,15 +55,12 @@ bool session_settings_plain(const struct session_settings *s, const char *name, 
 /* Splits a list of identifiers ("$user", public); calls item for each. False: malformed. */
 bool session_settings_list(const char *text, void (*item)(void *ctx, const char *name), void *ctx);
 
-/* Zones of the node, read when first asked for. */
-struct zone_cache *zone_cache_create(struct env *env);
-void zone_cache_destroy(struct zone_cache *zones);
-/* NULL = no such zone. Any core. */
-const struct tz *zone_cache_find(struct zone_cache *zones, const char *name, size_t len);
+struct session;
+/* Returns the cache that holds the zones of the session's settings. It ends with the session. */
+struct zone_cache *session_zones(struct session *s);
 
 /* SET/RESET/set_config on a session: transactional; local = until the end of the transaction. value
  * NULL = RESET. */
-struct session;
 int session_setting_set(struct session *s, const char *name, const char *value, bool local,
                         struct err *err) MUST_CHECK;
 /* The same for the role, or the session's role, with which the other is given up. */

@@ -253,6 +253,7 @@ void session_destroy(struct task *task, struct session *s)
     session_settings_unref(s->settings_start);
     session_settings_unref(s->view_settings);
     session_settings_unref(s->reported_settings);
+    zone_cache_destroy(s->zones);
     catalog_unref(s->view.catalog);
     for (size_t i = 0; i < sizeof s->reported / sizeof *s->reported; i++)
         free(s->reported[i]);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -80,6 +81,23 @@ static void test_spelling(void **state)
     assert_int_equal(with(&s, "nosuch", "1"), ERR_UNDEFINED_OBJECT);
     assert_int_equal(with(&s, "server_version", "1"), ERR_CANT_CHANGE_RUNTIME_PARAM);
     session_settings_unref(s);
+}
+
+static void test_unknown_zones_take_no_room(void **state)
+{
+    const struct tz *zone = NULL;
+    struct zone_cache *local = zone_cache_create_local(zones, NULL);
+    for (int i = 0; i < ZONE_CACHE_DEFINED_MAX; i++) {
+        char name[32];
+        assert_null(zone_cache_find(local, name, (size_t)snprintf(name, sizeof name, "No/%d", i)));
+        assert_int_equal(zone_cache_define_fixed(local, i, &zone, &err), 0);
+    }
+    assert_int_equal(zone_cache_define_fixed(local, 0, &zone, &err), 0);
+    assert_int_equal(zone_cache_define_fixed(local, -1, &zone, &err),
+                     ERR_CONFIGURATION_LIMIT_EXCEEDED);
+    assert_non_null(zone_cache_find(local, "asia/tokyo", 10));
+    assert_int_equal(zone_cache_define_fixed(zones, -1, &zone, &err), 0);
+    zone_cache_destroy(local);
 }
 
 static void test_zones(void **state)
@@ -164,6 +182,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spelling),
         cmocka_unit_test(test_zones),
+        cmocka_unit_test(test_unknown_zones_take_no_room),
         cmocka_unit_test(test_reset_and_own),
         cmocka_unit_test(test_lists),
         cmocka_unit_test(test_load),
