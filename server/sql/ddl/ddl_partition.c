@@ -170,8 +170,28 @@ static const struct ast_range_var *changed_by(const struct ast_node *stmt)
                                           : NULL;
 }
 
+/* Returns the kind of the table's constraint that the command drops, or 0. */
+static char dropped_kind(const struct cat_object *table, const struct ast_alter_table_cmd *cmd)
+{
+    const struct cat_relation *r = table->relation;
+    for (uint32_t i = 0; cmd->kind == AST_AT_DROP_CONSTRAINT && i < r->n_constraints; i++)
+        if (strcmp(r->constraints[i].name, cmd->name) == 0)
+            return r->constraints[i].kind;
+    return 0;
+}
+
+static bool drops_constraint(const struct cat_object *table, const struct ast_node *stmt)
+{
+    const struct ast_list *cmds =
+        ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
+    for (uint32_t i = 0; i < ast_count(cmds); i++)
+        if (dropped_kind(table, ast_to(alter_table_cmd, cmds->items[i])))
+            return true;
+    return false;
+}
+
 /* What a table may have without its partitions: defaults, and indexes that they get one by one. */
-static bool may_go_alone(const struct ast_node *stmt)
+static bool may_go_alone(const struct cat_object *table, const struct ast_node *stmt)
 {
     if (!ast_is(alter_table_stmt, stmt))
         return !ast_is(rename_stmt, stmt) || !ast_to(rename_stmt, stmt)->sub_name;
@@ -184,7 +204,7 @@ static bool may_go_alone(const struct ast_node *stmt)
         if (added == AST_CONSTR_CHECK || added == AST_CONSTR_FOREIGN ||
             cmd->kind == AST_AT_ADD_COLUMN || cmd->kind == AST_AT_DROP_COLUMN ||
             cmd->kind == AST_AT_ALTER_TYPE || cmd->kind == AST_AT_DROP_NOT_NULL ||
-            cmd->kind == AST_AT_DROP_CONSTRAINT || cmd->kind == AST_AT_DROP_EXPRESSION)
+            dropped_kind(table, cmd) == 'c' || cmd->kind == AST_AT_DROP_EXPRESSION)
             return false;
     }
     return true;
@@ -218,12 +238,15 @@ static int settle(struct ddl *d, ddl_command *command, const struct cat_object *
         return rc ? rc : ddl_inherit_settle(d, old, only, err);
     }
     if (only && partition_next(d->view, old, &at) &&
-        (!may_go_alone(stmt) || !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
+        (!may_go_alone(old, stmt) ||
+         !is_not_null_below(d, catalog_view_object(d->view, old->oid)))) {
         err_set(err, ERR_INVALID_TABLE_DEFINITION, "the partitions of \"%s\" must be changed too",
                 old->name);
         return err_hint(err, "Do not specify the ONLY keyword.");
     }
     int rc = ddl_partition_check_kept(d, old, err);
+    if (!rc && only && drops_constraint(old, stmt))
+        return ddl_partition_follow_drops(d, command, old, err);
     return rc || only ? rc : ddl_partition_follow(d, command, old, stmt, err);
 }
 

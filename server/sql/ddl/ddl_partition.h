@@ -61,6 +61,10 @@ int ddl_partition_alter(struct ddl *d, ddl_command *command,
  * follow, and theirs. */
 int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
                          const struct ast_node *stmt, struct err *err) MUST_CHECK;
+/* Drops the partitions' copies of the keys and foreign keys that the table has lost since it was
+ * `old`. As in PostgreSQL, they go with their parent's even under ALTER TABLE ONLY. */
+int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                               struct err *err) MUST_CHECK;
 /* A new partition gets the indexes and constraints that it lacks. */
 int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid,
                            struct err *err) MUST_CHECK;

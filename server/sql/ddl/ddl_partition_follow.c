@@ -401,6 +401,21 @@ int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_o
     return follow_below((struct following){d, command, old, .reached = &reached}, stmt, err);
 }
 
+int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                               struct err *err)
+{
+    struct reached *reached = NULL;
+    struct following f = {d, command, old, .reached = &reached};
+    const struct cat_object *partition;
+    f.new = catalog_view_object(d->view, old->oid);
+    for (uint64_t at = 0; (partition = inherit_next(d->view, f.new, &at));) {
+        reach(&f, partition);
+        if (task_check(d->task, err) || (partition_now(&f) && follow_old_parts(&f, err)))
+            return err->code;
+    }
+    return 0;
+}
+
 /* ---- what a partition must keep ---- */
 
 static int check_columns_kept(const struct cat_object *parent, const struct cat_object *old,
