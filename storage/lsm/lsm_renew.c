@@ -1,6 +1,7 @@
 #include "storage/lsm/lsm_renew.h"
 
 #include "base/sealed_file.h"
+#include "storage/lsm/lsm_int.h"
 #include "storage/lsm/manifest_int.h"
 
 enum { PATH_BYTES = 600 };
@@ -27,4 +28,9 @@ int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapsho
         code = failed ? failed : code;
     }
     return code ? code : task_check(task, err);
+}
+
+void lsm_renew_finish(struct task *task, struct lsm_node *node)
+{
+    sst_store_close_descriptors(task, node->store);
 }

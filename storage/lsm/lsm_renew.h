@@ -12,5 +12,7 @@ int lsm_renew_manifest(struct task *task, struct lsm_node *node, uint32_t key_nu
  * keep the others from being done. */
 int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
                     uint32_t key_number, struct err *err) MUST_CHECK;
+/* Closes the descriptors through which the replaced files could still be read. */
+void lsm_renew_finish(struct task *task, struct lsm_node *node);
 
 #endif

@@ -12,6 +12,7 @@ struct sst_store {
     struct lock lock;
     struct list open; /* files with a descriptor, least recently used first */
     uint32_t open_count, open_max;
+    uint64_t fd_epoch; /* Descriptors that were opened in an earlier epoch must be closed. */
     struct sst_cache *cache;
     _Atomic uint64_t next_id;
     _Atomic uint64_t corrupt_blocks, bytes_read;
@@ -31,6 +32,7 @@ struct sst_file {
     /* under the store's lock */
     struct file *fd;
     uint32_t fd_users;
+    uint64_t fd_epoch;
     struct list_node link;
 
     /* loaded on first touch, published by `keys` (release) */
@@ -139,6 +141,38 @@ void sst_file_unref(struct sst_file *f, struct env *env)
         free_file(NULL, f);
 }
 
+/* The caller holds the store's lock, and closes the descriptor after releasing it. */
+static struct file *detach_fd(struct sst_file *f)
+{
+    struct file *fd = f->fd;
+    f->fd = NULL;
+    list_remove(&f->link);
+    f->store->open_count--;
+    return fd;
+}
+
+static struct file *detach_if_stale(struct sst_file *f)
+{
+    return !f->fd_users && f->fd_epoch < f->store->fd_epoch ? detach_fd(f) : NULL;
+}
+
+void sst_store_close_descriptors(struct task *task, struct sst_store *store)
+{
+    lock_take(&store->lock);
+    struct file **stale = mem_zalloc((size_t)store->open_count + 1, sizeof *stale);
+    size_t n = 0;
+    store->fd_epoch++;
+    list_each_safe(struct sst_file, f, &store->open, link)
+    {
+        stale[n] = detach_if_stale(f);
+        n += stale[n] != NULL;
+    }
+    lock_give(&store->lock);
+    for (size_t i = 0; i < n; i++)
+        file_close(task, stale[i]);
+    free(stale);
+}
+
 /* Takes the descriptor least recently used out of the table; closed by the caller, outside of
  * the lock. */
 static struct file *pick_surplus(struct sst_store *store)
@@ -147,13 +181,8 @@ static struct file *pick_surplus(struct sst_store *store)
         return NULL;
     list_each(struct sst_file, f, &store->open, link)
     {
-        if (f->fd_users)
-            continue;
-        struct file *fd = f->fd;
-        f->fd = NULL;
-        list_remove(&f->link);
-        store->open_count--;
-        return fd;
+        if (!f->fd_users)
+            return detach_fd(f);
     }
     return NULL;
 }
@@ -194,6 +223,7 @@ static int take_fd(struct task *task, struct sst_file *f, struct file **out, str
     if (f->fd)
         use_fd(f);
     struct file *fd = f->fd;
+    uint64_t epoch = store->fd_epoch;
     lock_give(&store->lock);
     if (fd) {
         *out = fd;
@@ -215,6 +245,7 @@ static int take_fd(struct task *task, struct sst_file *f, struct file **out, str
         surplus = fd; /* somebody was faster */
     } else {
         f->fd = fd;
+        f->fd_epoch = epoch;
         store->open_count++;
     }
     use_fd(f);
@@ -228,11 +259,14 @@ static int take_fd(struct task *task, struct sst_file *f, struct file **out, str
     return 0;
 }
 
-static void give_fd(struct sst_file *f)
+static void give_fd(struct task *task, struct sst_file *f)
 {
     lock_take(&f->store->lock);
     f->fd_users--;
+    struct file *stale = detach_if_stale(f);
     lock_give(&f->store->lock);
+    if (stale)
+        file_close(task, stale);
 }
 
 int sst_file_pread(struct task *task, struct sst_file *f, void *out, size_t len, uint64_t at,
@@ -243,7 +277,7 @@ int sst_file_pread(struct task *task, struct sst_file *f, void *out, size_t len,
     if (code)
         return code;
     code = file_pread(task, fd, out, len, at, got, err);
-    give_fd(f);
+    give_fd(task, f);
     if (code == ERR_IO_ERROR)
         note_damage(f, at); /* a sector that the disk gives up is as lost as one that lies */
     return code;

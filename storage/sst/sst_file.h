@@ -21,6 +21,9 @@ struct sst_file;
 struct sst_store *sst_store_create(uint64_t cache_bytes_max, uint32_t open_files_max);
 /* Every file must have been let go. Closes descriptors. */
 void sst_store_destroy(struct task *task, struct sst_store *store);
+/* Closes all cached descriptors, so that none refers to a file that has been replaced on the disk.
+ * A descriptor that is in use is closed when its read ends. */
+void sst_store_close_descriptors(struct task *task, struct sst_store *store);
 
 struct sst_store_stats {
     struct sst_cache_stats cache;

@@ -87,6 +87,7 @@ int store_renew(struct task *task, struct store *store, uint32_t key_number, str
     for (uint32_t failures = 0;; err_clear(&r.failure)) {
         struct store_file_keys keys;
         store_visit_tablets(task, store, renew_tablet, &r);
+        lsm_renew_finish(task, store->lsm);
         if (r.failure.code && (!lsm_is_unreadable(r.failure.code) || ++failures > MEND_LOOKS)) {
             *err = r.failure;
             return err->code;

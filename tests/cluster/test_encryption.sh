@@ -33,7 +33,9 @@ restart 2 --store-key "command:cat '$KEY'"
 restart 3 --store-key "file:$KEY"
 fill 301 600
 ends 6 'plain or under an older key' encryption status
+AT=1 count >/dev/null
 ends 0 'have all under their newest key' encryption rewrite --wait
+check 'no replaced file is still open' '' "$(for n in 1 2 3; do find "/proc/$(node_pid $n)/fd" -lname '*/sst/* (deleted)' -printf '%l '; done)"
 check 'rewritten' '600 0' "$(count) $(marked "$(node_store 1)" "$(node_store 2)" "$(node_store 3)")"
 
 cp "$KEY" "$DIR/old"
