@@ -67,4 +67,17 @@ check 'a name with a line break' 'CREATE INDEX ON public.advised (U&"n\000AAdvic
     "$(sed 's/ -- statements.*//' "$DIR/advice")"
 check 'the advice runs' '' "$(shell -f "$DIR/advice")"
 
+# ---- a role at login ----
+ask 1 "CREATE ROLE tenant; CREATE ROLE other; CREATE ROLE app LOGIN PASSWORD 'x' IN ROLE tenant;
+       ALTER ROLE app SET role = tenant; ALTER ROLE app IN DATABASE cairn SET lock_timeout = '7s'"
+as_app() { PGPASSWORD=x sql -w -h 127.0.0.1 -p "$PORT" -U app "$@" 2>&1; }
+check 'ALTER ROLE SET role' 'app|tenant|7s app tenant' \
+    "$(as_app cairn -c "SELECT session_user, current_user, current_setting('lock_timeout')" \
+        -c 'SET ROLE NONE; SELECT current_user' -c 'RESET ROLE; SELECT current_user' | xargs)"
+check 'the option role' app "$(PGOPTIONS='-c role=none' as_app cairn -c 'SELECT current_user')"
+has 'a role of others' 'FATAL:  permission denied to set role "other"' "$(PGOPTIONS='-c role=other' as_app cairn -c '')"
+ask 1 'ALTER ROLE app SET role = other'
+check 'a stored role of others' 'WARNING: permission denied to set role other app' "$(as_app cairn -c 'SELECT current_user' | xargs)"
+ask 1 'ALTER ROLE app RESET role'
+
 end_rounds

@@ -4,11 +4,35 @@
 #include <string.h>
 #include <strings.h>
 
+#include "planner/catalog/role.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
 #include "storage/kv_level.h"
+
+/* As in PostgreSQL, the role is checked at each login. Here a doubt is only a notice. */
+static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
+                     const char **value, struct err *err)
+{
+    struct buf text = {0};
+    int rc = set->kind == AST_SET_VALUE ? d->s->above->setting_text(d->s, set, &text, err) : 0;
+    bool sets = set->kind == AST_SET_VALUE || set->kind == AST_SET_CURRENT;
+    if (set->kind == AST_SET_CURRENT)
+        setting_value(d->s, "role", &text, NULL);
+    *name = "role";
+    *value = sets ? arena_strdup(d->arena, buf_text(&text)) : NULL;
+    buf_done(&text);
+    if (rc || !sets || strcmp(*value, "none") == 0)
+        return rc;
+    const struct cat_object *role = catalog_view_named(d->view, CLASS_ROLE, 0, *value);
+    if (!role)
+        session_notice(d->s, "NOTICE", ERR_UNDEFINED_OBJECT, "role \"%s\" does not exist", *value);
+    else if (!role_is_member(d->view, d->s->session_role_oid, role->oid))
+        session_notice(d->s, "NOTICE", ERR_INSUFFICIENT_PRIVILEGE,
+                       "permission will be denied to set role \"%s\"", *value);
+    return 0;
+}
 
 /* Tried on a copy of the session's settings; *name gets its usual spelling. */
 static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,
@@ -17,6 +41,8 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
     struct session_settings *tried = NULL;
     struct buf text = {0}, now = {0};
     int rc = 0;
+    if (strcasecmp(set->name, "role") == 0)
+        return read_role(d, set, name, value, err);
     *name = set->name;
     bool known = session_settings_show(d->s->settings, set->name, &now, name);
     if (set->kind == AST_SET_CURRENT && !known)
@@ -32,8 +58,6 @@ static int read_value(struct ddl *d, const struct ast_variable_set_stmt *set, co
     buf_done(&now);
     if (!rc)
         rc = session_need_setting(d->s, *name, err);
-    if (!rc && *value && strcasecmp(*name, "role") == 0)
-        return session_unsupported(err, "a role that sessions begin with");
     if (!rc)
         rc = session_settings_with(d->s->settings, d->s->settings_start, *name, *value,
                                    session_zones(d->s), &tried, err);

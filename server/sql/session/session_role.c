@@ -64,6 +64,8 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
     if (session_require(s, may, err, "permission denied to set %s \"%s\"",
                         of_session ? "session authorization" : "role", role ? role->name : ""))
         return err->code;
+    if (!name && !of_session)
+        oid = s->settings_start->role_oid; /* RESET ROLE returns to the role of the login. */
     session_settings_set_role(s, oid, of_session, local);
     session_role_follow(s);
     return 0;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -96,6 +97,14 @@ static int find_role(struct session *s, const char *name, struct err *err)
     return 0;
 }
 
+/* The node's own sessions, which have no client address, keep the role that they were given. */
+static int set_at_start(struct session *s, const char *name, const char *value, struct err *err)
+{
+    if (strcasecmp(name, "role") != 0)
+        return session_setting_set(s, name, value, false, err);
+    return *s->client_address ? session_role_set(s, value, false, false, err) : 0;
+}
+
 /* One that this node no longer takes keeps nobody from logging in. */
 static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
 {
@@ -103,7 +112,7 @@ static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
     struct err refused;
     for (uint32_t i = 0; obj && i < obj->n_settings; i++)
         if (obj->settings[i].db_oid == db_oid &&
-            session_setting_set(s, obj->settings[i].name, obj->settings[i].value, false, &refused))
+            set_at_start(s, obj->settings[i].name, obj->settings[i].value, &refused))
             session_notice_err(s, "WARNING", &refused);
 }
 
@@ -111,11 +120,13 @@ static void set_stored(struct session *s, uint32_t owner_oid, uint32_t db_oid)
 static int set_options(struct session *s, const struct session_start *start, struct err *err)
 {
     set_stored(s, s->db_oid, 0);
-    set_stored(s, s->role_oid, 0);
-    set_stored(s, s->role_oid, s->db_oid);
+    set_stored(s, s->who.login_role_oid, 0);
+    set_stored(s, s->who.login_role_oid, s->db_oid);
     for (uint32_t i = 0; i + 1 < start->n_options; i += 2) {
-        if (session_need_setting(s, start->options[i], err) ||
-            session_setting_set(s, start->options[i], start->options[i + 1], false, err))
+        uint32_t before = session_act_as(s, s->who.login_role_oid);
+        int rc = session_need_setting(s, start->options[i], err);
+        session_act_as(s, before);
+        if (rc || set_at_start(s, start->options[i], start->options[i + 1], err))
             return err->code;
     }
     session_settings_unref(s->settings_start);
