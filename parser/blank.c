@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/utf8.h"
+
 static bool is_word_byte(char c)
 {
     return isalnum((unsigned char)c) || c == '_' || (unsigned char)c > 127;
@@ -39,8 +41,9 @@ static const char *skip_dollars(const char *at, const char *end)
 static const char *skip_comment(const char *at, const char *end)
 {
     if (end - at > 1 && at[0] == '-' && at[1] == '-') {
-        const char *line_end = memchr(at, '\n', (size_t)(end - at));
-        return line_end ? line_end : end;
+        while (at < end && *at != '\n' && *at != '\r')
+            at++;
+        return at;
     }
     for (int depth = 0; end - at > 1;) {
         int step = (at[0] == '/' && at[1] == '*') - (depth && at[0] == '*' && at[1] == '/');
@@ -61,23 +64,49 @@ static const char *skip_word(const char *at, const char *end, bool is_number)
     return at;
 }
 
-void blank_constants(const char *text, size_t len, struct buf *out)
+static bool follows_escape_prefix(const char *text, const char *quote)
 {
+    return quote > text && (quote[-1] | ' ') == 'e' &&
+           (quote == text + 1 || !(is_word_byte(quote[-2]) || quote[-2] == '$'));
+}
+
+/* The lexer uses only the first 63 bytes of a name. Its quotes may double their number. */
+static void put_token(const char *at, size_t len, struct buf *out)
+{
+    enum { TOKEN_BYTES_MAX = 128 };
+    size_t kept = utf8_cut(at, len, TOKEN_BYTES_MAX);
+    buf_put(out, at, kept);
+    buf_put_text(out, kept < len && *at == '"' ? "\"" : "");
+}
+
+bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out)
+{
+    bool has_gap = false;
     for (const char *at = text, *end = text + len, *next; at < end; at = next) {
-        bool is_number = isdigit((unsigned char)*at);
-        const char *instead = "?";
-        if (*at == '\'') {
-            next = skip_quoted(at, end, at > text && (at[-1] == 'e' || at[-1] == 'E'));
-        } else if ((next = skip_comment(at, end)) != at) {
-            instead = " ";
-        } else if (*at != '$' || (next = skip_dollars(at, end)) == at) {
-            next = *at == '"'                        ? skip_quoted(at, end, false)
-                   : is_word_byte(*at) || *at == '$' ? skip_word(at, end, is_number)
-                                                     : at + 1;
-            instead = is_number ? instead : NULL;
+        bool is_constant = true;
+        next = isspace((unsigned char)*at) ? at + 1 : skip_comment(at, end);
+        if (next != at) {
+            has_gap = out->len > 0;
+            continue;
         }
-        buf_put(out, instead ? instead : at, instead ? 1 : (size_t)(next - at));
+        if (*at == '\'') {
+            next = skip_quoted(at, end, follows_escape_prefix(text, at));
+        } else if (*at != '$' || (next = skip_dollars(at, end)) == at) {
+            is_constant = isdigit((unsigned char)*at);
+            next = *at == '"'                        ? skip_quoted(at, end, false)
+                   : is_word_byte(*at) || *at == '$' ? skip_word(at, end, is_constant)
+                                                     : at + 1;
+        }
+        size_t before = out->len;
+        buf_put_text(out, has_gap ? " " : "");
+        put_token(is_constant ? "?" : at, is_constant ? 1 : (size_t)(next - at), out);
+        has_gap = false;
+        if (out->len > out_max) {
+            out->len = before;
+            return false;
+        }
     }
+    return true;
 }
 
 /* strcasestr for a word in lower case, whose preparation takes longer than a short statement. */

@@ -9,7 +9,9 @@
 #include "base/buf.h"
 
 /* Appends the text with `?` for each string and number, and without comments. */
-void blank_constants(const char *text, size_t len, struct buf *out);
+/* Each run of white space and comments becomes one space, so that padding cannot push the statement
+ * out of the `out_max` bytes that are written. Returns false if the result did not fit. */
+bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out);
 /* In place: the text ends with `?` where a string follows the word PASSWORD, at whatever depth of
  * quoting. */
 void blank_passwords(char *text);

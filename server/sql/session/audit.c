@@ -109,8 +109,9 @@ static void put_session(struct buf *line, const struct session *s)
 static void put_statement(struct buf *line, const char *text, size_t len)
 {
     struct buf redacted = {0};
-    blank_constants(text, utf8_cut(text, len, TEXT_BYTES_MAX), &redacted);
+    bool is_whole = blank_constants(text, len, TEXT_BYTES_MAX, &redacted);
     put_field(line, "statement", buf_text(&redacted));
+    buf_put_text(line, is_whole ? "" : ",\"truncated\":true");
     buf_done(&redacted);
 }
 
@@ -180,7 +181,8 @@ static void write_refusal(struct session *s, const struct err *refusal, bool is_
     put_field(&line, "reason", is_raised ? NULL : refusal->message);
     put_field(&line, "grant", is_raised ? NULL : strstr(refusal->hint, "GRANT "));
     buf_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
-    put_statement(&line, s->statement_text, strlen(s->statement_text));
+    const char *text = s->query ? s->query : s->statement_text;
+    put_statement(&line, text, strlen(text));
     end_line(&line, s->node, refusal);
 }
 
@@ -189,6 +191,19 @@ void audit_refusal(struct session *s, const struct err *refusal)
     metric_add(s->core->metrics, METRIC_sql_refusals, 1);
     if (s->who.audited & AUDIT_REFUSAL)
         write_refusal(s, refusal, true);
+}
+
+int audit_keep_refused_text(struct session *s, const char *text, size_t len, int rc)
+{
+    static const char ellipsis[] = " ...";
+    struct buf redacted = {0};
+    if (rc != ERR_INSUFFICIENT_PRIVILEGE || len < sizeof s->statement_text)
+        return rc;
+    if (!blank_constants(text, len, sizeof s->statement_text - sizeof ellipsis, &redacted))
+        buf_put_text(&redacted, ellipsis);
+    memcpy(s->statement_text, buf_text(&redacted), redacted.len + 1);
+    buf_done(&redacted);
+    return rc;
 }
 
 /* A program without grants would write a line for each of its statements: a core tells the same

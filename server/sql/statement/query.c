@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/session/audit.h"
 #include "server/sql/statement/statement.h"
 #include "types/charset/charset.h"
 #include "types/type/text.h"
@@ -296,7 +297,7 @@ int session_parse(struct task *task, struct session *s, const char *name, const 
             rc = err_set(err, ERR_INDETERMINATE_DATATYPE,
                          "could not determine data type of parameter $%u", i + 1);
     prepared_date(s, p);
-    if (rc)
+    if (audit_keep_refused_text(s, text, len, rc))
         prepared_unref(p);
     else
         put_prepared(s, p);
@@ -443,7 +444,8 @@ int session_bind(struct task *task, struct session *s, const struct session_bind
     }
     txn_enter(s, false);
     rc = refresh_view(task, s, pr->whole, pr->whole_len, err);
-    return rc ? rc : bind_portal(task, s, pr, b, err);
+    rc = rc ? rc : bind_portal(task, s, pr, b, err);
+    return audit_keep_refused_text(s, pr->whole, pr->whole_len, rc);
 }
 
 int session_describe_statement(struct task *task, struct session *s, const char *name,
@@ -605,9 +607,14 @@ int session_execute(struct task *task, struct session *s, const char *name, uint
     txn_enter(s, false);
     session_activity_begin(task, s, p->query ? p->query : "", p->query ? strlen(p->query) : 0);
     s->query = p->query;
+    struct prepared *pr = p->prepared ? prepared_ref(p->prepared) : NULL;
     int rc = p->plan ? execute_plan(task, s, p, rows_max, last, err)
                      : execute_utility(task, s, p, rows_max, last, err);
     s->query = NULL;
+    if (pr) {
+        audit_keep_refused_text(s, pr->whole, pr->whole_len, rc);
+        prepared_unref(pr);
+    }
     s->txn.pipelined = s->txn.settings != NULL;
     if (!rc)
         session_activity_end(s);
