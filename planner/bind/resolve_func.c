@@ -302,7 +302,9 @@ static uint32_t add_built_in(struct binder *b, struct choice *choice, const char
     uint32_t first, found = 0;
     for (uint32_t i = 0, n = func_find(name, strlen(name), &first); i < n; i++) {
         const struct func_info *f = func_by_name(first + i);
-        if (!catalog_builtin_is_in(b->view, f->oid, schema))
+        /* Its 42501 would put a text of the caller's choice into the audit log. */
+        bool is_hidden = strcmp(f->name, "cairn_policy_check") == 0;
+        if (is_hidden || !catalog_builtin_is_in(b->view, f->oid, schema))
             continue;
         add_func(b, choice, f, call);
         found++;

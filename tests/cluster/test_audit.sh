@@ -25,4 +25,13 @@ printf 'SELECT %s n AS bound FROM vault;\n' "$padding" >"$DIR/script"
 PGOPTIONS='-c role=clerk' "$BUILD/cairnctl" index advise --url "$(http_of 1)" <"$DIR/script" >/dev/null 2>&1
 check 'padded refusals' '1 1' "$(entries '"refusal".*n AS simple FROM') $(entries '"refusal".*n AS bound FROM')"
 
+as_clerk -c 'DO $$ BEGIN DELETE FROM vault; EXCEPTION WHEN insufficient_privilege THEN NULL; END $$'
+check 'a caught refusal' 1 "$(entries '"refusal".*GRANT DELETE.*"statement":"DO ?"')"
+before=$(entries '"refusal"')
+has 'the check of a policy cannot be called' 'does not exist' "$(as_clerk -c "SELECT cairn_policy_check(false, 'forged')")"
+as_clerk -c 'DO $$ BEGIN RAISE insufficient_privilege; EXCEPTION WHEN others THEN NULL; END $$'
+check 'no forged refusal' "$before" "$(entries '"refusal"')"
+as_clerk -c "DO \$\$ BEGIN RAISE insufficient_privilege USING MESSAGE = 'forged'; END \$\$" >/dev/null
+check 'a raised 42501 is marked' '1 0' "$(entries '"raised":true') $(entries forged)"
+
 end_rounds

@@ -9,6 +9,7 @@
 #include "base/stack.h"
 #include "server/sql/routine/extra.h"
 #include "server/sql/routine/site.h"
+#include "server/sql/session/audit.h"
 
 /* A statement of words is a step; any other counts as QUICK_STEPS, a unit of task.h. */
 enum { QUICK_STEPS = 8, STEPS_BETWEEN_CHECKS = 64 * QUICK_STEPS };
@@ -89,6 +90,7 @@ static bool may_catch(const struct frame *f)
 static int run_handler(struct frame *f, const struct pl_stmt *block, const struct pl_arm *handler,
                        struct caught *caught, struct err *err)
 {
+    audit_caught(f->s, &caught->err);
     if (!f->context_told)
         context_add_frame(f, &caught->err);
     catalog_type_name_error(&f->s->view, &caught->err);

@@ -171,15 +171,21 @@ void audit_statement(struct session *s, const struct audit_statement *statement)
     end_line(&line, s->node, statement->failure);
 }
 
+/* The message and the context of such an error are a user's own words. */
+static bool is_from_raise(const struct err *error)
+{
+    return strstr(error->file, "raise.c") != NULL;
+}
+
 static void write_refusal(struct session *s, const struct err *refusal, bool is_enforced)
 {
     struct buf line = {0};
-    bool is_raised =
-        refusal->where[0] && strstr(refusal->where, "at RAISE"); /* in a user's words */
+    bool is_raised = is_from_raise(refusal);
     begin_line(&line, s->node, AUDIT_REFUSAL);
     put_session(&line, s);
     put_field(&line, "reason", is_raised ? NULL : refusal->message);
     put_field(&line, "grant", is_raised ? NULL : strstr(refusal->hint, "GRANT "));
+    buf_put_text(&line, is_raised ? ",\"raised\":true" : "");
     buf_printf(&line, ",\"enforced\":%s", is_enforced ? "true" : "false");
     const char *text = s->query ? s->query : s->statement_text;
     put_statement(&line, text, strlen(text));
@@ -191,6 +197,12 @@ void audit_refusal(struct session *s, const struct err *refusal)
     metric_add(s->core->metrics, METRIC_sql_refusals, 1);
     if (s->who.audited & AUDIT_REFUSAL)
         write_refusal(s, refusal, true);
+}
+
+void audit_caught(struct session *s, const struct err *error)
+{
+    if (error->code == ERR_INSUFFICIENT_PRIVILEGE && !is_from_raise(error))
+        audit_refusal(s, error);
 }
 
 int audit_keep_refused_text(struct session *s, const char *text, size_t len, int rc)

@@ -47,6 +47,8 @@ void audit_statement(struct session *s, const struct audit_statement *statement)
 /* A statement has ended with a 42501; or would have, but for `privileges = report`. */
 void audit_refusal(struct session *s, const struct err *refusal);
 void audit_let_pass(struct session *s, const struct err *refusal);
+/* An EXCEPTION clause has caught the error. Writes a line if the server had refused something. */
+void audit_caught(struct session *s, const struct err *error);
 /* The extended protocol reports an error when only s->statement_text is left of its statement. If
  * `rc` is a 42501 and the text is too long for that buffer, this puts its redacted form there, which
  * has no padding. Returns `rc`. */
