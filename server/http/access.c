@@ -135,6 +135,28 @@ bool access_check(struct task *task, const struct http_request *r, enum http_rig
     else if (log_in(task, r, &t, right, &err))
         http_refuse(a, err.code == ERR_INSUFFICIENT_PRIVILEGE ? 403 : 401, "%s", err.message);
     else
-        return true;
-    return false;
+        snprintf(a->role, sizeof a->role, "%.63s", t.login.role);
+    return *a->role;
+}
+
+void access_audit(const struct http_request *r, const char *command, const struct http_answer *a)
+{
+    struct login_facts facts;
+    char system_user[64] = "";
+    if (!*a->role) {
+        login_look(r->node, r->sock, &facts);
+        snprintf(system_user, sizeof system_user, "uid %u", facts.peer.user);
+    }
+    uint64_t number;
+    bool has_catalog = atomic_load(&r->node->accepting);
+    struct catalog *catalog = has_catalog ? node_catalog_get(r->node->catalog, &number) : NULL;
+    audit_command(r->node, catalog,
+                  &(struct audit_command){.command = command,
+                                          .argument = *a->subject ? a->subject : r->query,
+                                          .role = a->role,
+                                          .system_user = system_user,
+                                          .address = sock_peer(r->sock),
+                                          .status = a->status});
+    if (catalog)
+        catalog_unref(catalog);
 }

@@ -179,7 +179,7 @@ static const struct page {
     const char *path;
     void (*answer)(struct task *task, const struct http_request *r, struct http_answer *a);
     bool is_open;  /* to strangers */
-    bool is_order; /* POST */
+    const char *command; /* Its name in the audit log, if it is a POST that changes something. */
     bool is_of_secure_nodes;
 } pages[] = {
     {"/health", show_health, .is_open = true},
@@ -189,10 +189,10 @@ static const struct page {
     {"/status/of", manage_status_of, .is_of_secure_nodes = true},
     {"/ca.crt", manage_certificates, .is_of_secure_nodes = true},
     {"/node.crt", manage_certificates, .is_of_secure_nodes = true},
-    {"/token", manage_token, .is_order = true, .is_of_secure_nodes = true},
-    {"/token/revoke", manage_token_end, .is_order = true, .is_of_secure_nodes = true},
-    {"/cert/client", manage_client, .is_order = true, .is_of_secure_nodes = true},
-    {"/cert/rotate", manage_rotation, .is_order = true, .is_of_secure_nodes = true},
+    {"/token", manage_token, .command = "CREATE TOKEN", .is_of_secure_nodes = true},
+    {"/token/revoke", manage_token_end, .command = "REVOKE TOKENS", .is_of_secure_nodes = true},
+    {"/cert/client", manage_client, .command = "CREATE CERTIFICATE", .is_of_secure_nodes = true},
+    {"/cert/rotate", manage_rotation, .command = "ROTATE CA", .is_of_secure_nodes = true},
 };
 
 static void serve(struct task *task, struct http_conn *h, char *text)
@@ -204,7 +204,7 @@ static void serve(struct task *task, struct http_conn *h, char *text)
     for (size_t i = 0; i < sizeof pages / sizeof *pages; i++)
         if (strcmp(pages[i].path, r.path) == 0 && (h->node->login || !pages[i].is_of_secure_nodes))
             page = &pages[i];
-    bool head = strcmp(r.method, "HEAD") == 0, is_order = page && page->is_order;
+    bool head = strcmp(r.method, "HEAD") == 0, is_order = page && page->command;
     if (is_order ? strcmp(r.method, "POST") != 0 : !head && strcmp(r.method, "GET") != 0) {
         http_refuse(&a, 405, "only %s is served", is_order ? "POST" : "GET");
     } else if (!page) {
@@ -213,6 +213,8 @@ static void serve(struct task *task, struct http_conn *h, char *text)
                access_check(task, &r, is_order ? HTTP_MAY_MANAGE : HTTP_MAY_WATCH, &a)) {
         h->asked |= !page->is_open || !*r.authorization; /* a guesser may be made to wait */
         page->answer(task, &r, &a);
+        if (is_order)
+            access_audit(&r, page->command, &a);
     }
     send_answer(task, h, &a, head);
     buf_done(&a.body);

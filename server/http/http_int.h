@@ -18,6 +18,9 @@ struct http_answer {
     int status;
     const char *type;
     struct buf body;
+    /* For the audit log: the role that access_check let in, or "" for the node's system user. */
+    char role[64];
+    char subject[160]; /* What a command was about. */
 };
 
 /* Sets the status, and a line of text as the body. */
@@ -28,6 +31,8 @@ enum http_right { HTTP_MAY_WATCH, HTTP_MAY_MANAGE };
 /* False: the answer says why not. */
 bool access_check(struct task *task, const struct http_request *r, enum http_right right,
                   struct http_answer *a);
+/* Records a command that has been carried out or has failed, and who gave it. */
+void access_audit(const struct http_request *r, const char *command, const struct http_answer *a);
 
 /* ---- manage.c ---- */
 /* Each answers a request whose sender has the right to it. */

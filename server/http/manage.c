@@ -15,6 +15,7 @@
  * in front of its first key, which readers of PEM pass over.
  */
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -173,6 +174,7 @@ void manage_client(struct task *task, const struct http_request *r, struct http_
         struct cert_facts facts = {0};
         cert_describe(&made.cert, 0, &facts);
         buf_printf(&a->body, "%s%s", buf_text(&made.cert), buf_text(&made.key));
+        snprintf(a->subject, sizeof a->subject, "role %s, serial %s", role, facts.serial);
         log_event(r->node->log, LOG_INFO, "certificate_made", LOG_TEXT("role", role),
                   LOG_TEXT("serial", facts.serial), LOG_TEXT("for", sock_peer(r->sock)));
     }

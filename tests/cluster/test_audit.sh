@@ -21,8 +21,23 @@ check 'a backslash in a plain string' 1 "$(entries 'after_backslash FROM vault')
 ask 1 "SELECT $(seq -f 'n AS c%g,' 400) n FROM vault"
 check 'a statement that is too long' 1 "$(entries '"truncated":true')"
 as_clerk -c "$padding SELECT n AS simple FROM vault" >/dev/null
-printf 'SELECT %s n AS bound FROM vault;\n' "$padding" >"$DIR/script"
-PGOPTIONS='-c role=clerk' "$BUILD/cairnctl" index advise --url "$(http_of 1)" <"$DIR/script" >/dev/null 2>&1
+cat >"$DIR/extended.wire" <<END
+Q set role clerk
+----
+C:SET
+Z:I
+
+P - | SELECT $padding n AS bound FROM vault
+B - -
+E - 0
+S
+----
+1
+2
+E:42501 permission denied for table vault
+Z:I
+END
+"$BUILD/tests/sql/wire" --url "postgresql://cairn@127.0.0.1:$PORT/cairn" "$DIR/extended.wire" >"$DIR/played" || cat "$DIR/played"
 check 'padded refusals' '1 1' "$(entries '"refusal".*n AS simple FROM') $(entries '"refusal".*n AS bound FROM')"
 
 as_clerk -c 'DO $$ BEGIN DELETE FROM vault; EXCEPTION WHEN insufficient_privilege THEN NULL; END $$'
@@ -33,5 +48,22 @@ as_clerk -c 'DO $$ BEGIN RAISE insufficient_privilege; EXCEPTION WHEN others THE
 check 'no forged refusal' "$before" "$(entries '"refusal"')"
 as_clerk -c "DO \$\$ BEGIN RAISE insufficient_privilege USING MESSAGE = 'forged'; END \$\$" >/dev/null
 check 'a raised 42501 is marked' '1 0' "$(entries '"raised":true') $(entries forged)"
+
+ask 1 'BEGIN; LOCK TABLE vault; COMMIT'
+check 'LOCK TABLE' 1 "$(entries '"command":"LOCK TABLE","objects":."public.vault"')"
+ask 1 "SELECT lo_from_bytea(77, 'x'); SELECT lo_get(77); SELECT lo_open(77, 131072); SELECT lo_unlink(77)" >/dev/null
+check 'large objects' '3 1' "$(entries '"write".*"large object 77"') $(entries '"read".*"lo_get".*"large object 77"')"
+at 1 backup create "$DIR/backup" --pace 100 >/dev/null
+check 'a backup' 1 "$(entries '"login":"cairn".*"command":"BACKUP"')"
+at 1 restore "$DIR/backup" --table vault --as vault_again >/dev/null
+check 'a restore' 1 "$(entries '"command":"RESTORE","objects":."public.vault_again".*"00000"')"
+at 1 token new >/dev/null
+check 'a token' 1 "$(entries "\"system_user\":\"uid $(id -u)\".*CREATE TOKEN")"
+# With a foreign Host header, the node's own user must log in too.
+curl -s --noproxy '*' -o /dev/null --cacert "$DIR/n1/certs/ca.crt" -u boss:secret -H 'Host: db.example' \
+    -X POST "https://$(http_of 1)/token" -H 'X-Cairn: 1'
+check 'a token of a role' 1 "$(entries '"login":"boss".*CREATE TOKEN')"
+at 1 cert create-client clerk --out "$DIR" >/dev/null
+check 'a certificate' 1 "$(entries 'CREATE CERTIFICATE","argument":"role clerk, serial [0-9]')"
 
 end_rounds

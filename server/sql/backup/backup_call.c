@@ -5,6 +5,7 @@
 #include "base/backup_wire.h"
 #include "server/sql/backup/backup_view.h"
 #include "server/sql/ddl/ddl_restore.h"
+#include "server/sql/session/audit.h"
 #include "storage/kv_history.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"
@@ -20,6 +21,8 @@ struct call {
     struct backup_view view;
     struct ddl_restore *restore; /* NULL before PLAN */
     bool has_begun, has_ended;
+    bool is_audited;          /* The audit log has the line of this backup. */
+    char restored_table[260]; /* For the audit log; "" for the whole cluster. */
 };
 
 static int refuse_request(struct err *err)
@@ -141,6 +144,8 @@ static int serve_plan(struct call *c, struct buf_reader *in, struct err *err)
         return err_hint(err, "Name its database with --database, or another moment with --as-of.");
     }
     if (wish.table)
+        snprintf(c->restored_table, sizeof c->restored_table, "%s.%s", names[2], names[3]);
+    if (wish.table)
         put_table(&c->answer, wish.table->relation->schema, wish.name);
     else
         put_tables(c);
@@ -190,6 +195,18 @@ static int serve(struct call *c, struct err *err)
     }
 }
 
+static void audit_call(struct call *c, bool is_restore, const struct err *failure)
+{
+    struct audit_statement line = {.class = is_restore ? AUDIT_ROLE | AUDIT_DDL | AUDIT_WRITE
+                                                       : AUDIT_ROLE | AUDIT_READ,
+                                   .command = is_restore ? "RESTORE" : "BACKUP",
+                                   .text = "",
+                                   .object_name = *c->restored_table ? c->restored_table : NULL,
+                                   .failure = failure};
+    audit_statement(c->s, &line);
+    c->is_audited = true;
+}
+
 static int take_turn(struct call *c, struct err *err)
 {
     struct session_client *client = c->s->client;
@@ -202,6 +219,8 @@ static int take_turn(struct call *c, struct err *err)
                  : client->ops->copy_in(c->task, client, &c->request, &end, err);
     if (rc || task_check(c->task, err) || serve(c, err))
         return err->code;
+    if (c->keeper && !c->is_audited)
+        audit_call(c, false, NULL); /* No data has left the node yet. */
     client->ops->copy_out_begin(client, COPY_BINARY, 0);
     rc = client->ops->copy_out(c->task, client, c->answer.data, c->answer.len, err);
     if (!rc)
@@ -226,6 +245,8 @@ int backup_call_run(struct task *task, struct utility_run *u, struct err *err)
     backup_view_init(&c.view);
     while (!rc && !c.has_ended)
         rc = take_turn(&c, err);
+    if (c.has_begun)
+        audit_call(&c, true, rc ? err : NULL);
     if (c.restore)
         ddl_restore_close(c.restore);
     if (c.keeper)

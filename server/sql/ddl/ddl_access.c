@@ -264,10 +264,13 @@ void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const st
 {
     bool has_text = d->text && stmt->start < stmt->end && stmt->end <= strlen(d->text);
     session_act_as(d->s, d->acting);
-    if (ast_is(lock_stmt, stmt) || ast_is(vacuum_stmt, stmt) || rc == ERR_SERIALIZATION_FAILURE)
+    if (ast_is(vacuum_stmt, stmt) || rc == ERR_SERIALIZATION_FAILURE)
         return;
+    uint8_t class = ast_is(lock_stmt, stmt) ? AUDIT_WRITE | AUDIT_DDL
+                    : is_about_roles(stmt)  ? AUDIT_ROLE
+                                            : AUDIT_DDL;
     audit_statement(
-        d->s, &(struct audit_statement){.class = is_about_roles(stmt) ? AUDIT_ROLE : AUDIT_DDL,
+        d->s, &(struct audit_statement){.class = class,
                                         .command = d->result->tag,
                                         .text = has_text ? d->text + stmt->start : "",
                                         .len = has_text ? stmt->end - stmt->start : 0,

@@ -370,10 +370,11 @@ int ddl_lock_table(struct ddl *d, const struct ast_lock_stmt *stmt, struct err *
         const struct ast_range_var *rv = ast_to(range_var, stmt->relations->items[i]);
         int rc = ddl_find_for(d, rv, "rv", (enum kv_table_lock)stmt->mode, false,
                               ddl_needs_of(d, rv), &obj, err);
-        if (!rc)
-            rc = lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err);
         if (rc)
             return rc;
+        ddl_note_changed(d, obj->oid);
+        if (lock_all(d, obj, (uint8_t)stmt->mode, n_locks, err))
+            return err->code;
     }
     return 0;
 }

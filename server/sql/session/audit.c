@@ -139,6 +139,22 @@ void audit_login(struct sql_node *node, const struct catalog *catalog,
     end_line(&line, node, login->failure);
 }
 
+void audit_command(struct sql_node *node, const struct catalog *catalog,
+                   const struct audit_command *command)
+{
+    struct buf line = {0};
+    struct err failure = {.code = ERR_OBJECT_NOT_IN_PREREQUISITE_STATE};
+    if (catalog && !(audit_classes(catalog) & AUDIT_ROLE))
+        return;
+    begin_line(&line, node, AUDIT_ROLE);
+    put_field(&line, "login", command->role);
+    put_field(&line, "system_user", command->system_user);
+    put_field(&line, "address", command->address);
+    put_field(&line, "command", command->command);
+    put_field(&line, "argument", command->argument);
+    end_line(&line, node, command->status == 200 ? NULL : &failure);
+}
+
 static void put_objects(struct buf *line, const struct session *s, const uint32_t *oids, uint32_t n)
 {
     struct buf name = {0};
@@ -163,10 +179,15 @@ void audit_statement(struct session *s, const struct audit_statement *statement)
     struct buf line = {0};
     if (!(s->who.audited & statement->class) || s->is_background)
         return;
-    begin_line(&line, s->node, statement->class);
+    begin_line(&line, s->node, s->who.audited & statement->class);
     put_session(&line, s);
     put_field(&line, "command", statement->command);
     put_objects(&line, s, statement->objects, statement->n_objects);
+    if (statement->object_name) {
+        buf_put_text(&line, ",\"objects\":[");
+        put_string(&line, statement->object_name);
+        buf_put_text(&line, "]");
+    }
     put_statement(&line, statement->text, statement->len);
     end_line(&line, s->node, statement->failure);
 }

@@ -33,13 +33,27 @@ struct audit_login {
 void audit_login(struct sql_node *node, const struct catalog *catalog,
                  const struct audit_login *login);
 
+/* A command that reached the HTTP port, such as a request for a token. Its class is AUDIT_ROLE. */
+struct audit_command {
+    const char *command;
+    const char *argument;
+    const char *role;        /* The role that logged in, or "". */
+    const char *system_user; /* Or else the node's own user of the operating system. */
+    const char *address;
+    int status; /* Of the HTTP response. */
+};
+/* `catalog` is NULL while the node is starting. The line is then always written. */
+void audit_command(struct sql_node *node, const struct catalog *catalog,
+                   const struct audit_command *command);
+
 struct audit_statement {
-    enum audit_class class;
+    uint8_t class; /* One or more of enum audit_class. The line has the first that is asked for. */
     const char *command; /* "DROP TABLE" */
     const char *text;
     size_t len;
     const uint32_t *objects; /* OIDs */
     uint32_t n_objects;
+    const char *object_name;   /* Or the name of an object that is not in the catalog. */
     const struct err *failure; /* NULL: it has run */
 };
 /* Writes it if its class is asked for. */
@@ -50,8 +64,8 @@ void audit_let_pass(struct session *s, const struct err *refusal);
 /* An EXCEPTION clause has caught the error. Writes a line if the server had refused something. */
 void audit_caught(struct session *s, const struct err *error);
 /* The extended protocol reports an error when only s->statement_text is left of its statement. If
- * `rc` is a 42501 and the text is too long for that buffer, this puts its redacted form there, which
- * has no padding. Returns `rc`. */
+ * `rc` is a 42501 and the text is too long for that buffer, this puts its redacted form there,
+ * which has no padding. Returns `rc`. */
 int audit_keep_refused_text(struct session *s, const char *text, size_t len, int rc);
 
 #endif

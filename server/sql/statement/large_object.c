@@ -1,10 +1,12 @@
 #include "server/sql/statement/large_object.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/stack.h"
 #include "planner/catalog/acl.h"
 #include "server/sql/ddl/ddl.h"
+#include "server/sql/session/audit.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/large_store.h"
 
@@ -313,12 +315,52 @@ static int run_call(void *arg)
     }
 }
 
+/* Reads and writes through a descriptor are covered by the line of lo_open. */
+static void audit_call(const struct call *c, int rc)
+{
+    static const struct {
+        enum host_func func;
+        const char *command;
+        uint8_t class;
+    } audited[] = {
+        {HOST_LO_CREAT, "lo_creat", AUDIT_WRITE},
+        {HOST_LO_CREATE, "lo_create", AUDIT_WRITE},
+        {HOST_LO_FROM_BYTEA, "lo_from_bytea", AUDIT_WRITE},
+        {HOST_LO_UNLINK, "lo_unlink", AUDIT_WRITE},
+        {HOST_LO_PUT, "lo_put", AUDIT_WRITE},
+        {HOST_LO_GET, "lo_get", AUDIT_READ},
+        {HOST_LO_GET_PART, "lo_get", AUDIT_READ},
+        {HOST_LO_OPEN, "lo_open", AUDIT_READ},
+    };
+    struct session *s = c->object.s;
+    for (size_t i = 0; i < sizeof audited / sizeof *audited; i++) {
+        if (audited[i].func != c->func)
+            continue;
+        char name[32];
+        const char *text = s->query ? s->query : "";
+        struct audit_statement line = {.class = audited[i].class,
+                                       .command = audited[i].command,
+                                       .text = text,
+                                       .len = strlen(text),
+                                       .object_name = name,
+                                       .failure = rc ? c->err : NULL};
+        /* A descriptor that writes can read too. */
+        if (c->func == HOST_LO_OPEN && (c->args[1].u.i32 & MODE_WRITE))
+            line.class = s->who.audited & AUDIT_WRITE ? AUDIT_WRITE : AUDIT_READ;
+        snprintf(name, sizeof name, "large object %u", c->object.oid);
+        audit_statement(s, &line);
+    }
+}
+
 int large_object_call(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err)
 {
     struct call c = {{task, s, 0}, func, args, arena, out, err};
-    return stack_call_roomy(STACK_SEGMENT_BYTES / 2, run_call, &c, err);
+    int rc = stack_call_roomy(STACK_SEGMENT_BYTES / 2, run_call, &c, err);
+    if (s->who.audited & (AUDIT_READ | AUDIT_WRITE))
+        audit_call(&c, rc);
+    return rc;
 }
 
 int large_object_give(struct task *task, struct session *s, uint32_t oid, uint32_t owner,
