@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/column_group.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule.h"
@@ -11,7 +12,7 @@
 #include "planner/catalog/system_rows_int.h"
 #include "types/type/array.h"
 
-enum { VIEW_OID_FIRST = 12000, OID_TEMPLATE1 = 1 };
+enum { VIEW_OID_FIRST = 12000 };
 
 static const char *name_of(struct system_rows *rows, uint32_t oid)
 {
@@ -238,9 +239,10 @@ void make_pg_database(struct system_rows *rows)
         system_row_acl(rows, "datacl", ACL_OF_DATABASE, obj->oid, 0);
         system_row_int(rows, "encoding", 6);
         system_row_char(rows, "datlocprovider", 'c');
-        system_row_bool(rows, "datistemplate", obj->oid == OID_TEMPLATE1);
-        system_row_bool(rows, "datallowconn", true);
-        system_row_int(rows, "datconnlimit", -1);
+        struct database_attributes attributes = database_attributes_get(obj);
+        system_row_bool(rows, "datistemplate", attributes.is_template);
+        system_row_bool(rows, "datallowconn", attributes.allows_connections);
+        system_row_int(rows, "datconnlimit", attributes.connection_limit);
         system_row_int(rows, "dattablespace", 1663);
         system_row_text(rows, "datcollate", "C.UTF-8");
         system_row_text(rows, "datctype", "C.UTF-8");

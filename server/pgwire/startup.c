@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/metric.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/role.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/pgwire/startup_options.h"
@@ -197,23 +198,35 @@ static int check_reserve(const struct pg_conn *c, struct err *err)
                    "connections");
 }
 
-/* Of all nodes, this session included. Two that come at once may both be refused. */
-static int check_role_limit(struct task *task, const struct session *s, struct err *err)
+/* Counts the sessions of all nodes, this one included. Two at once may both be refused. */
+static int check_limits(struct task *task, const struct session *s, struct err *err)
 {
     const struct cat_role *role = role_attributes(&s->view, s->session_role_oid);
-    if (!role->is_limited || role->superuser)
+    struct database_attributes database =
+        database_attributes_get(catalog_view_object(&s->view, s->db_oid));
+    if (!database.allows_connections)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "database \"%s\" is not currently accepting connections", s->database);
+    if (role->superuser || (!role->is_limited && database.connection_limit < 0))
         return 0;
     struct arena arena;
     struct session_info *infos;
-    uint32_t n, count = 0, limit = role->connection_limit;
+    uint32_t n, role_limit = role->is_limited ? role->connection_limit : UINT32_MAX;
+    int64_t of_role = 0, of_database = 0;
     arena_init(&arena, NULL);
     int rc = activity_list(task, s->node, true, &arena, &infos, &n, err);
-    for (uint32_t i = 0; i < n; i++)
-        count += infos[i].role_oid == s->session_role_oid;
+    for (uint32_t i = 0; !rc && i < n; i++) {
+        of_role += infos[i].role_oid == s->session_role_oid;
+        of_database += infos[i].db_oid == s->db_oid && *infos[i].client_address;
+    }
     arena_done(&arena);
-    return rc || count <= limit ? rc
-                                : err_set(err, ERR_TOO_MANY_CONNECTIONS,
-                                          "too many connections for role \"%s\"", s->session_role);
+    if (!rc && of_role > role_limit)
+        return err_set(err, ERR_TOO_MANY_CONNECTIONS, "too many connections for role \"%s\"",
+                       s->session_role);
+    if (!rc && database.connection_limit >= 0 && of_database > database.connection_limit)
+        return err_set(err, ERR_TOO_MANY_CONNECTIONS, "too many connections for database \"%s\"",
+                       s->database);
+    return rc;
 }
 
 static void warn_of_unused(struct session *s, struct startup *st)
@@ -242,7 +255,7 @@ static int create_session(struct task *task, struct pg_conn *c, struct startup *
     conn_leave_strangers(c);
     send_auth(c, AUTH_OK, NULL);
     if (session_create(task, c->node, &start, &c->session, err) || check_reserve(c, err) ||
-        check_role_limit(task, c->session, err))
+        check_limits(task, c->session, err))
         return err->code;
     c->session->login = c->facts;
     warn_of_unused(c->session, st);

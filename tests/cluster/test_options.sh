@@ -80,4 +80,17 @@ ask 1 'ALTER ROLE app SET role = other'
 check 'a stored role of others' 'WARNING: permission denied to set role other app' "$(as_app cairn -c 'SELECT current_user' | xargs)"
 ask 1 'ALTER ROLE app RESET role'
 
+# ---- attributes of databases ----
+ask 1 'CREATE DATABASE shut ALLOW_CONNECTIONS false CONNECTION LIMIT 0'
+has 'ALLOW_CONNECTIONS' 'not currently accepting connections' "$(as_app shut -c '')"
+ask 1 'ALTER DATABASE shut ALLOW_CONNECTIONS true'
+has 'CONNECTION LIMIT' 'too many connections for database "shut"' "$(as_app shut -c '')"
+ask 1 'ALTER DATABASE shut CONNECTION LIMIT 1; ALTER ROLE app CREATEDB'
+check 'within the limit' shut "$(as_app shut -c 'SELECT current_database()')"
+has 'the owner of a new database' 'must be member of role "other"' "$(as_app cairn -c 'CREATE DATABASE gift OWNER other')"
+has 'no template' 'permission denied to copy' "$(as_app cairn -c 'CREATE DATABASE copied TEMPLATE shut')"
+ask 1 'ALTER DATABASE shut IS_TEMPLATE true'
+check 'IS_TEMPLATE' "WARNING:  ENCODING, LOCALE have no effect here" \
+    "$(as_app cairn -c "CREATE DATABASE copied TEMPLATE shut ENCODING 'LATIN1' LOCALE 'de_DE'")"
+
 end_rounds

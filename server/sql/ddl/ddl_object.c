@@ -4,8 +4,10 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
+#include "planner/catalog/database.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/ddl/ddl_template.h"
 #include "server/sql/ddl/ddl_view_option.h"
@@ -283,22 +285,20 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
         return rc;
     struct cat_object *obj = cat_object_create(CLASS_DATABASE, oid, 0, stmt->name);
     obj->owner = d->s->role_oid;
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
-        const struct cat_object *role =
-            strcmp(e->name, "owner") == 0 && ddl_text_of(e->arg)
-                ? catalog_view_named(d->view, CLASS_ROLE, 0, ddl_text_of(e->arg))
-                : NULL;
-        if (role)
-            obj->owner = role->oid;
+    struct unused_options unused = {0};
+    if (ddl_database_apply_options(d, obj, stmt->options, &unused, err)) {
+        cat_object_unref(obj);
+        return err->code;
     }
     const struct cat_object *template = NULL;
     rc = ddl_put(d, NULL, obj, err);
     if (!rc)
         rc = ddl_find_template(d, stmt->options, &template, err);
-    if (rc)
-        return rc;
-    return template ? ddl_copy_database(d, template->oid, oid, err) : create_public(d, oid, err);
+    if (!rc)
+        rc = template ? ddl_copy_database(d, template->oid, oid, err) : create_public(d, oid, err);
+    if (!rc)
+        unused_options_warn(&unused, d->s);
+    return rc;
 }
 
 /* Everything of a database, seen as from inside it. */
@@ -374,7 +374,7 @@ int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, 
         return err->code;
     if (obj->oid == d->s->db_oid)
         return err_set(err, ERR_OBJECT_IN_USE, "cannot drop the currently open database");
-    if (strcmp(obj->name, "template1") == 0)
+    if (database_attributes_get(obj).is_template)
         return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot drop a template database");
     rc = wait_unused(d, obj, ast_count(stmt->options) > 0, err);
     if (!rc)

@@ -4,6 +4,7 @@
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_column_group.h"
+#include "server/sql/ddl/ddl_database_option.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/ddl_large.h"
 #include "server/sql/ddl/ddl_matview.h"
@@ -79,15 +80,6 @@ bool ddl_handles(const struct ast_node *stmt)
 
 static int refuse(const struct ast_node *stmt, struct err *err)
 {
-    static const struct {
-        enum ast_tag tag;
-        const char *name;
-    } names[] = {
-        {AST_alter_database_stmt, "ALTER DATABASE"},
-    };
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (names[i].tag == ast_tag_of(stmt))
-            return session_unsupported(err, names[i].name);
     if (ast_is(unsupported_stmt, stmt))
         return session_unsupported(err, ast_to(unsupported_stmt, stmt)->name);
     return session_unsupported(err, "this statement");
@@ -116,6 +108,8 @@ static int dispatch_access(struct ddl *d, const struct ast_node *stmt, struct er
 static int dispatch_type(struct ddl *d, const struct ast_node *stmt, struct err *err)
 {
     switch (ast_tag_of(stmt)) {
+    case AST_alter_database_stmt:
+        return ddl_alter_database(d, ast_to(alter_database_stmt, stmt), err);
     case AST_alter_database_set_stmt:
         return ddl_set_for_database(d, ast_to(alter_database_set_stmt, stmt), err);
     case AST_alter_role_set_stmt:

@@ -3,6 +3,7 @@
 #include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_renumber.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/database.h"
 #include "planner/catalog/role.h"
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_fill.h"
@@ -46,7 +47,7 @@ int ddl_find_template(struct ddl *d, const struct ast_list *options, const struc
     if (!database || is_untouched(d, database))
         return 0;
     uint32_t oid = database->oid;
-    if (oid != OID_TEMPLATE1 && acl_is_enforced(d->view) &&
+    if (!database_attributes_get(database).is_template && acl_is_enforced(d->view) &&
         !role_acts_as(d->view, d->s->role_oid, database->owner))
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "permission denied to copy database \"%s\"",
                        database->name);

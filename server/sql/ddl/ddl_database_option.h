@@ -1,0 +1,16 @@
+/* ddl_database_option.h: the options of CREATE DATABASE, and ALTER DATABASE with options. */
+#ifndef CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
+#define CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
+
+#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/session/option.h"
+
+/* Checks the options, and gives the new database its owner and attributes. TEMPLATE is left to the
+ * caller. Adds the options that have no effect to `unused`. */
+MUST_CHECK int ddl_database_apply_options(struct ddl *d, struct cat_object *database,
+                                          const struct ast_list *options,
+                                          struct unused_options *unused, struct err *err);
+MUST_CHECK int ddl_alter_database(struct ddl *d, const struct ast_alter_database_stmt *stmt,
+                                  struct err *err);
+
+#endif
