@@ -10,16 +10,9 @@
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/option.h"
 
 enum { ANALYZE_ROWS = 30000 };
-
-static bool analyzes(const struct ast_vacuum_stmt *stmt)
-{
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++)
-        if (strcmp(ast_to(def_elem, stmt->options->items[i])->name, "analyze") == 0)
-            return true;
-    return !stmt->is_vacuum;
-}
 
 static int analyze_table(struct ddl *d, const struct cat_object *table, struct err *err)
 {
@@ -35,20 +28,6 @@ static int analyze_table(struct ddl *d, const struct cat_object *table, struct e
     t->analyzed = true;
     copy->relation->statistics = t;
     return ddl_put(d, table, copy, err);
-}
-
-static bool skips_locked(const struct ast_vacuum_stmt *stmt)
-{
-    bool skips = false;
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
-        const char *word = ddl_text_of(e->arg);
-        int64_t on = !word || (strcasecmp(word, "false") != 0 && strcasecmp(word, "off") != 0);
-        int64_t number;
-        if (strcmp(e->name, "skip_locked") == 0)
-            skips = ddl_int_of(e->arg, &number) ? number : on;
-    }
-    return skips;
 }
 
 static const char *name_work(const struct ddl *d)
@@ -154,9 +133,9 @@ int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *e
     struct index_build *b = &d->result->build;
     struct err in_block;
     ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
-    d->nowait = b->skip_locked = skips_locked(stmt);
+    d->nowait = b->skip_locked = option_is_on(stmt->options, "skip_locked");
     b->vacuums = stmt->is_vacuum;
-    b->analyzes = analyzes(stmt);
+    b->analyzes = !stmt->is_vacuum || option_is_on(stmt->options, "analyze");
     buf_reset(&b->after);
     int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
     if (!rc)

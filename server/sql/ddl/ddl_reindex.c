@@ -22,6 +22,7 @@
 #include "server/sql/ddl/ddl_int.h"
 #include "server/sql/ddl/tablet_fit.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/option.h"
 
 enum {
     LOOK_MS = 50,
@@ -298,21 +299,9 @@ int ddl_reindex_next(struct ddl *d, struct err *err)
 
 /* ---- the statement ---- */
 
-static bool is_concurrent(const struct ast_reindex_stmt *stmt)
-{
-    bool concurrently = false;
-    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
-        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
-        int64_t on = 1;
-        if (strcmp(e->name, "concurrently") == 0)
-            concurrently = !e->arg || !ddl_int_of(e->arg, &on) || on;
-    }
-    return concurrently;
-}
-
 int ddl_reindex(struct ddl *d, const struct ast_reindex_stmt *stmt, struct err *err)
 {
-    bool concurrently = is_concurrent(stmt);
+    bool concurrently = option_is_on(stmt->options, "concurrently");
     const struct cat_object *table;
     uint32_t at, index = 0;
     ddl_tag(d, "REINDEX");

@@ -21,6 +21,7 @@
 #include "server/sql/session/session_snapshot.h"
 #include "server/sql/statement/cost_model.h"
 #include "server/sql/statement/statement.h"
+#include "server/sql/statement/statement_options.h"
 #include "types/type/datetime.h"
 #include "types/type/text.h"
 
@@ -627,7 +628,7 @@ static bool reparse(struct task *task, struct utility_run *u)
     return false;
 }
 
-int utility_execute(struct task *task, struct utility_run *u, struct err *err)
+static int execute_retrying(struct task *task, struct utility_run *u, struct err *err)
 {
     struct session *s = u->s;
     uint64_t mark = s->client->ops->mark(s->client);
@@ -643,4 +644,13 @@ int utility_execute(struct task *task, struct utility_run *u, struct err *err)
         if (!rc || !s->begin_again || !s->client->ops->rewind(s->client, mark) || !reparse(task, u))
             return rc ? err->code : 0;
     }
+}
+
+int utility_execute(struct task *task, struct utility_run *u, struct err *err)
+{
+    struct unused_options unused = {0};
+    if (statement_options_check(u->s, u->node, &unused, err) || execute_retrying(task, u, err))
+        return err->code;
+    unused_options_warn(&unused, u->s);
+    return 0;
 }
