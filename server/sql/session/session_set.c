@@ -58,14 +58,17 @@ bool setting_value(struct session *s, const char *name, struct buf *out, const c
 
 static int set_mode(struct session *s, const char *name, const char *text, struct err *err)
 {
+    const struct setting_info *info = setting_info((enum setting)setting_find(name));
+    char plain[SETTING_TEXT_MAX] = "";
+    if (info->type == SETTING_BOOL && setting_check(info, text, plain, err))
+        return err->code;
     struct arena arena;
     arena_init(&arena, NULL);
     struct ast_def_elem *e = ast_new(&arena, def_elem);
     struct ast_a_const *c = ast_new(&arena, a_const);
     e->name = name;
     c->text = text;
-    c->ival =
-        strcasecmp(text, "on") == 0 || strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0;
+    c->ival = strcmp(plain, "on") == 0;
     e->arg = &c->node;
     int rc = txn_set_modes(s, ast_list_add(&arena, NULL, e), false, err);
     arena_done(&arena);
@@ -84,7 +87,13 @@ int setting_set(struct session *s, const char *name, const char *text, bool loca
     if (strcasecmp(name, "session_authorization") == 0)
         return session_role_set(s, text, true, local, err);
     if (strcasecmp(name, "seed") == 0) {
-        prng_init(&s->random, (uint64_t)(strtod(text ? text : "0", NULL) * 9007199254740992.0));
+        static const struct setting_info seed = {
+            .name = "seed", .type = SETTING_REAL, .real_min = -1, .real_max = 1};
+        char plain[SETTING_TEXT_MAX];
+        if (text && setting_check(&seed, text, plain, err))
+            return err->code;
+        double scaled = strtod(text ? text : "0", NULL) * 9007199254740992.0;
+        prng_init(&s->random, (uint64_t)(int64_t)scaled);
         s->random_seeded = true;
         return 0;
     }
