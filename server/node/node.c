@@ -20,6 +20,7 @@
 #include "server/sql/run/cost_models.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/session_txid.h"
+#include "server/sql/session/settings_file.h"
 #include "server/sql/statement/grow_tables.h"
 #include "server/sql/statement/temp_sweep.h"
 #include "server/sql/status/trouble.h"
@@ -491,6 +492,8 @@ static int read_settings(struct task *task, struct node *node, struct session_se
                      node->config.settings);
     if (!rc)
         rc = session_settings_load(defaults, buf_text(&text), text.len, node->sql.zones, err);
+    if (!rc)
+        rc = settings_file_warn(buf_text(&text), text.len, node->sql.log, err);
     buf_done(&text);
     return rc;
 }

@@ -6,9 +6,15 @@
 # ---- cairnd ----
 has 'a switch with a wrong value' '2 cairnd: the value must be true or false for option --insecure' \
     "$(node_ends 2 --insecure=never)"
-has 'the first of two --join counts' 'from this machine alone' \
-    "$(node_ends 2 --insecure --join 10.77.0.1:7500 --join "$(rpc_of 2)" >/dev/null; cat "$DIR/ended")"
-printf 'core_count = 2\n' >"$DIR/settings"
+node_up 2 --insecure --join "$(rpc_of 3)" --join "$(rpc_of 2)"
+node_up 3 --insecure --join "$(rpc_of 3),$(rpc_of 2)"
+said 2 '^ready'
+said 3 '^ready'
+ask 2 'CREATE TABLE shared AS SELECT 1 AS n'
+check 'repeated --join' 1 "$(ask 3 'TABLE shared')"
+node_down 2 3
+printf '%s\n' 'core_count = 2' 'shared_buffers = 1GB' 'Shared_Buffers = 2GB' 'lock_timeout = 1h' 'lock_timeout = 2h' \
+    'row_security = on' 'transaction_read_only = on' >"$DIR/settings"
 node_up 1 --insecure --insecure=false --accept-loss=no --names a.example --names b.example,a.example \
     --settings "$DIR/settings"
 said 1 '^ready'
@@ -16,6 +22,8 @@ check '--insecure=false' on "$(ask 1 'SHOW ssl')"
 check 'repeated --names' 'a.example b.example' "$(at 1 cert ls | grep -o '[ab].example' | xargs)"
 has 'a replaced value' 'warning: --insecure is given more than once' "$(cat "$DIR/n1.log")"
 has 'an overridden setting' 'core_count in the settings file has no effect with --cores' "$(cat "$DIR/n1.log")"
+check 'settings without effect' 'shared_buffers lock_timeout transaction_read_only' \
+    "$(sed -n 's/.*event=setting_has_no_effect name=\([^ ]*\).*/\1/p' "$DIR/n1.log" | xargs)"
 
 # ---- cairnctl ----
 has 'two --url' 'warning: --url is given more than once' "$(at 1 status --url "$(http_of 2)")"

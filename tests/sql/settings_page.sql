@@ -19,6 +19,7 @@ FROM pg_settings WHERE short_desc NOT LIKE 'No effect here:%' ORDER BY lower(nam
 \echo
 \echo 'Programs and dumps may set these; a value out of range is refused, and `SHOW` gives back what was set. Where another value would'
 \echo 'change what statements answer (`array_nulls`, ...), it is refused with SQLSTATE 0A000.'
+\echo 'In the settings file, each gives the warning `setting_has_no_effect` in the log, as does a setting that is given twice.'
 \echo
 SELECT '- ' || category || ' (' || rtrim(substring(short_desc from 17), '.') || '): '
     || string_agg('`' || name || '`', ', ' ORDER BY lower(name))

@@ -161,11 +161,12 @@ int pg_setting_check(const struct pg_setting *p, const char *value, char out[SET
     return rc;
 }
 
-/* Of one that base/setting.def lacks. Some of those are read by name where they matter. */
-static const char *describe(const struct pg_setting *p, struct arena *arena)
+const char *pg_setting_effect(const struct pg_setting *p)
 {
     if (strcmp(p->info.name, "check_function_bodies") == 0)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
+    if (strcmp(p->info.name, "default_text_search_config") == 0)
+        return "Text search configuration of the functions that are given none.";
     if (strcmp(p->info.name, "session_replication_role") == 0)
         return "With replica, foreign keys and ordinary triggers do nothing.";
     if (strcmp(p->info.name, "row_security") == 0)
@@ -174,7 +175,13 @@ static const char *describe(const struct pg_setting *p, struct arena *arena)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)
         return "Whether text that becomes xml must be a document or may be content.";
-    return arena_printf(arena, "No effect here: %s.", p->group->no_effect);
+    return NULL;
+}
+
+static const char *describe(const struct pg_setting *p, struct arena *arena)
+{
+    const char *effect = pg_setting_effect(p);
+    return effect ? effect : arena_printf(arena, "No effect here: %s.", p->group->no_effect);
 }
 
 static int compare_lines(const void *a, const void *b)
