@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "planner/catalog/catalog_index.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/role_predefined.h"
 #include "planner/catalog/system_table.h"
 
@@ -48,6 +49,7 @@ struct catalog {
     hlc_time version;
     int32_t refs; /* atomic */
     struct trie index;
+    struct catalog_memo *memos; /* atomic; only ever pushed to */
 };
 
 struct catalog *catalog_create(hlc_time version)
@@ -69,8 +71,29 @@ void catalog_unref(struct catalog *c)
 {
     if (!c || __atomic_sub_fetch(&c->refs, 1, __ATOMIC_ACQ_REL) > 0)
         return;
+    while (c->memos) {
+        struct arena arena = c->memos->arena;
+        c->memos = c->memos->next;
+        arena_done(&arena);
+    }
     trie_done(&c->index);
     free(c);
+}
+
+const void *catalog_memo_find(struct catalog *c, uint32_t oid)
+{
+    const struct catalog_memo *memo = __atomic_load_n(&c->memos, __ATOMIC_ACQUIRE);
+    while (memo && memo->oid != oid)
+        memo = memo->next;
+    return memo ? memo->value : NULL;
+}
+
+void catalog_memo_add(struct catalog *c, struct catalog_memo *take_memo)
+{
+    take_memo->next = __atomic_load_n(&c->memos, __ATOMIC_RELAXED);
+    while (!__atomic_compare_exchange_n(&c->memos, &take_memo->next, take_memo, true,
+                                        __ATOMIC_RELEASE, __ATOMIC_RELAXED))
+        continue;
 }
 
 hlc_time catalog_version(const struct catalog *c)
@@ -449,6 +472,30 @@ const struct cat_object *catalog_view_next_dependant(const struct catalog_view *
 {
     struct catalog_key key = catalog_key_of(CATALOG_BY_USED, oid);
     return next_of(v, &key, at);
+}
+
+const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,
+                                                    uint64_t *at)
+{
+    struct catalog_key key = catalog_key_of(CATALOG_BY_PARENT, oid);
+    return next_of(v, &key, at);
+}
+
+const struct cat_object *catalog_view_next_called(const struct catalog_view *v, const char *name,
+                                                  uint64_t *at)
+{
+    struct catalog_key key = catalog_key_called(name);
+    return next_of(v, &key, at);
+}
+
+bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid)
+{
+    const struct cat_object *ignored;
+    struct catalog_key key = catalog_key_of(CATALOG_BY_USED, oid);
+    struct trie_entry found;
+    return is_changed(v->overlay, oid, &ignored) ||
+           (v->overlay && trie_seek(&v->overlay->index, key.bytes, key.len, &found) &&
+            begins_with(&found, &key, key.len));
 }
 
 const struct cat_object *catalog_view_next_user(const struct catalog_view *v, uint32_t oid,

@@ -28,16 +28,28 @@ struct catalog_key catalog_key_of(enum catalog_way way, uint32_t oid)
     return key;
 }
 
+static void add_name(struct catalog_key *key, const char *name)
+{
+    size_t len = strnlen(name, 63);
+    memcpy(key->bytes + key->len, name, len);
+    key->len += (uint32_t)len;
+    key->bytes[key->len++] = 0;
+}
+
+struct catalog_key catalog_key_called(const char *name)
+{
+    struct catalog_key key = {.len = 1, .bytes = {CATALOG_BY_IDENT}};
+    add_name(&key, name);
+    return key;
+}
+
 struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32_t namespace_oid,
                                      const char *name)
 {
     struct catalog_key key = catalog_key_of(CATALOG_BY_NAME, db_oid);
     catalog_key_add(&key, class_oid);
     catalog_key_add(&key, namespace_oid);
-    size_t len = strnlen(name, 63);
-    memcpy(key.bytes + key.len, name, len);
-    key.len += (uint32_t)len;
-    key.bytes[key.len++] = 0;
+    add_name(&key, name);
     return key;
 }
 
@@ -72,6 +84,9 @@ static void change_name(const struct change *c, const char *name)
     struct catalog_key key =
         catalog_key_named(obj->db_oid, obj->class_oid, obj->namespace_oid, name);
     catalog_key_add(&key, ~obj->oid);
+    change_key(c, &key);
+    key = catalog_key_called(name);
+    catalog_key_add(&key, obj->oid);
     change_key(c, &key);
 }
 
@@ -114,6 +129,8 @@ static void change_all(const struct change *c)
     change_name(c, c->object->name);
     change_pair(c, CATALOG_BY_USED, c->object->namespace_oid);
     change_pair(c, CATALOG_BY_USED, c->object->parent_oid);
+    if (!c->object->relation || c->object->relation->partition_key.n)
+        change_pair(c, CATALOG_BY_PARENT, c->object->parent_oid);
     cat_uses_visit(c->object, change_use, (void *)c);
     if (c->object->relation)
         change_relation(c);

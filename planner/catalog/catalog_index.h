@@ -12,6 +12,8 @@
  *     CATALOG_BY_NAME    database, class, schema, name with its end, OID; highest OID first
  *     CATALOG_BY_CLASS   class, OID
  *     CATALOG_BY_USED    OID of an object, that of one that lies in it or uses it (catalog_use.h)
+ *     CATALOG_BY_IDENT   name with its end, OID
+ *     CATALOG_BY_PARENT  OID of an object, that of one attached to it (catalog_lookup.h)
  *     CATALOG_CHANGED    OID, in a transaction's changes only: the object, NULL when dropped
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_INDEX_H
@@ -26,6 +28,8 @@ enum catalog_way {
     CATALOG_BY_NAME,
     CATALOG_BY_CLASS,
     CATALOG_BY_USED,
+    CATALOG_BY_IDENT,
+    CATALOG_BY_PARENT,
     CATALOG_CHANGED
 };
 
@@ -38,6 +42,7 @@ struct catalog_key {
 struct catalog_key catalog_key_of(enum catalog_way way, uint32_t oid);
 struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32_t namespace_oid,
                                      const char *name);
+struct catalog_key catalog_key_called(const char *name); /* of CATALOG_BY_IDENT */
 void catalog_key_add(struct catalog_key *key, uint32_t oid);
 /* The OID a key ends in. */
 uint32_t catalog_key_last(const uint8_t *key, uint32_t len);

@@ -7,6 +7,7 @@
 #include "parser/parser.h"
 #include "planner/catalog/acl.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/catalog_lookup.h"
 
 static int compare_names(const void *a, const void *b)
 {
@@ -19,10 +20,10 @@ uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct ar
 {
     const struct cat_object *obj;
     uint32_t room = 1, n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(v, table_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
         room += obj->policy != NULL;
     *out = arena_array(arena, const struct cat_object *, room);
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(v, table_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
         if (obj->policy && obj->parent_oid == table_oid)
             (*out)[n++] = obj;
     qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);

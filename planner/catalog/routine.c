@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "planner/catalog/catalog_lookup.h"
 #include "types/expr/tree.h"
 #include "types/type/array.h"
 
@@ -109,14 +110,14 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
 {
     const struct cat_object *obj;
     uint32_t n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(view, table_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, table_oid, &at));)
         n += obj->trigger && obj->parent_oid == table_oid;
     *out = NULL;
     if (!n)
         return 0;
     *out = arena_array(arena, const struct cat_object *, n);
     n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(view, table_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, table_oid, &at));)
         if (obj->trigger && obj->parent_oid == table_oid)
             (*out)[n++] = obj;
     qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);

@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "planner/catalog/bound_sql.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/system_def.h"
 #include "planner/plan/plan.h"
 
@@ -20,14 +21,14 @@ uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, st
 {
     const struct cat_object *obj;
     uint32_t n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(view, relation_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
         n += obj->rule && obj->parent_oid == relation_oid;
     *out = NULL;
     if (!n)
         return 0;
     *out = arena_array(arena, const struct cat_object *, n);
     n = 0;
-    for (uint64_t at = 0; (obj = catalog_view_next_dependant(view, relation_oid, &at));)
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
         if (obj->rule && obj->parent_oid == relation_oid)
             (*out)[n++] = obj;
     qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/inherit.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
@@ -372,7 +373,8 @@ static bool sets_key(struct writing *w, const struct query *q, const struct cat_
     bool sets = false;
     for (uint32_t i = 0; i < read.n; i++)
         sets |= q->set_exprs[read.items[i]->index] != NULL;
-    for (uint64_t at = 0; !sets && (below = partition_next(w->p->b->view, table, &at));)
+    uint64_t at = 0;
+    while (!sets && (below = catalog_view_next_attached(w->p->b->view, table->oid, &at)))
         sets = sets_key(w, q, below);
     return sets;
 }

@@ -1,0 +1,33 @@
+/* catalog_lookup.h: ways into the catalog whose cost does not grow with the number of other
+ * objects, and data that is derived from one version of the catalog. catalog.c implements them. */
+#ifndef CAIRN_PLANNER_CATALOG_CATALOG_LOOKUP_H
+#define CAIRN_PLANNER_CATALOG_CATALOG_LOOKUP_H
+
+#include "planner/catalog/catalog.h"
+
+/* Iterates over the objects of this database that have the name, or an index of that name, in any
+ * schema and of any class. They come in OID order, and *at starts at 0. */
+const struct cat_object *catalog_view_next_called(const struct catalog_view *v, const char *name,
+                                                  uint64_t *at);
+/* Iterates over the objects whose parent_oid is `oid`, such as triggers, rules and policies. Of the
+ * partitions of a table it returns only those that are partitioned themselves. */
+const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,
+                                                    uint64_t *at);
+/* Whether the view's own changes include the object, or an existing object that depends on it. */
+bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid);
+
+/* Immutable data that was computed from one version of the catalog for one object. It lies in its
+ * own arena, is shared by all threads, and is freed with that version. */
+struct catalog_memo {
+    struct catalog_memo *next;
+    uint32_t oid;
+    const void *value;
+    struct arena arena;
+};
+
+/* Returns the value of the object's memo, or NULL if it has none. */
+const void *catalog_memo_find(struct catalog *c, uint32_t oid);
+/* Adds a memo. If several threads add one for the same object, all of them stay valid. */
+void catalog_memo_add(struct catalog *c, struct catalog_memo *take_memo);
+
+#endif
