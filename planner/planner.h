@@ -23,6 +23,17 @@
 
 struct planner_variables;
 
+/* A plan for all parameter values has to include every partition that some value may select. For a
+ * table with many partitions the caller can instead have a plan made for each execution. */
+struct planner_pruning {
+    const struct datum *values; /* of the parameters; NULL: they are not known yet */
+    uint32_t n_values;
+    /* The planner sets the rest. With needs_values, partitions are missing from the plan. It
+     * describes the statement's parameters and result, but it must not be executed. */
+    bool needs_values;
+    uint32_t n_partitions, n_kept; /* of the tables with many partitions */
+};
+
 struct planner_options {
     const struct catalog_view *view;
     const struct type_env
@@ -30,21 +41,22 @@ struct planner_options {
     const char *text; /* the query string, for error positions */
     size_t text_len;
     uint32_t n_param_types;
-    const uint32_t *param_types; /* 0 = infer */
+    const uint32_t *param_types;               /* 0 = infer */
     const struct planner_variables *variables; /* of a routine (variable.h); NULL = none */
-    bool params_extend; /* more parameters than n_param_types may occur and be inferred (Parse
+    struct planner_pruning *pruning;           /* NULL: the plan must serve all parameter values */
+    bool params_extend;       /* more parameters than n_param_types may occur and be inferred (Parse
                            message) */
-    bool for_cursor;    /* the result tells which rows it has locked (bind/bind_current.h) */
-    bool explain;       /* fill titles and details */
-    bool unnest;        /* setting */
-    bool remote;        /* the cluster has other nodes: place EXCHANGEs */
-    bool is_replica;    /* session_replication_role, for rules */
-    bool tables_only;   /* secondary indexes may be younger than the snapshot */
-    bool serializable;  /* all that a scan covers may end other transactions */
-    uint32_t seed;      /* not 0: costs are disturbed by it, for other plans than the best */
+    bool for_cursor;          /* the result tells which rows it has locked (bind/bind_current.h) */
+    bool explain;             /* fill titles and details */
+    bool unnest;              /* setting */
+    bool remote;              /* the cluster has other nodes: place EXCHANGEs */
+    bool is_replica;          /* session_replication_role, for rules */
+    bool tables_only;         /* secondary indexes may be younger than the snapshot */
+    bool serializable;        /* all that a scan covers may end other transactions */
+    uint32_t seed;            /* not 0: costs are disturbed by it, for other plans than the best */
     struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */
     struct plan_machine machine;
-    struct advice *advice;    /* opt/advice.h; NULL: none is wanted */
+    struct advice *advice; /* opt/advice.h; NULL: none is wanted */
     /* Estimated rows and bytes of a storage. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
     /* Those of them that no file holds yet. May be NULL. */

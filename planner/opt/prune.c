@@ -1,12 +1,15 @@
 #include "planner/opt/prune.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/compute.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/inherit.h"
-#include "planner/opt/opt.h"
+#include "planner/catalog/partition_index.h"
+#include "planner/opt/access_int.h"
 #include "types/expr/imply.h"
+#include "types/func/partition_hash.h"
 #include "types/type/collator.h"
 
 /* part `op` one of the values */
@@ -25,6 +28,10 @@ struct level {
     struct expr *key[PARTITION_KEYS_MAX];
     struct key_test *tests;
     uint32_t n_tests, n_parts;
+    bool waits_for_values; /* a parameter whose value is not known yet bounds the key */
+    /* The partitions that the tests may leave, in OID order. */
+    const struct cat_object **candidates;
+    uint32_t n_candidates, cap_candidates;
 };
 
 /* ---- conditions, with constants worked off ---- */
@@ -69,6 +76,34 @@ static struct expr *any_choice(const struct level *l, const struct choices *c)
 
 /* ---- what terms say of the key ---- */
 
+static struct expr *put_parameter(struct expr *e, void *planner, struct err *err)
+{
+    const struct planner *p = planner;
+    const struct planner_pruning *pruning = p->opt->pruning;
+    return e->op == EXPR_PARAM && e->index < pruning->n_values
+               ? expr_const(p->arena, e->type, e->typmod, &pruning->values[e->index])
+               : e;
+}
+
+/* The expression for this execution's parameter values, if the plan is made for one execution. */
+static struct expr *apply_parameters(struct level *l, uint32_t part, struct expr *e)
+{
+    struct planner *p = l->p;
+    struct expr *known;
+    struct err ignored;
+    if (!p->opt->pruning || !(expr_traits(e) & EXPR_HAS_PARAM) || !is_for_all(e))
+        return e;
+    if (!p->opt->pruning->values) {
+        l->waits_for_values |=
+            part == 0 || partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+        return e;
+    }
+    return expr_rewrite(p->arena, e, put_parameter, p, &known, &ignored) ||
+                   expr_fold(p->arena, known, p->opt->env, false, &known, &ignored)
+               ? e
+               : known;
+}
+
 static void add_test(struct level *l, const struct expr *side, enum opclass_strategy op,
                      struct expr *const *values, uint32_t n)
 {
@@ -79,7 +114,10 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
         /* Bounds are compared here by their bytes. */
         if (expr_equal(expr_bare(side), expr_bare(l->key[part])) &&
             !collation_is_icu(l->key[part]->collation)) {
-            l->tests[l->n_tests++] = (struct key_test){part, op, n, values};
+            struct expr **known = arena_array(l->p->arena, struct expr *, n + 1);
+            for (uint32_t i = 0; i < n; i++)
+                known[i] = apply_parameters(l, part, values[i]);
+            l->tests[l->n_tests++] = (struct key_test){part, op, n, known};
             return;
         }
     }
@@ -118,6 +156,7 @@ static int read_row(struct level *l, struct expr *const *row, struct err *err)
         if (expr_rewrite(arena, l->key[part], put_row, &r, value, err) ||
             expr_fold(arena, *value, l->p->opt->env, false, value, err))
             return err->code;
+        *value = apply_parameters(l, part, *value);
         if ((*value)->op == EXPR_CONST && !(*value)->value.null)
             add_test(l, l->key[part], STRATEGY_EQ, value, 1);
     }
@@ -188,13 +227,13 @@ static struct expr *may_hold(const struct level *l, const struct cat_texts *boun
 /* The default partition has a value that no other has. */
 static struct expr *may_be_left(const struct level *l, struct expr *value)
 {
-    const struct cat_object *other;
     struct choices taken = {0};
     bool exact = true;
-    for (uint64_t at = 0; !taken.certain && (other = partition_next(l->p->b->view, l->table, &at));)
-        if (partition_kind(&other->relation->partition_bound) != PARTITION_DEFAULT)
-            add_choice(l, &taken,
-                       may_hold(l, &other->relation->partition_bound, STRATEGY_EQ, value, &exact));
+    for (uint32_t i = 0; i < l->n_candidates && !taken.certain; i++) {
+        const struct cat_texts *bound = &l->candidates[i]->relation->partition_bound;
+        if (partition_kind(bound) != PARTITION_DEFAULT)
+            add_choice(l, &taken, may_hold(l, bound, STRATEGY_EQ, value, &exact));
+    }
     if (!exact || taken.certain || !taken.n)
         return always(l, !exact || !taken.certain);
     return expr_not(l->p->arena, any_choice(l, &taken));
@@ -252,13 +291,136 @@ static int may_hash_so(const struct level *l, const struct cat_object *partition
     return expr_fold(l->p->arena, call, l->p->opt->env, false, out, err);
 }
 
+/* ---- the partitions whose bounds are checked ---- */
+
+static void add_candidate(struct level *l, uint32_t oid)
+{
+    const struct cat_object *partition = oid ? catalog_view_object(l->p->b->view, oid) : NULL;
+    /* The transaction may have dropped or detached it. */
+    if (!is_partition(partition) || partition->parent_oid != l->table->oid)
+        return;
+    l->candidates = bind_grow(l->p->b, l->candidates, l->n_candidates, &l->cap_candidates,
+                              sizeof(const struct cat_object *));
+    l->candidates[l->n_candidates++] = partition;
+}
+
+/* The value as a constant of the type of the key's first part. NULL: it is not known as one. */
+static const struct datum *find_key_value(const struct level *l, struct expr *value)
+{
+    struct expr subject = {.type = l->key[0]->type, .typmod = -1};
+    struct err ignored;
+    value = value->op == EXPR_CONST ? fit_exactly(l->p, value, &subject, false) : NULL;
+    if (!value || expr_fold(l->p->arena, value, l->p->opt->env, false, &value, &ignored))
+        return NULL;
+    return value->op == EXPR_CONST ? &value->value : NULL;
+}
+
+struct entry_range {
+    uint32_t from, to;
+};
+
+/* Narrows the range to the entries that may have a key for which `key op value` is true. */
+static struct entry_range narrow_range(const struct partition_index *index, struct entry_range r,
+                                       enum opclass_strategy op, const struct datum *value)
+{
+    if (value->null)
+        return (struct entry_range){0};
+    uint32_t from = op >= STRATEGY_EQ ? partition_index_from(index, value) : r.from;
+    uint32_t to = op <= STRATEGY_EQ ? partition_index_to(index, value) : r.to;
+    return (struct entry_range){from > r.from ? from : r.from, to < r.to ? to : r.to};
+}
+
+static bool has_key_values(const struct level *l, const struct key_test *t)
+{
+    for (uint32_t i = 0; i < t->n_values; i++)
+        if (!find_key_value(l, t->values[i]))
+            return false;
+    return true;
+}
+
+/* Returns false if no test narrows the search. */
+static bool search_bounds(struct level *l, const struct partition_index *index)
+{
+    struct entry_range all = {0, index->n_entries};
+    const struct key_test *leading = NULL; /* an IN list if there is one */
+    for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
+        if (t->part || !has_key_values(l, t))
+            continue;
+        if (t->n_values == 1)
+            all = narrow_range(index, all, t->op, find_key_value(l, t->values[0]));
+        leading = !leading || t->n_values > 1 ? t : leading;
+    }
+    for (uint32_t i = 0; leading && i < leading->n_values; i++) {
+        struct entry_range r =
+            narrow_range(index, all, leading->op, find_key_value(l, leading->values[i]));
+        for (; r.from < r.to; r.from++)
+            add_candidate(l, index->entries[r.from].oid);
+    }
+    if (leading)
+        add_candidate(l, index->default_oid);
+    return leading != NULL;
+}
+
+/* Returns false unless every part of the key equals a constant. */
+static bool search_hash(struct level *l, const struct partition_index *index)
+{
+    uint64_t hash = 0;
+    for (uint32_t part = 0; part < l->n_parts; part++) {
+        const struct expr *value = find_hashed(l, part);
+        if (!value || value->op != EXPR_CONST || !partition_hash_knows(value->type))
+            return false;
+        hash = partition_hash_add(hash, value->type, &value->value);
+    }
+    add_candidate(l, partition_index_find_hash(index, hash));
+    return true;
+}
+
+static int compare_oids(const void *a, const void *b)
+{
+    uint32_t first = (*(const struct cat_object *const *)a)->oid;
+    uint32_t second = (*(const struct cat_object *const *)b)->oid;
+    return (first > second) - (first < second);
+}
+
+static void sort_candidates(struct level *l)
+{
+    uint32_t n = l->n_candidates, kept = 0;
+    if (n > 1)
+        qsort((void *)l->candidates, n, sizeof(const struct cat_object *), compare_oids);
+    for (uint32_t i = 0; i < n; i++)
+        if (!kept || l->candidates[kept - 1] != l->candidates[i])
+            l->candidates[kept++] = l->candidates[i];
+    l->n_candidates = kept;
+}
+
+/* Returns whether the table has many partitions. */
+static bool find_candidates(struct level *l)
+{
+    const struct catalog_view *view = l->p->b->view;
+    struct planner_pruning *pruning = l->p->opt->pruning;
+    const struct partition_index *index =
+        partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type);
+    bool is_hash = partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+    if (index && pruning)
+        pruning->n_partitions += index->n_partitions;
+    if (index && pruning && l->waits_for_values) {
+        pruning->needs_values = true;
+    } else if (index && (is_hash ? search_hash(l, index) : search_bounds(l, index))) {
+        sort_candidates(l);
+    } else {
+        const struct cat_object *partition;
+        for (uint64_t at = 0; (partition = partition_next(view, l->table, &at)); compute_tick(5))
+            add_candidate(l, partition->oid);
+    }
+    return index != NULL;
+}
+
 /* ---- down the tree ---- */
 
 static int add_below(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      const struct partition_node *above, struct partition_node **last,
                      struct err *err)
 {
-    const struct cat_object *partition;
     struct level l = {.p = p, .rel = rel, .table = above->table};
     l.n_parts = partition_count(&l.table->relation->partition_key);
     l.tests = arena_array(p->arena, struct key_test, input->n_terms + l.n_parts);
@@ -267,7 +429,9 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
         read_term(&l, input->terms[i]);
     if (!rc && input->row)
         rc = read_row(&l, input->row, err);
-    for (uint64_t at = 0; !rc && (partition = partition_next(p->b->view, l.table, &at));) {
+    bool has_many = !rc && find_candidates(&l);
+    for (uint32_t i = 0; !rc && i < l.n_candidates; i++) {
+        const struct cat_object *partition = l.candidates[i];
         const struct cat_texts *bound = &partition->relation->partition_bound;
         struct expr *when;
         if (partition_kind(bound) == PARTITION_HASH)
@@ -282,6 +446,8 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
             (struct partition_node){.table = partition, .when = is_truth(when, true) ? NULL : when};
         *last = node;
         bind_depend(p->b, partition->oid);
+        if (has_many && p->opt->pruning)
+            p->opt->pruning->n_kept++;
         if (is_partitioned(partition))
             rc = add_below(p, rel, input, node, last, err);
     }

@@ -3,6 +3,10 @@
  * A term that compares a part of the key with a value asks that value against each bound. What
  * comes out as false now leaves the partition out of the plan; what waits for parameters becomes a
  * condition that is asked once before the partition is read.
+ *
+ * For a table with many partitions, a binary search finds the few bounds that have to be checked
+ * (catalog/partition_index.h), and the statement is planned for the parameter values of each
+ * execution (planner_pruning in planner.h).
  */
 #ifndef CAIRN_PLANNER_OPT_PRUNE_H
 #define CAIRN_PLANNER_OPT_PRUNE_H

@@ -94,6 +94,14 @@ static uint64_t hash_value(uint32_t type, const struct datum *d)
     return hash_word((uint32_t)value ^ (value < 0 ? ~high : high));
 }
 
+uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value)
+{
+    if (value->null)
+        return hash;
+    return hash ^
+           (hash_value(type, value) + UINT64_C(0x49a0f4dd15e5a8e3) + (hash << 54) + (hash >> 7));
+}
+
 static int answer_row(const struct func_call *call, uint32_t row, bool *within, struct err *err)
 {
     struct datum modulus = vec_datum(&call->args[ARG_MODULUS], row),
@@ -110,9 +118,7 @@ static int answer_row(const struct func_call *call, uint32_t row, bool *within, 
             return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                            "hash partitioning by type %s is not supported",
                            type_name(call->arg_types[k], call->arena));
-        if (!d.null)
-            hash ^= hash_value(call->arg_types[k], &d) + UINT64_C(0x49a0f4dd15e5a8e3) +
-                    (hash << 54) + (hash >> 7);
+        hash = partition_hash_add(hash, call->arg_types[k], &d);
     }
     *within = hash % (uint64_t)modulus.u.i32 == (uint64_t)remainder.u.i32;
     return 0;

@@ -8,6 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct datum;
+
 bool partition_hash_knows(uint32_t type);
+/* Combines the hash of a key's earlier parts, 0 at first, with its next part. A null adds nothing. */
+uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value);
 
 #endif

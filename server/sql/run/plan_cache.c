@@ -103,9 +103,9 @@ static bool sizes_hold(struct task *task, struct session *s, struct cached_plan 
     p->sized = now;
     for (uint32_t i = 0; i < n && !p->outgrown; i++) {
         kv_size_est(s->node->kv, schemas[i], &rows, &bytes);
-        p->outgrown = statistics_outgrown(p->rows[i], rows) ||
-                      statistics_stale(rows, p->changes[i],
-                                       statistics_changes(s->node, schemas[i]->home));
+        p->outgrown =
+            statistics_outgrown(p->rows[i], rows) ||
+            statistics_stale(rows, p->changes[i], statistics_changes(s->node, schemas[i]->home));
     }
     return !p->outgrown;
 }
@@ -139,8 +139,9 @@ static bool plan_is_cached(struct session *s, const char *text, size_t len, cons
 
 /* ---- making ---- */
 
-static int make_plan(struct task *task, struct session *s, struct prepared *pr,
-                     struct cached_plan **out, struct err *err)
+static int make_pruned_plan(struct task *task, struct session *s, struct prepared *pr,
+                            struct planner_pruning *pruning, struct cached_plan **out,
+                            struct err *err)
 {
     int rc = prepared_need_ast(task, s, pr, err);
     if (rc)
@@ -166,6 +167,7 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     options.params_extend = !pr->settled;
     options.variables = pr->variables;
     options.for_cursor = pr->for_cursor;
+    options.pruning = pruning;
     struct catalog_view trusted = s->view;
     trusted.is_trusted = true;
     options.view = pr->is_trusted ? &trusted : options.view;
@@ -179,10 +181,39 @@ static int make_plan(struct task *task, struct session *s, struct prepared *pr,
     if (!rc) {
         (*out)->momentary = momentary;
         (*out)->serializable = options.serializable;
+        (*out)->needs_values = pruning && pruning->needs_values;
         note_sizes(task, s, *out);
     }
     arena_done(&arena);
     return rc;
+}
+
+/* Planning for each execution does not pay if the values mostly select many partitions. */
+static bool wants_generic_plan(const struct cached_plan *p)
+{
+    enum { WIDE_PLANS_MIN = 3 };
+    return p && p->n_custom_wide >= WIDE_PLANS_MIN && 2 * p->n_custom_wide > p->n_custom;
+}
+
+static int make_plan(struct task *task, struct session *s, struct prepared *pr,
+                     struct cached_plan **out, struct err *err)
+{
+    struct planner_pruning pruning = {0};
+    return make_pruned_plan(task, s, pr, wants_generic_plan(pr->plan) ? NULL : &pruning, out, err);
+}
+
+int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
+                    struct cached_plan *described, const struct datum *values, uint32_t n_values,
+                    struct cached_plan **out, struct err *err)
+{
+    enum { FEW_PARTITIONS = 4, WIDE_SHARE = 8 };
+    struct planner_pruning pruning = {.values = values, .n_values = n_values};
+    if (bug_if(!values, err) || make_pruned_plan(task, s, pr, &pruning, out, err))
+        return err->code;
+    described->n_custom++;
+    described->n_custom_wide +=
+        pruning.n_kept > FEW_PARTITIONS && pruning.n_kept > pruning.n_partitions / WIDE_SHARE;
+    return 0;
 }
 
 static void put_in(struct plan_cache *cache, struct cached_plan *p, const struct buf *key)
@@ -251,7 +282,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
     if (pr->for_cursor)
         buf_put(&key, "\0c", 2);
     struct cached_plan *p = look_up(s, &key);
-    if (p && !sizes_hold(task, s, p)) {
+    bool is_generic = wants_generic_plan(p);
+    if (p && (is_generic || !sizes_hold(task, s, p))) {
         forget(s->sql_core->plans, p);
         p = NULL;
     }
@@ -263,7 +295,8 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
     if (p) {
         cached_plan_ref(p);
     } else {
-        rc = make_plan(task, s, pr, &p, err);
+        rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
+                        : make_plan(task, s, pr, &p, err);
         if (!rc && !p->momentary) {
             put_in(s->sql_core->plans, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
@@ -277,7 +310,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
 int plan_get(struct task *task, struct session *s, struct prepared *pr, struct cached_plan **out,
              struct err *err)
 {
-    if (pr->plan && pr->plan_stamp == s->view_stamp &&
+    if (pr->plan && pr->plan_stamp == s->view_stamp && !wants_generic_plan(pr->plan) &&
         pr->plan->serializable == is_serializable(s) && sizes_hold(task, s, pr->plan)) {
         *out = cached_plan_ref(pr->plan);
         return 0;

@@ -279,17 +279,37 @@ static int check_params(struct task *task, struct session *s, const struct porta
     return 0;
 }
 
+/* Gives the portal the plan of its prepared statement, or one for its own parameter values, with
+ * locks on what that plan uses. */
+static int plan_prepared(struct task *task, struct session *s, struct portal *p, struct err *err)
+{
+    for (bool stale = true; stale;) {
+        cached_plan_unref(p->plan);
+        p->plan = NULL;
+        int rc = portal_plan(task, s, p->prepared, &p->plan, err);
+        if (rc || !p->plan->needs_values)
+            return rc;
+        struct cached_plan *custom;
+        if (check_params(task, s, p, err) ||
+            plan_for_values(task, s, p->prepared, p->plan, p->params, p->n_params, &custom, err))
+            return err->code;
+        cached_plan_unref(p->plan);
+        p->plan = custom;
+        if (use_objects(task, s, custom, &stale, err))
+            return err->code;
+    }
+    return 0;
+}
+
 /* The plan as things stand. */
 static int settle_plan(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     int rc;
     if (p->prepared) {
-        cached_plan_unref(p->plan);
-        p->plan = NULL;
         p->prepared->for_cursor |= p->is_cursor;
-        rc = portal_plan(task, s, p->prepared, &p->plan, err);
+        rc = plan_prepared(task, s, p, err);
     } else {
-        rc = settle_made(task, s, p, err);
+        rc = bug_if(p->plan->needs_values, err) ? err->code : settle_made(task, s, p, err);
     }
     if (!rc)
         rc = check_params(task, s, p, err);

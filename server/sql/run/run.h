@@ -23,8 +23,8 @@ struct cached_plan {
     uint32_t key_len;
     struct list_node lru;
     struct exec_plan *exec;
-    uint32_t flags;   /* enum plan_flags */
-    uint16_t command; /* enum plan_command */
+    uint32_t flags;            /* enum plan_flags */
+    uint16_t command;          /* enum plan_command */
     const struct err *refusal; /* of a privilege that its role lacks; NULL: it may run */
     uint32_t n_params;
     const uint32_t *params;
@@ -43,8 +43,12 @@ struct cached_plan {
     uint64_t models_stamp;   /* cost_models.h: 0 = no trained model was asked */
     uint64_t dispute;        /* planner/cost/choice.h */
     bool is_learned;
-    bool serializable;       /* made for that level, or for the others */
-    bool momentary;          /* holds a constant read from the clock ('now'): never shared */
+    bool serializable; /* made for that level, or for the others */
+    bool momentary;    /* holds a constant read from the clock ('now'): never shared */
+    /* It only describes the statement, which is planned for each execution (planner_pruning). */
+    bool needs_values;
+    /* How many such plans were made, and how many of them kept a large share of the partitions. */
+    uint64_t n_custom, n_custom_wide;
 };
 
 struct plan_cache *plan_cache_create(void);
@@ -57,6 +61,11 @@ struct prepared;
  * One reference. */
 int plan_get(struct task *task, struct session *s, struct prepared *p, struct cached_plan **out,
              struct err *err) MUST_CHECK;
+/* Makes a plan for one execution with these parameter values, in place of `described`, which has
+ * needs_values. Returns one reference. */
+int plan_for_values(struct task *task, struct session *s, struct prepared *p,
+                    struct cached_plan *described, const struct datum *values, uint32_t n_values,
+                    struct cached_plan **out, struct err *err) MUST_CHECK;
 /* The plan will be used: its objects cannot change any more. The first one settles parameters and
  * shape; 0A000 when a later one's rows are not what the client was promised. */
 int plan_promise(struct session *s, struct prepared *p, struct cached_plan *plan,
