@@ -132,7 +132,7 @@ int op_plan_source(struct exec *x, const struct plan_source *plan, struct op **o
 struct catalog_op {
     struct op op;
     const struct plan_catalog_scan *plan;
-    struct program filter, object;
+    struct program filter, object, schema, name;
     struct arena arena;
     struct batch **batches;
     uint32_t n, at;
@@ -140,16 +140,29 @@ struct catalog_op {
 };
 
 /* UINT32_MAX: no object can have that OID. */
-static int wanted_object(struct catalog_op *c, uint32_t *oid, struct err *err)
+static int wanted_oid(struct catalog_op *c, struct program *key, uint32_t *oid, struct err *err)
 {
     struct datum d;
-    *oid = 0;
-    if (!c->object.exec)
+    if (!key->exec)
         return 0;
-    int rc = program_scalar(c->op.x, &c->object, &c->arena, &d, err);
+    int rc = program_scalar(c->op.x, key, &c->arena, &d, err);
     bool names = !rc && !d.null && d.u.i64 > 0 && d.u.i64 < UINT32_MAX;
     *oid = names ? (uint32_t)d.u.i64 : UINT32_MAX;
     return rc;
+}
+
+static int wanted_keys(struct catalog_op *c, struct system_keys *keys, struct err *err)
+{
+    struct datum d;
+    if (wanted_oid(c, &c->object, &keys->object, err) ||
+        wanted_oid(c, &c->schema, &keys->schema, err) ||
+        (c->name.exec && program_scalar(c->op.x, &c->name, &c->arena, &d, err)))
+        return err->code;
+    if (c->name.exec)
+        keys->name =
+            d.null ? ""
+                   : arena_strndup(&c->arena, (const char *)view_data(&d.u.bytes), d.u.bytes.len);
+    return 0;
 }
 
 static int next_catalog(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -158,11 +171,11 @@ static int next_catalog(struct op *op, uint32_t rows_max, struct batch **out, st
     if (!c->filled) {
         if (bug_if(!op->x->env.view, err))
             return err->code;
-        uint32_t object;
-        int rc = wanted_object(c, &object, err);
+        struct system_keys keys = {0};
+        int rc = wanted_keys(c, &keys, err);
         if (rc)
             return rc;
-        rc = system_table_scan(op->x->env.view, op->x->env.system, c->plan->table_oid, object,
+        rc = system_table_scan(op->x->env.view, op->x->env.system, c->plan->table_oid, keys,
                                plan_at(&op->x->plan->plan, c->plan->attnums.at, uint32_t),
                                c->plan->attnums.n, &c->arena, op->x->env.account, &c->batches,
                                &c->n, err);
@@ -214,7 +227,13 @@ int op_plan_catalog_scan(struct exec *x, const struct plan_catalog_scan *plan, s
     rc = program_open(x, plan->filter, &c->filter, err);
     if (!rc)
         rc = program_open(x, plan->object, &c->object, err);
+    if (!rc)
+        rc = program_open(x, plan->schema, &c->schema, err);
+    if (!rc)
+        rc = program_open(x, plan->name, &c->name, err);
     op_runs(&c->op, &c->filter);
     op_runs(&c->op, &c->object);
+    op_runs(&c->op, &c->schema);
+    op_runs(&c->op, &c->name);
     return rc;
 }

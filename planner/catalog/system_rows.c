@@ -6,6 +6,7 @@
 
 #include "base/compute.h"
 #include "base/task.h"
+#include "planner/catalog/catalog_lookup.h"
 #include "planner/catalog/system_rows_access.h"
 #include "types/type/array.h"
 
@@ -266,21 +267,81 @@ static const struct {
 
 static const struct {
     uint32_t oid;
-    const char *column;
-} keys[] = {
-    {1247, "oid"},
-    {1249, "attrelid"}, {1259, "oid"},      {2224, "seqrelid"},   {2604, "adrelid"},  {2606, "oid"},
-    {2606, "conrelid"}, {2610, "indrelid"}, {2610, "indexrelid"}, {2618, "ev_class"},
+    bool lists_parts;
+    const char *objects[2], *name, *schema;
+} key_columns[] = {
+    {1247, false, {"oid"}, "typname", "typnamespace"},
+    {1249, true, {"attrelid"}},
+    {1259, false, {"oid"}, "relname", "relnamespace"},
+    {2224, false, {"seqrelid"}},
+    {2604, true, {"adrelid"}},
+    {2606, true, {"oid", "conrelid"}},
+    {2608, true, {"refobjid"}},
+    {2610, true, {"indrelid", "indexrelid"}},
+    {2615, false, {"oid"}, "nspname"},
+    {2618, false, {"ev_class"}},
+    {3456, false, {"oid"}},
+    {12028, false, {NULL}, "viewname"},
+    {12033, false, {NULL}, "tablename"},
+    {12043, true, {NULL}, "tablename"},
 };
 
-bool system_table_key(uint32_t table_oid, int32_t attnum)
+/* The position of the table in key_columns, or -1. */
+static int find_key_columns(uint32_t table_oid)
 {
-    const struct cat_object *table = system_table_object(table_oid);
-    const struct cat_column *c = table ? cat_column_at(table->relation, attnum) : NULL;
-    for (size_t i = 0; c && i < sizeof keys / sizeof *keys; i++)
-        if (keys[i].oid == table_oid && strcmp(keys[i].column, c->name) == 0)
-            return true;
-    return false;
+    for (size_t i = 0; i < sizeof key_columns / sizeof *key_columns; i++)
+        if (key_columns[i].oid == table_oid)
+            return (int)i;
+    return -1;
+}
+
+static bool is_column(const struct cat_column *column, const char *name)
+{
+    return name && strcmp(column->name, name) == 0;
+}
+
+enum system_key system_table_key(uint32_t table_oid, int32_t attnum)
+{
+    int at = find_key_columns(table_oid);
+    const struct cat_column *c =
+        at < 0 ? NULL : cat_column_at(system_table_object(table_oid)->relation, attnum);
+    if (!c)
+        return SYSTEM_KEY_NONE;
+    if (is_column(c, key_columns[at].objects[0]) || is_column(c, key_columns[at].objects[1]))
+        return SYSTEM_KEY_OBJECT;
+    if (is_column(c, key_columns[at].name))
+        return SYSTEM_KEY_NAME;
+    return is_column(c, key_columns[at].schema) ? SYSTEM_KEY_SCHEMA : SYSTEM_KEY_NONE;
+}
+
+bool system_table_has_keys(uint32_t table_oid)
+{
+    return find_key_columns(table_oid) >= 0;
+}
+
+bool system_table_lists_parts(uint32_t table_oid)
+{
+    int at = find_key_columns(table_oid);
+    return at >= 0 && key_columns[at].lists_parts;
+}
+
+const struct cat_object *system_rows_next(const struct system_rows *rows, uint32_t class_oid,
+                                          uint64_t *at)
+{
+    if (rows->name && rows->schema && class_oid)
+        return catalog_view_next_named(rows->view, class_oid, rows->schema, rows->name, at);
+    const struct cat_object *obj;
+    do
+        obj = rows->name     ? catalog_view_next_called(rows->view, rows->name, at)
+              : rows->schema ? catalog_view_next_dependant(rows->view, rows->schema, at)
+                             : catalog_view_next(rows->view, class_oid, at);
+    while (obj && class_oid && obj->class_oid != class_oid);
+    return obj;
+}
+
+bool system_rows_want_name(const struct system_rows *rows, const char *name)
+{
+    return !rows->name || strcmp(rows->name, name) == 0;
 }
 
 static int make_rows(struct system_rows *rows, uint32_t table_oid, struct err *err)
@@ -325,7 +386,7 @@ static struct batch *lay_out(const struct system_rows *rows, uint32_t from, uint
 }
 
 int system_table_scan(const struct catalog_view *view, const struct system_source *source,
-                      uint32_t table_oid, uint32_t object, const uint32_t *attnums,
+                      uint32_t table_oid, struct system_keys keys, const uint32_t *attnums,
                       uint32_t n_attnums, struct arena *arena, struct mem_account *account,
                       struct batch ***batches, uint32_t *n, struct err *err)
 {
@@ -343,7 +404,9 @@ int system_table_scan(const struct catalog_view *view, const struct system_sourc
     struct system_rows rows = {.view = view,
                                .source = source,
                                .relation = table->relation,
-                               .object = object,
+                               .object = keys.object,
+                               .schema = keys.schema,
+                               .name = keys.name,
                                .attnums = attnums,
                                .n_attnums = n_attnums,
                                .slots = slots,

@@ -326,24 +326,30 @@ static void put_collation_version(struct system_rows *rows, const struct collati
                     collator_version_text(collator_version(rules), rows->arena));
 }
 
+static void add_collation(struct system_rows *rows, const struct collation *c)
+{
+    bool icu = collation_is_icu(c->oid);
+    system_row_begin(rows);
+    system_row_int(rows, "oid", c->oid);
+    system_row_text(rows, "collname", arena_strdup(rows->arena, c->name));
+    system_row_int(rows, "collnamespace", c->namespace_oid);
+    system_row_int(rows, "collowner", c->owner);
+    system_row_char(rows, "collprovider", icu ? 'i' : c->locale ? 'c' : 'd');
+    system_row_bool(rows, "collisdeterministic", c->is_deterministic);
+    system_row_int(rows, "collencoding", icu || c->oid < COLLATION_UCS_BASIC ? -1 : 6);
+    system_row_text(rows, "collcollate", icu ? NULL : c->locale);
+    system_row_text(rows, "collctype", icu ? NULL : c->locale);
+    system_row_text(rows, "colliculocale", icu ? c->locale : NULL);
+    put_collation_version(rows, c);
+}
+
 void make_pg_collation(struct system_rows *rows)
 {
     struct collation c;
-    for (uint64_t at = 0; collation_next(rows->view, &at, &c);) {
-        bool icu = collation_is_icu(c.oid);
-        system_row_begin(rows);
-        system_row_int(rows, "oid", c.oid);
-        system_row_text(rows, "collname", arena_strdup(rows->arena, c.name));
-        system_row_int(rows, "collnamespace", c.namespace_oid);
-        system_row_int(rows, "collowner", c.owner);
-        system_row_char(rows, "collprovider", icu ? 'i' : c.locale ? 'c' : 'd');
-        system_row_bool(rows, "collisdeterministic", c.is_deterministic);
-        system_row_int(rows, "collencoding", icu || c.oid < COLLATION_UCS_BASIC ? -1 : 6);
-        system_row_text(rows, "collcollate", icu ? NULL : c.locale);
-        system_row_text(rows, "collctype", icu ? NULL : c.locale);
-        system_row_text(rows, "colliculocale", icu ? c.locale : NULL);
-        put_collation_version(rows, &c);
-    }
+    if (rows->object && collation_get(rows->view, rows->object, &c))
+        add_collation(rows, &c);
+    for (uint64_t at = 0; !rows->object && collation_next(rows->view, &at, &c);)
+        add_collation(rows, &c);
 }
 
 void make_pg_language(struct system_rows *rows)

@@ -13,7 +13,9 @@ struct system_rows {
     const struct catalog_view *view;
     const struct system_source *source;
     const struct cat_relation *relation;
-    uint32_t object; /* only rows about what has this OID are wanted; 0 = all */
+    uint32_t object;  /* only rows about what has this OID are wanted; 0 = all */
+    uint32_t schema;  /* only rows about objects in this schema are wanted; 0 = all */
+    const char *name; /* only rows about objects of this name are wanted; NULL = all */
     const uint32_t *attnums;
     uint32_t n_attnums;
     const int32_t *slots; /* [relation column] place among attnums, -1 = not wanted */
@@ -26,6 +28,12 @@ struct system_rows {
 };
 
 typedef void system_rows_maker(struct system_rows *rows);
+
+/* Iterates over the stored objects that may have the wanted name and schema: all objects of the
+ * class (0: of any class) if neither is given. *at starts at 0. */
+const struct cat_object *system_rows_next(const struct system_rows *rows, uint32_t class_oid,
+                                          uint64_t *at);
+bool system_rows_want_name(const struct system_rows *rows, const char *name);
 
 /* system_rows_partition.c */
 void make_pg_inherits(struct system_rows *rows);
@@ -54,8 +62,8 @@ void add_extension_members(struct system_rows *rows); /* to pg_depend */
 void make_pg_type(struct system_rows *rows);
 void make_pg_enum(struct system_rows *rows);
 /* system_rows_builtin.c */
-system_rows_maker make_pg_proc, make_pg_operator, make_pg_cast, make_pg_opclass,
-    make_pg_opfamily, make_pg_am, make_pg_amop, make_pg_amproc, make_pg_collation, make_pg_language,
+system_rows_maker make_pg_proc, make_pg_operator, make_pg_cast, make_pg_opclass, make_pg_opfamily,
+    make_pg_am, make_pg_amop, make_pg_amproc, make_pg_collation, make_pg_language,
     make_pg_tablespace, make_pg_aggregate, make_pg_get_keywords, make_pg_range;
 
 /* An array or vector value: type TYPE_INT2VECTOR, TYPE_OIDVECTOR (lower bound 0) or an array type.
@@ -65,7 +73,7 @@ void system_row_ints(struct system_rows *rows, const char *column, uint32_t type
 void system_row_texts(struct system_rows *rows, const char *column, const char *const *values,
                       uint32_t n);
 void system_row_privileges(struct system_rows *rows, const char *column, const char *const *values,
-                           uint32_t n); /* aclitem[] */
+                           uint32_t n);                              /* aclitem[] */
 bool system_row_wants(struct system_rows *rows, const char *column); /* for what is dear to make */
 void system_row_char(struct system_rows *rows, const char *column, char value);
 void system_row_bool(struct system_rows *rows, const char *column, bool value);

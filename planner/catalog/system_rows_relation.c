@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_temp.h"
@@ -11,6 +12,7 @@
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/inherit.h"
 #include "planner/catalog/relkind.h"
+#include "planner/catalog/role_predefined.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/rule.h"
 #include "planner/catalog/system_def.h"
@@ -45,11 +47,15 @@ static void visit_relations(struct system_rows *rows, bool with_system, relation
         visit(rows, only);
     if (rows->object)
         return;
-    for (uint32_t i = 0; with_system && i < system_table_count(); i++)
-        visit(rows, system_table_nth(i));
+    for (uint32_t i = 0; with_system && i < system_table_count(); i++) {
+        const struct cat_object *table = system_table_nth(i);
+        if (system_rows_want_name(rows, table->name) &&
+            (!rows->schema || rows->schema == table->namespace_oid))
+            visit(rows, table);
+    }
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_RELATION, &at)))
+    while ((obj = system_rows_next(rows, CLASS_RELATION, &at)))
         if (obj->namespace_oid != OID_PG_CATALOG) /* of large objects: a system table's double */
             visit(rows, obj);
 }
@@ -59,7 +65,8 @@ static void visit_relations(struct system_rows *rows, bool with_system, relation
 static void add_size(struct system_rows *rows, const struct kv_schema *schema, bool table)
 {
     uint64_t n = 0, bytes = 0;
-    if (schema && rows->source && rows->source->size)
+    if (schema && rows->source && rows->source->size &&
+        (system_row_wants(rows, "relpages") || system_row_wants(rows, "reltuples")))
         rows->source->size(rows->source->ctx, schema, &n, &bytes);
     system_row_int(rows, "relpages", (int64_t)((bytes + PAGE_BYTES - 1) / PAGE_BYTES));
     system_row_float(rows, "reltuples", table && !schema ? -1 : (double)n);
@@ -175,7 +182,8 @@ static void add_class(struct system_rows *rows, const struct cat_object *obj)
     if (r->n_options)
         system_row_texts(rows, "reloptions", r->options, r->n_options);
     for (uint32_t i = 0; i < r->n_indexes; i++)
-        add_class_index(rows, obj, &r->indexes[i]);
+        if (system_rows_want_name(rows, r->indexes[i].name))
+            add_class_index(rows, obj, &r->indexes[i]);
 }
 
 void make_pg_class(struct system_rows *rows)
@@ -679,9 +687,51 @@ static void add_object_depends(struct system_rows *rows, const struct cat_object
         add_use(rows, obj, &uses[i]);
 }
 
+/* Adds all dependencies of an object, unless `seen`, a set of OIDs, has it already. */
+static void add_depends_once(struct system_rows *rows, struct hashmap *seen,
+                             const struct cat_object *obj)
+{
+    if (!obj || (obj->relation && obj->relation->system) || role_predefined(obj->oid) ||
+        hashmap_get(seen, &obj->oid, sizeof obj->oid))
+        return;
+    hashmap_put(seen, &obj->oid, sizeof obj->oid, (void *)obj);
+    add_object_depends(rows, obj);
+    if (obj->relation && obj->namespace_oid != OID_PG_CATALOG)
+        add_relation_depends(rows, obj);
+}
+
+/* The rows that refer to rows->object come from the object that it is part of, from that object's
+ * dependants, and from the tables whose foreign keys refer to it. */
+static void add_references(struct system_rows *rows)
+{
+    const struct catalog_view *view = rows->view;
+    const struct cat_object *whole = catalog_view_object(view, rows->object), *obj;
+    whole = whole ? whole : find_relation(view, rows->object);
+    whole = whole ? whole : catalog_type_object(view, rows->object);
+    /* What uses a part of an extension is listed under the extension (catalog_use.h). */
+    uint32_t used[] = {rows->object, whole ? whole->oid : rows->object};
+    if (extension_has(rows->object))
+        used[1] = extension_of(rows->object)->number;
+    struct hashmap seen;
+    hashmap_init(&seen);
+    add_depends_once(rows, &seen, whole);
+    for (int i = 0; i < 1 + (used[1] != used[0]); i++)
+        for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next_dependant(view, used[i], &at));)
+            add_depends_once(rows, &seen, obj);
+    for (uint32_t i = 0; whole && whole->relation && i < whole->relation->n_referenced_by; i++)
+        add_depends_once(rows, &seen, find_relation(view, whole->relation->referenced_by[i]));
+    hashmap_done(&seen);
+    if (whole && whole->class_oid == CLASS_EXTENSION)
+        add_extension_members(rows);
+}
+
 void make_pg_depend(struct system_rows *rows)
 {
     const struct cat_object *obj;
+    if (rows->object) {
+        add_references(rows);
+        return;
+    }
     for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)
         add_object_depends(rows, obj);
     visit_relations(rows, false, add_relation_depends);

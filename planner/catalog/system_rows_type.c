@@ -1,4 +1,6 @@
 /* system_rows_type.c: pg_type, of what is compiled in and of what is stored, and pg_enum. */
+#include <string.h>
+
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/system_def.h"
@@ -89,6 +91,29 @@ static void add_stored(struct system_rows *rows, const struct cat_object *obj, u
     add_type(rows, &array, obj);
 }
 
+static void add_stored_types(struct system_rows *rows, const struct system_rows *wanted)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(wanted, 0, &at));)
+        if (cat_object_type(obj) && system_rows_want_name(wanted, obj->name))
+            add_stored(rows, obj, cat_object_type(obj));
+}
+
+/* An array type is named by an underscore and its element type's name, which is cut if long. */
+static void add_wanted_types(struct system_rows *rows)
+{
+    enum { UNCUT_BYTES_MAX = 59 };
+    struct system_rows wanted = *rows;
+    bool may_be_array = rows->name && rows->name[0] == '_';
+    if (may_be_array && strlen(rows->name) > UNCUT_BYTES_MAX)
+        wanted.name = NULL;
+    add_stored_types(rows, &wanted);
+    if (may_be_array && wanted.name) {
+        wanted.name++;
+        add_stored_types(rows, &wanted);
+    }
+}
+
 void make_pg_type(struct system_rows *rows)
 {
     const struct cat_object *obj = catalog_type_object(rows->view, rows->object);
@@ -99,13 +124,11 @@ void make_pg_type(struct system_rows *rows)
     uint32_t n;
     const struct type_info *t = type_table(&n);
     for (uint32_t i = 0; i < n; i++)
-        if ((!rows->object || rows->object == t[i].oid) &&
+        if ((!rows->object || rows->object == t[i].oid) && system_rows_want_name(rows, t[i].name) &&
             catalog_builtin_schema(rows->view, t[i].oid))
             add_type(rows, &t[i], NULL);
-    for (uint64_t at = 0;
-         !rows->object && !rows->rc && (obj = catalog_view_next(rows->view, 0, &at));)
-        if (cat_object_type(obj))
-            add_stored(rows, obj, cat_object_type(obj));
+    if (!rows->object)
+        add_wanted_types(rows);
 }
 
 void make_pg_enum(struct system_rows *rows)

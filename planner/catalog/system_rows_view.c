@@ -28,11 +28,14 @@ static const char *schema_of(struct system_rows *rows, const struct cat_object *
 static const struct cat_object *next_relation(struct system_rows *rows, uint32_t *system_at,
                                               uint64_t *at)
 {
-    if (*system_at < system_table_count())
-        return system_table_nth((*system_at)++);
     const struct cat_object *obj;
+    while (*system_at < system_table_count()) {
+        obj = system_table_nth((*system_at)++);
+        if (system_rows_want_name(rows, obj->name))
+            return obj;
+    }
     do /* those of large objects are doubles of system tables */
-        obj = catalog_view_next(rows->view, CLASS_RELATION, at);
+        obj = system_rows_next(rows, CLASS_RELATION, at);
     while (obj && obj->namespace_oid == OID_PG_CATALOG);
     return obj;
 }
@@ -68,8 +71,7 @@ void make_pg_tables(struct system_rows *rows)
 void make_pg_matviews(struct system_rows *rows)
 {
     const struct cat_object *obj;
-    for (uint64_t at = 0;
-         !rows->rc && (obj = catalog_view_next(rows->view, CLASS_RELATION, &at));) {
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(rows, CLASS_RELATION, &at));) {
         if (cat_relkind(obj->relation) != 'm')
             continue;
         struct buf text = {0};
@@ -89,7 +91,7 @@ void make_pg_views(struct system_rows *rows)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_RELATION, &at))) {
+    while ((obj = system_rows_next(rows, CLASS_RELATION, &at))) {
         if (obj->relation->kind != 'v')
             continue;
         struct buf text = {0};
@@ -109,7 +111,7 @@ void make_pg_indexes(struct system_rows *rows)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_RELATION, &at))) {
+    while ((obj = system_rows_next(rows, CLASS_RELATION, &at))) {
         for (uint32_t i = 0; i < obj->relation->n_indexes; i++) {
             const struct cat_index *x = &obj->relation->indexes[i];
             struct buf text = {0};
@@ -251,6 +253,8 @@ void make_pg_database(struct system_rows *rows)
 
 static void add_namespace(struct system_rows *rows, uint32_t oid, const char *name, uint32_t owner)
 {
+    if (rows->object && rows->object != oid)
+        return;
     system_row_begin(rows);
     system_row_int(rows, "oid", oid);
     system_row_text(rows, "nspname", name);
@@ -263,8 +267,10 @@ void make_pg_namespace(struct system_rows *rows)
     add_namespace(rows, OID_PG_CATALOG, "pg_catalog", OID_ROLE_CAIRN);
     add_namespace(rows, OID_INFORMATION_SCHEMA, "information_schema", OID_ROLE_CAIRN);
     uint64_t at = 0;
-    const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_NAMESPACE, &at)))
+    const struct cat_object *obj = catalog_view_object(rows->view, rows->object);
+    if (obj && obj->class_oid == CLASS_NAMESPACE)
+        add_namespace(rows, obj->oid, obj->name, obj->owner);
+    while (!rows->object && (obj = system_rows_next(rows, CLASS_NAMESPACE, &at)))
         add_namespace(rows, obj->oid, obj->name, obj->owner);
 }
 
@@ -309,7 +315,7 @@ void make_pg_stat_all_indexes(struct system_rows *rows)
 {
     uint64_t at = 0;
     const struct cat_object *obj;
-    while ((obj = catalog_view_next(rows->view, CLASS_RELATION, &at))) {
+    while ((obj = system_rows_next(rows, CLASS_RELATION, &at))) {
         for (uint32_t i = 0; i < obj->relation->n_indexes; i++) {
             system_row_begin(rows);
             system_row_int(rows, "relid", obj->oid);

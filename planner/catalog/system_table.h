@@ -41,13 +41,30 @@ void system_row_float(struct system_rows *rows, const char *column, double value
 /* A value already in its type's memory form (arrays, timestamps). */
 void system_row_datum(struct system_rows *rows, const char *column, const struct datum *value);
 
-/* Does this column name a relation, an index or a constraint, whose rows can be made alone? */
-bool system_table_key(uint32_t table_oid, int32_t attnum);
+/* The columns by which the rows of a system table can be looked up. */
+enum system_key {
+    SYSTEM_KEY_NONE,
+    SYSTEM_KEY_OBJECT, /* the OID of an object, an index or a constraint */
+    SYSTEM_KEY_NAME,
+    SYSTEM_KEY_SCHEMA, /* the OID of a schema */
+    SYSTEM_KEY_COUNT
+};
+enum system_key system_table_key(uint32_t table_oid, int32_t attnum);
+bool system_table_has_keys(uint32_t table_oid);
+/* Whether the table has several rows for one object, such as one for each column. */
+bool system_table_lists_parts(uint32_t table_oid);
 
-/* All rows as batches with exactly the columns `attnums`; *batches is an array of *n owned batches
- * (batch_destroy each), in arena. object > 0: the rows whose key column has that OID suffice. */
+/* Values of the key columns; 0 and NULL stand for any value. A scan returns at least the rows that
+ * have them, and may return others. */
+struct system_keys {
+    uint32_t object, schema;
+    const char *name;
+};
+
+/* The rows as batches with exactly the columns `attnums`; *batches is an array of *n owned batches
+ * (batch_destroy each), in arena. */
 int system_table_scan(const struct catalog_view *view, const struct system_source *source,
-                      uint32_t table_oid, uint32_t object, const uint32_t *attnums,
+                      uint32_t table_oid, struct system_keys keys, const uint32_t *attnums,
                       uint32_t n_attnums, struct arena *arena, struct mem_account *account,
                       struct batch ***batches, uint32_t *n, struct err *err) MUST_CHECK;
 

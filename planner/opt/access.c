@@ -13,9 +13,8 @@
 #include "base/optimization.h"
 #include "planner/bind/collate.h"
 #include "planner/catalog/index_kind.h"
-#include "planner/catalog/system_table.h"
 
-enum { SPANS_MAX = 65536, SYSTEM_ROWS = 200, PARTS_MAX = 32 };
+enum { SPANS_MAX = 65536, PARTS_MAX = 32 };
 
 /* ---- matching an index ---- */
 
@@ -715,52 +714,14 @@ static struct pnode *try_guarded(struct planner *p, const struct search *s, stru
     return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
 }
 
-/* What a system table is asked about by OID is found by its OID, as if by an index. */
-static void find_object(struct planner *p, struct rel *rel, struct pnode *n)
-{
-    struct search s = {.rel = rel, .n_terms = n->n_terms, .terms = n->terms};
-    read_bounds(p, &s);
-    for (uint32_t i = 0; i < s.n_bounds && !n->n_spans; i++) {
-        const struct bound *b = &s.bounds[i];
-        if (b->op != STRATEGY_EQ || !b->column || !b->value || b->each || b->may_fail ||
-            !system_table_key(rel->object->oid, b->column->attnum))
-            continue;
-        n->spans = arena_new(p->arena, struct pspan);
-        n->spans->eq = arena_new(p->arena, struct expr *);
-        *n->spans->eq = b->value;
-        n->n_spans = n->spans->n_eq = 1;
-    }
-}
-
-static int plan_system(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
-                       struct pnode **out)
-{
-    struct pnode *n = node_new(p, PLAN_OP_CATALOG_SCAN, NULL, NULL);
-    n->rel = rel;
-    n->ids = arena_array(p->arena, uint32_t, rel->n_columns + 1);
-    n->outs = arena_array(p->arena, struct expr *, rel->n_columns + 1);
-    for (uint32_t i = 0; i < rel->n_columns; i++)
-        if (p->used[rel->number][i / 64] >> (i % 64) & 1)
-            add_scan_column(n, (uint32_t)rel->columns[i].attnum, rel_expr(p, rel, i));
-    if (n->n_outs == 0)
-        add_scan_column(n, (uint32_t)rel->columns[0].attnum, rel_expr(p, rel, 0));
-    n->scanned = SYSTEM_ROWS;
-    n->terms = terms;
-    n->n_terms = n_terms;
-    find_object(p, rel, n);
-    n->rows = n->scanned * terms_selectivity(p, terms, n_terms);
-    n->rows = n->rows < 1 ? 1 : n->rows;
-    node_price(p, n);
-    *out = n;
-    return 0;
-}
-
 int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
              const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err)
 {
     const struct cat_relation *r = rel->object->relation;
-    if (r->system)
-        return plan_system(p, rel, terms, n_terms, out);
+    if (r->system) {
+        *out = plan_system_scan(p, rel, terms, n_terms);
+        return 0;
+    }
     struct search s = {.rel = rel,
                        .n_terms = n_terms,
                        .terms = order_terms(p, terms, n_terms),

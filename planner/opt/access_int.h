@@ -4,6 +4,7 @@
  *     access_value.c  their values, in the types of those
  *     access.c        spans of the table and of ordered indexes; the choice
  *     access_keys.c   inverted indexes, and OR over several indexes
+ *     access_system.c scans of system tables
  *     access_index.c  what an index's definition means for a query; partial indexes
  */
 #ifndef CAIRN_PLANNER_OPT_ACCESS_INT_H
@@ -86,6 +87,11 @@ void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel);
  * are true; NULL: no index is bounded by the first n_own of them. */
 struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
                             uint32_t n_terms, uint32_t n_own);
+
+/* ---- access_system.c ---- */
+
+struct pnode *plan_system_scan(struct planner *p, struct rel *rel, struct expr **terms,
+                               uint32_t n_terms);
 
 /* ---- access_keys.c ---- */
 

@@ -1,5 +1,6 @@
 #include "planner/opt/again.h"
 
+#include "planner/catalog/system_table.h"
 #include "planner/opt/partitioned.h"
 
 enum { TABLES_MAX = 64 }; /* each way to join it makes a plan */
@@ -27,6 +28,8 @@ uint32_t count_tables_again(const struct planner *p, const struct rel *rel)
     uint32_t n = 0;
     if (rel->lock)
         return 0;
+    if (rel->kind == REL_TABLE && rel->object->relation->system)
+        return system_table_has_keys(rel->object->oid);
     if (rel->kind == REL_SUBQUERY &&
         !(query_traits(p->b, rel->query) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
         n = count_arms(p, rel->query, 0);

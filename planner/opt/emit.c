@@ -3,6 +3,7 @@
 
 #include "base/optimization.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/system_table.h"
 #include "planner/cost/cost.h"
 #include "planner/opt/emit_index.h"
 #include "planner/opt/given_rows.h"
@@ -243,8 +244,12 @@ static int emit_catalog_scan(struct planner *p, struct pnode *n, plan_off *out, 
     emit_base(p, n, NULL, &s.op);
     s.attnums = plan_put_list(&p->pb, n->ids, n->n_ids);
     int rc = emit_filter_terms(p, n->own ? n->own : n, NULL, n, &s.filter, err);
-    if (rc == 0 && n->n_spans)
-        rc = emit_one(p, NULL, n->spans->eq[0], &s.object, err);
+    plan_off *keys[] = {[SYSTEM_KEY_OBJECT] = &s.object,
+                        [SYSTEM_KEY_NAME] = &s.name,
+                        [SYSTEM_KEY_SCHEMA] = &s.schema};
+    for (int key = SYSTEM_KEY_OBJECT; rc == 0 && n->catalog_keys && key < SYSTEM_KEY_COUNT; key++)
+        if (n->catalog_keys[key])
+            rc = emit_one(p, NULL, n->catalog_keys[key], keys[key], err);
     if (rc == 0)
         *out = plan_put(&p->pb, &s, sizeof s);
     return rc;
@@ -923,8 +928,8 @@ int emit_plan(struct planner *p, struct query *q, struct pnode *root, struct pla
                             .catalog_version = catalog_version(p->opt->view->catalog)};
     h.flags = (p->writes || dml ? 0 : PLAN_READ_ONLY) |
               (!dml || q->n_returning ? PLAN_RETURNS_ROWS : 0) |
-              (p->is_volatile ? PLAN_VOLATILE : 0) |
-              (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) | p->b->first_lock * PLAN_FIRST_LOCK;
+              (p->is_volatile ? PLAN_VOLATILE : 0) | (p->b->calls_stable ? PLAN_CALLS_STABLE : 0) |
+              p->b->first_lock * PLAN_FIRST_LOCK;
     h.fragments = plan_put_list(&p->pb, p->fragments, p->n_fragments);
     h.subplans = plan_put_list(&p->pb, p->subplans, p->n_subplans);
     h.schemas = emit_schemas(p);

@@ -17,6 +17,9 @@ struct column_facts {
     struct stat_column stats; /* without a sample: nothing but `distinct` */
 };
 bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out);
+/* The assumed number of distinct values of a key column of a system table (access_system.c), or 0
+ * for any other expression. */
+double system_key_distinct(const struct planner *p, const struct expr *e);
 
 /* A comparison of a table's column with a value. */
 struct comparison {

@@ -51,6 +51,10 @@ static double key_share(struct planner *p, const struct join_size *j, uint32_t k
         return columns_share(&l, &r);
     if (knows_l || knows_r)
         return 1 / (knows_l ? l.distinct : r.distinct);
+    double in_catalog =
+        fmax(system_key_distinct(p, j->left_keys[k]), system_key_distinct(p, j->right_keys[k]));
+    if (in_catalog > 0)
+        return 1 / in_catalog;
     return 1 / fmax(k ? 10 : fmin(j->left, j->right), 1);
 }
 

@@ -40,6 +40,7 @@ static int plan_table(struct planner *p, struct rel *rel, struct expr **terms, u
 {
     int rc = plan_rel(p, rel, terms, n_terms, order, n_order, &out->node, err);
     out->rel = rel->object->relation->system ? NULL : rel;
+    out->again = rel->object->relation->system ? rel : NULL;
     out->risk = rc ? 0 : price_marks(p, rows_covered(out->node));
     out->leads = !rc && p->limit && out->node->n_order;
     out->terms = terms;

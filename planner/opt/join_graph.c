@@ -80,8 +80,9 @@ static struct key_class *enter(struct planner *p, struct join_graph *graph, uint
         return c;
     c = graph->classes[graph->n_classes++] = arena_new(p->arena, struct key_class);
     c->units = (uint64_t)1 << unit;
-    c->members[unit] = (struct member){
-        column, column_facts_of(p, column, &facts) ? facts.distinct : graph->rows[unit]};
+    double distinct =
+        column_facts_of(p, column, &facts) ? facts.distinct : system_key_distinct(p, column);
+    c->members[unit] = (struct member){column, distinct > 0 ? distinct : graph->rows[unit]};
     return c;
 }
 

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/optimization.h"
+#include "planner/catalog/system_table.h"
 #include "planner/opt/again.h"
 #include "planner/opt/given_rows.h"
 #include "planner/opt/join_int.h"
@@ -440,6 +441,19 @@ static bool ends_early(const struct unit *l, const struct unit *r, const struct 
            (*ask->terms)->args[0]->op == EXPR_COLUMN && (*ask->terms)->args[1]->op == EXPR_COLUMN;
 }
 
+/* A system table that no outer value is a key of would be generated again for each outer row. */
+static bool repeats_catalog_scan(const struct pnode *n)
+{
+    while (n->child[0])
+        n = n->child[0];
+    if (n->kind != PLAN_OP_CATALOG_SCAN)
+        return false;
+    for (int key = 0; n->catalog_keys && key < SYSTEM_KEY_COUNT; key++)
+        if (n->catalog_keys[key] && (expr_traits(n->catalog_keys[key]) & EXPR_HAS_OUTER))
+            return false;
+    return true;
+}
+
 /* The table is planned as if the values of the left row were parameters. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
                                 const struct join_ask *ask, double rows)
@@ -467,7 +481,7 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     p->offset = offset;
     if (!rc && is_short)
         fed.node->cost = cost_of_part(fed.node, BATCH_ROWS);
-    if (rc ||
+    if (rc || repeats_catalog_scan(fed.node) ||
         !OPTIMIZATION_CHOOSES(lookup_join, fed.node->cost + price_marks(p, rows_covered(fed.node)) <
                                                unit_score(r))) {
         p->b->n_outer = slots;

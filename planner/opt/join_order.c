@@ -80,11 +80,17 @@ static double score_unasked(const struct unit *u)
     return u->asks_last ? u->node->child[0]->cost : unit_score(u);
 }
 
+static bool may_be_looked_up(const struct unit *u)
+{
+    return u->rel ||
+           (u->again && u->again->kind == REL_TABLE && u->again->object->relation->system);
+}
+
 /* A table that is looked up is not read; everything else is. */
 static double least_score(const struct unit *l, const struct unit *r)
 {
     double a = score_unasked(l), b = score_unasked(r);
-    return l->rel && r->rel ? 0 : l->rel ? b : r->rel ? a : a + b;
+    return (may_be_looked_up(l) ? 0 : a) + (may_be_looked_up(r) ? 0 : b);
 }
 
 static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct rivals *rivals,

@@ -69,7 +69,9 @@ struct pnode {
     uint8_t lock, wait;
     bool through;           /* LOOKUP_JOIN: the index gives the table's keys, that the columns */
     struct psearch *search; /* KEY_SCAN */
-    uint32_t entries_max;   /* EITHER */
+    /* CATALOG_SCAN: the value of each enum system_key, or NULL. NULL: all rows are generated. */
+    struct expr **catalog_keys;
+    uint32_t entries_max; /* EITHER */
 
     /* PROJECT: outs. VALUES: rows. FUNCTION_SCAN: rel. */
     struct expr **rows_exprs;

@@ -173,9 +173,8 @@ static bool check_scan(struct check *c, const struct plan_scan *s)
 {
     if (s->schema >= c->head->schemas.n || !has_list(c, s->columns) ||
         !has_structs(c, s->spans, sizeof(struct plan_span)) ||
-        !has_structs(c, s->tests, sizeof(struct plan_test)) ||
-        !has_key_parts(c, s->key) || !has_program(c, s->filter) ||
-        s->columns.n + (s->with_key ? 1u : 0u) != s->op.n_cols)
+        !has_structs(c, s->tests, sizeof(struct plan_test)) || !has_key_parts(c, s->key) ||
+        !has_program(c, s->filter) || s->columns.n + (s->with_key ? 1u : 0u) != s->op.n_cols)
         return false;
     for (uint32_t i = 0; i < s->spans.n; i++) {
         const struct plan_span *span =
@@ -221,7 +220,7 @@ static bool check_parts(struct check *c, const struct plan_op *op, uint32_t left
     case PLAN_OP_CATALOG_SCAN: {
         const struct plan_catalog_scan *s = (const struct plan_catalog_scan *)op;
         return has_list(c, s->attnums) && has_program(c, s->filter) && has_program(c, s->object) &&
-               s->attnums.n == op->n_cols;
+               has_program(c, s->schema) && has_program(c, s->name) && s->attnums.n == op->n_cols;
     }
     case PLAN_OP_VALUES: {
         const struct plan_values *v = (const struct plan_values *)op;

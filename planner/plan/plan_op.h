@@ -84,7 +84,7 @@ struct plan_catalog_scan {
     uint32_t table_oid;
     struct plan_list attnums; /* one per output column */
     plan_off filter;
-    plan_off object; /* an OID: only what it names is looked at (system_table_key); 0 = all */
+    plan_off object, schema, name; /* the values of struct system_keys; 0 = any value */
 };
 
 /* Rows pushed from outside (COPY FROM): batches of the operator's columns come from exec's source

@@ -91,8 +91,9 @@ static uint32_t scan(struct fixture *f, uint32_t oid, uint32_t object, const uin
 {
     uint32_t n_batches;
     struct err err = {0};
-    assert_int_equal(system_table_scan(&f->view, NULL, oid, object, attnums, n, arena, NULL,
-                                       batches, &n_batches, &err),
+    struct system_keys keys = {.object = object};
+    assert_int_equal(system_table_scan(&f->view, NULL, oid, keys, attnums, n, arena, NULL, batches,
+                                       &n_batches, &err),
                      0);
     return n_batches;
 }
