@@ -11,7 +11,7 @@
 struct datum;
 
 bool partition_hash_knows(uint32_t type);
-/* Combines the hash of a key's earlier parts, 0 at first, with its next part. A null adds nothing. */
+/* Combines the hash of a key's earlier parts (0 at first) with its next part, unless it is null. */
 uint64_t partition_hash_add(uint64_t hash, uint32_t type, const struct datum *value);
 
 #endif
