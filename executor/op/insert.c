@@ -196,16 +196,28 @@ static int return_rows(struct insert_op *ins, const struct batch *rows, bool upd
     return batch_queue_push(ins->op.x, &ins->out, &with, "INSERT", err);
 }
 
-/* False: this statement wrote the row before. */
-static bool touch_key(struct insert_op *ins, struct bytes_view key, struct arena *arena)
+/* Returns false if this statement has already written the row. With `note`, it counts as written. */
+static bool touch_key(struct insert_op *ins, struct bytes_view key, bool note, struct arena *arena)
 {
     struct vec keys;
     struct datum d = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
     bool added = true;
     vec_alloc(&keys, PHYS_BYTES, 1, arena);
     vec_put(&keys, 0, &d, arena);
-    writers_claim(ins->op.x, ins->target.plan->table_oid, &keys, 1, &added, true);
+    writers_claim(ins->op.x, ins->target.plan->table_oid, &keys, 1, &added, note);
     return added;
+}
+
+/* Rows that were inserted or updated here may not be updated again by the same statement. */
+static int touch_rows(struct insert_op *ins, const struct batch *written, struct err *err)
+{
+    struct batch *rows = batch_slice(ins->op.x, written, 0, batch_count(written));
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
+    int rc = target_keys(&ins->target, 0, rows, NULL, keys, rows->arena, err);
+    for (uint32_t i = 0; rc == 0 && i < rows->n_rows; i++)
+        (void)touch_key(ins, keys[i], true, rows->arena);
+    batch_destroy(rows);
+    return rc;
 }
 
 static int replace_existing(struct insert_op *ins, struct batch *old, const struct bytes_view *key,
@@ -216,11 +228,14 @@ static int replace_existing(struct insert_op *ins, struct batch *old, const stru
     int rc = t->triggers ? triggers_before(t, old, key, new_row, &live, err) : 0;
     if (rc || !live)
         return rc;
+    (void)touch_key(ins, *key, true, old->arena);
     rc = target_complete(t, new_row, err);
     if (rc == 0)
         rc = target_check_untouched(t, old, key, "updated", err);
     if (rc == 0)
         rc = target_replace(t, old, new_row, err);
+    if (rc == 0 && (ins->lock == KV_LOCK_UPDATE || t->triggers)) /* It may have a new key. */
+        rc = touch_rows(ins, new_row, err);
     if (rc == 0)
         rc = after_queue_add_rows(t, old, new_row, err);
     if (rc == 0)
@@ -242,7 +257,7 @@ static int update_existing(struct insert_op *ins, struct batch *rows, uint32_t r
     *gone = !rc && !old;
     if (rc || !old)
         return rc;
-    if (!touch_key(ins, key, old->arena)) {
+    if (!touch_key(ins, key, false, old->arena)) {
         batch_destroy(old);
         err_set(err, ERR_CARDINALITY_VIOLATION,
                 "ON CONFLICT DO UPDATE command cannot affect row a second time");
@@ -302,18 +317,6 @@ static int fetch_existing(struct insert_op *ins, struct batch *rows, uint32_t ro
 }
 
 /* ---- pulling ---- */
-
-/* Rows inserted here may not be updated by the same statement either. */
-static int touch_rows(struct insert_op *ins, const struct batch *written, struct err *err)
-{
-    struct batch *rows = batch_slice(ins->op.x, written, 0, batch_count(written));
-    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, rows->n_rows + 1);
-    int rc = target_keys(&ins->target, 0, rows, NULL, keys, rows->arena, err);
-    for (uint32_t i = 0; rc == 0 && i < rows->n_rows; i++)
-        (void)touch_key(ins, keys[i], rows->arena);
-    batch_destroy(rows);
-    return rc;
-}
 
 /* DO NOTHING under REPEATABLE READ: 40001 when the snapshot does not show the row that is in the
  * way. That is what locking it would say; the lock is not kept. */
