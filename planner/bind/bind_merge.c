@@ -218,8 +218,6 @@ int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query
     q->shares = true;
     q->merge = arena_new(b->arena, struct merge);
     q->merge->chosen = make_chosen(b);
-    q->merge->slot = b->n_ctes;
-    b->n_ctes += MERGE_SLOTS;
     int rc = stmt->with ? bind_with(b, &m.both, stmt->with, err) : 0;
     if (rc == 0)
         rc = check_reachable(&m, err);

@@ -159,12 +159,10 @@ struct on_conflict {
 
 /* MERGE: FROM joins source and target, `recheck` is that join's condition, `set_exprs` what its
  * UPDATEs write and `targets` what its INSERTs do. */
-enum { MERGE_SLOTS = 3 }; /* spools: of the rows with their choice, and of two writers */
 struct merge {
     struct expr *choice;                      /* number of the WHEN a row takes; 0: no action */
     struct expr *chosen;                      /* the column that holds it */
     struct expr *deletes, *updates, *inserts; /* conditions on `chosen`; NULL: no such action */
-    uint32_t slot;                            /* the first */
 };
 
 /* One of the statements that rules have made of one (planner/rule_plan.h). */
