@@ -110,6 +110,13 @@ static struct datum describe(struct frame *f, enum pl_trigger_var var,
     }
 }
 
+/* The system column of NEW or OLD. A row that is not stored yet belongs to no table. */
+static void set_tableoid(struct slot *slot, bool has_row, uint32_t table_oid)
+{
+    slot->value = (struct value){datum_i64(table_oid), TYPE_OID, -1};
+    slot->value.datum.null = !has_row;
+}
+
 static int set_variables(struct frame *f, const struct cat_object *trigger,
                          const struct trigger_call *call, struct err *err)
 {
@@ -129,6 +136,11 @@ static int set_variables(struct frame *f, const struct cat_object *trigger,
     if ((call->old || call->new_row) && call->n_columns != slots[PL_TG_NEW].shape->n)
         return err_set(err, ERR_OBJECT_IN_USE,
                        "table \"%s\" was altered while it had pending trigger events", table->name);
+    uint32_t type = trigger->trigger->type;
+    set_tableoid(&f->row_tableoids[PL_TG_NEW], call->new_row != NULL,
+                 type & (TRIGGER_BEFORE | TRIGGER_INSTEAD) ? 0 : table->oid);
+    set_tableoid(&f->row_tableoids[PL_TG_OLD], call->old != NULL,
+                 type & TRIGGER_INSTEAD ? 0 : table->oid);
     uint32_t rows_type = array_type_of(cat_object_type(table));
     f->tables[0] =
         (struct transition_table){trigger->trigger->old_table, rows_type, call->old_table};

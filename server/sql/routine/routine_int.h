@@ -126,6 +126,7 @@ struct frame {
     const struct pl_stmt *flow_to;
     const struct caught *caught;
     struct transition_table tables[2];
+    struct slot row_tableoids[2]; /* NEW.tableoid and OLD.tableoid of a trigger */
     const struct slot *returned; /* RETURN NEW: holds the result in place of its own slot */
     uint64_t row_count;
     uint32_t steps;

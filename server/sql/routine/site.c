@@ -53,6 +53,13 @@ static void add_variable(struct finding *finding, const struct ast_list *names, 
     struct prepared *pr = finding->site->prepared;
     struct slot *slot = &finding->f->slots[var];
     int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
+    uint32_t trigger_row = var - finding->f->routine->pl.first_trigger_var;
+    if (field_name && field < 0 && finding->f->routine->is_trigger && trigger_row <= PL_TG_OLD &&
+        strcmp(field_name, "tableoid") == 0) {
+        slot = &finding->f->row_tableoids[trigger_row];
+        field_name = NULL;
+        needs_shape = false;
+    }
     uint32_t param = field < 0 && var < finding->highest ? var : finding->highest;
     const struct site_param *params = finding->site->params;
     while (param >= finding->highest && param < pr->n_types &&
