@@ -8,6 +8,7 @@
 #include "planner/catalog/routine_def.h"
 #include "server/sql/routine/routine_int.h"
 #include "server/sql/run/cascade_order.h"
+#include "server/sql/run/deferred_events.h"
 #include "server/sql/run/step.h"
 
 /* ---- the function ---- */
@@ -203,13 +204,11 @@ static int run_trigger(struct task *task, struct session *s, struct trigger_call
 
 /* ---- deferred ---- */
 
-/* A rollback needs not know of these: one counts as long as the statement that made it does, and
- * has fired as long as the moment of that does. */
-struct deferred_event {
-    struct deferred_event *next;
+/* It counts as long as the statement that queued it has not been rolled back. */
+struct deferred_trigger {
+    struct deferred_event event;
     struct trigger_call call;
     struct kv_txn_id txn;
-    uint32_t fired_seq; /* 0: never */
 };
 
 static struct datum *keep_row(struct arena *arena, const struct datum *row, uint32_t n)
@@ -220,54 +219,43 @@ static struct datum *keep_row(struct arena *arena, const struct datum *row, uint
     return kept;
 }
 
-static int defer(struct session *s, const struct trigger_call *call, struct err *err)
-{
-    struct session_txn *t = &s->txn;
-    struct deferred_event *e = arena_new(&t->arena, struct deferred_event);
-    e->call = *call;
-    e->call.old = keep_row(&t->arena, call->old, call->n_columns);
-    e->call.new_row = keep_row(&t->arena, call->new_row, call->n_columns);
-    e->txn = kv_txn_id_of(t->kv);
-    *(t->deferred_last ? &t->deferred_last->next : &t->deferred_first) = e;
-    t->deferred_last = e;
-    return mem_check(t->arena.account, err);
-}
-
 static bool is_deferred(const struct session *s, const struct cat_object *trigger)
 {
     return trigger && trigger->trigger->deferrable &&
            constraint_is_deferred(s, trigger->oid, trigger->trigger->initially_deferred);
 }
 
-static bool is_rolled_back(const struct kv_read *now, uint32_t seq)
+static bool is_pending(struct session *s, const struct deferred_trigger *e)
 {
-    uint32_t n = now->n_void;
-    while (n && now->voided[n - 1].from > seq)
-        n--;
-    return n && seq < now->voided[n - 1].to;
+    return s->txn.kv && kv_txn_id_of(s->txn.kv).number == e->txn.number &&
+           !deferred_events_is_void(s, e->call.read_seq);
 }
 
-static bool is_pending(struct session *s, const struct deferred_event *e)
+static bool is_event_deferred(struct session *s, const struct deferred_event *event)
 {
-    if (!s->txn.kv || kv_txn_id_of(s->txn.kv).number != e->txn.number)
-        return false;
-    struct kv_read now = kv_read_now(s->txn.kv, &(struct kv_read){0});
-    return !is_rolled_back(&now, e->call.read_seq) &&
-           (!e->fired_seq || is_rolled_back(&now, e->fired_seq));
+    const struct deferred_trigger *e = (const struct deferred_trigger *)event;
+    return is_deferred(s, catalog_view_object(&s->view, e->call.trigger_oid));
 }
 
-int triggers_settle(struct task *task, struct session *s, bool at_commit, struct err *err)
+static int fire_deferred(struct task *task, struct session *s, struct deferred_event *const *events,
+                         uint32_t count, struct err *err)
 {
-    int rc = s->txn.deferred_first ? session_view_refresh(task, s, err) : 0;
-    for (struct deferred_event *e = s->txn.deferred_first; e && !rc; e = e->next) {
-        task_tick(task, 1);
-        if (!is_pending(s, e) ||
-            (!at_commit && is_deferred(s, catalog_view_object(&s->view, e->call.trigger_oid))))
-            continue;
-        e->fired_seq = kv_savepoint(s->txn.kv);
-        rc = run_trigger(task, s, &e->call, err);
-    }
-    return rc;
+    struct deferred_trigger *e = (struct deferred_trigger *)events[0];
+    return is_pending(s, e) ? run_trigger(task, s, &e->call, err) : 0;
+}
+
+static const struct deferred_kind trigger_kind = {1, is_event_deferred, fire_deferred};
+
+static int defer(struct session *s, const struct trigger_call *call, struct err *err)
+{
+    struct session_txn *t = &s->txn;
+    struct deferred_trigger *e = arena_new(&t->arena, struct deferred_trigger);
+    e->call = *call;
+    e->call.old = keep_row(&t->arena, call->old, call->n_columns);
+    e->call.new_row = keep_row(&t->arena, call->new_row, call->n_columns);
+    e->txn = kv_txn_id_of(t->kv);
+    t->deferred_trigger_count++;
+    return deferred_events_add(s, &e->event, &trigger_kind, err);
 }
 
 int routine_check_unused(struct session *s, const struct cat_object *table, const char *what,
@@ -280,7 +268,10 @@ int routine_check_unused(struct session *s, const struct cat_object *table, cons
                     err, ERR_OBJECT_IN_USE,
                     "cannot %s \"%s\" because it is being used by active queries in this session",
                     what, table->name);
-    for (const struct deferred_event *e = s->txn.deferred_first; e; e = e->next) {
+    for (const struct deferred_event *next = deferred_events_first(s); next; next = next->next) {
+        if (next->kind != &trigger_kind)
+            continue;
+        const struct deferred_trigger *e = (const struct deferred_trigger *)next;
         const struct cat_object *trigger = catalog_view_object(&s->view, e->call.trigger_oid);
         if (trigger && trigger->parent_oid == table->oid && is_pending(s, e))
             return err_set(err, ERR_OBJECT_IN_USE,

@@ -41,9 +41,6 @@ int routine_call_infer(struct session *s, struct prepared *p, struct err *err) M
 /* At CREATE: is the body one that can run? An error's position counts in `statement`. */
 int routine_check(struct task *task, struct session *s, const struct cat_object *function,
                   const char *statement, struct err *err) MUST_CHECK;
-/* Fires the constraint triggers that were put off: all, or those that are not deferred any more. */
-int triggers_settle(struct task *task, struct session *s, bool at_commit,
-                    struct err *err) MUST_CHECK;
 /* 55006 if a statement around the present one uses the table, or a trigger of it waits.
  * what: "DROP TABLE". */
 int routine_check_unused(struct session *s, const struct cat_object *table, const char *what,

@@ -10,10 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hashmap.h"
 #include "base/stack.h"
 #include "planner/catalog/partition.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/run/deferred_events.h"
 #include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/run.h"
@@ -33,7 +35,7 @@ struct foreign_modes {
 };
 
 struct foreign_wait {
-    struct foreign_wait *next;
+    struct deferred_event event;
     uint32_t child_oid, constraint_oid;
     bool reverse;
     uint32_t n;
@@ -209,26 +211,6 @@ static bool waits(const struct session *s, const struct cat_constraint *c)
     return constraint_is_deferred(s, c->oid, c->initially_deferred);
 }
 
-static void remember(struct session *s, const struct exec_foreign *e)
-{
-    struct session_txn *t = &s->txn;
-    struct foreign_wait *w = arena_new(&t->arena, struct foreign_wait);
-    struct datum *key = arena_array(&t->arena, struct datum, e->n);
-    *w = (struct foreign_wait){.child_oid = e->child_oid,
-                               .constraint_oid = e->constraint_oid,
-                               .reverse = e->reverse,
-                               .n = e->n,
-                               .types = arena_memdup(&t->arena, e->types, e->n * sizeof *e->types),
-                               .key = key};
-    for (uint32_t i = 0; i < e->n; i++)
-        key[i] = datum_copy(&e->key[i], &t->arena);
-    if (t->foreign_last)
-        t->foreign_last->next = w;
-    else
-        t->foreign_first = w;
-    t->foreign_last = w;
-}
-
 static int count_rows(void *ctx, struct batch *batch, struct err *err)
 {
     *(uint64_t *)ctx += batch_count(batch);
@@ -343,46 +325,70 @@ static int settle_held(struct task *task, struct session *s, const struct foreig
     return rc;
 }
 
-/* *w becomes the last of the run of the constraint's rows that it begins. Those of a storage that
- * the table has left were looked at when they were copied. */
-static int settle_rows(struct task *task, struct session *s, const struct foreign_wait **w,
-                       const struct key *k, struct err *err)
+static bool is_wait_deferred(struct session *s, const struct deferred_event *event)
 {
-    enum { ROWS_AT_ONCE = 512 };
-    struct bytes_view keys[ROWS_AT_ONCE];
-    uint32_t n = 0;
-    for (const struct foreign_wait *next = *w;
-         next && next->constraint_oid == k->constraint->oid && n < ROWS_AT_ONCE;
-         next = next->next) {
-        *w = next;
-        if ((storage_id)next->key[0].u.i64 == k->child->relation->storage)
-            keys[n++] = next->key[1].u.bytes;
-    }
-    return n ? deferred_rows_check(task, s, k->child, k->constraint, keys, n, err) : 0;
+    const struct foreign_wait *w = (const struct foreign_wait *)event;
+    struct key k;
+    return find_key(s, w->child_oid, w->constraint_oid, &k) && waits(s, k.constraint);
 }
 
-static int settle(struct task *task, struct session *s, bool at_commit, struct err *err)
+static int fire_key(struct task *task, struct session *s, struct deferred_event *const *events,
+                    uint32_t count, struct err *err)
 {
-    if (!s->txn.foreign_first)
+    const struct foreign_wait *w = (const struct foreign_wait *)events[0];
+    struct key k;
+    if (!find_key(s, w->child_oid, w->constraint_oid, &k))
         return 0;
-    int rc = session_view_refresh(task, s, err);
     /* A row that others wrote since this transaction's snapshot counts. */
     s->txn.reads_latest = true;
-    for (const struct foreign_wait *w = s->txn.foreign_first; w && !rc; w = w->next) {
-        struct key k;
-        if (!find_key(s, w->child_oid, w->constraint_oid, &k) ||
-            (!at_commit && waits(s, k.constraint)))
-            continue;
-        rc = k.constraint->kind == 'f' ? settle_held(task, s, w, &k, err)
-                                       : settle_rows(task, s, &w, &k, err);
-    }
+    int rc = settle_held(task, s, w, &k, err);
     s->txn.reads_latest = false;
     return rc;
 }
 
-int foreign_settle(struct task *task, struct session *s, struct err *err)
+/* Checks consecutive rows of one constraint together. Rows of a storage that the table has left
+ * were checked when they were copied. */
+static int fire_rows(struct task *task, struct session *s, struct deferred_event *const *events,
+                     uint32_t count, struct err *err)
 {
-    return settle(task, s, true, err);
+    struct bytes_view keys[DEFERRED_EVENTS_AT_ONCE_MAX];
+    for (uint32_t i = 0; i < count;) {
+        const struct foreign_wait *first = (const struct foreign_wait *)events[i];
+        struct key k;
+        bool exists = find_key(s, first->child_oid, first->constraint_oid, &k);
+        uint32_t n = 0;
+        for (; i < count; i++) {
+            const struct foreign_wait *w = (const struct foreign_wait *)events[i];
+            if (w->constraint_oid != first->constraint_oid)
+                break;
+            if (exists && (storage_id)w->key[0].u.i64 == k.child->relation->storage)
+                keys[n++] = w->key[1].u.bytes;
+        }
+        if (n && deferred_rows_check(task, s, k.child, k.constraint, keys, n, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static const struct deferred_kind key_kind = {1, is_wait_deferred, fire_key};
+static const struct deferred_kind row_kind = {DEFERRED_EVENTS_AT_ONCE_MAX, is_wait_deferred,
+                                              fire_rows};
+
+static int remember(struct session *s, const struct cat_constraint *c, const struct exec_foreign *e,
+                    struct err *err)
+{
+    struct session_txn *t = &s->txn;
+    struct foreign_wait *w = arena_new(&t->arena, struct foreign_wait);
+    struct datum *key = arena_array(&t->arena, struct datum, e->n);
+    *w = (struct foreign_wait){.child_oid = e->child_oid,
+                               .constraint_oid = e->constraint_oid,
+                               .reverse = e->reverse,
+                               .n = e->n,
+                               .types = arena_memdup(&t->arena, e->types, e->n * sizeof *e->types),
+                               .key = key};
+    for (uint32_t i = 0; i < e->n; i++)
+        key[i] = datum_copy(&e->key[i], &t->arena);
+    return deferred_events_add(s, &w->event, c->kind == 'f' ? &key_kind : &row_kind, err);
 }
 
 static bool has_column(const struct cat_constraint *c, int32_t attnum)
@@ -398,10 +404,11 @@ int foreign_check_rewrite(struct task *task, struct session *s, const struct cat
 {
     int rc = 0;
     s->txn.reads_latest = true;
-    for (const struct foreign_wait *w = s->txn.foreign_first; w && !rc; w = w->next) {
+    for (const struct deferred_event *e = deferred_events_first(s); e && !rc; e = e->next) {
+        const struct foreign_wait *w = (const struct foreign_wait *)e;
         struct key k;
-        if (w->child_oid == table->oid && find_key(s, w->child_oid, w->constraint_oid, &k) &&
-            !k.constraint->validated && has_column(k.constraint, attnum))
+        if (e->kind == &key_kind && w->child_oid == table->oid &&
+            find_key(s, w->child_oid, w->constraint_oid, &k) && !k.constraint->validated && has_column(k.constraint, attnum))
             rc = settle_held(task, s, w, &k, err);
     }
     s->txn.reads_latest = false;
@@ -433,10 +440,8 @@ static int check_followed(struct task *task, struct session *s, const struct exe
     struct key k;
     if (!find_key(s, e->child_oid, e->constraint_oid, &k) || !may_round(&k))
         return 0;
-    if (k.constraint->deferrable && waits(s, k.constraint)) {
-        remember(s, e);
-        return 0;
-    }
+    if (k.constraint->deferrable && waits(s, k.constraint))
+        return remember(s, k.constraint, e, err);
     struct foreign_wait w = {.reverse = true, .n = e->n, .types = e->types, .key = e->key};
     return settle_held(task, s, &w, &k, err);
 }
@@ -451,8 +456,7 @@ static int judge_violation(struct task *task, struct session *s, const struct ex
         return 0;
     if (!e->is_immediate && waits(s, k.constraint)) {
         *settled = true;
-        remember(s, e);
-        return 0;
+        return remember(s, k.constraint, e, err);
     }
     if (!e->rechecks)
         return 0;
@@ -575,6 +579,24 @@ static int set_named(struct session *s, const struct ast_range_var *name, bool d
     return 0;
 }
 
+/* Keeps only the latest mode of each constraint, so that the list does not grow with each SET. */
+static const struct foreign_modes *compact_modes(struct session *s,
+                                                 const struct foreign_modes *modes)
+{
+    struct intmap latest;
+    intmap_init(&latest);
+    for (; modes && modes->oid; modes = modes->older)
+        if (!intmap_get(&latest, modes->oid))
+            intmap_put(&latest, modes->oid, (void *)modes);
+    const struct foreign_modes *kept = modes;
+    for (size_t i = 0; i < latest.entry_count; i++) {
+        const struct foreign_modes *mode = latest.entries[i].value;
+        add_mode(s, &kept, mode->oid, mode->deferred);
+    }
+    intmap_done(&latest);
+    return kept;
+}
+
 int foreign_set_modes(struct task *task, struct session *s,
                       const struct ast_constraints_set_stmt *stmt, struct err *err)
 {
@@ -590,9 +612,6 @@ int foreign_set_modes(struct task *task, struct session *s,
         return rc;
     if (!ast_count(stmt->constraints))
         add_mode(s, &modes, 0, stmt->deferred);
-    s->txn.foreign_modes = modes;
-    if (stmt->deferred)
-        return 0;
-    rc = s->above->settle_triggers(task, s, false, err);
-    return rc ? rc : settle(task, s, false, err);
+    s->txn.foreign_modes = compact_modes(s, modes);
+    return stmt->deferred ? 0 : deferred_events_fire(task, s, false, err);
 }

@@ -289,8 +289,6 @@ int foreign_check_rewrite(struct task *task, struct session *s, const struct cat
                           int32_t attnum, struct err *err) MUST_CHECK;
 /* Has SET CONSTRAINTS put off the foreign key or trigger, or else its definition? */
 bool constraint_is_deferred(const struct session *s, uint32_t oid, bool initially);
-/* Looks at all keys that were put off, before the commit. */
-int foreign_settle(struct task *task, struct session *s, struct err *err) MUST_CHECK;
 int foreign_set_modes(struct task *task, struct session *s,
                       const struct ast_constraints_set_stmt *stmt, struct err *err) MUST_CHECK;
 

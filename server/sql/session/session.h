@@ -201,10 +201,10 @@ struct session_txn {
     uint64_t portals;                                     /* session.portal_count at its start */
     struct object_locks *locks; /* server/sql/lock's, from the first lock to commit or abort */
     void *ddl;                  /* server/sql/ddl's, from the first DDL */
-    /* server/sql/foreign's, in the arena: what SET CONSTRAINTS said; keys to look at again. */
+    /* server/sql/foreign's, in the arena: what SET CONSTRAINTS said; what it has deferred. */
     const struct foreign_modes *foreign_modes;
-    struct foreign_wait *foreign_first, *foreign_last;
-    struct deferred_event *deferred_first, *deferred_last; /* of constraint triggers */
+    struct deferred_events *deferred;
+    uint64_t deferred_trigger_count; /* How many triggers it has ever deferred. */
     const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
     const struct advisory_held *advisory;       /* server/sql/advisory's: keys it has locked */
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */

@@ -22,7 +22,6 @@ struct session_above {
     func_kernel call_routine;
     int (*check_routine)(struct task *task, struct session *s, const struct cat_object *function,
                          const char *statement, struct err *err);
-    int (*settle_triggers)(struct task *task, struct session *s, bool at_commit, struct err *err);
     int (*check_unused)(struct session *s, const struct cat_object *table, const char *what,
                         struct err *err);
     const struct routine_above *routines;

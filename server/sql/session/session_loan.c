@@ -11,7 +11,7 @@ void session_lend(struct session *s, uint32_t owner, struct session_loan *loan)
     s->who.is_lent = true;
     loan->acting = session_act_as(s, owner);
     loan->n_portals = s->portals.count;
-    loan->deferred = s->txn.deferred_last;
+    loan->deferred = s->txn.deferred_trigger_count;
     loan->settings = session_settings_ref(s->settings);
     loan->settings_session = session_settings_ref(s->settings_session);
 }
@@ -27,7 +27,7 @@ int session_reclaim(struct session *s, struct session_loan *loan, int rc, struct
     s->type_env = s->settings->env;
     s->who.is_lent = loan->was_lent;
     session_act_as(s, loan->acting);
-    if (rc || (s->txn.deferred_last == loan->deferred && s->portals.count == loan->n_portals))
+    if (rc || (s->txn.deferred_trigger_count == loan->deferred && s->portals.count == loan->n_portals))
         return rc;
     return err_set(
         err, ERR_INSUFFICIENT_PRIVILEGE, "cannot %s within security-restricted operation",

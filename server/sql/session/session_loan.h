@@ -14,7 +14,7 @@ struct session_loan {
     bool was_lent;
     uint32_t acting;
     size_t n_portals;
-    const struct deferred_event *deferred;
+    uint64_t deferred;
     struct session_settings *settings, *settings_session;
 };
 

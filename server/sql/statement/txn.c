@@ -13,6 +13,7 @@
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
+#include "server/sql/run/deferred_events.h"
 #include "server/sql/session/session_park.h"
 #include "server/sql/session/session_txid.h"
 #include "server/sql/session/transaction_timeout.h"
@@ -74,9 +75,7 @@ static void end_transaction(struct task *task, struct session *s, bool committed
 int txn_commit(struct task *task, struct session *s, struct err *err)
 {
     struct session_txn *t = &s->txn;
-    int rc = triggers_settle(task, s, true, err);
-    if (!rc)
-        rc = foreign_settle(task, s, err);
+    int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = portal_hold_all(task, s, err);
     if (!rc)
@@ -270,9 +269,7 @@ static int prepare_block(struct task *task, struct session *s,
     if (s->txn.block != TXN_BLOCK)
         return end_block(task, s, stmt, false, tag, err);
     *tag = "PREPARE TRANSACTION";
-    int rc = triggers_settle(task, s, true, err);
-    if (!rc)
-        rc = foreign_settle(task, s, err);
+    int rc = deferred_events_fire(task, s, true, err);
     if (!rc)
         rc = session_park_check(task, s, stmt->name, err);
     if (!rc)

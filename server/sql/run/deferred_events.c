@@ -1,0 +1,109 @@
+#include "server/sql/run/deferred_events.h"
+
+#include "base/mem.h"
+
+struct deferred_events {
+    struct deferred_event *first, **end;
+    struct deferred_event *fired; /* The one that fired last. */
+    uint64_t count;
+    uint64_t changes; /* Counts removals and returns, which invalidate a position in the queue. */
+};
+
+int deferred_events_add(struct session *s, struct deferred_event *event,
+                        const struct deferred_kind *kind, struct err *err)
+{
+    struct deferred_events *queue = s->txn.deferred;
+    if (!queue) {
+        queue = s->txn.deferred = arena_new(&s->txn.arena, struct deferred_events);
+        queue->end = &queue->first;
+    }
+    *event = (struct deferred_event){.kind = kind, .number = queue->count++};
+    *queue->end = event;
+    queue->end = &event->next;
+    return mem_check(s->txn.arena.account, err);
+}
+
+bool deferred_events_is_void(struct session *s, uint32_t seq)
+{
+    struct kv_read now = kv_read_now(s->txn.kv, &(struct kv_read){0});
+    uint32_t n = now.n_void;
+    for (uint32_t low = 0; low < n;) {
+        uint32_t middle = (low + n) / 2;
+        if (now.voided[middle].from <= seq)
+            low = middle + 1;
+        else
+            n = middle;
+    }
+    return n && seq < now.voided[n - 1].to;
+}
+
+static void requeue_last_fired(struct deferred_events *queue)
+{
+    struct deferred_event *event = queue->fired, **link = &queue->first;
+    queue->fired = event->next;
+    while (*link && (*link)->number < event->number)
+        link = &(*link)->next;
+    event->next = *link;
+    *link = event;
+    if (!event->next)
+        queue->end = &event->next;
+    queue->changes++;
+}
+
+struct deferred_event *deferred_events_first(struct session *s)
+{
+    struct deferred_events *queue = s->txn.deferred;
+    if (!queue)
+        return NULL;
+    while (queue->fired && s->txn.kv && deferred_events_is_void(s, queue->fired->fired_seq))
+        requeue_last_fired(queue);
+    return queue->first;
+}
+
+/* Moves the event at *link, and those of its kind that follow it, to the fired ones. */
+static uint32_t take_events(struct session *s, struct deferred_event **link, bool at_commit,
+                            struct deferred_event **out)
+{
+    struct deferred_events *queue = s->txn.deferred;
+    const struct deferred_kind *kind = (*link)->kind;
+    uint32_t count = 0, seq = kv_savepoint(session_kv(s));
+    while (*link && (*link)->kind == kind && count < kind->count_max &&
+           (!count || at_commit || !kind->is_deferred(s, *link))) {
+        struct deferred_event *event = out[count++] = *link;
+        *link = event->next;
+        event->next = queue->fired;
+        event->fired_seq = seq;
+        queue->fired = event;
+    }
+    if (!*link)
+        queue->end = link;
+    queue->changes++;
+    return count;
+}
+
+int deferred_events_fire(struct task *task, struct session *s, bool at_commit, struct err *err)
+{
+    if (!deferred_events_first(s))
+        return 0;
+    struct deferred_events *queue = s->txn.deferred;
+    struct deferred_event *events[DEFERRED_EVENTS_AT_ONCE_MAX];
+    int rc = session_view_refresh(task, s, err);
+    for (struct deferred_event **link = &queue->first; !rc && *link;) {
+        task_tick(task, 1);
+        if (!at_commit && (*link)->kind->is_deferred(s, *link)) {
+            link = &(*link)->next;
+            continue;
+        }
+        uint32_t count = take_events(s, link, at_commit, events);
+        uint64_t changes = queue->changes;
+        rc = events[0]->kind->fire(task, s, events, count, err);
+        /* A check that failed must be made again, whatever the caller does with the error. */
+        while (rc && queue->fired && queue->fired->fired_seq >= events[0]->fired_seq)
+            requeue_last_fired(queue);
+        /* A trigger may have run SET CONSTRAINTS itself, and may have rolled that back. */
+        if (deferred_events_first(s) && changes == queue->changes)
+            continue;
+        link = &queue->first;
+    }
+    return rc;
+}
