@@ -88,6 +88,8 @@ static struct trigger_call decode_event(const struct event *event)
         call.old = take_values(&reader, source, source->old);
     if ((event->type & TRIGGER_ROW) && call.event != TRIGGER_DELETE)
         call.new_row = take_values(&reader, source, source->new_row);
+    if (event->type & EVENT_MOVED)
+        take_values(&reader, source, source->new_row);
     return call;
 }
 
@@ -200,17 +202,18 @@ static int fire_key(struct after_queue *queue, const struct event *event, uint32
     struct after_step *step = &source->steps[index];
     struct foreign_key *key = prepare_key(queue, source, step);
     struct datum values[FOREIGN_COLUMNS_MAX];
+    const struct datum *new_row = event->type & EVENT_MOVED ? source->new_row : call->new_row;
     int rc;
-    copy_key(source, step, key->plan->reverse ? call->old : call->new_row, values);
+    copy_key(source, step, key->plan->reverse ? call->old : new_row, values);
     if (event->states[index] == AFTER_STEP_ACTED || !key->plan->action) {
         rc = foreign_check(key, values, err);
-    } else if (call->new_row && key->plan->action == 'c') {
+    } else if (new_row && key->plan->action == 'c') {
         rc = key_moves_cascade(step->moves, event->offset, key, err);
     } else {
         struct datum new_values[FOREIGN_COLUMNS_MAX];
-        if (call->new_row)
-            copy_key(source, step, call->new_row, new_values);
-        rc = foreign_enforce(key, values, call->new_row ? new_values : NULL, err);
+        if (new_row)
+            copy_key(source, step, new_row, new_values);
+        rc = foreign_enforce(key, values, new_row ? new_values : NULL, err);
     }
     queue->epoch += key->plan->action != 0;
     /* The statement's own privilege check covers only the tables that it names. */

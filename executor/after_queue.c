@@ -20,6 +20,7 @@ static struct after_queue *get_queue(struct exec *x)
     arena_init(&queue->arena, x->env.account);
     intmap_init(&queue->source_by_target);
     intmap_init(&queue->open_groups);
+    intmap_init(&queue->moves_by_key);
     x->after.queue = queue;
     x->after.statement = queue->statement_count = 1;
     return queue;
@@ -83,12 +84,11 @@ void after_queue_detach(struct exec *x)
         take_back(queue, x);
     if (!queue || x->after.is_action)
         return;
-    for (uint32_t i = 0; i < queue->source_count; i++) {
-        struct after_source *source = queue->sources[i];
-        for (uint32_t k = 0; k < source->step_count; k++)
-            key_moves_destroy(source->steps[k].moves);
-        exec_plan_unref(source->plan);
-    }
+    for (uint32_t i = 0; i < queue->source_count; i++)
+        exec_plan_unref(queue->sources[i]->plan);
+    for (size_t i = 0; i < queue->moves_by_key.entry_count; i++)
+        key_moves_destroy(queue->moves_by_key.entries[i].value);
+    intmap_done(&queue->moves_by_key);
     record_log_done(x->env.task, &queue->log);
     intmap_done(&queue->source_by_target);
     intmap_done(&queue->open_groups);
@@ -299,9 +299,12 @@ static int choose_steps(struct new_event *event, bool *has_any, struct err *err)
     *has_any = false;
     for (uint32_t i = 0; i < event->source->step_count; i++) {
         const struct after_step *step = &event->source->steps[i];
-        bool is_needed =
-            !step->trigger && has_keys &&
-            foreign_is_affected(t, step->key.plan, event->old, event->new_rows, event->row);
+        bool is_needed = false;
+        if (!step->trigger && has_keys) {
+            bool is_gone = (event->type & EVENT_MOVED) && !step->key.plan->follows_move;
+            is_needed = foreign_is_affected(t, step->key.plan, event->old,
+                                            is_gone ? NULL : event->new_rows, event->row);
+        }
         if (step->trigger && trigger_applies(t, step->trigger_index, event->type, event->old,
                                              event->new_rows, event->row, &is_needed, err))
             return err->code;
@@ -318,9 +321,12 @@ static void add_moves(const struct new_event *event, uint64_t offset)
         struct after_step *step = &event->source->steps[i];
         if (step->trigger || step->key.plan->action != 'c' || !event->states[i])
             continue;
-        if (!step->moves)
-            step->moves =
-                key_moves_create(step->key.plan->columns.n, x->after.queue->arena.account);
+        struct after_queue *queue = x->after.queue;
+        step->moves = intmap_get(&queue->moves_by_key, step->key.plan->oid);
+        if (!step->moves) {
+            step->moves = key_moves_create(step->key.plan->columns.n, queue->arena.account);
+            intmap_put(&queue->moves_by_key, step->key.plan->oid, step->moves);
+        }
         uint32_t types[FOREIGN_COLUMNS_MAX];
         struct datum key[FOREIGN_COLUMNS_MAX], new_key[FOREIGN_COLUMNS_MAX];
         for (uint32_t k = 0; k < step->key.plan->columns.n; k++) {
@@ -351,9 +357,11 @@ static int append_event(const struct new_event *event, struct err *err)
 }
 
 static int add_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
-                    struct err *err)
+                    bool is_move, struct err *err)
 {
-    uint32_t operation = !old ? TRIGGER_INSERT : new_rows ? TRIGGER_UPDATE : TRIGGER_DELETE;
+    uint32_t operation = !old                   ? TRIGGER_INSERT
+                         : new_rows && !is_move ? TRIGGER_UPDATE
+                                                : TRIGGER_DELETE;
     /* A row that moves to another partition is an UPDATE in the transition tables. */
     uint32_t captured = t->plan->gathers_moves ? TRIGGER_UPDATE : operation;
     bool captures = triggers_capture(t, captured);
@@ -363,7 +371,7 @@ static int add_rows(struct target *t, const struct batch *old, const struct batc
     struct new_event event = {.t = t,
                               .source = get_source(t),
                               .group = captures ? get_group(t, captured) : NULL,
-                              .type = operation | TRIGGER_ROW,
+                              .type = operation | TRIGGER_ROW | (is_move ? EVENT_MOVED : 0),
                               .old = old,
                               .new_rows = new_rows};
     event.states = arena_alloc(rows->arena, event.source->step_count + 1);
@@ -393,15 +401,28 @@ static const struct batch *map_to_parent(const struct target *t, const struct ba
     return out;
 }
 
-int after_queue_add_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
+static int add_to_parent(struct target *t, const struct batch *old, const struct batch *new_rows,
                          struct err *err)
 {
     struct target *parent = t->plan->has_whole ? *writers_whole(t->x) : NULL;
     struct batch views[2];
-    if (parent && add_rows(parent, map_to_parent(t, old, &views[0]),
-                           map_to_parent(t, new_rows, &views[1]), err))
-        return err->code;
-    return add_rows(t, old, new_rows, err);
+    if (!parent)
+        return 0;
+    return add_rows(parent, map_to_parent(t, old, &views[0]), map_to_parent(t, new_rows, &views[1]),
+                    false, err);
+}
+
+int after_queue_add_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
+                         struct err *err)
+{
+    return add_to_parent(t, old, new_rows, err) ? err->code
+                                                : add_rows(t, old, new_rows, false, err);
+}
+
+int after_queue_add_moved(struct target *t, const struct batch *old, const struct batch *new_rows,
+                          struct err *err)
+{
+    return add_to_parent(t, old, NULL, err) ? err->code : add_rows(t, old, new_rows, true, err);
 }
 
 int after_queue_add_statement(struct target *t, struct err *err)

@@ -20,6 +20,9 @@
 
 enum { VALUE_KIND = 0x0f, VALUE_SCALED = 0x40, VALUE_NULL = 0x80 };
 
+/* A flag in the type of a DELETE event: the row has moved, and the event holds its new values. */
+enum { EVENT_MOVED = 0x80 };
+
 enum after_step_state {
     AFTER_STEP_DONE,
     AFTER_STEP_PENDING,
@@ -32,7 +35,7 @@ struct after_step {
     uint32_t trigger_index;             /* The position in plan_target.triggers. */
     struct foreign_key key;
     uint64_t read_epoch;     /* after_queue.epoch when key.read was taken. */
-    struct key_moves *moves; /* For ON UPDATE CASCADE; otherwise NULL. */
+    struct key_moves *moves; /* For ON UPDATE CASCADE: an entry of after_queue.moves_by_key. */
 };
 
 /* One target of one plan. All executions of that plan within the statement share it. */
@@ -75,8 +78,9 @@ struct after_queue {
     struct after_source **sources;
     struct after_group **groups;
     struct intmap source_by_target, open_groups;
-    uint64_t statement_count; /* The owner is statement 1, and its referential actions follow. */
-    uint64_t epoch;           /* Counts the triggers and actions that may have written rows. */
+    struct intmap moves_by_key; /* By constraint OID. All partitions of a table share an entry. */
+    uint64_t statement_count;   /* The owner is statement 1, and its referential actions follow. */
+    uint64_t epoch;             /* Counts the triggers and actions that may have written rows. */
     uint64_t window;
     bool has_new_rows; /* Some event is an INSERT or an UPDATE of a row. */
 };

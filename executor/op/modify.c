@@ -161,7 +161,14 @@ static int report_rows(struct modify_op *m, struct batch *old, struct batch *new
         m->op.x->affected += old->n_rows;
     if (m->returns && add_output(m, old, new_rows, err))
         return err->code;
-    return after_queue_add_rows(&m->target, old, new_rows, err);
+    if (!m->plan->role.leaves || !m->target.plan->foreign_keys.n)
+        return after_queue_add_rows(&m->target, old, new_rows, err);
+    struct batch *moved = NULL;
+    int rc = make_new_rows(m, old, &moved, err);
+    if (rc == 0)
+        rc = after_queue_add_moved(&m->target, old, moved, err);
+    batch_destroy(moved);
+    return rc;
 }
 
 /* All else that goes with rows which the table has taken. */

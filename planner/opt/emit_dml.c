@@ -244,9 +244,18 @@ static void sort_foreign_keys(struct key_list *keys, uint32_t first)
         qsort(keys->items + first, keys->n - first, sizeof *keys->items, compare_oids);
 }
 
-/* Keys that point at `above`: the written table, or one that it is a partition of. A row that
- * leaves for another partition is not deleted: no action is taken for it, and nothing may point at
- * the key that it had.
+/* Returns whether the rows that move between the partitions of `table` stay within `above`. */
+static bool contains(struct planner *p, const struct cat_object *above,
+                     const struct cat_object *table)
+{
+    while (table && table->oid != above->oid)
+        table = partition_parent(p->opt->view, table);
+    return table != NULL;
+}
+
+/* Keys that point at `above`: the written table, or one that it is a partition of. A row that moves
+ * to another partition within `above` is updated. If it may leave `above`, no action is taken for
+ * it, and nothing may point at the key that it had.
  *
  * An action is taken on a partitioned table as a whole, so that its rows may move. of_partitions:
  * the keys that stand for such a one, which only look. */
@@ -269,11 +278,13 @@ static int add_keys_to(struct planner *p, const struct rel *rel, const struct ca
             if (command != PLAN_DELETE &&
                 !sets_any(self->relation, set, c->ref_columns, c->n_columns))
                 continue;
-            char action = rel->is_left ? 'a' : command == PLAN_DELETE ? c->on_delete : c->on_update;
-            if (of_partitions && action != 'r')
+            bool follows_move = contains(p, above, rel->left_within);
+            char action = command == PLAN_DELETE && !follows_move ? c->on_delete : c->on_update;
+            if ((rel->left_within && !follows_move) || (of_partitions && action != 'r'))
                 action = 'a';
             if (emit_foreign_key(p, self, other, c, true, action, &f, err))
                 return err->code;
+            f.follows_move = follows_move;
             add_key(p, keys, &f);
         }
     }
@@ -536,8 +547,8 @@ static int emit_modify(struct planner *p, struct pnode *n, const plan_off *kids,
         .role = role_of(q), .command = q->command, .n_carried = (uint16_t)n->n_carried};
     emit_base(p, n, kids, &m.op);
     int rc = emit_target(p, n->rel, q->command, q->set_exprs, &m.target, err);
-    if (rc == 0 && q->command == PLAN_UPDATE) {
-        m.key_changes = sets_key(n->rel, q->set_exprs);
+    if (rc == 0 && (q->command == PLAN_UPDATE || q->leaves)) {
+        m.key_changes = !q->leaves && sets_key(n->rel, q->set_exprs);
         rc = emit_set(p, n->child[0], NULL, n->rel, q->set_exprs, &m.set, err);
     }
     if (rc == 0 && n->n_terms)

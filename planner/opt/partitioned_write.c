@@ -250,7 +250,7 @@ static void make_way(struct writing *w, const struct query *q, const struct pnod
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
     bind_table_columns(p->b, part, way->table, true);
     part->routed = true;
-    part->is_left = q->leaves;
+    part->left_within = q->leaves ? w->rel->object : NULL;
     part->whole = w->fires ? w->rel->object : NULL;
     struct translation t = {w, part, UINT32_MAX};
     if (q->conflict && q->conflict->set) {
@@ -458,7 +458,8 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     parts[1].leaves = true;
     parts[1].in_with = true; /* the row counts where it comes */
     parts[2].command = PLAN_INSERT;
-    parts[1].set_exprs = parts[2].set_exprs = NULL;
+    parts[1].set_exprs = parts[0].set_exprs;
+    parts[2].set_exprs = NULL;
     set_returned(p, &parts[1], &moved);
     struct pnode *kept = make_route(w, &parts[0], dispatch_input(p, both), w->rel->read);
     struct pnode *gone = make_route(w, &parts[1], dispatch_input(p, both), w->rel->read);

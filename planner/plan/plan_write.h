@@ -71,6 +71,7 @@ struct plan_foreign_key {
     bool match_full;
     bool deferrable;
     bool restricts;  /* reverse: no other row may stand in for the one whose key goes */
+    bool follows_move; /* reverse: a row that moves to another partition counts as updated */
     char action;     /* reverse: 'c' CASCADE, 'n' SET NULL, 'd' SET DEFAULT; 0 = none */
     uint16_t schema; /* the storage searched: the parent's key, or the child's index or table */
     struct plan_list columns;       /* full-row positions of this side */
@@ -160,7 +161,8 @@ struct plan_modify {
     uint16_t n_carried;
     bool key_changes; /* UPDATE may change key columns: locks UPDATE instead of NO KEY UPDATE */
     struct plan_list
-        set; /* UPDATE: one program per full-row position over the child's columns; 0 = unchanged */
+        set; /* UPDATE: one program per full-row position over the child's columns; 0 = unchanged.
+                A DELETE whose rows leave for another partition has their new values here. */
     plan_off recheck; /* the statement's qualification over the child's columns; 0 = always true */
 };
 

@@ -408,7 +408,8 @@ int foreign_check_rewrite(struct task *task, struct session *s, const struct cat
         const struct foreign_wait *w = (const struct foreign_wait *)e;
         struct key k;
         if (e->kind == &key_kind && w->child_oid == table->oid &&
-            find_key(s, w->child_oid, w->constraint_oid, &k) && !k.constraint->validated && has_column(k.constraint, attnum))
+            find_key(s, w->child_oid, w->constraint_oid, &k) && !k.constraint->validated &&
+            has_column(k.constraint, attnum))
             rc = settle_held(task, s, w, &k, err);
     }
     s->txn.reads_latest = false;

@@ -204,7 +204,7 @@ struct session_txn {
     /* server/sql/foreign's, in the arena: what SET CONSTRAINTS said; what it has deferred. */
     const struct foreign_modes *foreign_modes;
     struct deferred_events *deferred;
-    uint64_t deferred_trigger_count; /* How many triggers it has ever deferred. */
+    uint64_t deferred_trigger_count;            /* How many triggers it has ever deferred. */
     const struct sequence_held *sequences;      /* sequence.c's: those whose rows it has locked */
     const struct advisory_held *advisory;       /* server/sql/advisory's: keys it has locked */
     const struct advisory_step *advisory_steps; /* what it did to the session's locks, last first */

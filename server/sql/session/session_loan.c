@@ -27,7 +27,8 @@ int session_reclaim(struct session *s, struct session_loan *loan, int rc, struct
     s->type_env = s->settings->env;
     s->who.is_lent = loan->was_lent;
     session_act_as(s, loan->acting);
-    if (rc || (s->txn.deferred_trigger_count == loan->deferred && s->portals.count == loan->n_portals))
+    if (rc ||
+        (s->txn.deferred_trigger_count == loan->deferred && s->portals.count == loan->n_portals))
         return rc;
     return err_set(
         err, ERR_INSUFFICIENT_PRIVILEGE, "cannot %s within security-restricted operation",
