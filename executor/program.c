@@ -218,8 +218,8 @@ static int put_sort_key(struct buf *out, const struct plan_key_part *part,
     const struct collator_stamp *stamp = (const struct collator_stamp *)(part + 1);
     struct key_part k = part_of(part);
     struct buf key = {0};
-    int rc = collator_put_stored_key(stamp->rules, stamp->version, part->type_oid, &value->u.bytes,
-                                     &key, err);
+    int rc = collator_put_stored_key(stamp->rules, (uint64_t)stamp->hash << 32 | stamp->version,
+                                     part->type_oid, &value->u.bytes, &key, err);
     struct datum stored = datum_bytes(key.data, (uint32_t)key.len);
     if (!rc)
         key_append(out, &k, &stored);

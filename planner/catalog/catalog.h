@@ -90,7 +90,7 @@ struct cat_key_part {
     uint32_t type_oid;
     int32_t typmod;
     uint32_t collation;
-    uint32_t sort_version; /* of the ICU collator that made the stored keys (collation.h) */
+    uint64_t sort_version; /* collator_key_version of the stored keys (collator.h) */
     uint32_t opclass; /* 0: the type's default one */
     const char *options; /* of the class, "siglen=32"; NULL = none */
     uint32_t oper; /* of an exclusion constraint or a deferrable key, by which rows conflict */

@@ -119,7 +119,8 @@ static void index_out(struct arena *arena, const struct cat_index *x, pb_index *
         k->type_oid = x->keys[i].type_oid;
         k->typmod = x->keys[i].typmod;
         k->collation = x->keys[i].collation;
-        k->sort_version = x->keys[i].sort_version;
+        k->sort_version = (uint32_t)x->keys[i].sort_version;
+        k->sort_hash = (uint32_t)(x->keys[i].sort_version >> 32);
         k->opclass = x->keys[i].opclass;
         k->options = text_out(x->keys[i].options);
         k->oper = x->keys[i].oper;
@@ -166,7 +167,7 @@ static void index_in(struct arena *arena, const pb_index *x, struct cat_index *o
             .type_oid = x->keys[i]->type_oid,
             .typmod = x->keys[i]->typmod,
             .collation = x->keys[i]->collation,
-            .sort_version = x->keys[i]->sort_version,
+            .sort_version = (uint64_t)x->keys[i]->sort_hash << 32 | x->keys[i]->sort_version,
             .opclass = x->keys[i]->opclass,
             .options = text_in(arena, x->keys[i]->options),
             .oper = x->keys[i]->oper,

@@ -27,7 +27,7 @@ struct phys_part {
     uint32_t type;
     int32_t typmod;
     uint32_t collation; /* of ICU, whose sort keys the part holds; 0: it holds none */
-    uint32_t sort_version;
+    uint64_t sort_version;
     uint32_t column_id;
     uint8_t kind;
     int16_t dec_scale;

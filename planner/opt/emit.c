@@ -133,14 +133,14 @@ static int emit_sort_keys(struct planner *p, const struct pnode *child,
 }
 
 /* A part that holds sort keys has its rules behind it. */
-static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, uint32_t version)
+static plan_off emit_key_part(struct planner *p, const struct plan_key_part *k, uint64_t version)
 {
     if (!k->collation)
         return plan_put(&p->pb, k, sizeof *k);
     struct {
         struct plan_key_part part;
         struct collator_stamp stamp;
-    } both = {*k, {.version = version}};
+    } both = {*k, {.version = (uint32_t)version, .hash = (uint32_t)(version >> 32)}};
     collation_rules(p->b->view, k->collation, both.stamp.rules);
     return plan_put(&p->pb, &both, sizeof both);
 }

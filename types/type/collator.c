@@ -1,11 +1,14 @@
 #include "types/type/collator.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unicode/ucol.h>
 #include <unicode/ustring.h>
+#include <unicode/utf16.h>
 
 #include "base/compute.h"
+#include "base/hash.h"
 #include "base/mem.h"
 
 enum { UNITS_FEW = 256, GROWTH_MAX = 3 /* of a text whose case changes, in UTF-16 units */ };
@@ -49,6 +52,70 @@ uint32_t collator_version(const char *rules)
     uint32_t version = version_of(&c);
     collator_close(&c);
     return version;
+}
+
+/* Hashes the sort key of a text that has all of Latin, Greek, Cyrillic and general punctuation,
+ * a sample of all other scripts, and some contractions. The hash is stored, so the text must never
+ * change. */
+static uint32_t compute_sample_hash(const struct collator *c)
+{
+    enum { LAST = 0x2ffff, STEP = 61, UNITS_MAX = 8192 };
+    static const char contractions[] = "ch Ch CH ll aa Aa ae oe ue dz dzs cs gy ny lj nj ng 9 10";
+    UChar *text = mem_alloc(UNITS_MAX * sizeof *text);
+    int32_t n = 0;
+    for (const char *at = contractions; *at; at++)
+        text[n++] = (UChar)*at;
+    for (UChar32 code = 1; code <= LAST; code++) {
+        bool is_common = code < 0x530 || (code >= 0x1e00 && code < 0x2070);
+        if ((is_common || code % STEP == 0) && !U_IS_SURROGATE(code))
+            U16_APPEND_UNSAFE(text, n, code);
+    }
+    int32_t size = ucol_getSortKey(c->icu, text, n, NULL, 0);
+    uint8_t *key = mem_alloc((size_t)size + 1);
+    size = ucol_getSortKey(c->icu, text, n, key, size);
+    uint32_t hash = (uint32_t)hash_bytes(key, (size_t)size, 0);
+    free(key);
+    free(text);
+    return hash ? hash : 1;
+}
+
+/* The hash depends only on the rules and on the library that the process has loaded, so all nodes
+ * and threads of the process share the results. A slot holds a tag of the rules and the hash. */
+static uint32_t sample_hash(const struct collator *c, const char *rules)
+{
+    enum { SLOTS = 1024 };
+    static _Atomic uint64_t known[SLOTS];
+    uint64_t name = hash_bytes(rules, strlen(rules), 0);
+    for (uint64_t i = 0; i < 2; i++) {
+        uint64_t slot = atomic_load(&known[(name + i) % SLOTS]);
+        if (slot && slot >> 32 == name >> 32)
+            return (uint32_t)slot;
+    }
+    uint32_t hash = compute_sample_hash(c);
+    uint64_t at = (name + (atomic_load(&known[name % SLOTS]) != 0)) % SLOTS;
+    atomic_store(&known[at], name >> 32 << 32 | hash);
+    return hash;
+}
+
+uint64_t collator_key_version(const char *rules)
+{
+    struct collator c = {0};
+    struct err refused;
+    if (collator_open(&c, rules, &refused))
+        return 0;
+    uint64_t key_version = (uint64_t)sample_hash(&c, rules) << 32 | version_of(&c);
+    collator_close(&c);
+    return key_version;
+}
+
+static bool is_accepted(uint64_t stored, uint64_t own)
+{
+    return stored == own || stored == (uint32_t)own;
+}
+
+bool collator_accepts(const char *rules, uint64_t key_version)
+{
+    return is_accepted(key_version, collator_key_version(rules));
 }
 
 const char *collator_version_text(uint32_t version, struct arena *arena)
@@ -136,14 +203,14 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
     return 0;
 }
 
-int collator_put_stored_key(const char *rules, uint32_t version, uint32_t type,
+int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out, struct err *err)
 {
     struct collator c = {0};
     int rc = collator_open(&c, rules, err);
     if (rc)
         return rc;
-    if (version_of(&c) == version) {
+    if (is_accepted(key_version, (uint64_t)sample_hash(&c, rules) << 32 | version_of(&c))) {
         rc = collator_put_key(&c, type, text, out, err);
     } else {
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,

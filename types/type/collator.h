@@ -30,8 +30,15 @@ struct collator {
 /* 22023 for rules that ICU refuses. */
 int collator_open(struct collator *c, const char *rules, struct err *err) MUST_CHECK;
 void collator_close(struct collator *c);
-/* Changes whenever the library's sort keys for these rules may. 0: the rules are refused. */
+/* The version that ICU reports for these rules, or 0 if it refuses them. */
 uint32_t collator_version(const char *rules);
+/* Identifies the sort keys that this process makes for these rules, or is 0 if ICU refuses them.
+ * The low half is collator_version. The high half is a nonzero hash of the sort key of a fixed
+ * text, because ICU has changed its order without changing the version (from 72 to 73). */
+uint64_t collator_key_version(const char *rules);
+/* Whether keys that were stored under `key_version` can be searched and extended here. Earlier
+ * releases recorded no hash. For their keys only the version is compared. */
+bool collator_accepts(const char *rules, uint64_t key_version);
 /* "153.120", as pg_collation.collversion has it. */
 const char *collator_version_text(uint32_t version, struct arena *arena);
 
@@ -43,14 +50,14 @@ int collator_put_value(const struct collator *c, uint32_t type, const struct byt
                        struct buf *out, struct err *err) MUST_CHECK;
 /* The text of such a value, which stays where it is. */
 struct bytes_view collated_text(const struct bytes_view *value);
-/* One key, for an index whose keys were made by `version`: 55000 if the library is another. */
-int collator_put_stored_key(const char *rules, uint32_t version, uint32_t type,
+/* Appends one key of an index. Fails with 55000 unless collator_accepts(rules, key_version). */
+int collator_put_stored_key(const char *rules, uint64_t key_version, uint32_t type,
                             const struct bytes_view *text, struct buf *out,
                             struct err *err) MUST_CHECK;
 
 /* How a plan has rules for a stored key: right behind its struct plan_key_part. */
 struct collator_stamp {
-    uint32_t version;
+    uint32_t version, hash; /* the halves of the key version; plans align to four bytes */
     char rules[COLLATOR_RULES_MAX];
 };
 

@@ -12,8 +12,31 @@ void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
         if (!collation_orders_key(&index->keys[k]))
             continue;
         collation_rules(d->view, index->keys[k].collation, rules);
-        index->keys[k].sort_version = collator_version(rules);
+        index->keys[k].sort_version = collator_key_version(rules);
     }
+}
+
+enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct cat_index *index)
+{
+    enum key_stamp worst = KEY_STAMP_CURRENT;
+    for (uint32_t k = 0; index && index->form == INDEX_ORDERED && k < index->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (!collation_orders_key(&index->keys[k]))
+            continue;
+        collation_rules(view, index->keys[k].collation, rules);
+        if (!collator_accepts(rules, index->keys[k].sort_version))
+            return KEY_STAMP_OTHER;
+        if (index->keys[k].sort_version != collator_key_version(rules))
+            worst = KEY_STAMP_WITHOUT_HASH;
+    }
+    return worst;
+}
+
+void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
+{
+    for (uint32_t i = 0; i < to->n_indexes; i++)
+        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
+            to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
 }
 
 static bool is_recent(uint32_t collation)

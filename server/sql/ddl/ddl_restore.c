@@ -7,7 +7,9 @@
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/partition.h"
+#include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_fill.h"
 #include "server/sql/ddl/ddl_index.h"
@@ -21,6 +23,8 @@ enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
 struct target {
     const struct kv_schema *schema;
     const struct cat_object *table; /* the overlay's; NULL: a storage of the catalog */
+    const struct phys_part *parts;  /* of the key, if it holds ICU sort keys; else NULL */
+    char (*rules)[COLLATOR_RULES_MAX]; /* of each part that holds them */
 };
 
 struct ddl_restore {
@@ -151,10 +155,27 @@ void ddl_restore_close(struct ddl_restore *r)
 
 /* ---- objects ---- */
 
+static void note_collated_key(struct ddl_restore *r, struct target *t)
+{
+    struct phys_part *parts;
+    uint32_t n = phys_key(t->table->relation, NULL, &r->arena, &parts);
+    for (uint32_t k = 0; k < n; k++) {
+        if (!parts[k].collation)
+            continue;
+        if (!t->parts)
+            t->rules = arena_alloc(&r->arena, n * sizeof *t->rules);
+        t->parts = parts;
+        collation_rules(r->d.view, parts[k].collation, t->rules[k]);
+    }
+}
+
 static void add_target(struct ddl_restore *r, storage_id id, const struct cat_object *table)
 {
     struct target *t = arena_new(&r->arena, struct target);
-    *t = (struct target){table ? table->relation->schema : catalog_storage_schema(id), table};
+    *t = (struct target){.schema = table ? table->relation->schema : catalog_storage_schema(id),
+                         .table = table};
+    if (table)
+        note_collated_key(r, t);
     intmap_put(&r->targets, id, t);
 }
 
@@ -179,6 +200,33 @@ static int put_object(struct ddl_restore *r, struct cat_object *take_obj, struct
     return ddl_put(&r->d, NULL, take_obj, err);
 }
 
+static bool has_collated_keys(const struct cat_object *obj)
+{
+    const struct cat_relation *rel = obj->relation;
+    for (uint32_t i = 0; rel && i < rel->n_indexes; i++)
+        for (uint32_t k = 0; k < rel->indexes[i].n_keys; k++)
+            if (collation_orders_key(&rel->indexes[i].keys[k]))
+                return true;
+    return false;
+}
+
+/* Keys are stamped with their collations, which only a view from their own database shows. So the
+ * tables with such keys come after all other objects. */
+static int put_collated_tables(struct ddl_restore *r, struct err *err)
+{
+    const struct intmap *objects = r->wish.objects;
+    uint32_t own = r->d.s->db_oid;
+    struct err later;
+    int rc = 0;
+    for (size_t i = 0; !rc && i < objects->entry_count; i++) {
+        const struct cat_object *obj = objects->entries[i].value;
+        if (has_collated_keys(obj) && !(rc = ddl_look_from(&r->d, obj->db_oid, err)))
+            rc = put_object(r, cat_object_copy(obj), err);
+    }
+    int back = ddl_look_from(&r->d, own, rc ? &later : err);
+    return rc ? rc : back;
+}
+
 /* The objects that a cluster begins with go first: the backup may have their names for others. */
 static int put_cluster(struct ddl_restore *r, struct err *err)
 {
@@ -196,9 +244,13 @@ static int put_cluster(struct ddl_restore *r, struct err *err)
         rc = obj->oid == OID_CLUSTER ? 0 : ddl_put(d, obj, NULL, err);
     for (size_t i = 0; !rc && i < objects->entry_count; i++) {
         obj = objects->entries[i].value;
-        rc = obj->oid == OID_CLUSTER ? ddl_restore_system(d, obj, err)
-                                     : put_object(r, cat_object_copy(obj), err);
+        if (obj->oid == OID_CLUSTER)
+            rc = ddl_restore_system(d, obj, err);
+        else if (!has_collated_keys(obj))
+            rc = put_object(r, cat_object_copy(obj), err);
     }
+    if (!rc)
+        rc = put_collated_tables(r, err);
     add_target(r, CATALOG_COUNTER, NULL);
     add_target(r, CATALOG_SEQUENCE, NULL);
     return rc;
@@ -268,10 +320,43 @@ static int fail_rows(storage_id id, const char *what, struct err *err)
                    (unsigned long long)id, what);
 }
 
-/* Some of the versions as a write, in the columns that the schema has. False: they do not fit. */
-static bool take_rows(struct task *task, struct buf_reader *versions, struct arena *arena,
-                      struct kv_write *write)
+/* The sort keys in a backup may come from another version of ICU, whatever its stamps say. This
+ * function computes a row's key again from its values, which are in the order of the schema. */
+static int compute_key(const struct target *t, const struct datum *values, struct arena *arena,
+                       struct bytes_view *out, struct err *err)
 {
+    struct buf key = {0}, sort_key = {0};
+    int rc = 0;
+    for (uint32_t k = 0; !rc && k < t->schema->n_key; k++) {
+        const struct phys_part *p = &t->parts[k];
+        struct key_part part = kv_schema_key_part(t->schema, k);
+        struct datum value = values[t->schema->key[k].column];
+        if (p->collation) {
+            value = values[kv_schema_column(t->schema, (uint32_t)p->attnum)];
+            buf_reset(&sort_key);
+            rc = value.null ? err_set(err, ERR_DATA_CORRUPTED,
+                                      "a row of table \"%s\" in the backup has no primary key",
+                                      t->table->name)
+                            : collator_put_stored_key(t->rules[k], p->sort_version, p->type,
+                                                      &value.u.bytes, &sort_key, err);
+            value = datum_bytes(sort_key.data, (uint32_t)sort_key.len);
+        }
+        if (!rc)
+            key_append(&key, &part, &value);
+    }
+    if (!rc)
+        *out = view_copy(arena, key.data, (uint32_t)key.len);
+    buf_done(&key);
+    buf_done(&sort_key);
+    return rc;
+}
+
+/* Turns some of the versions into a write, in the columns that the schema has. */
+static int take_rows(struct task *task, const struct target *t, storage_id id,
+                     struct buf_reader *versions, struct arena *arena, struct kv_write *write,
+                     struct err *err)
+{
+    static const char misfit[] = "do not fit their table";
     const struct kv_schema *schema = write->schema;
     uint32_t rows_max = 1 + VALUES_AT_ONCE / (schema->n_columns + 16u), n_values = 0;
     struct bytes_view *keys = arena_array(arena, struct bytes_view, rows_max);
@@ -292,17 +377,20 @@ static bool take_rows(struct task *task, struct buf_reader *versions, struct are
         if (v.kind != HISTORY_PUT ||
             !kv_schema_row_decode(schema, v.key, (uint32_t)v.key_len, v.row, (uint32_t)v.row_len,
                                   values, arena))
-            return false;
+            return fail_rows(id, misfit, err);
         for (uint32_t i = 0; i < n_values; i++) {
             const struct datum *value = &values[places[i]];
             if (!value->null && value->kind != columns[i].kind)
-                return false;
+                return fail_rows(id, misfit, err);
             vec_put_slowly(task, &columns[i], write->n_rows, value, arena);
         }
-        keys[write->n_rows++] = view_of(v.key, (uint32_t)v.key_len);
+        keys[write->n_rows] = view_of(v.key, (uint32_t)v.key_len);
+        if (t->parts && compute_key(t, values, arena, &keys[write->n_rows], err))
+            return err->code;
+        write->n_rows++;
         task_tick(task, schema->n_columns);
     }
-    return !versions->bad;
+    return versions->bad ? fail_rows(id, misfit, err) : 0;
 }
 
 static int write_rows(struct ddl *d, const struct target *t, storage_id id,
@@ -310,8 +398,8 @@ static int write_rows(struct ddl *d, const struct target *t, storage_id id,
 {
     struct kv_write write = {
         .schema = t->schema, .op = t->table ? KV_INSERT : KV_PUT, .read_ts = HLC_MAX};
-    if (!take_rows(d->task, versions, arena, &write))
-        return fail_rows(id, "do not fit their table", err);
+    if (take_rows(d->task, t, id, versions, arena, &write, err))
+        return err->code;
     uint8_t *results = arena_array(arena, uint8_t, write.n_rows);
     int rc = t->table ? kv_bulk_write(d->task, d->txn, &write, results, err)
                       : kv_write(d->task, d->txn, &write, results, err);

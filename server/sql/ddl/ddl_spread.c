@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "planner/catalog/physical.h"
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
 #include "storage/kv_level.h"
 #include "storage/kv_spread.h"
@@ -293,6 +294,7 @@ static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_obj
                           .rested_at = env_mono_ns(d->task->env)};
     if (ddl_create_storages(d, new, true, err))
         return err->code;
+    ddl_keep_stamps(from, new->relation);
     add_copy(&p, from->schema, to->schema);
     for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
         add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);
