@@ -5,14 +5,21 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "planner/catalog/catalog_cast.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/descriptor.pb-c.h"
 #include "types/type/array.h"
+#include "types/type/range.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
+/* USER_TYPE_RANGE is part of the number: without it, a range's OID may equal another object's. */
+enum { KIND_BITS = USER_TYPE_BITS & ~USER_TYPE_RANGE };
+
 static uint32_t bare(uint32_t oid)
 {
-    return oid & ~(uint32_t)USER_TYPE_BITS;
+    return oid & ~(uint32_t)KIND_BITS;
 }
 
 void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid)
@@ -24,7 +31,7 @@ void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid)
 static uint32_t renumber(const struct intmap *numbers, uint32_t oid)
 {
     uint32_t found = (uint32_t)(uintptr_t)intmap_get(numbers, bare(oid));
-    return found ? found | (oid & USER_TYPE_BITS) : oid;
+    return found ? found | (oid & KIND_BITS) : oid;
 }
 
 /* ---- texts ---- */
@@ -101,6 +108,9 @@ static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *fie
     uint32_t *oids = items;
     char **texts = items;
     ProtobufCMessage **messages = items;
+    if (strcmp(field->name, "collation") == 0 && field->type == PROTOBUF_C_TYPE_UINT32 &&
+        !collation_is_stored(*oids))
+        return; /* the OID of a built-in ICU collation looks like that of a multirange */
     for (size_t i = 0; i < n; i++) {
         if (field->type == PROTOBUF_C_TYPE_MESSAGE && messages[i])
             walk_message(w, messages[i]); /* as deep as descriptor.proto */
@@ -157,6 +167,21 @@ void cat_list_oids(const struct cat_object *obj, struct buf *out)
     arena_done(&arena);
 }
 
+/* Casts and range types keep lists of OIDs as text, in their name and in an attribute. */
+static void renumber_attributes(const struct intmap *numbers, const struct cat_object *obj,
+                                Cairn__CatObject *stored, struct arena *arena)
+{
+    const char *name = obj->class_oid == CLASS_CAST ? "function" : "subtype_diff";
+    if (obj->class_oid == CLASS_CAST)
+        stored->name = renumber_text(numbers, "signature", stored->name, arena);
+    else if (!obj->type)
+        return;
+    for (size_t i = 0; i < stored->n_settings; i++)
+        if (strcmp(stored->settings[i]->name, name) == 0)
+            stored->settings[i]->value =
+                renumber_text(numbers, "signature", stored->settings[i]->value, arena);
+}
+
 int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
                  struct cat_object **out, struct err *err)
 {
@@ -164,6 +189,7 @@ int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
     arena_init(&arena, NULL);
     Cairn__CatObject *stored = open_stored(obj, &arena);
     walk_message(&(struct walk){.numbers = numbers, .arena = &arena}, &stored->base);
+    renumber_attributes(numbers, obj, stored, &arena);
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
         if (cat_type_has_oids(obj->relation->columns[i].type_oid))
             stored->relation->statistics.len = 0; /* they hold such values */
@@ -188,55 +214,75 @@ static bool is_name_type(uint32_t type)
 
 bool cat_type_has_oids(uint32_t type)
 {
-    return type & (USER_TYPE_ARRAY | USER_TYPE_ROW) || is_name_type(type) ||
+    return type & (USER_TYPE_ARRAY | USER_TYPE_ROW | USER_TYPE_RANGE) || is_name_type(type) ||
            is_name_type(array_element_type(type));
 }
 
-static struct datum renumber_array(const struct intmap *numbers, struct datum value,
-                                   struct arena *arena)
+static int renumber_array(const struct intmap *numbers, struct datum *value, struct arena *arena,
+                          struct err *err)
 {
     struct array array;
     struct array_builder builder;
     struct datum element;
-    if (!array_open(&value.u.bytes, &array))
-        return value;
+    int rc = 0;
+    if (!array_open(&value->u.bytes, &array))
+        return 0;
     array_begin(&builder, renumber(numbers, array.elem));
     if (array.n_dims)
         array_shape(&builder, array.n_dims, array.dims, array.lower);
     while (array_next(&array, &element)) {
-        if (!element.null && cat_type_has_oids(array.elem))
-            cat_renumber_value(numbers, array.elem, &element, arena);
+        if (!rc && !element.null && cat_type_has_oids(array.elem))
+            rc = cat_renumber_value(numbers, array.elem, &element, arena, err);
         array_add(&builder, &element);
     }
-    return array_end(&builder, arena);
+    *value = array_end(&builder, arena);
+    return rc;
 }
 
-static struct datum renumber_record(const struct intmap *numbers, struct datum value,
-                                    struct arena *arena)
+static int renumber_record(const struct intmap *numbers, struct datum *value, struct arena *arena,
+                           struct err *err)
 {
     struct record record;
     struct record_field field;
     struct buf out = {0};
-    if (!record_open(&value.u.bytes, &record))
-        return value;
+    int rc = 0;
+    if (!record_open(&value->u.bytes, &record))
+        return 0;
     record_begin(&out, record.n);
-    while (record_next(&record, &field)) {
-        if (!field.value.null && cat_type_has_oids(field.type))
-            cat_renumber_value(numbers, field.type, &field.value, arena); /* RECORD_DEPTH_MAX */
+    while (!rc && record_next(&record, &field)) {
+        if (!field.value.null && cat_type_has_oids(field.type)) /* RECORD_DEPTH_MAX deep */
+            rc = cat_renumber_value(numbers, field.type, &field.value, arena, err);
         record_add(&out, renumber(numbers, field.type), field.name, field.name_len, &field.value);
     }
-    value = datum_bytes(arena_memdup(arena, out.data, out.len), (uint32_t)out.len);
+    *value = datum_bytes(arena_memdup(arena, out.data, out.len), (uint32_t)out.len);
     buf_done(&out);
-    return value;
+    return rc;
 }
 
-void cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
-                        struct arena *arena)
+/* A range records its subtype. It has another one than the new type only if it was written while
+ * the OID of its type named the wrong subtype. Such a value is converted through its text. */
+static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct arena *arena,
+                         struct err *err)
 {
-    if (is_name_type(type))
+    if (range_open(&value->u.bytes).subtype == range_type_of(to).subtype)
+        return 0;
+    struct buf text = {0};
+    int rc = type_out(&type_env_default, from, value, &text, err);
+    if (!rc)
+        rc = type_in(&type_env_default, to, -1, buf_text(&text), text.len, arena, value, err);
+    buf_done(&text);
+    return rc;
+}
+
+int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
+                       struct arena *arena, struct err *err)
+{
+    if (is_name_type(type)) {
         value->u.i64 = renumber(numbers, (uint32_t)value->u.i64);
-    else if (type_is_named_row(type))
-        *value = renumber_record(numbers, *value, arena);
-    else
-        *value = renumber_array(numbers, *value, arena);
+        return 0;
+    }
+    if (type_is_user_range(type))
+        return convert_range(type, renumber(numbers, type), value, arena, err);
+    return type_is_named_row(type) ? renumber_record(numbers, value, arena, err)
+                                   : renumber_array(numbers, value, arena, err);
 }

@@ -7,7 +7,8 @@
  *     a field named "oid" defines one; any other uint32 field that holds one refers to it
  *     texts name them as bound text does (catalog.h); a signature and a part's comment by number
  *
- * `numbers` maps old to new, both without USER_TYPE_BITS. What it lacks stays.
+ * `numbers` maps old to new, both without the bits that mark enums, arrays and rows. OIDs that it
+ * lacks stay. The new OID of a range type must name the subtype (types/type/user_type.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_RENUMBER_H
 #define CAIRN_PLANNER_CATALOG_CATALOG_RENUMBER_H
@@ -23,8 +24,9 @@ int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
 
 /* Do values of the type name objects? Arrays and rows name their types; a regclass is a name. */
 bool cat_type_has_oids(uint32_t type);
-/* Of such a type, not null. What changes is copied to the arena. */
-void cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
-                        struct arena *arena);
+/* Renumbers a value of such a type, which is not null. What changes is copied to the arena. Fails
+ * if the bounds of a range cannot be converted to the subtype of its new type. */
+int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
+                       struct arena *arena, struct err *err) MUST_CHECK;
 
 #endif

@@ -33,6 +33,13 @@ CREATE FUNCTION shop.count_up() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSER
 CREATE TRIGGER counted AFTER INSERT ON shop.buyer FOR EACH ROW EXECUTE FUNCTION shop.count_up();
 INSERT INTO shop.buyer (name, notes) VALUES ('Ann', ARRAY[('{sad,fine}', 'hello')::shop.note]), ('Bob', NULL);
 INSERT INTO shop.item (buyer, n) SELECT 1 + i % 2, i FROM generate_series(1, 3000) i;
+CREATE FUNCTION shop.gap(float8, float8) RETURNS float8 IMMUTABLE LANGUAGE sql RETURN $1 - $2;
+CREATE TYPE shop.span AS RANGE (subtype = float8, subtype_diff = shop.gap);
+CREATE TYPE shop.words AS RANGE (subtype = text);
+CREATE CAST (shop.mood AS int) WITH FUNCTION shop.weigh(shop.mood);
+CREATE COLLATION shop.any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+CREATE TABLE shop.slot (name text COLLATE shop.any_case PRIMARY KEY, s shop.span UNIQUE, m shop.span_multirange, w shop.words[]);
+INSERT INTO shop.slot VALUES ('Ann', '[1.5,2.5)', '{[1,2],[3,4]}', ARRAY['[a,b]'::shop.words]);
 CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM shop.item;
 ANALYZE;
 SQL
@@ -44,6 +51,8 @@ check 'sequences go on' '3|52|shop.tickets' "$(q twin "INSERT INTO shop.buyer (n
 check 'trigger, view, index' '3|3|1' "$(AT=3 q twin 'SELECT (SELECT count(*) FROM part), (SELECT sum(weigh) FROM glad),
     (SELECT count(*) FROM shop.item WHERE shop.twice(n) = 8 AND n > 1)')"
 check 'values name their own types' 'sad|shop.tickets' "$(q twin "SELECT (notes[1]).moods[1], home FROM shop.buyer WHERE name = 'ANN'")"
+check 'ranges, a cast and a collation' '1.5|t|b|1' "$(q twin "SELECT lower(s), m @> 3.5::float8, upper(w[1]), 'sad'::shop.mood::int
+    FROM shop.slot WHERE name = 'ANN' AND s = shop.span(1.5, 2.5)")"
 check 'foreign key' 1500 "$(q twin 'DELETE FROM shop.buyer WHERE id = 1; SELECT count(*) FROM shop.item')"
 q template1 'CREATE TABLE everywhere AS SELECT 7 AS n'
 q cairn 'CREATE DATABASE heir' && q cairn 'CREATE DATABASE bare TEMPLATE template0'

@@ -37,18 +37,19 @@ static int admit_rows(struct row_source *source, struct err *err)
     return session_refuse(source->d->s, err);
 }
 
-static void renumber_column(const struct row_source *source, uint32_t type, struct batch *b,
-                            struct vec *column)
+static int renumber_column(const struct row_source *source, uint32_t type, struct batch *b,
+                           struct vec *column, struct err *err)
 {
     struct vec was = *column;
     vec_flatten(&was, b->sel, b->n_sel, b->arena);
     vec_alloc(column, was.kind, b->n_rows, b->arena);
     for (uint32_t i = 0; i < batch_count(b); i++) {
         struct datum value = vec_datum(&was, batch_row(b, i));
-        if (!value.null)
-            cat_renumber_value(source->numbers, type, &value, b->arena);
+        if (!value.null && cat_renumber_value(source->numbers, type, &value, b->arena, err))
+            return err->code;
         vec_put_slowly(source->d->task, column, batch_row(b, i), &value, b->arena);
     }
+    return 0;
 }
 
 static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct batch **out,
@@ -66,8 +67,12 @@ static int scan_rows(void *ctx, struct task *task, uint32_t rows_max, struct bat
             columns[c] = b->cols[source->places[c]];
         else
             vec_const(&columns[c], &null, b->n_rows, b->arena);
-        if (source->numbers && source->types[c])
-            renumber_column(source, source->types[c], b, &columns[c]);
+        if (source->numbers && source->types[c] &&
+            renumber_column(source, source->types[c], b, &columns[c], err)) {
+            batch_destroy(b);
+            *out = NULL;
+            return err->code;
+        }
     }
     b->cols = columns;
     b->n_cols = source->n_columns;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "planner/catalog/catalog_renumber.h"
 #include "planner/variable.h"
 #include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_type.h"
@@ -107,6 +108,28 @@ static int choose_oid(struct ddl *d, uint32_t subtype, uint32_t *oid, struct err
             return err->code;
         if (!catalog_find(d->view->catalog, *oid))
             return 0;
+    }
+    return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "too many range types of one subtype");
+}
+
+static bool is_drawn(const struct intmap *numbers, uint32_t oid)
+{
+    for (size_t i = 0; i < numbers->entry_count; i++)
+        if ((uintptr_t)numbers->entries[i].value == oid)
+            return true;
+    return false;
+}
+
+int ddl_renumber_range(struct ddl *d, const struct cat_object *range, struct intmap *numbers,
+                       struct err *err)
+{
+    for (uint32_t i = 0, oid = 0; i < DRAWS_MAX; i++) {
+        if (choose_oid(d, range->type->base.type_oid, &oid, err))
+            return err->code;
+        if (!is_drawn(numbers, oid)) {
+            cat_numbers_put(numbers, range->oid, oid);
+            return 0;
+        }
     }
     return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "too many range types of one subtype");
 }

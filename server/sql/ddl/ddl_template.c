@@ -4,11 +4,14 @@
 #include "planner/catalog/catalog_renumber.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/role.h"
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/ddl/ddl_fill.h"
+#include "server/sql/ddl/ddl_type.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_whole.h"
+#include "types/type/user_type.h"
 
 enum { OID_TEMPLATE1 = 1, TICK_OBJECT = 400 };
 
@@ -112,9 +115,13 @@ static int draw_oids(struct copying *c, struct err *err)
 {
     struct buf oids = {0};
     int rc = 0;
-    for (uint32_t i = 0; i < c->n; i++) {
+    for (uint32_t i = 0; i < c->n && !rc; i++) {
+        const struct cat_object *obj = c->pairs[i].from;
         task_tick(c->d->task, TICK_OBJECT);
-        cat_list_oids(c->pairs[i].from, &oids);
+        if (!obj->type || !type_is_user_range(obj->oid))
+            cat_list_oids(obj, &oids);
+        else if (obj->type->kind == 'r')
+            rc = ddl_renumber_range(c->d, obj, &c->numbers, err);
     }
     for (size_t at = 0; at < oids.len && !rc; at += 4) {
         uint32_t oid = 0;
@@ -190,8 +197,13 @@ int ddl_copy_database(struct ddl *d, uint32_t from_oid, uint32_t to_oid, struct 
         rc = draw_oids(&c, err);
     if (!rc)
         rc = ddl_look_from(d, to_oid, err); /* where indexes find their functions */
+    /* Collations come first, because the keys of tables are stamped with them. */
     for (uint32_t i = 0; i < c.n && !rc; i++)
-        rc = put_copy(&c, &c.pairs[i], err);
+        if (c.pairs[i].from->class_oid == CLASS_COLLATION)
+            rc = put_copy(&c, &c.pairs[i], err);
+    for (uint32_t i = 0; i < c.n && !rc; i++)
+        if (!c.pairs[i].to)
+            rc = put_copy(&c, &c.pairs[i], err);
     for (uint32_t i = 0; i < c.n && !rc; i++)
         rc = copy_contents(&c, &c.pairs[i], err);
     int back = ddl_look_from(d, own, rc ? &later : err);

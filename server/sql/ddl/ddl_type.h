@@ -9,6 +9,7 @@
 #ifndef CAIRN_SERVER_SQL_DDL_TYPE_H
 #define CAIRN_SERVER_SQL_DDL_TYPE_H
 
+#include "base/hashmap.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/ddl/ddl_class.h"
 
@@ -45,6 +46,10 @@ int ddl_drop_domain_constraint(struct ddl *d, const struct cat_object *domain, u
                                struct err *err) MUST_CHECK;
 int ddl_create_range(struct ddl *d, const struct ast_create_range_stmt *stmt,
                      struct err *err) MUST_CHECK;
+/* Draws a new OID for a range type and adds it to `numbers` (catalog_renumber.h). The entry also
+ * covers the multirange type and the array types. */
+int ddl_renumber_range(struct ddl *d, const struct cat_object *range, struct intmap *numbers,
+                       struct err *err) MUST_CHECK;
 int ddl_create_cast(struct ddl *d, const struct ast_create_cast_stmt *stmt,
                     struct err *err) MUST_CHECK;
 int ddl_create_composite(struct ddl *d, const struct ast_composite_type_stmt *stmt,
