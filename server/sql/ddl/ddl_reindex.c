@@ -1,16 +1,19 @@
-/* ddl_reindex.c: REINDEX: tables and indexes that do not fit their tablets are mended.
+/* ddl_reindex.c: REINDEX.
  *
- * Storages have no bloat: an index is built anew only when it is not what the catalog says. So is a
- * table's schema given to its tablets again. Both happen to stores of the first version, which lost
- * a change of a table that its own transaction had filled, and wrote indexes that name a column
- * twice in a form nobody could read. The mending is a transaction like any other: every replica
- * gets it by the log.
+ * Storages have no bloat, so an index is rebuilt only if it is or may be wrong:
  *
- * Replicas that are behind have other tablets as well, and get theirs by and by: nothing is mended
- * on the word of one.
+ * - Its tablets do not fit the catalog. This happens to stores of the first version, which lost a
+ *   change of a table that its own transaction had filled, and wrote indexes that name a column
+ *   twice in an unreadable format. A table's schema is then given to its tablets again, too. A
+ *   replica that is behind has other tablets as well, so nothing is repaired on its word alone.
+ * - It is invalid, or functions computed its entries.
+ * - Its sort keys were made by another version of ICU.
+ * - A comparison with the table's rows (ddl_verify.h) finds a difference.
  *
- * Whatever it finds, it waits for others and keeps them out as PostgreSQL's does. CONCURRENTLY
- * waits for who changes the table, and for writers only where an index has to be built.
+ * The repair is a transaction like any other, which every replica gets through the Raft log.
+ *
+ * Whatever it finds, REINDEX waits for others and keeps them out as PostgreSQL's does. CONCURRENTLY
+ * waits for transactions that alter the table, and for writers only if an index has to be built.
  */
 #include <string.h>
 
@@ -19,7 +22,9 @@
 #include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_collation.h"
 #include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/ddl_verify.h"
 #include "server/sql/ddl/tablet_fit.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/option.h"
@@ -104,35 +109,116 @@ static int reindex_table(struct ddl *d, const struct cat_object *table, struct e
     return rc;
 }
 
-/* What a CREATE INDEX CONCURRENTLY that failed has left, and what was computed by functions, which
- * may have been replaced. only: OID of the one named; 0: all. */
-static bool is_doubtful(const struct cat_index *x, uint32_t only)
+/* ---- which indexes are rebuilt ---- */
+
+/* What one REINDEX does with one table. */
+struct rebuilding {
+    uint32_t only; /* OID of the index that was named; 0: all */
+    bool concurrently;
+    bool *chosen; /* by position among the table's indexes */
+    bool any;
+};
+
+/* Whether the index is rebuilt without a look at its entries. Functions that computed them may have
+ * been replaced. CONCURRENTLY keeps writers out only for an index that is known to be wrong, and
+ * leaves invalid indexes to rebuild_beside. */
+static bool is_doubtful(const struct ddl *d, const struct cat_index *x, bool concurrently)
 {
-    return (!x->valid || x->predicate || index_has_expressions(x)) && (!only || x->oid == only);
+    enum key_stamp stamp = ddl_compare_stamps(d->view, x);
+    if (concurrently)
+        return x->valid && stamp == KEY_STAMP_OTHER;
+    return !x->valid || x->predicate || index_has_expressions(x) || stamp != KEY_STAMP_CURRENT;
 }
 
-static int rebuild_doubtful(struct ddl *d, uint32_t table_oid, uint32_t only, struct err *err)
+/* A primary key whose columns are stored as they are cannot differ from its rows. */
+static bool can_differ(const struct ddl *d, const struct cat_relation *r, const struct cat_index *x)
 {
-    const struct cat_object *old = catalog_view_object(d->view, table_oid);
-    bool any = false;
-    for (uint32_t i = 0; old && i < old->relation->n_indexes; i++)
-        any |= is_doubtful(&old->relation->indexes[i], only);
-    int rc = any ? ddl_lock_object(d, table_oid, KV_ACCESS_EXCLUSIVE, err) : 0;
-    old = any && !rc ? catalog_view_object(d->view, table_oid) : NULL;
-    if (!old)
+    struct phys_part *parts;
+    bool can = !x->primary;
+    for (uint32_t k = 0, n = can ? 0 : phys_key(r, x, d->arena, &parts); k < n; k++)
+        can |= parts[k].opaque;
+    return can && x->valid;
+}
+
+/* Chooses the indexes whose entries differ from the rows, or cannot be read. */
+static int choose_by_entries(struct ddl *d, const struct cat_object *table, const bool *wanted,
+                             struct rebuilding *b, struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    struct table_verification found = {0};
+    int rc = ddl_verify_indexes(d, table, wanted, &found, err);
+    if (rc && rc != ERR_DATA_CORRUPTED)
         return rc;
-    /* A statement that is under way would go on writing the old entries. */
-    if (d->s->above->check_unused(d->s, old, "REINDEX", err))
-        return err->code;
-    struct cat_object *copy = cat_object_copy(old);
-    rc = ddl_oblige_writers(d, old, copy, err);
+    err_clear(err); /* if it is the table that is corrupt, rebuilding fails with the same error */
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        b->any |= b->chosen[i] |=
+            rc ? wanted[i] && !r->indexes[i].primary : index_has_mismatch(&found.indexes[i]);
+    return 0;
+}
+
+static int choose_indexes(struct ddl *d, const struct cat_object *table, struct rebuilding *b,
+                          struct err *err)
+{
+    const struct cat_relation *r = table->relation;
+    bool *wanted = arena_array(d->arena, bool, r->n_indexes + 1), verifies = false;
+    b->chosen = arena_array(d->arena, bool, r->n_indexes + 1);
+    b->any = false;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        bool is_named = !b->only || x->oid == b->only;
+        /* Every entry of every index contains the primary key. */
+        bool is_needed = x->primary && ddl_compare_stamps(d->view, x) == KEY_STAMP_OTHER;
+        b->any |= b->chosen[i] = is_needed || (is_named && is_doubtful(d, x, b->concurrently));
+        verifies |= wanted[i] = is_named && !b->chosen[i] && can_differ(d, r, x);
+    }
+    if (!verifies || (phys_primary(r) && b->chosen[0]))
+        return 0;
+    return choose_by_entries(d, table, wanted, b, err);
+}
+
+/* ---- rebuilding under an exclusive lock ---- */
+
+/* The table is stored in its primary key, so it is rewritten together with all its indexes. */
+static int rebuild_all(struct ddl *d, const struct cat_object *old, struct cat_object *copy,
+                       const struct rebuilding *b, struct err *err)
+{
+    for (uint32_t i = 0; i < copy->relation->n_indexes; i++)
+        copy->relation->indexes[i].valid |= b->chosen[i];
+    return ddl_rekey(d, old, copy, err);
+}
+
+static int rebuild_secondary(struct ddl *d, const struct cat_object *old, struct cat_object *copy,
+                             const struct rebuilding *b, struct err *err)
+{
+    int rc = ddl_oblige_writers(d, old, copy, err);
     for (uint32_t i = 0; i < copy->relation->n_indexes && !rc; i++) {
         struct cat_index *x = &copy->relation->indexes[i];
-        if (!is_doubtful(x, only))
+        if (!b->chosen[i])
             continue;
         x->valid = true;
         rc = rebuild_index(d, copy, x, err);
     }
+    return rc;
+}
+
+static int rebuild_wrong(struct ddl *d, uint32_t table_oid, struct rebuilding *b, struct err *err)
+{
+    const struct cat_object *seen = catalog_view_object(d->view, table_oid);
+    int rc = seen ? choose_indexes(d, seen, b, err) : 0;
+    if (rc || !b->any)
+        return rc;
+    rc = ddl_lock_object(d, table_oid, KV_ACCESS_EXCLUSIVE, err);
+    const struct cat_object *old = rc ? NULL : catalog_view_object(d->view, table_oid);
+    if (!old)
+        return rc;
+    if (old != seen && choose_indexes(d, old, b, err))
+        return err->code;
+    /* A statement that is under way would go on writing the old entries. */
+    if (d->s->above->check_unused(d->s, old, "REINDEX", err))
+        return err->code;
+    struct cat_object *copy = cat_object_copy(old);
+    rc = phys_primary(old->relation) && b->chosen[0] ? rebuild_all(d, old, copy, b, err)
+                                                     : rebuild_secondary(d, old, copy, b, err);
     if (rc) {
         cat_object_unref(copy);
         return rc;
@@ -206,8 +292,12 @@ static int reindex_locked(struct ddl *d, uint32_t oid, uint32_t only, bool concu
         return rc;
     /* What this transaction changed has its tablets when it commits. */
     rc = table->version ? reindex_table(d, table, err) : 0;
+    /* The REINDEX that a node runs when it starts is only about tablets, and has a time limit. */
+    struct rebuilding b = {.only = only, .concurrently = concurrently};
+    if (!rc && !d->s->is_background)
+        rc = rebuild_wrong(d, oid, &b, err);
     if (rc || !concurrently)
-        return rc ? rc : rebuild_doubtful(d, oid, only, err);
+        return rc;
     table = catalog_view_object(d->view, oid);
     return table ? rebuild_beside(d, table, only, err) : 0;
 }
