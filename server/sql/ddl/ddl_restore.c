@@ -6,10 +6,12 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_use.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/partition.h"
 #include "planner/catalog/physical.h"
+#include "planner/catalog/role.h"
 #include "server/sql/ddl/ddl_access.h"
 #include "server/sql/ddl/ddl_fill.h"
 #include "server/sql/ddl/ddl_index.h"
@@ -283,17 +285,67 @@ static int renew_index(struct ddl *d, struct cat_object *table, struct cat_index
     return 0;
 }
 
+/* Returns this cluster's role with the name of the table's owner in the backup, or NULL. */
+static const struct cat_object *find_owner(const struct ddl_restore *r)
+{
+    uint32_t oid = r->wish.table->owner;
+    const struct cat_object *then = intmap_get(r->wish.objects, oid);
+    if (!then)
+        return role_predefined(oid);
+    return catalog_view_named(r->d.view, CLASS_ROLE, 0, then->name);
+}
+
+static bool calls_routine(struct ddl *d, const struct cat_object *table, const struct cat_index *x)
+{
+    struct cat_use *uses;
+    uint32_t n = cat_uses_list(table, d->arena, &uses);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct cat_object *used = catalog_view_object(d->view, uses[i].oid);
+        /* A domain's checks and a cast to a stored type can call functions too. */
+        if (uses[i].number == (x->constraint_oid ? x->constraint_oid : x->oid) && used &&
+            used->class_oid != CLASS_COLLATION)
+            return true;
+    }
+    return false;
+}
+
+/* The expressions of an index run as the table's owner, now and at every later REINDEX. They must
+ * not come to run as the restoring superuser because the role that wrote them is gone. */
+static void leave_out_computed_indexes(struct ddl *d, struct cat_object *table)
+{
+    struct cat_relation *rel = table->relation;
+    for (uint32_t i = rel->n_indexes; i-- > 0;) {
+        const struct cat_index *x = &rel->indexes[i];
+        uint32_t kept = 0;
+        if (!(x->predicate || index_has_expressions(x)) || !calls_routine(d, table, x))
+            continue;
+        session_notice(d->s, "WARNING", ERR_INSUFFICIENT_PRIVILEGE,
+                       "index \"%s\" is not restored: it uses functions or types of users, and "
+                       "the role that owned the table does not exist",
+                       x->name);
+        for (uint32_t k = 0; k < rel->n_constraints; k++)
+            if (rel->constraints[k].oid != x->constraint_oid)
+                rel->constraints[kept++] = rel->constraints[k];
+        rel->n_constraints = kept;
+        rel->n_indexes--;
+        memmove(&rel->indexes[i], &rel->indexes[i + 1], (rel->n_indexes - i) * sizeof *x);
+    }
+}
+
 static int put_table(struct ddl_restore *r, struct err *err)
 {
     struct ddl *d = &r->d;
     struct cat_object *table = cat_object_copy(r->wish.table);
     struct cat_relation *rel = table->relation;
+    const struct cat_object *owner = find_owner(r);
     table->db_oid = d->s->db_oid;
-    table->owner = d->s->role_oid;
+    table->owner = owner ? owner->oid : d->s->role_oid;
     table->n_acls = 0;
     table->namespace_oid = r->namespace_oid;
     table->name = arena_strdup(table->arena, r->wish.name);
     cut_ties(table);
+    if (!owner)
+        leave_out_computed_indexes(d, table);
     for (uint32_t i = 0; i < rel->n_constraints; i++)
         rel->constraints[i].name = "";
     for (uint32_t i = 0; i < rel->n_indexes; i++)
