@@ -50,7 +50,10 @@ ends 5 'no backup' backup ls "$BAK"
 ends 0 'would back up all rows' backup create "$BAK" --dry-run
 check "a dry run makes nothing" "" "$(ls -d "$BAK" 2>/dev/null)"
 check "superusers only" 1 "$(PGUSER=clerk status backup create "$BAK" 2>&1 | grep -c 'must be superuser')"
-check "by hand" 1 "$(printf '\007x' | q 'CALL cairn_backup()' | grep -c 'out of turn')"
+# The protocol is spoken directly, because versions of psql differ in what they do with a COPY that they did not ask for.
+printf 'Q CALL cairn_backup()\nd x\nc\n----\n' >"$DIR/by_hand.wire"
+"$BUILD/tests/sql/wire" --record --url "$(node_url 1)" "$DIR/by_hand.wire" >/dev/null
+check "by hand" 1 "$(grep -c '^E:08P01 .*out of turn' "$DIR/by_hand.wire")"
 check "no room" "1 lock" "$( (ulimit -f 100 && status backup create "$BAK") 2>&1 | grep -c 'Make room') $(ls "$BAK")"
 
 # The first backup stands still in the middle of `big`, while tables that it has not read lose rows and columns.
