@@ -14,6 +14,7 @@
 #include "client/cairnctl_exit.h"
 #include "client/cairnctl_order.h"
 #include "client/cairnctl_sql.h"
+#include "client/s3/s3.h"
 
 static const char usage[] =
     "A backup is a directory on this machine, filled through any node while the cluster works.\n"
@@ -37,6 +38,10 @@ static const char usage[] =
     "  --endpoint URL                of the object store. Default: $AWS_ENDPOINT_URL\n"
     "  --region NAME                 Default: $AWS_REGION, us-east-1. Credentials: the usual\n"
     "                                AWS_ variables, else ~/.aws/credentials\n"
+    "  --addressing path|virtual     whether requests name the bucket in the path (the default)\n"
+    "                                or in the host, as BUCKET.HOST\n"
+    "  --part-size MB                uploads all parts with this size, 5 to 5120. A file can have\n"
+    "                                10,000 parts. Default: 8 MB, and larger ones beyond 40 GB\n"
     "  --wait                        for another writer to end, instead of being refused\n"
     "  --timeout SECONDS             but no longer\n"
     "  --dry-run                     says what would be done or refused, and changes nothing\n"
@@ -74,6 +79,8 @@ enum option {
     AS,
     ENDPOINT,
     REGION,
+    ADDRESSING,
+    PART_SIZE,
     KEY,
     TIMEOUT,
     JSON,
@@ -95,6 +102,8 @@ static const struct {
     [TIMEOUT] = {"--timeout", ANY}, [WAIT] = {"--wait", ANY},
     [JSON] = {"--json", ANY},       [DRY_RUN] = {"--dry-run", ANY},
     [HELP] = {"--help", ANY},       [H] = {"-h", ANY},
+    [ADDRESSING] = {"--addressing", ANY},
+    [PART_SIZE] = {"--part-size", WRITES},
 };
 
 struct line {
@@ -162,7 +171,7 @@ static bool read_name(const char *text, const char *schema, struct backup_name *
 
 static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
 {
-    double pace = 10, every = 5, timeout = values[WAIT] ? 1e9 : 0;
+    double pace = 10, every = 5, part_mb = 0, timeout = values[WAIT] ? 1e9 : 0;
     const char *as = values[AS] ? values[AS] : values[TABLE];
     for (int o = 0; o < OPTION_COUNT; o++)
         if (values[o] && !(options[o].verbs & verb->kind))
@@ -171,6 +180,12 @@ static int read_values(const char *const *values, const struct verb *verb, struc
         return complain("--pace takes 1 to 100, not", values[PACE]);
     if (values[EVERY] && !read_number(values[EVERY], 0.01, 3600, &every))
         return complain("--every takes 0.01 to 3600 seconds, not", values[EVERY]);
+    if (values[PART_SIZE] && (!read_number(values[PART_SIZE], 5, 5120, &part_mb) ||
+                              values[PART_SIZE][strspn(values[PART_SIZE], "0123456789")]))
+        return complain("--part-size takes 5 to 5120 megabytes, not", values[PART_SIZE]);
+    if (values[ADDRESSING] && strcmp(values[ADDRESSING], "path") != 0 &&
+        strcmp(values[ADDRESSING], "virtual") != 0)
+        return complain("--addressing takes path or virtual, not", values[ADDRESSING]);
     if (values[AS_OF] && !(job->as_of = backup_text_parse_moment(values[AS_OF])))
         return complain("--as-of takes date, time and zone, as '2026-12-19 14:31:07.811+01', not",
                         values[AS_OF]);
@@ -249,8 +264,13 @@ static bool is_bucket(const char *place)
 static int open_store(const char *place, const char *const *values, struct backup_store **out,
                       struct err *err)
 {
+    struct s3_config config = {
+        .endpoint = values[ENDPOINT],
+        .region = values[REGION],
+        .is_virtual_host = values[ADDRESSING] && strcmp(values[ADDRESSING], "virtual") == 0,
+        .part_bytes = values[PART_SIZE] ? (size_t)strtoul(values[PART_SIZE], NULL, 10) << 20 : 0};
     if (is_bucket(place))
-        return backup_bucket_open(place, values[ENDPOINT], values[REGION], out, err);
+        return backup_bucket_open(place, &config, out, err);
     if (strstr(place, "://")) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "places like %.200s are not supported", place);
         err_hint(err, "Most object stores speak S3 too: s3://BUCKET/PREFIX --endpoint URL.");
@@ -356,6 +376,8 @@ int ctl_backup_main(int argc, char **argv)
     for (int o = 0; o < OPTION_COUNT; o++)
         if (line.is_replaced[o])
             flag_warn_repeated("cairnctl", options[o].name);
+    if ((line.values[ADDRESSING] || line.values[PART_SIZE]) && !is_bucket(words[1]))
+        return complain("--addressing and --part-size are for s3://BUCKET, not for", words[1]);
     if (read_values(line.values, verb, &job))
         return CTL_WRONG_ARGUMENTS;
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */

@@ -322,8 +322,8 @@ static void close_bucket(struct backup_store *s)
     free(b);
 }
 
-int backup_bucket_open(const char *place, const char *endpoint, const char *region,
-                       struct backup_store **out, struct err *err)
+int backup_bucket_open(const char *place, const struct s3_config *config, struct backup_store **out,
+                       struct err *err)
 {
     static const struct backup_store_ops ops = {.list = list_files,
                                                 .size = find_size,
@@ -350,8 +350,8 @@ int backup_bucket_open(const char *place, const char *endpoint, const char *regi
     arena_init(&b->arena, NULL);
     intmap_init(&b->objects);
     b->prefix = arena_printf(&b->arena, "%.*s%s", (int)len, prefix, len ? "/" : "");
-    b->config =
-        (struct s3_config){endpoint, region, arena_printf(&b->arena, "%.*s", name_len, name)};
+    b->config = *config;
+    b->config.bucket = arena_printf(&b->arena, "%.*s", name_len, name);
     if (s3_open(&b->config, &b->s3, err)) {
         close_bucket(&b->store);
         return err->code;

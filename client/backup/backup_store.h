@@ -52,9 +52,10 @@ struct backup_store_ops {
 
 /* Texts are borrowed. */
 struct backup_store *backup_dir_open(const char *path);
-/* place: s3://BUCKET[/PREFIX]. Endpoint and region may be NULL (client/s3/s3.h). */
-int backup_bucket_open(const char *place, const char *endpoint, const char *region,
-                       struct backup_store **out, struct err *err) MUST_CHECK;
+/* place: s3://BUCKET[/PREFIX]. `config` has everything but the bucket (client/s3/s3.h). */
+struct s3_config;
+int backup_bucket_open(const char *place, const struct s3_config *config, struct backup_store **out,
+                       struct err *err) MUST_CHECK;
 /* One file without a name in $TMPDIR, which is appended to and read, whatever the number. */
 int backup_scratch_open(struct backup_store **out, struct err *err) MUST_CHECK;
 

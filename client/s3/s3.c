@@ -1,23 +1,26 @@
 #include "client/s3/s3.h"
 
 #include <curl/curl.h>
-#include <openssl/sha.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <time.h>
 
 #include "base/mem.h"
-#include "client/s3/s3_text.h"
+#include "client/s3/s3_sign.h"
 
 enum {
     CONNECT_S = 10,
     SILENCE_S = 30,
+    COMPLETION_SILENCE_S = 600,
     PAUSE_MS_MIN = 50,
     PAUSE_MS_MAX = 4000,
     PATIENCE_S = 60,
     FIRST_TRIES = 4,            /* until it has answered once: more likely the endpoint is wrong */
     ANSWER_BYTES_MAX = 8 << 20, /* beyond the bytes that were asked for */
     FILE_BYTES_MAX = 1 << 20,
+    EQUAL_PART_BYTES = 64 << 20,
 };
 
 /* A request under way. */
@@ -25,6 +28,8 @@ struct transfer {
     CURL *curl;
     struct curl_slist *headers;
     struct s3_request *request;
+    curl_off_t moved_bytes;
+    time_t moved_at_s;
     char why[CURL_ERROR_SIZE];
 };
 
@@ -36,6 +41,13 @@ struct s3 {
     CURLM *multi; /* keeps the connections */
     struct transfer transfers[S3_PARALLEL_MAX];
 };
+
+static time_t clock_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
 
 /* ---- settings ---- */
 
@@ -95,6 +107,34 @@ static bool has_new_credentials(struct s3 *s3)
     return true;
 }
 
+static const char *authority_of(const char *endpoint)
+{
+    return strstr(endpoint, "://") + strlen("://");
+}
+
+static int check_virtual_host(const struct s3_config *c, struct err *err)
+{
+    const char *host = authority_of(c->endpoint);
+    if (*host == '[' || strspn(host, "0123456789.") >= strcspn(host, ":/"))
+        err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                "virtual-host addressing needs a host name in the endpoint, not an IP address");
+    else if (c->bucket[strspn(c->bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-")])
+        err_set(err, ERR_INVALID_PARAMETER_VALUE, "bucket \"%s\" cannot be part of a host name",
+                c->bucket);
+    else
+        return 0;
+    return err_hint(err, "Use --addressing path.");
+}
+
+/* Cloudflare R2 requires all parts of an upload but the last to have the same size. */
+static bool needs_equal_parts(const char *endpoint)
+{
+    static const char suffix[] = ".r2.cloudflarestorage.com";
+    const char *host = authority_of(endpoint);
+    size_t len = strcspn(host, ":/"), suffix_len = sizeof suffix - 1;
+    return len > suffix_len && strncasecmp(host + len - suffix_len, suffix, suffix_len) == 0;
+}
+
 int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
 {
     struct s3_config c = *config;
@@ -107,6 +147,10 @@ int s3_open(const struct s3_config *config, struct s3 **out, struct err *err)
                 c.endpoint ? "not of the form http(s)://HOST[:PORT]" : "not given");
         return err_hint(err, "Name it with --endpoint or AWS_ENDPOINT_URL.");
     }
+    if (c.is_virtual_host && check_virtual_host(&c, err))
+        return err->code;
+    if (!c.part_bytes && needs_equal_parts(c.endpoint))
+        c.part_bytes = EQUAL_PART_BYTES;
     struct s3 *s3 = mem_zalloc(1, sizeof *s3);
     s3->config = c;
     int rc = find_credentials(&s3->credentials, err);
@@ -135,6 +179,11 @@ void s3_persist(struct s3 *s3, const volatile sig_atomic_t *stop)
     s3->stop = stop;
 }
 
+size_t s3_part_bytes(const struct s3 *s3)
+{
+    return s3->config.part_bytes;
+}
+
 /* ---- one try ---- */
 
 static size_t take_bytes(char *data, size_t size, size_t n, void *arg)
@@ -158,17 +207,43 @@ PRINTF_LIKE(2, 3) static void add_header(struct transfer *t, const char *format,
         abort();
 }
 
-static void set_headers(const struct s3 *s3, struct transfer *t)
+static void sign_request(const struct s3 *s3, struct transfer *t, const char *host,
+                         const char *path)
 {
     const struct s3_request *r = t->request;
-    uint8_t sum[SHA256_DIGEST_LENGTH];
-    char hex[2 * sizeof sum + 1];
-    SHA256(r->body_len ? r->body : "", r->body_len, sum);
-    for (size_t i = 0; i < sizeof sum; i++)
-        snprintf(hex + 2 * i, 3, "%02x", sum[i]);
-    add_header(t, "x-amz-content-sha256: %s", hex);
-    if (*s3->credentials.token)
-        add_header(t, "x-amz-security-token: %s", s3->credentials.token);
+    struct s3_signed request = {.method = r->method,
+                                .host = host,
+                                .path = path,
+                                .query = r->query ? r->query : "",
+                                .body = r->body,
+                                .body_len = r->body_len,
+                                .region = s3->config.region,
+                                .now = time(NULL)};
+    struct buf lines = {0};
+    s3_sign(&request, &s3->credentials, &lines);
+    for (size_t at = 0; at < lines.len; at += strlen((const char *)lines.data + at) + 1)
+        add_header(t, "%s", (const char *)lines.data + at);
+    buf_done(&lines);
+}
+
+/* A bucket with Object Lock requires a checksum, and this is the one that all stores know. OpenSSL
+ * has no MD5 in FIPS mode. Such a bucket then refuses the request and says why. */
+static void add_checksum(struct transfer *t)
+{
+    const struct s3_request *r = t->request;
+    uint8_t digest[EVP_MAX_MD_SIZE], text[2 * EVP_MAX_MD_SIZE];
+    unsigned len;
+    if (!EVP_Digest(r->body_len ? r->body : "", r->body_len, digest, &len, EVP_md5(), NULL))
+        return;
+    EVP_EncodeBlock(text, digest, (int)len);
+    add_header(t, "Content-MD5: %s", (const char *)text);
+}
+
+static void set_headers(struct transfer *t)
+{
+    const struct s3_request *r = t->request;
+    if (strcmp(r->method, "PUT") == 0)
+        add_checksum(t);
     if (r->len)
         add_header(t, "Range: bytes=%llu-%llu", (unsigned long long)r->at,
                    (unsigned long long)(r->at + r->len - 1));
@@ -182,39 +257,63 @@ static void set_headers(const struct s3 *s3, struct transfer *t)
     curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
 }
 
+/* Sets the URL, and adds the headers that sign it. */
 static void set_url(const struct s3 *s3, struct transfer *t)
 {
     const struct s3_request *r = t->request;
-    struct buf url = {0};
-    buf_put_text(&url, s3->config.endpoint);
-    if (url.data[url.len - 1] != '/')
-        buf_put_u8(&url, '/');
-    s3_put_escaped(&url, s3->config.bucket, false);
-    buf_put_text(&url, *r->key ? "/" : "");
-    s3_put_escaped(&url, r->key, true);
-    buf_printf(&url, "%s%s%c", r->query ? "?" : "", r->query ? r->query : "", 0);
-    curl_easy_setopt(t->curl, CURLOPT_URL, url.data);
+    const char *endpoint = s3->config.endpoint, *authority = authority_of(endpoint);
+    int authority_len = (int)strcspn(authority, "/");
+    struct buf host = {0}, path = {0}, url = {0};
+    if (s3->config.is_virtual_host)
+        buf_printf(&host, "%s.", s3->config.bucket);
+    buf_printf(&host, "%.*s", authority_len, authority);
+    buf_put_text(&path, authority + authority_len);
+    if (!path.len || path.data[path.len - 1] != '/')
+        buf_put_u8(&path, '/');
+    if (!s3->config.is_virtual_host) {
+        s3_put_escaped(&path, s3->config.bucket, false);
+        buf_put_text(&path, *r->key ? "/" : "");
+    }
+    s3_put_escaped(&path, r->key, true);
+    buf_printf(&url, "%.*s%s%s%s%s", (int)(authority - endpoint), endpoint, buf_text(&host),
+               buf_text(&path), r->query ? "?" : "", r->query ? r->query : "");
+    curl_easy_setopt(t->curl, CURLOPT_URL, buf_text(&url));
     curl_easy_setopt(t->curl, CURLOPT_PATH_AS_IS, 1L);
+    sign_request(s3, t, buf_text(&host), buf_text(&path));
+    buf_done(&host);
+    buf_done(&path);
     buf_done(&url);
+}
+
+/* Aborts a transfer in which no byte has moved for too long. A low rate is no reason: while a store
+ * completes an upload, which may take minutes, it sends only a blank now and then, or nothing. */
+static int watch_silence(void *arg, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                         curl_off_t sent)
+{
+    struct transfer *t = arg;
+    const struct s3_request *r = t->request;
+    bool completes = strcmp(r->method, "POST") == 0 && r->body_len;
+    if (received + sent != t->moved_bytes) {
+        t->moved_bytes = received + sent;
+        t->moved_at_s = clock_s();
+    }
+    return clock_s() - t->moved_at_s > (completes ? COMPLETION_SILENCE_S : SILENCE_S);
 }
 
 static void begin_transfer(struct s3 *s3, struct transfer *t, struct s3_request *r)
 {
-    char scope[200];
     const char *authorities = choose(NULL, "AWS_CA_BUNDLE");
     if (!t->curl && !(t->curl = curl_easy_init()))
         abort();
     t->request = r;
     t->why[0] = 0;
+    t->moved_bytes = 0;
+    t->moved_at_s = clock_s();
     r->status = 0;
     buf_reset(&r->answer);
     curl_easy_reset(t->curl);
     set_url(s3, t);
-    set_headers(s3, t);
-    snprintf(scope, sizeof scope, "aws:amz:%s:s3", s3->config.region);
-    curl_easy_setopt(t->curl, CURLOPT_AWS_SIGV4, scope);
-    curl_easy_setopt(t->curl, CURLOPT_USERNAME, s3->credentials.key_id);
-    curl_easy_setopt(t->curl, CURLOPT_PASSWORD, s3->credentials.secret);
+    set_headers(t);
     curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
     if (strcmp(r->method, "HEAD") == 0)
         curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
@@ -226,8 +325,9 @@ static void begin_transfer(struct s3 *s3, struct transfer *t, struct s3_request 
     curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
     curl_easy_setopt(t->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    curl_easy_setopt(t->curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    curl_easy_setopt(t->curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+    curl_easy_setopt(t->curl, CURLOPT_XFERINFOFUNCTION, watch_silence);
+    curl_easy_setopt(t->curl, CURLOPT_XFERINFODATA, t);
+    curl_easy_setopt(t->curl, CURLOPT_NOPROGRESS, 0L);
     if (s3->config.is_quiet)
         curl_easy_setopt(t->curl, CURLOPT_TIMEOUT, (long)CONNECT_S);
     curl_multi_add_handle(s3->multi, t->curl);
@@ -292,6 +392,9 @@ void s3_try_all(struct s3 *s3, struct s3_request *requests, size_t n)
 
 /* ---- what an answer means ---- */
 
+static const char renew_hint[] =
+    "Credentials in a file are read again when this happens: renew them there.";
+
 static const struct refusal {
     const char *name;
     int code;
@@ -301,8 +404,9 @@ static const struct refusal {
      "Is the secret that of this key, and the region the bucket's?"},
     {"InvalidAccessKeyId", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
      "The store does not know this key: is the endpoint the right one?"},
-    {"ExpiredToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
-     "Credentials in a file are read again when this happens: renew them there."},
+    {"ExpiredToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
+    {"TokenRefreshRequired", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
+    {"InvalidToken", ERR_INVALID_AUTHORIZATION_SPECIFICATION, renew_hint},
     {"AccessDenied", ERR_INVALID_AUTHORIZATION_SPECIFICATION,
      "Reading takes the rights to list and to get; writing also to put and to delete."},
     {"RequestTimeTooSkewed", ERR_IO_ERROR, "Set the clock of this machine right."},
@@ -311,6 +415,11 @@ static const struct refusal {
      "Name the endpoint and the region of the bucket with --endpoint and --region."},
     {"AuthorizationHeaderMalformed", ERR_INVALID_PARAMETER_VALUE,
      "Name the region of the bucket with --region."},
+    {"InvalidPart", ERR_IO_ERROR,
+     "If the store requires parts of equal size, give their size with --part-size."},
+    {"OperationAborted", ERR_CONNECTION_FAILURE, NULL},
+    {"IncompleteBody", ERR_CONNECTION_FAILURE, NULL},
+    {"BadDigest", ERR_CONNECTION_FAILURE, NULL},
     {"RequestTimeout", ERR_CONNECTION_FAILURE, NULL},
     {"ConditionalRequestConflict", ERR_CONNECTION_FAILURE, NULL},
     {"XAmzContentSHA256Mismatch", ERR_CONNECTION_FAILURE, NULL},
@@ -326,8 +435,8 @@ static int judge_answer(const struct s3 *s3, const struct s3_request *r, struct 
     if ((r->may_be_missing && r->status == S3_NOT_FOUND && strcmp(name, "NoSuchBucket") != 0) ||
         (r->only_if_new && (r->status == S3_CONDITION_FAILED || r->status == S3_NOT_IMPLEMENTED)))
         return 0;
-    bool may_pass = r->status == 408 || r->status == 429 || r->status == 500 ||
-                    (r->status >= 502 && r->status <= 504);
+    bool may_pass = r->status == 408 || r->status == 429 ||
+                    (r->status >= 500 && r->status != S3_NOT_IMPLEMENTED);
     struct refusal refusal = {.code = may_pass           ? ERR_CONNECTION_FAILURE
                                       : r->status == 403 ? ERR_INVALID_AUTHORIZATION_SPECIFICATION
                                                          : ERR_IO_ERROR};
@@ -351,16 +460,31 @@ static int try_once(struct s3 *s3, struct s3_request *r, struct err *err)
         err_set(err, ERR_IO_ERROR, "%s is not trusted: %s", s3->config.endpoint, why);
         return err_hint(err, "AWS_CA_BUNDLE names a file with the certificates to trust.");
     }
+    if (result == CURLE_ABORTED_BY_CALLBACK)
+        why = "the connection has been silent for too long";
     if (result == CURLE_WRITE_ERROR)
         return err_set(err, ERR_IO_ERROR, "%s sends more than was asked for", s3->config.endpoint);
     return err_set(err, ERR_CONNECTION_FAILURE, "%s does not answer: %s", s3->config.endpoint, why);
 }
 
-static time_t clock_s(void)
+/* The answer to HEAD has no body, so it does not say why it is a refusal. A GET of one byte is
+ * refused for the same reason and names it. If the GET succeeds, the refusal was transient. */
+static int explain_head(struct s3 *s3, const struct s3_request *head, struct err *err)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
+    struct s3_request get = {
+        .method = "GET", .key = head->key, .len = 1, .may_be_missing = head->may_be_missing};
+    int rc = try_once(s3, &get, err);
+    buf_done(&get.answer);
+    return rc ? rc
+              : err_set(err, ERR_CONNECTION_FAILURE, "%s answers HEAD of s3://%s/%s with %ld",
+                        s3->config.endpoint, s3->config.bucket, head->key, head->status);
+}
+
+/* Whether the token has expired, and comes from a file in which it may yet be renewed. */
+static bool awaits_renewal(const struct err *why)
+{
+    return strcmp(why->hint, renew_hint) == 0 &&
+           !(choose(NULL, "AWS_ACCESS_KEY_ID") && choose(NULL, "AWS_SECRET_ACCESS_KEY"));
 }
 
 int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
@@ -372,11 +496,14 @@ int s3_ask(struct s3 *s3, struct s3_request *r, struct err *err)
         int rc = try_once(s3, r, &why);
         if (!rc)
             return 0;
+        if (rc != ERR_CONNECTION_FAILURE && r->status >= 400 && strcmp(r->method, "HEAD") == 0)
+            rc = explain_head(s3, r, &why);
         if (rc == ERR_INVALID_AUTHORIZATION_SPECIFICATION && has_new_credentials(s3))
             continue;
         until = until ? until : clock_s() + PATIENCE_S;
         bool persists = s3->stop && !*s3->stop;
-        if (rc != ERR_CONNECTION_FAILURE || s3->config.is_quiet ||
+        bool may_pass = rc == ERR_CONNECTION_FAILURE || (persists && awaits_renewal(&why));
+        if (!may_pass || s3->config.is_quiet ||
             (s3->has_answered ? !persists && clock_s() > until : tries == FIRST_TRIES)) {
             *err = why;
             return rc;

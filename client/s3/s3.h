@@ -1,4 +1,4 @@
-/* s3.h: requests to one bucket of an S3-compatible store, signed by libcurl (SigV4).
+/* s3.h: requests to one bucket of an S3-compatible store, signed with SigV4.
  *
  * Invariants
  * 1. Only the endpoint that was given is spoken to: there is no default, no redirection is
@@ -21,6 +21,8 @@
 struct s3_config {
     const char *endpoint, *region; /* NULL: from the environment */
     const char *bucket;
+    bool is_virtual_host; /* the bucket is named in the host, not in the path */
+    size_t part_bytes;    /* of every part of an upload; 0: chosen automatically */
     bool is_quiet; /* one try, and no word: for what is done again soon anyway */
 };
 
@@ -49,8 +51,12 @@ struct s3;
 /* The configuration's texts are borrowed. Nothing is sent yet. */
 int s3_open(const struct s3_config *config, struct s3 **out, struct err *err) MUST_CHECK;
 void s3_close(struct s3 *s3);
-/* From now on it never gives up while *stop is 0. */
+/* From now on it never gives up while *stop is 0. It also waits for an expired token to be renewed
+ * in the credentials file. */
 void s3_persist(struct s3 *s3, const volatile sig_atomic_t *stop);
+
+/* The size that all parts of an upload must have, or 0 if they may differ. */
+size_t s3_part_bytes(const struct s3 *s3);
 
 int s3_ask(struct s3 *s3, struct s3_request *request, struct err *err) MUST_CHECK;
 /* Up to S3_PARALLEL_MAX at once, each tried once: its status says how it went. */

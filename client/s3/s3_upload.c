@@ -4,7 +4,22 @@
 
 #include "client/s3/s3_text.h"
 
-enum { PART_BYTES_MIN = 8 << 20, PARTS_A_SIZE = 1000, DOUBLINGS_MAX = 7, KEY_BYTES_MAX = 1024 };
+enum {
+    PARTS_MAX = 10000, /* what S3 accepts */
+    PART_BYTES_MIN = 8 << 20,
+    EQUAL_PARTS = 5000,
+    PARTS_A_DOUBLING = 150,
+    DOUBLINGS_MAX = 7,
+    KEY_BYTES_MAX = 1024,
+};
+
+size_t s3_upload_part_bytes(size_t fixed_bytes, uint32_t part_index)
+{
+    if (fixed_bytes || part_index < EQUAL_PARTS)
+        return fixed_bytes ? fixed_bytes : PART_BYTES_MIN;
+    uint32_t doublings = 1 + (part_index - EQUAL_PARTS) / PARTS_A_DOUBLING;
+    return (size_t)PART_BYTES_MIN << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+}
 
 /* With the query `before`, then the escaped value, then `after`. */
 static int ask_about(struct s3 *s3, struct s3_request *r, const char *before, const char *value,
@@ -38,6 +53,10 @@ static int send_part(struct s3_upload *u, struct err *err)
     struct s3_request r = {
         .method = "PUT", .key = u->key, .body = u->part.data, .body_len = u->part.len};
     char number[64];
+    if (u->n_parts == PARTS_MAX) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "%s needs more than %d parts", u->key, PARTS_MAX);
+        return err_hint(err, "Give a larger --part-size.");
+    }
     if (!u->n_parts && begin_parts(u, err))
         return err->code;
     snprintf(number, sizeof number, "partNumber=%u&uploadId=", ++u->n_parts);
@@ -52,9 +71,7 @@ static int send_part(struct s3_upload *u, struct err *err)
 int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err *err)
 {
     for (size_t at = 0, n; at < len; at += n) {
-        uint32_t doublings = u->n_parts / PARTS_A_SIZE;
-        size_t full = (size_t)PART_BYTES_MIN
-                      << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+        size_t full = s3_upload_part_bytes(s3_part_bytes(u->s3), u->n_parts);
         n = len - at < full - u->part.len ? len - at : full - u->part.len;
         buf_put(&u->part, (const uint8_t *)data + at, n);
         if (u->part.len == full && send_part(u, err))

@@ -1,7 +1,8 @@
 /* s3_upload.h: an object of any size, written from front to back, that appears whole or not at all.
  *
- * A small one is one request. A larger one goes in parts, of which one is in memory; they grow, so
- * that the 10,000 that a store takes hold some terabytes.
+ * A small one is one request. A larger one goes in parts, of which one is in memory. Unless the
+ * client has a fixed part size, the second half of the 10,000 parts that a store accepts are larger
+ * than the first, so that an object can have some terabytes.
  */
 #ifndef CAIRN_CLIENT_S3_S3_UPLOAD_H
 #define CAIRN_CLIENT_S3_S3_UPLOAD_H
@@ -20,6 +21,8 @@ struct s3_upload {
     struct buf part, parts;
 };
 
+/* The size of the part with this index, counted from 0. fixed_bytes is that of s3_part_bytes. */
+size_t s3_upload_part_bytes(size_t fixed_bytes, uint32_t part_index);
 int s3_upload_add(struct s3_upload *u, const void *data, size_t len, struct err *err) MUST_CHECK;
 /* Where the store can tell, an object of that key is not replaced. That is no error, since it may
  * be this one, of a try whose answer was lost: the caller looks at what is there. */

@@ -9,6 +9,14 @@
  *     flaky     every fifth request gets 503, every seventh is carried out and not answered
  *     out       every request is turned away with 503
  *     old       If-None-Match is not implemented
+ *     once      has "METHOD STATUS CODE": the next such request gets that error, and the file goes
+ *     expire    the next HEAD renames it to `expired`
+ *     expired   has a session token, which gets 400 ExpiredToken from then on
+ *     slow      completing an upload sends blanks for a while before its answer
+ *     equal     all parts of an upload but the last must have the size of the first
+ *
+ * Like a bucket with Object Lock, it requires Content-MD5 with every PUT. It also acts as the HTTP
+ * proxy for the hosts BUCKET.store.invalid, so virtual-host addressing needs no name lookup.
  */
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -152,6 +160,50 @@ static bool check_signature(struct exchange *x)
     return x->status == 200;
 }
 
+static bool check_md5(struct exchange *x)
+{
+    uint8_t digest[EVP_MAX_MD_SIZE], text[2 * EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+    if (strcmp(x->method, "PUT") != 0)
+        return true;
+    EVP_Digest(x->body.len ? x->body.data : digest, x->body.len, digest, &len, EVP_md5(), NULL);
+    EVP_EncodeBlock(text, digest, (int)len);
+    if (strcmp(find_header(x, "content-md5").s, (const char *)text) != 0)
+        refuse(x, 400, "InvalidRequest");
+    return x->status == 200;
+}
+
+/* ---- faults on order ---- */
+
+static struct text read_order(const char *path)
+{
+    struct text text = {""};
+    FILE *file = fopen(path, "re");
+    if (file && !fgets(text.s, sizeof text.s, file))
+        text.s[0] = 0;
+    if (file)
+        fclose(file);
+    text.s[strcspn(text.s, "\n")] = 0;
+    return text;
+}
+
+static bool check_orders(struct exchange *x)
+{
+    struct text once = read_order("once");
+    size_t method_len = strlen(x->method);
+    char *code;
+    if (strcmp(x->method, "HEAD") == 0)
+        rename("expire", "expired");
+    struct text expired = read_order("expired");
+    if (*expired.s && strcmp(find_header(x, "x-amz-security-token").s, expired.s) == 0) {
+        refuse(x, 400, "ExpiredToken");
+    } else if (strncmp(once.s, x->method, method_len) == 0 && unlink("once") == 0) {
+        int status = (int)strtol(once.s + method_len, &code, 10);
+        refuse(x, status, code + 1);
+    }
+    return x->status == 200;
+}
+
 /* ---- objects ---- */
 
 static bool load(const char *path, long long at, long long len, struct buf *out)
@@ -249,15 +301,18 @@ static void join_parts(struct exchange *x, const char *dir, struct buf *whole)
 {
     buf_put_u8(&x->body, 0);
     const char *at = (const char *)x->body.data;
+    size_t first = 0;
     for (size_t last = PART_BYTES_MIN; x->status == 200 && (at = strstr(at + 1, "<Part>"));) {
         char path[2 * sizeof(struct text)];
         struct stat st;
         snprintf(path, sizeof path, "%s/%s", dir, find(at, "<PartNumber>", "<").s);
-        if (last < PART_BYTES_MIN || !*find(at, "<ETag>", "<").s || stat(path, &st) ||
+        if (last < PART_BYTES_MIN || (first && last != first && exists("equal")) ||
+            !*find(at, "<ETag>", "<").s || stat(path, &st) ||
             !load(path, 0, st.st_size, whole))
             refuse(x, 400, "InvalidPart");
         else
             last = (size_t)st.st_size;
+        first = first ? first : last;
     }
 }
 
@@ -300,9 +355,9 @@ static void list_uploads(struct exchange *x)
 static void serve(struct exchange *x)
 {
     bool is_bucket = !strchr(x->path, '/');
-    if (!check_signature(x))
+    if (!check_orders(x) || !check_signature(x) || !check_md5(x))
         return;
-    if (strstr(x->path, "..") || !exists(find(x->target, "/", "/").s))
+    if (strstr(x->path, "..") || !exists(find(x->path, "", "/").s))
         refuse(x, 404, "NoSuchBucket");
     else if (is_bucket && strstr(x->query, "uploads="))
         list_uploads(x);
@@ -318,6 +373,22 @@ static void serve(struct exchange *x)
         get_object(x);
 }
 
+/* A request to a proxy has a whole URL as its target. Only the path is left in x->target. */
+static void find_object(struct exchange *x)
+{
+    struct text host = find(x->target, "http://", "/");
+    char *domain = strstr(host.s, ".store.invalid");
+    if (!domain || strcmp(host.s, find_header(x, "host").s) != 0) {
+        snprintf(x->path, sizeof x->path, "%.1000s", unescape(x->target + 1).s);
+        return;
+    }
+    const char *path = x->target + strlen("http://") + strlen(host.s);
+    memmove(x->target, path, strlen(path) + 1);
+    *domain = 0;
+    snprintf(x->path, sizeof x->path, "%.63s%.900s", host.s,
+             x->target[1] ? unescape(x->target).s : "");
+}
+
 static bool read_request(FILE *in, struct exchange *x)
 {
     size_t len = 0;
@@ -329,7 +400,7 @@ static bool read_request(FILE *in, struct exchange *x)
     char *mark = x->target + strcspn(x->target, "?");
     x->query = *mark ? mark + 1 : mark;
     *mark = 0;
-    snprintf(x->path, sizeof x->path, "%.1000s", unescape(x->target + 1).s);
+    find_object(x);
     if (*find_header(x, "expect").s)
         dprintf(fileno(in), "HTTP/1.1 100 Continue\r\n\r\n");
     len = strtoul(find_header(x, "content-length").s, NULL, 10);
@@ -348,11 +419,17 @@ static bool write_answer(int fd, const struct exchange *x)
 {
     struct buf out = {0};
     bool is_head = strcmp(x->method, "HEAD") == 0;
+    int blanks = strcmp(x->method, "POST") == 0 && x->body.len && exists("slow") ? 2 : 0;
     buf_printf(&out,
                "HTTP/1.1 %d -\r\nDate: %s\r\nLast-Modified: %s\r\nETag: \"e\"\r\n"
                "Content-Length: %lld\r\n\r\n",
                x->status, to_date(time(NULL)).s, to_date(x->written).s,
-               is_head ? x->size_bytes : (long long)x->answer.len);
+               is_head ? x->size_bytes : (long long)x->answer.len + blanks);
+    for (; blanks > 0 && write(fd, out.data, out.len) == (ssize_t)out.len; blanks--) {
+        sleep(1);
+        buf_reset(&out);
+        buf_put_u8(&out, ' ');
+    }
     buf_put(&out, x->answer.data, is_head ? 0 : x->answer.len);
     bool sent = write(fd, out.data, out.len) == (ssize_t)out.len;
     buf_done(&out);

@@ -11,6 +11,7 @@ await_rounds() { eventually has_lines $(($(wc -l <"$DIR/beside") + $1)); }
 write_credentials() {
     printf '[other]\naws_access_key_id=x\naws_secret_access_key=y\n\n[default]\n' >"$DIR/next"
     printf 'aws_access_key_id = %s\r\naws_secret_access_key = %s\n' "$1" "$2" >>"$DIR/next"
+    [ -z "${3:-}" ] || echo "aws_session_token = $3" >>"$DIR/next"
     mv "$DIR/next" "$DIR/credentials"
 }
 
@@ -92,6 +93,43 @@ printf 'harm' | dd of="$objects/0000000001.backup" bs=1 seek=9000000 conv=notrun
 ends 5 '0000000001.backup is damaged' backup verify "$BAK"
 rm "$objects/0000000002.backup"
 ends 5 '0000000002.backup is missing' backup create "$BAK"
+
+# Equal parts of a given size, and a completion that sends blanks first.
+touch "$STORE/equal" "$STORE/slow"
+ends 2 'takes 5 to 5120' backup create s3://vault/equal --part-size 4
+ends 0 'whole as of' backup create s3://vault/equal --part-size 5 --pace 100
+rm "$STORE/equal" "$STORE/slow"
+
+# The store is the proxy of its own host names, so none of them is looked up.
+ends 2 'path or virtual' backup ls s3://vault/equal --addressing dns
+ends 5 'not an IP address' backup ls s3://vault/equal --addressing virtual
+export http_proxy="$STORE_ENDPOINT" no_proxy='' NO_PROXY=''
+virtual='--addressing virtual --endpoint http://store.invalid'
+ends 5 'cannot be part of a host name' backup ls s3://Va_ult/equal $virtual
+ends 0 'changed rows' backup create s3://vault/equal --pace 100 $virtual
+unset http_proxy
+export no_proxy='*'
+ends 0 'every byte' backup verify s3://vault/equal
+
+# An archive outlives single errors, and a token that expires at a HEAD and is renewed only later.
+write_credentials "$STORE_KEY_ID" "$STORE_SECRET" first
+: >"$DIR/beside"
+"$BUILD/cairnctl" backup archive s3://vault/equal --every 0.05 --pace 100 --json --url "$(node_http 1)" >>"$DIR/beside" 2>"$DIR/beside.err" &
+archive=$!
+STARTED="$STARTED $archive"
+await_rounds 1
+for fault in 'PUT 522 Timeout' 'PUT 409 OperationAborted' 'PUT 400 IncompleteBody' 'HEAD 400 Unknown'; do
+    echo "$fault" >"$DIR/next" && mv "$DIR/next" "$STORE/once"
+    eventually test ! -e "$STORE/once"
+    await_rounds 2
+done
+echo first >"$DIR/next" && mv "$DIR/next" "$STORE/expire"
+eventually grep 'ExpiredToken.*trying on' "$DIR/beside.err"
+write_credentials "$STORE_KEY_ID" "$STORE_SECRET" second
+await_rounds 2
+kill -TERM "$archive"
+wait "$archive"
+check "the archive has outlived the faults: $(cat "$DIR/beside.err")" 0 $?
 
 # What a writer leaves that is killed in the middle of a file: its lock, and parts.
 mkdir "$STORE/vault/killed" "$STORE/uploads/$(printf vault/killed/0000000001.backup | sha256sum | cut -c 1-16)"
