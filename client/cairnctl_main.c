@@ -12,6 +12,7 @@
 #include "client/cairnctl_advise.h"
 #include "client/cairnctl_ask.h"
 #include "client/cairnctl_backup.h"
+#include "client/cairnctl_check.h"
 #include "client/cairnctl_cluster.h"
 #include "client/cairnctl_cost.h"
 #include "client/cairnctl_json.h"
@@ -41,6 +42,7 @@ static const char usage[] =
     "  cairnctl upgrade finalize       new features from now on, and no way back\n"
     "  cairnctl cost-model show N      the cost models of node N; also train, promote, rollback\n"
     "  cairnctl index advise < FILE    indexes for its statements; `index try` measures them too\n"
+    "  cairnctl check [TABLE...]       verifies indexes, constraints and replicas: see its --help\n"
     "  cairnctl backup, restore        to and from a directory: see cairnctl backup --help\n"
     "  cairnctl user, token, cert, rules    who gets in: see cairnctl user --help\n"
     "\n"
@@ -789,6 +791,8 @@ int main(int argc, char **argv)
     const char *words[3] = {0};
     int n_words = 0;
     ctl_output_escape_controls();
+    if (ctl_check_is_meant(argc, argv))
+        return ctl_check_main(argc, argv);
     if (ctl_backup_is_meant(argc, argv))
         return ctl_backup_main(argc, argv);
     if (ctl_security_is_meant(argc, argv))

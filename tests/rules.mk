@@ -220,15 +220,23 @@ $(B)/tests/cluster/load: $(B)/obj/tests/cluster/load.o
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< -lpq -lpthread
 
-# More clients than a node may open files; a clock that is wrong, to be preloaded.
+# More clients than a node may open files; a clock that is wrong and another ICU, to be preloaded.
 $(B)/tests/cluster/crowd: $(B)/obj/tests/cluster/crowd.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-$(B)/tests/cluster/clock.so: tests/cluster/clock.c
+$(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so: $(B)/%.so: %.c
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) -std=gnu17 -O2 -Wall -Werror -fPIC -shared -o $@ $<
+
+# Changes the rows of a table file behind its checksums.
+$(B)/obj/tests/cluster/tamper.o: | $(GEN_HDR_base)
+$(B)/tests/cluster/tamper: $(B)/obj/tests/cluster/tamper.o $(B)/lib/libstorage.a $(B)/lib/libbase.a
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_SYS)
+test-programs: $(B)/tests/cluster/tamper
 
 # Statements without end, and somebody who waits beside them: build/tests/cluster/greedy FILE URL
 $(B)/obj/tests/cluster/greedy.o: CFLAGS_ALL += -I/usr/include/postgresql

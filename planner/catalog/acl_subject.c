@@ -47,6 +47,8 @@ static bool is_closed_function(const struct func_info *func)
 {
     static const char *const closed[] = {"pg_reload_conf", "pg_stat_reset", "pg_rotate_logfile",
                                          "cairn_", NULL};
+    if (strncmp(func->name, "cairn_check", strlen("cairn_check")) == 0)
+        return false; /* they check only what the caller owns */
     return begins_with(func->name, closed) && (func->flags & FUNC_HOST) && func->volatility == 'v';
 }
 

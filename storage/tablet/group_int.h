@@ -325,6 +325,10 @@ int group_restart_raft(struct group *group, const struct raft_hard_state *hard_s
 
 /* Looks for tablets with files that cannot be read; sees to it that they are made whole. */
 void group_mend_start(struct group *group);
+/* Replaces a tablet that may be readable by a copy from node `source`, as if it were damaged. Fails
+ * with 55006 while another tablet of this replica is being fetched. */
+int group_tablet_refetch(struct task *task, struct group *group, struct tablet_id id,
+                         uint32_t source, struct err *err) MUST_CHECK;
 int group_on_copy(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_stream *stream,
                   struct err *err);
 

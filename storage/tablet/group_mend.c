@@ -227,6 +227,27 @@ void group_mend_start(struct group *group)
     group->mender = group_spawn(group, "mend", run_mending, group);
 }
 
+int group_tablet_refetch(struct task *task, struct group *group, struct tablet_id id,
+                         uint32_t source, struct err *err)
+{
+    struct group_tablet *tablet = group_tablet_find(group, id);
+    if (group->stopped || group->installing || !tablet)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "this replica is behind, or has no such tablet");
+    if (group->mender) {
+        err_set(err, ERR_OBJECT_IN_USE, "this replica is already fetching a tablet");
+        return err_hint(err, "Try again when \"cairnctl status\" reports no damage.");
+    }
+    group->mender = task;
+    group_tablet_use(tablet);
+    int rc = mend_from(task, group, tablet->lsm, source, err);
+    note_mending(group, id, source, rc, err);
+    group_tablet_unuse(tablet);
+    group->mender = NULL;
+    group_mend_start(group);
+    return rc;
+}
+
 /* ---- answering ---- */
 
 struct copying {

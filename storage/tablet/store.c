@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "base/mem.h"
+#include "storage/tablet/group_digest.h"
 #include "storage/tablet/group_int.h"
 #include "storage/tablet/place.h"
 
@@ -25,6 +26,7 @@ struct store_port *store_port_create(struct rpc *rpc)
     rpc_handle_stream(rpc, STORE_METHOD_SNAPSHOT, "snapshot", group_on_snapshot, port);
     rpc_handle_stream(rpc, STORE_METHOD_COPY, "tablet_copy", group_on_copy, port);
     rpc_handle(rpc, STORE_METHOD_TABLETS, "tablet_list", group_on_list_tablets, port);
+    rpc_handle(rpc, STORE_METHOD_DIGEST, "tablet_digest", group_on_digest, port);
     return port;
 }
 

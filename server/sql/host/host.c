@@ -501,6 +501,8 @@ static int wait_call(struct task *task, struct expr_host *host, enum host_func f
         return export_snapshot(task, &a, err);
     case HOST_LO_CREAT ... HOST_LO_PUT:
         return s->above->large_call(task, s, func, args, arena, out, err);
+    case HOST_CHECK ... HOST_REPAIR_REPLICA:
+        return s->above->check_call(task, s, func, args, arena, out, err);
     case HOST_NODE_DRAIN ... HOST_STATUS:
         return host_nodes_call(task, &a, func, err);
     default:

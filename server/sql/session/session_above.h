@@ -35,6 +35,10 @@ struct session_above {
                        bool *owns, struct err *err);
     int (*large_pass_on)(struct task *task, struct session *s, uint32_t role, uint32_t heir,
                          struct err *err);
+    /* check/check.h */
+    int (*check_call)(struct task *task, struct session *s, enum host_func func,
+                      const struct datum *args, struct arena *arena, struct datum *out,
+                      struct err *err);
     /* ddl/ddl_temp.h */
     int (*follow_shared)(struct task *task, struct session *s, struct err *err);
     /* The value of a SET as one text. */

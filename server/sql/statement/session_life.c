@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/own_catalog.h"
+#include "server/sql/check/check.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
@@ -174,6 +175,7 @@ static const struct session_above above = {.foreign_event = foreign_event,
                                            .check_routine = routine_check,
                                            .check_unused = routine_check_unused,
                                            .routines = &for_routines,
+                                           .check_call = check_call,
                                            .follow_shared = ddl_temp_follow,
                                            .setting_text = utility_setting_text,
                                            .large_call = large_object_call,

@@ -1,0 +1,169 @@
+/* check_constraint.c: CHECK constraints, foreign keys and partition bounds. Each is one query that
+ * counts the violating rows. The repair command has the same condition. */
+#include "planner/catalog/partition.h"
+#include "planner/catalog/system_def.h"
+#include "server/sql/check/check_int.h"
+#include "server/sql/run/run.h"
+#include "server/sql/session/session_loan.h"
+
+int check_put_expression(struct check *c, const char *stored, uint32_t table_oid, struct buf *out,
+                         struct err *err)
+{
+    struct catalog_view view = *c->d.view;
+    struct session_host host;
+    view.n_search_path = 0;
+    session_host_init(&host, c->d.s, &view, 0);
+    struct type_env env = type_env_default; /* every session reads its output alike */
+    env.names = host.host.env.names;
+    env.names_ctx = host.host.env.names_ctx;
+    view.env = &env;
+    return system_def_expr(&view, stored, table_oid, out, err);
+}
+
+static int take_count(void *count, struct batch *batch, struct err *err)
+{
+    if (batch_count(batch))
+        *(uint64_t *)count = (uint64_t)vec_datum(&batch->cols[0], batch_row(batch, 0)).u.i64;
+    return 0;
+}
+
+int check_count_rows(struct check *c, const char *condition, uint64_t *count, struct err *err)
+{
+    struct session *s = c->d.s;
+    const char *sql =
+        arena_printf(c->d.arena, "SELECT pg_catalog.count(*) FROM ONLY %s AS c WHERE %s",
+                     c->table_name, condition);
+    bool was_tables_only = s->txn.tables_only;
+    struct session_loan loan;
+    s->txn.tables_only = true; /* an index that is wrong would hide rows */
+    s->view_stamp++;
+    session_lend(s, c->table->owner, &loan);
+    int rc = session_reclaim(s, &loan, ddl_run_latest(&c->d, sql, take_count, count, err), err);
+    s->txn.tables_only = was_tables_only;
+    s->view_stamp++;
+    return rc;
+}
+
+const char *check_delete_rows(struct check *c, const char *condition)
+{
+    return arena_printf(c->d.arena, "DELETE FROM ONLY %s AS c WHERE %s;", c->table_name, condition);
+}
+
+/* ---- CHECK and FOREIGN KEY ---- */
+
+static void put_column(struct buf *out, const char *before, const struct cat_object *table,
+                       int32_t attnum)
+{
+    buf_put_text(out, before);
+    system_def_name(out, cat_column_at(table->relation, attnum)->name);
+}
+
+static int put_orphan_condition(struct check *c, const struct cat_constraint *key, struct buf *out,
+                                struct err *err)
+{
+    if (ddl_lock_object(&c->d, key->ref_table, KV_ACCESS_SHARE, err))
+        return err->code;
+    const struct cat_object *parent = catalog_view_object(c->d.view, key->ref_table);
+    if (bug_if(!parent, err))
+        return err->code;
+    for (uint32_t i = 0; i < key->n_columns; i++) {
+        const char *between = key->match == 'f' ? " OR c." : " AND c.";
+        put_column(out, i ? between : "(c.", c->table, key->columns[i]);
+        buf_put_text(out, " IS NOT NULL");
+    }
+    buf_printf(out, ") AND NOT EXISTS (SELECT FROM %s%s AS p WHERE ",
+               is_partitioned(parent) ? "" : "ONLY ",
+               check_qualify(c, parent->namespace_oid, parent->name));
+    for (uint32_t i = 0; i < key->n_columns; i++) {
+        uint32_t own_type = cat_column_at(c->table->relation, key->columns[i])->type_oid;
+        uint32_t key_type = cat_column_at(parent->relation, key->ref_columns[i])->type_oid;
+        put_column(out, i ? " AND p." : "p.", parent, key->ref_columns[i]);
+        put_column(out, " = c.", c->table, key->columns[i]);
+        buf_put_text(out, foreign_cast(own_type, key_type));
+    }
+    buf_put_text(out, ")");
+    return 0;
+}
+
+static int check_one(struct check *c, const struct cat_constraint *constraint, struct err *err)
+{
+    bool is_key = constraint->kind == 'f';
+    struct buf text = {0};
+    uint64_t count = 0;
+    check_progress(c, "constraint %s", constraint->name);
+    buf_put_text(&text, is_key ? "" : "NOT (");
+    int rc = is_key ? put_orphan_condition(c, constraint, &text, err)
+                    : check_put_expression(c, constraint->check_expr, c->table->oid, &text, err);
+    buf_put_text(&text, is_key ? "" : ")");
+    const char *condition = check_take_text(c, &text);
+    if (rc || (rc = check_count_rows(c, condition, &count, err)))
+        return rc;
+    c->constraint_count++;
+    if (!count)
+        return 0;
+    const char *what = arena_printf(c->d.arena, "rows that violate %s constraint %s: %llu",
+                                    is_key ? "foreign key" : "check",
+                                    check_quote(c, constraint->name), (unsigned long long)count);
+    check_add_finding(c, (struct finding){is_key ? "foreign_key" : "check", constraint->name, what,
+                                          check_as_owner(c, check_delete_rows(c, condition))});
+    return 0;
+}
+
+/* ---- partition bounds ---- */
+
+/* Returns a statement that inserts the rows again through the root of the partition tree. */
+static const char *move_rows(struct check *c, const struct cat_object *root, const char *condition)
+{
+    const struct cat_relation *r = c->table->relation;
+    struct buf list = {0};
+    for (const struct cat_column *column = r->columns; column < r->columns + r->n_columns; column++)
+        if (!column->dropped && !column->generated_expr)
+            put_column(&list, list.len ? ", " : "", c->table, column->attnum);
+    const char *columns = check_take_text(c, &list);
+    return arena_printf(c->d.arena,
+                        "WITH moved AS (DELETE FROM ONLY %s AS c WHERE %s RETURNING %s) "
+                        "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT * FROM moved;",
+                        c->table_name, condition, columns,
+                        check_qualify(c, root->namespace_oid, root->name), columns);
+}
+
+static int check_bounds(struct check *c, struct err *err)
+{
+    const struct cat_object *below = c->table, *parent;
+    struct buf text = {0};
+    uint64_t count = 0;
+    int rc = 0;
+    check_progress(c, "partition bounds");
+    for (; !rc && (parent = partition_parent(c->d.view, below)); below = parent) {
+        struct buf stored = {0};
+        partition_put_condition(c->d.view, parent, &below->relation->partition_bound, &stored);
+        buf_put_text(&text, text.len ? " OR NOT (" : "NOT (");
+        rc = check_put_expression(c, check_take_text(c, &stored), parent->oid, &text, err);
+        buf_put_text(&text, ")");
+    }
+    const char *condition = check_take_text(c, &text);
+    if (rc || (rc = check_count_rows(c, condition, &count, err)))
+        return rc;
+    c->constraint_count++;
+    if (!count)
+        return 0;
+    const char *what = arena_printf(c->d.arena, "rows outside the bounds of the partition: %llu",
+                                    (unsigned long long)count);
+    check_add_finding(c, (struct finding){"partition", c->table->name, what,
+                                          check_as_owner(c, move_rows(c, below, condition))});
+    return 0;
+}
+
+int check_constraints(struct check *c, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        const struct cat_constraint *constraint = &r->constraints[i];
+        if ((constraint->kind == 'c' || constraint->kind == 'f') && constraint->validated)
+            rc = check_skip_on_error(c, constraint->name, check_one(c, constraint, err), err);
+    }
+    if (!rc && is_partition(c->table))
+        rc = check_skip_on_error(c, "partition bounds", check_bounds(c, err), err);
+    return rc;
+}

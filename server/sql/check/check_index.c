@@ -1,0 +1,212 @@
+/* check_index.c: indexes against their table, and the constraints that the same scan decides.
+ *
+ * Equal keys of a unique index are one entry. So an index that matches its table proves that its
+ * constraint holds, and the rows are searched for conflicts only if it does not.
+ */
+#include "planner/catalog/index_kind.h"
+#include "planner/catalog/physical.h"
+#include "planner/catalog/system_def.h"
+#include "server/sql/check/check_int.h"
+#include "server/sql/ddl/ddl_collation.h"
+#include "types/func/func.h"
+
+static const char *reindex_command(struct check *c, const struct cat_index *x)
+{
+    return arena_printf(c->d.arena, "REINDEX INDEX %s;",
+                        check_qualify(c, c->table->namespace_oid, x->name));
+}
+
+/* ---- rows that conflict ---- */
+
+static int put_key(struct check *c, const struct cat_key_part *key, struct buf *out,
+                   struct err *err)
+{
+    struct collation collation;
+    buf_put_text(out, "(");
+    if (key->attnum)
+        system_def_name(out, cat_column_at(c->table->relation, key->attnum)->name);
+    else if (check_put_expression(c, key->expr, c->table->oid, out, err))
+        return err->code;
+    buf_put_text(out, ")");
+    if (collation_orders_key(key) && collation_get(c->d.view, key->collation, &collation))
+        buf_printf(out, " COLLATE %s", check_qualify(c, collation.namespace_oid, collation.name));
+    return 0;
+}
+
+/* The condition holds for each row that conflicts with a row before it in the order of the table.
+ * MATERIALIZED keeps the planner from relying on the index that is in doubt. */
+static int put_conflict_condition(struct check *c, const struct cat_index *x, struct buf *out,
+                                  struct err *err)
+{
+    int rc = 0;
+    buf_put_text(out, "ctid IN (WITH k AS MATERIALIZED (SELECT ctid AS id");
+    for (uint32_t k = 0; !rc && k < x->n_keys; k++) {
+        buf_put_text(out, ", ");
+        rc = put_key(c, &x->keys[k], out, err);
+        buf_printf(out, " AS k%u", k + 1);
+    }
+    buf_printf(out, " FROM ONLY %s%s", c->table_name, x->predicate ? " WHERE " : "");
+    if (!rc && x->predicate)
+        rc = check_put_expression(c, x->predicate, c->table->oid, out, err);
+    buf_put_text(out, ") SELECT a.id FROM k a WHERE EXISTS (SELECT FROM k b WHERE b.id < a.id");
+    for (uint32_t k = 0; k < x->n_keys; k++) {
+        const char *name = x->keys[k].oper ? oper_info(x->keys[k].oper)->name : "=";
+        buf_printf(out, " AND a.k%u %s b.k%u", k + 1,
+                   x->nulls_not_distinct ? "IS NOT DISTINCT FROM" : name, k + 1);
+    }
+    buf_put_text(out, "))");
+    return rc;
+}
+
+static const char *refresh_command(struct check *c)
+{
+    return arena_printf(c->d.arena, "REFRESH MATERIALIZED VIEW %s;", c->table_name);
+}
+
+static int check_conflicts(struct check *c, const struct cat_index *x, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    struct buf text = {0};
+    uint64_t count = 0;
+    int rc = put_conflict_condition(c, x, &text, err);
+    const char *condition = check_take_text(c, &text);
+    if (rc || (rc = check_count_rows(c, condition, &count, err)) || !count)
+        return rc;
+    bool is_unique = index_is_unique(r, x);
+    const char *what = arena_printf(c->d.arena, "rows that conflict with another under %s %s: %llu",
+                                    is_unique ? "unique index" : "exclusion constraint",
+                                    check_quote(c, x->name), (unsigned long long)count);
+    const char *statements =
+        arena_printf(c->d.arena, "%s %s", check_delete_rows(c, condition), reindex_command(c, x));
+    check_add_finding(
+        c, (struct finding){is_unique ? "unique" : "exclusion", x->name, what,
+                            r->view_query ? refresh_command(c) : check_as_owner(c, statements)});
+    return 0;
+}
+
+/* ---- what the scan has found ---- */
+
+static int report_index(struct check *c, const struct cat_index *x,
+                        const struct index_verification *found, struct err *err)
+{
+    bool is_constraint = x->primary || x->unique || x->keys->oper;
+    c->index_count++;
+    c->constraint_count += is_constraint;
+    if (is_constraint && (found->missing || found->has_conflict) &&
+        check_skip_on_error(c, x->name, check_conflicts(c, x, err), err))
+        return err->code;
+    if (!index_has_mismatch(found))
+        return 0;
+    const char *name = check_quote(c, x->name);
+    unsigned long long missing = found->missing, surplus = found->surplus;
+    const char *what =
+        x->primary
+            ? arena_printf(c->d.arena, "rows that primary key %s cannot find: %llu", name, missing)
+            : arena_printf(c->d.arena,
+                           "index %s differs from its table: entries missing: %llu, surplus: %llu",
+                           name, missing, surplus);
+    check_add_finding(c, (struct finding){"index", x->name, what, reindex_command(c, x)});
+    return 0;
+}
+
+static void report_nulls(struct check *c, const uint64_t *null_counts)
+{
+    const struct cat_relation *r = c->table->relation;
+    for (const struct cat_column *column = r->columns; column < r->columns + r->n_columns;
+         column++) {
+        uint64_t count = column->dropped ? 0 : *null_counts++;
+        if (column->dropped || !column->not_null)
+            continue;
+        c->constraint_count++;
+        if (!count)
+            continue;
+        const char *name = check_quote(c, column->name);
+        const char *what = arena_printf(c->d.arena, "null values in NOT NULL column %s: %llu", name,
+                                        (unsigned long long)count);
+        /* IS NULL would also hold for a composite value whose fields are all null. */
+        const char *condition = arena_printf(c->d.arena, "pg_catalog.num_nulls(%s) = 1", name);
+        check_add_finding(c, (struct finding){"not_null", column->name, what,
+                                              check_as_owner(c, check_delete_rows(c, condition))});
+    }
+}
+
+/* ---- the scan ---- */
+
+/* Returns whether the index can be compared with the rows. Otherwise it reports why not. */
+static bool admit_index(struct check *c, const struct cat_index *x)
+{
+    if (!x->valid) {
+        check_add_skipped(c, x->name,
+                          "the index is invalid: it is being built, or its build has failed and "
+                          "it needs a REINDEX");
+        return false;
+    }
+    if (ddl_compare_stamps(c->d.view, x) != KEY_STAMP_OTHER)
+        return true;
+    const char *what = arena_printf(c->d.arena, "index %s was built with another version of ICU",
+                                    check_quote(c, x->name));
+    check_add_finding(c, (struct finding){"collation", x->name, what, reindex_command(c, x)});
+    return false;
+}
+
+static void report_progress(void *c, uint64_t row_count)
+{
+    check_progress(c, "%llu rows compared with the indexes", (unsigned long long)row_count);
+}
+
+/* Only the first successful scan of a table counts its rows and reports on its primary key. */
+static int verify(struct check *c, const bool *wanted, bool is_first, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    struct table_verification found = {.progress = report_progress, .progress_ctx = c};
+    int rc = ddl_verify_indexes(&c->d, c->table, wanted, &found, err);
+    for (uint32_t i = 0; !rc && i < r->n_indexes; i++)
+        if (r->indexes[i].primary ? is_first : wanted[i])
+            rc = report_index(c, &r->indexes[i], &found.indexes[i], err);
+    if (!rc && is_first) {
+        c->row_count += found.row_count;
+        report_nulls(c, found.null_counts);
+    }
+    return rc;
+}
+
+/* Finds out which of the indexes made the common scan fail, and verifies the others. */
+static int verify_each(struct check *c, const bool *wanted, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    bool *one = arena_array(c->d.arena, bool, r->n_indexes + 1);
+    int rc = verify(c, one, true, err);
+    if (rc)
+        return check_skip_on_error(c, c->table->name, rc, err);
+    for (uint32_t i = phys_primary(r) ? 1 : 0; !rc && i < r->n_indexes; i++) {
+        if (!wanted[i])
+            continue;
+        one[i] = true;
+        rc = verify(c, one, false, err);
+        one[i] = false;
+        if (rc == ERR_DATA_CORRUPTED) {
+            check_add_finding(c, (struct finding){"index", r->indexes[i].name, err->message,
+                                                  reindex_command(c, &r->indexes[i])});
+            err_clear(err);
+            rc = 0;
+        }
+        rc = check_skip_on_error(c, r->indexes[i].name, rc, err);
+    }
+    return rc;
+}
+
+int check_indexes(struct check *c, struct err *err)
+{
+    const struct cat_relation *r = c->table->relation;
+    bool *wanted = arena_array(c->d.arena, bool, r->n_indexes + 1);
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        wanted[i] = admit_index(c, &r->indexes[i]);
+        if (!wanted[i] && r->indexes[i].primary)
+            return 0; /* every entry contains the key, and its repair rebuilds all indexes */
+    }
+    int rc = verify(c, wanted, true, err);
+    if (!rc || check_is_fatal(rc))
+        return rc;
+    err_clear(err);
+    return verify_each(c, wanted, err);
+}

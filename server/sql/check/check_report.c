@@ -1,0 +1,125 @@
+/* check_report.c: findings, repair commands and progress. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "planner/catalog/system_def.h"
+#include "server/sql/check/check_int.h"
+#include "storage/tablet/store.h"
+#include "storage/tablet/store_dir.h"
+#include "types/type/json.h"
+
+#define PROGRESS_NS UINT64_C(2000000000)
+
+static void put_member(struct buf *json, const char *before, const char *name, const char *value)
+{
+    buf_printf(json, "%s\"%s\":", before, name);
+    json_put_string(value, strlen(value), json);
+}
+
+static void begin_entry(const struct check *c, struct buf *list, const char *object)
+{
+    put_member(list, list->len ? ",{" : "{", "database", c->d.s->database);
+    put_member(list, ",", "table", c->table_name);
+    put_member(list, ",", "object", object);
+}
+
+void check_add_finding(struct check *c, struct finding finding)
+{
+    begin_entry(c, &c->findings, finding.object);
+    put_member(&c->findings, ",", "kind", finding.kind);
+    put_member(&c->findings, ",", "text", finding.text);
+    put_member(&c->findings, ",", "repair", finding.repair);
+    buf_put_text(&c->findings, "}");
+}
+
+void check_add_skipped(struct check *c, const char *object, const char *why)
+{
+    begin_entry(c, &c->skipped, object);
+    put_member(&c->skipped, ",", "text", why);
+    buf_put_text(&c->skipped, "}");
+}
+
+/* Cancellation, lost connections, lack of resources, lock timeouts and failures of the transaction
+ * end the whole check. */
+bool check_is_fatal(int rc)
+{
+    static const char *const classes[] = {"08", "40", "53", "57", "58", "72", "55P03", "XX000"};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (strncmp(err_sqlstate(rc), classes[i], strlen(classes[i])) == 0)
+            return true;
+    return false;
+}
+
+int check_skip_on_error(struct check *c, const char *object, int rc, struct err *err)
+{
+    if (!rc || check_is_fatal(rc))
+        return rc;
+    check_add_skipped(c, object,
+                      arena_printf(c->d.arena, "%s (SQLSTATE %s)", err->message, err_sqlstate(rc)));
+    err_clear(err);
+    return 0;
+}
+
+void check_progress(struct check *c, const char *format, ...)
+{
+    mono_ns now = env_mono_ns(c->d.task->env);
+    char text[300];
+    va_list args;
+    if (now - c->progress_at < PROGRESS_NS)
+        return;
+    c->progress_at = now;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    session_notice(c->d.s, "NOTICE", ERR_OK, "checking %s: %s",
+                   c->table ? c->table_name : "the catalog", text);
+}
+
+void check_put_result(const struct check *c, struct buf *json)
+{
+    char cluster[33];
+    buf_printf(json,
+               "{\"ok\":%s,\"tables\":%llu,\"rows\":%llu,\"indexes\":%llu,\"constraints\":%llu,"
+               "\"tablets\":%llu,\"findings\":[",
+               c->findings.len || c->skipped.len ? "false" : "true",
+               (unsigned long long)c->table_count, (unsigned long long)c->row_count,
+               (unsigned long long)c->index_count, (unsigned long long)c->constraint_count,
+               (unsigned long long)c->tablet_count);
+    buf_put(json, c->findings.data, c->findings.len);
+    buf_put_text(json, "],\"skipped\":[");
+    buf_put(json, c->skipped.data, c->skipped.len);
+    store_cluster_text(store_cluster_id(c->d.s->node->store), cluster);
+    buf_printf(json, "],\"cluster\":\"%s\"}", cluster);
+}
+
+/* ---- SQL text ---- */
+
+const char *check_take_text(struct check *c, struct buf *take_text)
+{
+    const char *text = arena_strdup(c->d.arena, buf_text(take_text));
+    buf_done(take_text);
+    return text;
+}
+
+const char *check_quote(struct check *c, const char *name)
+{
+    struct buf text = {0};
+    system_def_name(&text, name);
+    return check_take_text(c, &text);
+}
+
+const char *check_qualify(struct check *c, uint32_t namespace_oid, const char *name)
+{
+    const char *schema = catalog_view_namespace_name(c->d.view, namespace_oid);
+    return arena_printf(c->d.arena, "%s.%s", check_quote(c, schema ? schema : ""),
+                        check_quote(c, name));
+}
+
+/* Without row_security = off, a policy could make rows look like violations, or hide some. */
+const char *check_as_owner(struct check *c, const char *statements)
+{
+    const struct cat_object *owner = catalog_view_object(c->d.view, c->table->owner);
+    return arena_printf(c->d.arena,
+                        "BEGIN; SET LOCAL ROLE %s; SET LOCAL row_security = off; %s COMMIT;",
+                        check_quote(c, owner ? owner->name : ""), statements);
+}

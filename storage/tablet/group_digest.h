@@ -1,0 +1,50 @@
+/* group_digest.h: asks one replica of a tablet for a checksum of its rows, or to fetch the tablet
+ * from another replica.
+ *
+ * Both are requests with the method STORE_METHOD_DIGEST. They change no replicated state. A node of
+ * an earlier release answers them with feature_not_supported (0A000).
+ *
+ *     request := u8 version = 1, u8 kind, u32 group, u64 storage, u16 shard, then by kind
+ *       1 applied   nothing                               answer: u64 applied Raft index
+ *       2 rows      u64 index, u64 ts, after (sized)      answer: u64 rows, u64 checksum,
+ *                                                                 u8 is last, last key (sized)
+ *       3 refetch   u32 source node                       answer: nothing
+ *
+ * The checksum is the sum of a hash of each row's key and column values. It does not depend on how
+ * a replica has flushed, compacted or compressed the rows, or on where its answers end.
+ */
+#ifndef CAIRN_STORAGE_TABLET_GROUP_DIGEST_H
+#define CAIRN_STORAGE_TABLET_GROUP_DIGEST_H
+
+#include "base/rpc.h"
+#include "storage/tablet/store.h"
+
+enum { STORE_METHOD_DIGEST = STORE_METHOD_ABOVE - 1 };
+
+struct replica_address {
+    uint32_t node, group;
+    uint64_t storage;
+    uint16_t shard;
+};
+
+struct replica_digest {
+    uint64_t row_count, checksum;
+};
+
+/* Gives the Raft index up to which the replica has applied its log. */
+int replica_applied_index(struct task *task, struct store *store, const struct replica_address *at,
+                          uint64_t *index, struct err *err) MUST_CHECK;
+/* Sums the rows that the replica has at `ts`, once it has applied `index`. Fails with 55000 if it
+ * does not get there within some seconds, and with 72000 if it has collected versions of `ts`. */
+int replica_digest(struct task *task, struct store *store, const struct replica_address *at,
+                   uint64_t index, hlc_time ts, struct replica_digest *out,
+                   struct err *err) MUST_CHECK;
+/* Makes the replica replace its files of the tablet by those of the replica on node `source`. */
+int replica_refetch(struct task *task, struct store *store, const struct replica_address *at,
+                    uint32_t source, struct err *err) MUST_CHECK;
+
+/* The handler. Its context is the store_port. */
+int group_on_digest(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                    struct err *err) MUST_CHECK;
+
+#endif

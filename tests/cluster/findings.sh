@@ -1,0 +1,25 @@
+# findings.sh: what the tests of cairnctl check share. It is sourced after common.sh.
+#
+#   q SQL                     runs it on node $AT (default 1), in database $DB (default cairn)
+#   findings [ARG...]         "KIND OBJECT, ..." as cairnctl check lists them
+#   repair_all                runs the repair commands of the last `findings`, and expects a clean check afterwards
+#   start_with_icu BUILD ICU  starts one node whose ICU is other_icu.c with OTHER_ICU=ICU
+q() { sql "$(node_url "${AT:-1}" | sed "s#/[^/]*\$#/${DB:-cairn}#")" -c "$1" 2>&1; }
+findings() {
+    status check --plain --quiet "$@" >"$DIR/findings" 2>&1
+    awk -F '\t' '{ printf "%s%s %s", (NR > 1 ? ", " : ""), $1, $4 }' "$DIR/findings"
+}
+repair_all() {
+    for line in $(seq "$(wc -l <"$DIR/findings")"); do
+        command=$(sed -n "${line}p" "$DIR/findings" | cut -f 5)
+        said=$(DB=$(sed -n "${line}p" "$DIR/findings" | cut -f 2) q "$command")
+        check "$command: $said" 0 $?
+    done
+    ends 0 'findings: 0, skipped: 0' check
+}
+start_with_icu() {
+    export OTHER_ICU="$2" LD_PRELOAD="$(cd "$1" && pwd)/tests/cluster/other_icu.so"
+    export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
+    NODES=1 start_cluster "$1"
+    unset LD_PRELOAD
+}

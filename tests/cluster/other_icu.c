@@ -1,0 +1,35 @@
+/* other_icu.c: preloaded into cairnd, it stands for another version of ICU.
+ *
+ * OTHER_ICU is a version number and an order, such as "1f" or "2r". The order is that of the ASCII
+ * characters, forward or reversed. The sort keys do not depend on the ICU that is installed, so a
+ * store that was written with them can be kept as a test input.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unicode/ucol.h>
+
+static const char *setting(void)
+{
+    const char *text = getenv("OTHER_ICU");
+    if (!text || strlen(text) != 2)
+        abort();
+    return text;
+}
+
+void ucol_getVersion(const UCollator *coll, UVersionInfo info)
+{
+    memset(info, 0, sizeof(UVersionInfo));
+    info[0] = (uint8_t)(setting()[0] - '0');
+}
+
+int32_t ucol_getSortKey(const UCollator *coll, const UChar *source, int32_t sourceLength,
+                        uint8_t *result, int32_t resultLength)
+{
+    int is_reversed = setting()[1] == 'r';
+    if (sourceLength >= resultLength)
+        return sourceLength + 1;
+    for (int32_t i = 0; i < sourceLength; i++)
+        result[i] = (uint8_t)(is_reversed ? 255 - source[i] % 128 : 1 + source[i] % 128);
+    result[sourceLength] = 0;
+    return sourceLength + 1;
+}
