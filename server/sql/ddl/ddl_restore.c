@@ -373,9 +373,10 @@ static int fail_rows(storage_id id, const char *what, struct err *err)
 }
 
 /* The sort keys in a backup may come from another version of ICU, whatever its stamps say. This
- * function computes a row's key again from its values, which are in the order of the schema. */
-static int compute_key(const struct target *t, const struct datum *values, struct arena *arena,
-                       struct bytes_view *out, struct err *err)
+ * function computes a row's key again from its values, which are in the order of the schema.
+ * `suffix` is 0, except for write_duplicate. */
+static int compute_key(const struct target *t, const struct datum *values, uint32_t suffix,
+                       struct arena *arena, struct bytes_view *out, struct err *err)
 {
     struct buf key = {0}, sort_key = {0};
     int rc = 0;
@@ -391,6 +392,8 @@ static int compute_key(const struct target *t, const struct datum *values, struc
                                       t->table->name)
                             : collator_put_stored_key(t->rules[k], p->sort_version, p->type,
                                                       &value.u.bytes, &sort_key, err);
+            if (suffix)
+                buf_printf(&sort_key, "%c%u", 0, suffix);
             value = datum_bytes(sort_key.data, (uint32_t)sort_key.len);
         }
         if (!rc)
@@ -437,12 +440,58 @@ static int take_rows(struct task *task, const struct target *t, storage_id id,
             vec_put_slowly(task, &columns[i], write->n_rows, value, arena);
         }
         keys[write->n_rows] = view_of(v.key, (uint32_t)v.key_len);
-        if (t->parts && compute_key(t, values, arena, &keys[write->n_rows], err))
+        if (t->parts && compute_key(t, values, 0, arena, &keys[write->n_rows], err))
             return err->code;
         write->n_rows++;
         task_tick(task, schema->n_columns);
     }
     return versions->bad ? fail_rows(id, misfit, err) : 0;
+}
+
+/* Two rows can come to have the same collated key: an earlier version may have let a duplicate in,
+ * or this ICU may find equal what another did not. The later row is then stored under a longer sort
+ * key, which no text has. It is not lost, and cairn_check() reports it. */
+static int write_duplicate(struct ddl *d, const struct target *t, const struct kv_write *all,
+                           uint32_t row, struct arena *arena, struct err *err)
+{
+    const struct kv_schema *schema = t->schema;
+    struct datum *values = arena_array(arena, struct datum, schema->n_columns);
+    struct vec *columns = arena_array(arena, struct vec, schema->n_columns);
+    uint8_t result = KV_ROW_EXISTS;
+    struct bytes_view key;
+    struct kv_write one = *all;
+    if (bug_if(!kv_schema_row_decode(schema, view_data(&all->keys[row]), all->keys[row].len, NULL,
+                                     0, values, arena),
+               err))
+        return err->code;
+    for (uint32_t c = 0, n = 0; c < schema->n_columns; c++) {
+        if (kv_schema_is_key(schema, c))
+            continue;
+        values[c] = vec_datum(&all->columns[n], row);
+        vec_alloc(&columns[n], schema->columns[c].kind, 1, arena);
+        columns[n].dec_scale = schema->columns[c].dec_scale;
+        vec_put_slowly(d->task, &columns[n++], 0, &values[c], arena);
+    }
+    one.n_rows = 1;
+    one.keys = &key;
+    one.columns = columns;
+    for (uint32_t suffix = 1; result == KV_ROW_EXISTS; suffix++)
+        if (compute_key(t, values, suffix, arena, &key, err) ||
+            kv_bulk_write(d->task, d->txn, &one, &result, err))
+            return err->code;
+    return 0;
+}
+
+static int write_duplicates(struct ddl *d, const struct target *t, const struct kv_write *all,
+                            const uint8_t *results, struct arena *arena, struct err *err)
+{
+    session_notice(d->s, "WARNING", ERR_UNIQUE_VIOLATION,
+                   "table \"%s\" has rows with the same primary key: run \"cairnctl check\"",
+                   t->table->name);
+    for (uint32_t i = 0; i < all->n_rows; i++)
+        if (results[i] == KV_ROW_EXISTS && write_duplicate(d, t, all, i, arena, err))
+            return err->code;
+    return 0;
 }
 
 static int write_rows(struct ddl *d, const struct target *t, storage_id id,
@@ -456,7 +505,8 @@ static int write_rows(struct ddl *d, const struct target *t, storage_id id,
     int rc = t->table ? kv_bulk_write(d->task, d->txn, &write, results, err)
                       : kv_write(d->task, d->txn, &write, results, err);
     if (!rc && memchr(results, KV_ROW_EXISTS, write.n_rows))
-        return fail_rows(id, "have the same key", err);
+        return t->parts ? write_duplicates(d, t, &write, results, arena, err)
+                        : fail_rows(id, "have the same key", err);
     return rc;
 }
 
