@@ -274,6 +274,13 @@ static enum ctl_exit check_database(struct checking *c, const char *database)
         status = run_check(c, "SELECT cairn_check_catalog()", NULL);
     if (status == CTL_DONE)
         status = ask(c, list, NULL, &tables);
+    if (status == CTL_DONE && !c->quiet) {
+        char name[80];
+        (void)snprintf(name, sizeof name, "%s", database);
+        make_printable(name);
+        backup_progress_clear();
+        (void)fprintf(stderr, "checking database %s (tables: %d)\n", name, PQntuples(tables));
+    }
     for (int i = 0; status == CTL_DONE && i < PQntuples(tables); i++) {
         char text[300];
         (void)snprintf(text, sizeof text, "database %s, table %d of %d: %s", database, i + 1,

@@ -10,6 +10,9 @@ sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE EXTENSION citext;
 CREATE SCHEMA "Odd one";
 CREATE TYPE "Odd one".mood AS ENUM ('sad', 'fine');
+CREATE FUNCTION weigh("Odd one".mood) RETURNS int LANGUAGE sql RETURN 1;
+CREATE CAST ("Odd one".mood AS int) WITH FUNCTION weigh;
+CREATE TYPE floats AS RANGE (subtype = float8, subtype_diff = float8mi);
 CREATE TABLE "Odd one".parent (id numeric PRIMARY KEY, name citext UNIQUE NULLS NOT DISTINCT, gone int, at timestamptz
     CHECK (at > '2001-02-03 04:05+01'), mood "Odd one".mood CHECK (mood > 'sad'));
 INSERT INTO "Odd one".parent SELECT i, 'N' || i FROM generate_series(0, 9) i;
@@ -55,6 +58,7 @@ q 'DROP MATERIALIZED VIEW totals; DROP TABLE busy, part, "Odd one".parent'
 
 # ---- the command line ----
 ends 0 'Exit status' check --help
+ends 0 'checking database cairn' check --database cairn
 ends 2 'unknown option' check --repair
 ends 2 'a value is missing' check --database=
 ends 5 'relation "nothing" does not exist' check nothing
@@ -66,6 +70,7 @@ sql "$(node_url 1)" <<'SQL' || exit 1
 CREATE ROLE tenant LOGIN;
 CREATE ROLE stranger LOGIN;
 CREATE SCHEMA tenant AUTHORIZATION tenant;
+GRANT USAGE ON SCHEMA tenant TO stranger;
 SET ROLE tenant;
 CREATE TABLE knob AS SELECT 1000 AS n;
 CREATE FUNCTION lie(int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS

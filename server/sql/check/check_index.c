@@ -33,13 +33,12 @@ static int put_key(struct check *c, const struct cat_key_part *key, struct buf *
     return 0;
 }
 
-/* The condition holds for each row that conflicts with a row before it in the order of the table.
- * MATERIALIZED keeps the planner from relying on the index that is in doubt. */
-static int put_conflict_condition(struct check *c, const struct cat_index *x, struct buf *out,
-                                  struct err *err)
+/* OFFSET keeps the planner from relying on the index that is in doubt. */
+static int put_keys_query(struct check *c, const struct cat_index *x, struct buf *out,
+                          struct err *err)
 {
     int rc = 0;
-    buf_put_text(out, "ctid IN (WITH k AS MATERIALIZED (SELECT ctid AS id");
+    buf_put_text(out, "(SELECT ctid AS id");
     for (uint32_t k = 0; !rc && k < x->n_keys; k++) {
         buf_put_text(out, ", ");
         rc = put_key(c, &x->keys[k], out, err);
@@ -48,7 +47,19 @@ static int put_conflict_condition(struct check *c, const struct cat_index *x, st
     buf_printf(out, " FROM ONLY %s%s", c->table_name, x->predicate ? " WHERE " : "");
     if (!rc && x->predicate)
         rc = check_put_expression(c, x->predicate, c->table->oid, out, err);
-    buf_put_text(out, ") SELECT a.id FROM k a WHERE EXISTS (SELECT FROM k b WHERE b.id < a.id");
+    buf_put_text(out, " OFFSET 0)");
+    return rc;
+}
+
+/* The condition holds for each row that conflicts with one before it in the table's order. */
+static int put_conflict_condition(struct check *c, const struct cat_index *x, struct buf *out,
+                                  struct err *err)
+{
+    struct buf text = {0};
+    int rc = put_keys_query(c, x, &text, err);
+    const char *keys = check_take_text(c, &text);
+    buf_printf(out, "ctid IN (SELECT a.id FROM %s a WHERE EXISTS ", keys);
+    buf_printf(out, "(SELECT FROM %s b WHERE b.id < a.id", keys);
     for (uint32_t k = 0; k < x->n_keys; k++) {
         const char *name = x->keys[k].oper ? oper_info(x->keys[k].oper)->name : "=";
         buf_printf(out, " AND a.k%u %s b.k%u", k + 1,

@@ -39,10 +39,12 @@ void check_add_skipped(struct check *c, const char *object, const char *why)
     buf_put_text(&c->skipped, "}");
 }
 
-/* Cancellation, lost connections, lack of resources, lock timeouts and failures of the transaction
+/* Cancellation, lost connections, a full disk, lock timeouts and failures of the transaction
  * end the whole check. */
 bool check_is_fatal(int rc)
 {
+    if (rc == ERR_OUT_OF_MEMORY) /* one query has reached its limit */
+        return false;
     static const char *const classes[] = {"08", "40", "53", "57", "58", "72", "55P03", "XX000"};
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
         if (strncmp(err_sqlstate(rc), classes[i], strlen(classes[i])) == 0)
