@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/flag.h"
 #include "base/mem.h"
 #include "client/backup/backup_text.h"
 #include "client/cairnctl_ask.h"
@@ -406,7 +407,10 @@ static enum ctl_exit read_arguments(int argc, char **argv, struct checking *c)
             const char *value = equals ? equals + 1 : argv[++i];
             if (!value || !*value)
                 return complain("a value is missing after", arg);
-            *(is_option(arg, "--url") ? &c->url : &c->database) = value;
+            if (is_option(arg, "--url"))
+                flag_store("cairnctl", "--url", &c->url, value);
+            else
+                flag_store("cairnctl", "--database", &c->database, value);
         } else if (strcmp(arg, "--json") == 0) {
             c->json = true;
         } else if (strcmp(arg, "--plain") == 0) {

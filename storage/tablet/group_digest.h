@@ -19,8 +19,6 @@
 #include "base/rpc.h"
 #include "storage/tablet/store.h"
 
-enum { STORE_METHOD_DIGEST = STORE_METHOD_ABOVE - 1 };
-
 struct replica_address {
     uint32_t node, group;
     uint64_t storage;

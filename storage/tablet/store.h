@@ -54,6 +54,7 @@ enum {
     STORE_METHOD_ORDER = 6,     /* placement/; STORE_ROSTER_LEVEL */
     STORE_METHOD_SURVEY = 7,    /* placement/; STORE_SPREAD_LEVEL */
     STORE_METHOD_TABLETS = 8,   /* group_space.c; older programs refuse it, which is harmless */
+    STORE_METHOD_DIGEST = 9,    /* group_digest.h; older programs refuse it, which is harmless */
     STORE_METHOD_ABOVE = 16,    /* the first of storage/txn */
 };
 
