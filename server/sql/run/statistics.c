@@ -14,6 +14,7 @@
 #include "base/core.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/sync.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
 #include "server/sql/run/run.h"
@@ -52,6 +53,7 @@ struct stat_cache {
     struct intmap by_storage; /* struct entry */
     struct list lru;          /* oldest first */
     struct planning *plannings;
+    struct mutex sampler; /* Only one session of a core samples at a time. */
     struct list gone; /* forgotten, but perhaps still read by one of the plannings */
 };
 
@@ -61,6 +63,7 @@ struct stat_cache *stat_cache_create(void)
     intmap_init(&c->by_storage);
     list_init(&c->lru);
     list_init(&c->gone);
+    mutex_init(&c->sampler);
     return c;
 }
 
@@ -264,6 +267,17 @@ static void remember(struct stat_cache *c, struct entry *e)
         forget(c, container_of(list_first(&c->lru), struct entry, lru));
 }
 
+/* A canceled statement says nothing about the table, so the next one samples it again. */
+static void remember_unless_canceled(struct task *task, struct session *s, struct entry *take_entry)
+{
+    struct arena arena = take_entry->arena;
+    struct err canceled;
+    if (task_check(task, &canceled))
+        arena_done(&arena);
+    else
+        remember(s->sql_core->stats, take_entry);
+}
+
 /* A table that cannot be sampled has no statistics until it has grown: no reason to fail. */
 static void sample_into(struct task *task, struct session *s, const struct cat_object *table)
 {
@@ -276,7 +290,7 @@ static void sample_into(struct task *task, struct session *s, const struct cat_o
     if (session_sample_table(task, s, table, SAMPLE_ROWS, false, &arena, &e->table, &ignored))
         e->table.n_columns = 0;
     e->arena = arena;
-    remember(s->sql_core->stats, e);
+    remember_unless_canceled(task, s, e);
 }
 
 static uint64_t name_keys(const struct stat_keys *keys)
@@ -301,7 +315,7 @@ static void read_keyed_into(struct task *task, struct session *s, const struct s
     if (statistics_read_keyed(task, s, keys, &arena, &e->keyed, &ignored))
         e->keyed.n_columns = 0;
     e->arena = arena;
-    remember(s->sql_core->stats, e);
+    remember_unless_canceled(task, s, e);
 }
 
 /* ---- asking ---- */
@@ -459,6 +473,29 @@ static bool has_missed(const struct planning *planning, const struct ast_node *s
     return any;
 }
 
+static bool has_current(struct session *s, uint64_t name, const struct cat_object *table)
+{
+    const struct kv_schema *schema = table->relation->schema;
+    const struct entry *e = intmap_get(&s->sql_core->stats->by_storage, name);
+    uint64_t rows, bytes;
+    kv_size_est(s->node->kv, schema, &rows, &bytes);
+    return e && is_current(e, rows, statistics_changes(s->node, schema->home));
+}
+
+/* A sample takes megabytes. Sessions that need the same one wait for the first and use its result. */
+static int sample_tables(struct task *task, struct session *s, const struct planning *planning,
+                         struct err *err)
+{
+    struct mutex *sampler = &s->sql_core->stats->sampler;
+    if (mutex_lock(task, sampler, err))
+        return err->code;
+    for (uint32_t i = 0; i < planning->n_asked; i++)
+        if (!has_current(s, planning->asked[i]->relation->storage, planning->asked[i]))
+            sample_into(task, s, planning->asked[i]);
+    mutex_unlock(task, sampler);
+    return 0;
+}
+
 int session_plan(struct task *task, struct session *s, const struct ast_node *statement,
                  const struct planner_options *options, struct arena *arena, struct plan *out,
                  struct err *err)
@@ -477,10 +514,11 @@ int session_plan(struct task *task, struct session *s, const struct ast_node *st
         bool missed = !rc && has_missed(&planning, statement);
         if (rc || (!missed && !planning.n_keyed))
             return rc;
-        for (uint32_t i = 0; missed && i < planning.n_asked; i++)
-            sample_into(task, s, planning.asked[i]);
+        if (missed && sample_tables(task, s, &planning, err))
+            return err->code;
         for (uint32_t i = 0; i < planning.n_keyed; i++)
-            read_keyed_into(task, s, &planning.keyed[i]);
+            if (!has_current(s, name_keys(&planning.keyed[i]), planning.keyed[i].table))
+                read_keyed_into(task, s, &planning.keyed[i]);
         rc = task_check(task, err);
         if (rc)
             return rc;
