@@ -1,18 +1,63 @@
 #include "base/arena.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 
-enum { MEM_SMALL_BYTES = 1024 * 1024 };
+enum { MEM_SMALL_BYTES = 1024 * 1024, POOL_LAG_BYTES = 128 * 1024 };
 enum { CHUNK_FIRST = 1024, CHUNK_MAX = 1024 * 1024, KEEP_MAX = 64 * 1024, ALIGN = 16 };
 
 struct arena_chunk {
     struct arena_chunk *next;
     size_t size_bytes; /* of the whole chunk, header included */
 };
+
+struct mem_account mem_pool_account(struct mem_pool *pool)
+{
+    return (struct mem_account){.limit_bytes = pool->limit_bytes, .pool = pool};
+}
+
+static uint64_t at_least_zero(uint64_t difference)
+{
+    return (int64_t)difference < 0 ? 0 : difference;
+}
+
+uint64_t mem_pool_used(const struct mem_pool *pool)
+{
+    return at_least_zero(atomic_load_explicit(&pool->used_bytes, memory_order_relaxed));
+}
+
+uint64_t mem_used(const struct mem_account *account)
+{
+    if (!account->pool)
+        return account->used_bytes;
+    return at_least_zero(mem_pool_used(account->pool) - account->pooled_bytes +
+                         account->used_bytes);
+}
+
+uint64_t mem_room(const struct mem_account *account)
+{
+    uint64_t least = UINT64_MAX / 2;
+    for (const struct mem_account *a = account; a; a = a->parent) {
+        uint64_t used = mem_used(a), left = used < a->limit_bytes ? a->limit_bytes - used : 0;
+        if (a->limit_bytes && left < least)
+            least = left;
+    }
+    return least;
+}
+
+/* Small changes are not reported, so that short statements do not write to shared memory. */
+static void update_pool(struct mem_account *account)
+{
+    uint64_t change = account->used_bytes - account->pooled_bytes; /* modulo 2^64 */
+    if (change + POOL_LAG_BYTES <= 2 * (uint64_t)POOL_LAG_BYTES)
+        return;
+    atomic_fetch_add_explicit(&account->pool->used_bytes, change, memory_order_relaxed);
+    account->pooled_bytes = account->used_bytes;
+}
 
 /* The parent whose limit would be passed with `bytes` more, by somebody who holds a good share of
  * it: who has little does not pay for what others hold, until a quarter above the limit is gone. An
@@ -21,8 +66,10 @@ static const struct mem_account *find_full(const struct mem_account *account, ui
 {
     const struct mem_account *below = account;
     for (const struct mem_account *p = account->parent; p; below = p, p = p->parent) {
-        uint64_t all = p->used_bytes + bytes, mine = below->used_bytes + bytes;
-        if (!p->limit_bytes || all <= p->limit_bytes)
+        if (!p->limit_bytes)
+            continue;
+        uint64_t all = mem_used(p) + bytes, mine = below->used_bytes + bytes;
+        if (all <= p->limit_bytes)
             continue;
         if (mine > p->limit_bytes / MEM_SMALL_SHARE ||
             (all > p->limit_bytes + p->limit_bytes / 4 && mine > MEM_SMALL_BYTES))
@@ -42,10 +89,12 @@ int mem_check(const struct mem_account *account, struct err *err)
     if (!mem_is_over(account))
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
-    bool own = account->limit_bytes && account->used_bytes > account->limit_bytes;
+    const struct mem_account *full = find_full(account, 0);
+    bool own = !full || (account->limit_bytes && account->used_bytes > account->limit_bytes &&
+                         account->limit_bytes < full->limit_bytes);
     err_detail(err, own ? "The statement needs more than the %llu MB it may take."
                         : "The statements of the node hold more than the %llu MB they may take.",
-               (unsigned long long)((own ? account : find_full(account, 0))->limit_bytes >> 20));
+               (unsigned long long)((own ? account : full)->limit_bytes >> 20));
     return err_hint(err, own ? "Raise statement_mem_limit, or make the statement smaller."
                              : "Run fewer large statements at once, or raise node_mem_limit.");
 }
@@ -71,13 +120,18 @@ void mem_charge_always(struct mem_account *account, uint64_t bytes)
         a->used_bytes += bytes;
         if (a->used_bytes > a->peak_bytes)
             a->peak_bytes = a->used_bytes;
+        if (a->pool)
+            update_pool(a);
     }
 }
 
 void mem_release(struct mem_account *account, uint64_t bytes)
 {
-    for (struct mem_account *a = account; a; a = a->parent)
+    for (struct mem_account *a = account; a; a = a->parent) {
         a->used_bytes -= bytes;
+        if (a->pool)
+            update_pool(a);
+    }
 }
 
 void arena_init(struct arena *arena, struct mem_account *account)
@@ -136,6 +190,16 @@ static void link_behind(struct arena *arena, struct arena_chunk *chunk)
     *link = chunk;
 }
 
+/* The first copy of a value is made before any limit is checked again. It may take the node beyond
+ * its limit, but only by as much as the process has to spare. */
+static bool has_room_for_copy(const struct mem_account *account, uint64_t bytes)
+{
+    while (account->parent)
+        account = account->parent;
+    return !account->pool || bytes <= MEM_SMALL_BYTES ||
+           mem_used(account) + 2 * bytes <= account->limit_bytes + account->limit_bytes / 4;
+}
+
 static void *take_from_new_chunk(struct arena *arena, size_t bytes, bool refusable)
 {
     size_t need = bytes + sizeof(struct arena_chunk);
@@ -146,7 +210,7 @@ static void *take_from_new_chunk(struct arena *arena, size_t bytes, bool refusab
     if (size < bytes)
         return NULL;
     if (refusable && arena->account) {
-        if (!mem_charge(arena->account, size))
+        if (!has_room_for_copy(arena->account, size) || !mem_charge(arena->account, size))
             return NULL;
     } else {
         mem_charge_always(arena->account, size);

@@ -24,11 +24,20 @@
 
 #include "base/err.h"
 
+/* The memory that the top accounts of several cores share. */
+struct mem_pool {
+    _Atomic uint64_t used_bytes; /* Less what admit_queue.h exempts. It lags a little. */
+    uint64_t limit_bytes;
+};
+
 struct mem_account {
     struct mem_account *parent; /* charged too; NULL at the top */
     uint64_t used_bytes;
     uint64_t peak_bytes;
     uint64_t limit_bytes; /* 0 = unlimited */
+    /* If a top account has a pool, its limit applies to all accounts of the pool together. */
+    struct mem_pool *pool;
+    uint64_t pooled_bytes; /* The part of used_bytes that the pool has been told of. */
 };
 
 enum { MEM_SMALL_SHARE = 64 };

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/admit_queue.h"
 #include "base/buf.h"
 #include "base/column.h"
 #include "base/env.h"
@@ -54,11 +55,23 @@ static bool must_ask(struct stack_thread *t, struct task *task, uint32_t units)
     return true;
 }
 
+static int check_task(struct task *task, struct err *err)
+{
+    int rc = task_check(task, err);
+    return rc ? rc : admit_check(task, 0, err);
+}
+
+int compute_reserve(uint64_t bytes, struct err *err)
+{
+    struct task *task = computing(stack_thread());
+    return task ? admit_check(task, bytes, err) : 0;
+}
+
 int compute_check(uint32_t units, struct err *err)
 {
     struct stack_thread *t = stack_thread();
     struct task *task = computing(t);
-    return must_ask(t, task, units) ? task_check(task, err) : 0;
+    return must_ask(t, task, units) ? check_task(task, err) : 0;
 }
 
 /* A passed deadline becomes a cancellation: each later compute_check sees it without a look at the
@@ -72,7 +85,7 @@ bool compute_over(uint32_t units)
     if (!must_ask(t, task, units))
         return false;
     struct err err;
-    int rc = task_check(task, &err);
+    int rc = check_task(task, &err);
     if (rc && !task->cancel_code) {
         const struct task_stop *stop = task->stop;
         bool stopped = stop && atomic_load(&stop->code);

@@ -19,6 +19,8 @@
  * and the reading and writing of values for clients are run like that. Who calls such code while it
  * holds something of the core in its hands (a table of sessions, a cache) closes it meanwhile.
  *
+ * The checks are also where a statement waits for admission (admit_queue.h).
+ *
  * Jobs on worker threads (job_run_cancelable) never give way, but hear of the cancellation.
  *
  * Invariants
@@ -47,6 +49,9 @@ struct task;
 void compute_tick(uint32_t units);
 /* The same; then 0, or the error of the cancelled statement (57014 and its like). */
 MUST_CHECK int compute_check(uint32_t units, struct err *err);
+/* Waits until admission control lets the statement take this much more memory (admit_queue.h).
+ * It is called before a large allocation, and it fails like compute_check. */
+MUST_CHECK int compute_reserve(uint64_t bytes, struct err *err);
 /* For loops that cannot return an error: true when they may as well break off, because the next
  * compute_check, whatever its units, will fail. The interpreter makes one after every kernel, the
  * executor one before it hands out a batch: no half result is seen. */

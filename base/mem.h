@@ -30,6 +30,14 @@ char *mem_strdup(const char *text);
 /* Zeroed, on cache lines of its own: for what one core writes and others sit beside. */
 void *mem_zalloc_apart(size_t bytes);
 
+/* Returns a top account that shares the pool and its limit. It belongs to one core. */
+struct mem_account mem_pool_account(struct mem_pool *pool);
+uint64_t mem_pool_used(const struct mem_pool *pool);
+/* Returns what counts against the account's limit: its own bytes, or those of its whole pool. */
+uint64_t mem_used(const struct mem_account *account);
+/* Returns the bytes left under the tightest limit of the account and its parents. */
+uint64_t mem_room(const struct mem_account *account);
+
 /* Would mem_charge do it? account may be NULL. */
 bool mem_has_room(const struct mem_account *account, uint64_t bytes);
 /* mem_is_over as an error: 53200 with what to do about it. */

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include "base/mem.h"
+#include "base/mem_trim.h"
 
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
@@ -33,6 +34,8 @@ static void *prefer_huge_pages(void *p, size_t n)
 
 void *__wrap_malloc(size_t n)
 {
+    if (n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(n);
     void *p = __real_malloc(n);
     if (!p && may_try_again(n))
         p = __real_malloc(n);
@@ -41,6 +44,8 @@ void *__wrap_malloc(size_t n)
 
 void *__wrap_calloc(size_t count, size_t n)
 {
+    if (count * n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(count * n);
     void *p = __real_calloc(count, n);
     bool fits = !n || count <= RESERVE_BYTES / n;
     return p || !fits || !may_try_again(count * n) ? p : __real_calloc(count, n);
@@ -48,6 +53,8 @@ void *__wrap_calloc(size_t count, size_t n)
 
 void *__wrap_realloc(void *p, size_t n)
 {
+    if (n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(n);
     void *q = __real_realloc(p, n);
     return q || !n || !may_try_again(n) ? q : __real_realloc(p, n);
 }

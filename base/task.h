@@ -36,6 +36,7 @@
 #include "base/list.h"
 #include "base/stack.h"
 
+struct admit_ticket;
 struct core;
 struct task;
 struct task_group;
@@ -105,6 +106,8 @@ struct task {
     struct list_node group_link;
     struct task_group *group;
     struct task *joiner;
+    /* The ticket of the statement that the fiber runs (admit_queue.h), or NULL. */
+    struct admit_ticket *ticket;
     void *local;              /* free for the owner of the fiber (a session, a statement) */
     uint64_t id;              /* unique on its core, for logs */
     struct core_msg wake_msg; /* task_wake_from_thread */

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/admit_queue.h"
 #include "base/compute.h"
 #include "base/core.h"
 #include "base/mem.h"
@@ -131,15 +132,10 @@ static void call_lane(struct task *task, void *arg)
 
 /* ---- memory ---- */
 
-static uint64_t find_free_bytes(const struct mem_account *account)
+static uint64_t find_free_bytes(const struct exec *x)
 {
-    uint64_t least = UINT64_MAX / 2;
-    for (const struct mem_account *a = account; a; a = a->parent) {
-        uint64_t left = a->used_bytes < a->limit_bytes ? a->limit_bytes - a->used_bytes : 0;
-        if (a->limit_bytes && left < least)
-            least = left;
-    }
-    return least;
+    uint64_t room = mem_room(x->env.account), admitted = admit_room_bytes(x->env.task);
+    return room < admitted ? room : admitted;
 }
 
 static void settle(struct exec_lane *lane)
@@ -172,16 +168,20 @@ static int run_round(struct lanes *all, struct err *err)
 {
     struct exec *x = all->top->x;
     struct task_group group;
+    if (admit_check(x->env.task, 0, err))
+        return err->code;
     if (mem_is_over(x->env.account))
         return exec_no_memory(x, "a query", err);
-    uint64_t share = find_free_bytes(x->env.account) / all->n;
+    uint64_t share = find_free_bytes(x) / all->n;
     atomic_store(&all->pause, false);
     task_group_init(&group, task_core(x->env.task));
     for (uint32_t i = all->n; i-- > 0;) { /* the other cores hear of it before this one is busy */
         grant_memory(all, all->lanes[i], share > LANE_BYTES_MIN ? share : LANE_BYTES_MIN);
         task_group_spawn(&group, TASK_ANALYTICS, "lane", call_lane, all->lanes[i]);
     }
+    admit_set_delegating(x->env.task, true);
     int rc = task_group_wait(x->env.task, &group, err);
+    admit_set_delegating(x->env.task, false);
     for (uint32_t i = 0; i < all->n; i++) {
         exec_set_task(all->lanes[i]->x, x->env.task);
         settle(all->lanes[i]);
@@ -355,7 +355,7 @@ static uint32_t count_lanes(const struct exec *x)
 {
     const struct core *core = task_core(x->env.task);
     uint64_t n = core ? core->runtime->core_count : 1;
-    uint64_t fitting = find_free_bytes(x->env.account) / LANE_BYTES_MIN;
+    uint64_t fitting = find_free_bytes(x) / LANE_BYTES_MIN;
     n = n < x->env.lanes.count_max ? n : x->env.lanes.count_max;
     return (uint32_t)(n < fitting ? n : fitting);
 }

@@ -460,7 +460,7 @@ static int serve_fragment(struct task *task, void *ctx, const struct rpc_in *in,
 }
 
 struct exec_remote *exec_remote_create(struct rpc *rpc, struct kv *kv, uint32_t n_cores,
-                                       const struct type_env *types, uint64_t memory_max)
+                                       const struct type_env *types, struct mem_pool *memory)
 {
     struct exec_remote *r = mem_zalloc(1, sizeof *r + n_cores * sizeof *r->cores);
     r->rpc = rpc;
@@ -471,7 +471,7 @@ struct exec_remote *exec_remote_create(struct rpc *rpc, struct kv *kv, uint32_t 
         intmap_init(&r->cores[i].plans);
         intmap_init(&r->cores[i].known);
         r->cores[i].log = cost_log_create();
-        r->cores[i].account.limit_bytes = memory_max / n_cores;
+        r->cores[i].account = mem_pool_account(memory);
     }
     rpc_handle_stream(rpc, METHOD_FRAGMENT, "fragment", serve_fragment, r);
     return r;

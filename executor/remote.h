@@ -27,10 +27,10 @@ struct remote_place {
 struct remote_stream;
 
 /* The node's transport for fragments; registers its handler with rpc. types: what the fragments it
- * runs for other nodes know of names; memory_max: what they all take. Destroyed when every core is
- * quiet. */
+ * runs for other nodes know of names; memory: the pool that they are charged to. Destroyed when
+ * every core is quiet. */
 struct exec_remote *exec_remote_create(struct rpc *rpc, struct kv *kv, uint32_t n_cores,
-                                       const struct type_env *types, uint64_t memory_max);
+                                       const struct type_env *types, struct mem_pool *memory);
 void exec_remote_destroy(struct exec_remote *r);
 /* Pipelines of the fragments run on the task's core for other nodes. */
 const struct cost_log *exec_remote_log(struct exec_remote *r, struct task *task);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/admit_queue.h"
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/optimization.h"
@@ -47,9 +48,12 @@ bool spill_wanted(const struct exec *x, uint64_t own_bytes, uint64_t more_bytes)
     const struct mem_account *a = x->env.account;
     if (!x->env.spill)
         return false;
-    return own_bytes >= (uint64_t)OPTIMIZATION(operator_memory_bytes) ||
-           (a && a->limit_bytes && a->used_bytes + more_bytes > a->limit_bytes / 2 &&
-            own_bytes + more_bytes > a->limit_bytes / 16);
+    if (own_bytes >= (uint64_t)OPTIMIZATION(operator_memory_bytes))
+        return true;
+    if (!a || !a->limit_bytes || own_bytes + more_bytes <= a->limit_bytes / 16)
+        return false;
+    return a->used_bytes + more_bytes > a->limit_bytes / 2 ||
+           admit_should_spill(x->env.task, more_bytes);
 }
 
 struct spill *spill_create(struct exec *x)

@@ -6,8 +6,8 @@
  * checksum, the files are never synced, and spill_space_open removes what a crash left.
  *
  * An operator asks spill_wanted with the bytes it holds itself: true once the statement's account
- * is half full and the operator has a fair part of it, so that small operators of a large statement
- * do not write a file a batch.
+ * is half full, or admission control has no more room for it, and the operator has a fair part of
+ * the account, so that small operators of a large statement do not write a file a batch.
  *
  * Operators that work key by key put off the rows they have no room for: spill_parts is a file for
  * each value of some bits of the keys' hash, read one after the other when the input is through. A

@@ -10,7 +10,7 @@
 
 static double fullness(const struct mem_account *a)
 {
-    return a && a->limit_bytes ? (double)a->used_bytes / (double)a->limit_bytes : 0;
+    return a && a->limit_bytes ? (double)mem_used(a) / (double)a->limit_bytes : 0;
 }
 
 /* The limit that was met is rather that of all statements together. */
@@ -19,7 +19,8 @@ static bool is_node_full(const struct mem_account *account)
     const struct mem_account *top = account;
     while (top && top->parent)
         top = top->parent;
-    return top != account && fullness(top) > fullness(account);
+    return top != account && top->limit_bytes &&
+           (top->limit_bytes <= account->limit_bytes || fullness(top) > fullness(account));
 }
 
 int exec_no_memory(struct exec *x, const char *what, struct err *err)

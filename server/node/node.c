@@ -300,8 +300,7 @@ static int open_rpc(struct task *task, struct node *node, struct err *err)
     struct type_env types;
     host_fragment_types(&node->sql, &types);
     uint32_t cores = node->runtime->core_count;
-    uint64_t each = session_memory_limit(&node->sql) / 2 / node->runtime->serving_count;
-    node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, each * cores);
+    node->fragments = exec_remote_create(node->rpc, node->sql.kv, cores, &types, &node->sql.memory);
     struct placement_config placement = {.rpc = node->rpc,
                                          .dir = node->dir,
                                          .log = node->sql.log,
@@ -362,7 +361,9 @@ static int open_store(struct task *task, struct node *node, struct err *err)
                                   .rpc = node->rpc,
                                   .port = node->port,
                                   .log = node->sql.log,
-                                  .memtable_bytes_max = node->config.memtable_bytes_max,
+                                  .memtable_bytes_max = node->config.memtable_bytes_max
+                                                            ? node->config.memtable_bytes_max
+                                                            : session_memtable_limit(&node->sql),
                                   .log_segment_bytes = node->config.log_segment_bytes,
                                   .max_clock_offset_us =
                                       (uint64_t)node->sql.defaults->s.max_clock_offset_ms * 1000,
@@ -671,6 +672,7 @@ static void stop_all(struct task *task, struct node *node)
     if (node->sql.kv)
         kv_node_destroy(node->sql.kv);
     exec_remote_destroy(node->fragments);
+    admit_queue_destroy(node->sql.admit_queue);
     node_catalog_destroy(node->sql.catalog);
     zone_cache_destroy(node->sql.zones);
     cost_models_destroy(node->sql.models);
@@ -741,6 +743,7 @@ void node_run(struct task *task, void *arg)
         task_cancel(task, ERR_ADMIN_SHUTDOWN, "the server is shutting down");
     init_shared(node);
     int rc = load_settings(task, node, &err);
+    sql_memory_open(&node->sql);
     on_each_core(task, node, open_core, &node->sql);
     if (!rc)
         rc = start_node(task, node, &err);

@@ -348,6 +348,8 @@ int kern_room(const struct func_call *call, struct buf *text, size_t more, struc
     size_t len = text->len + more;
     int rc = type_check_size(len, err);
     /* The buffer doubles as it grows, and what it holds is copied in the end. */
+    if (!rc && len > text->cap && len > 65536)
+        rc = compute_reserve(3 * len, err);
     if (!rc && len > text->cap && len > 65536 && !mem_has_room(call->arena->account, 3 * len))
         return refuse(len, err);
     if (!rc && len > text->cap && text->len > LONG_BYTES)
@@ -358,6 +360,8 @@ int kern_room(const struct func_call *call, struct buf *text, size_t more, struc
 void *kern_alloc(const struct func_call *call, size_t bytes, struct err *err)
 {
     if (type_check_size(bytes, err) || compute_check(COMPUTE_BYTES(bytes), err))
+        return NULL;
+    if (bytes > 65536 && compute_reserve(2 * (uint64_t)bytes, err))
         return NULL;
     void *out = arena_try_alloc(call->arena, bytes);
     if (!out)

@@ -31,6 +31,8 @@ int form_room(const struct arena *arena, size_t bytes, struct err *err)
 {
     enum { UNASKED_BYTES = 65536 };
     int rc = type_check_size(bytes, err);
+    if (!rc && bytes > UNASKED_BYTES)
+        rc = compute_reserve(2 * (uint64_t)bytes, err);
     if (rc)
         return rc;
     if (bytes + arena->total_bytes > UNASKED_BYTES && !mem_has_room(arena->account, 2 * bytes)) {

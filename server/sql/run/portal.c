@@ -414,6 +414,11 @@ static int pull(struct portal *p, uint64_t most, struct batch **out, struct err 
     bool pinned = p->pinned;
     if (p->computes) /* a function that it has called asks */
         return portal_refuse(p, err);
+    const struct plan_header *head = plan_head(exec_plan_bytes(p->plan->exec));
+    if (s->task && admit_expect(s->task, (double)head->cost_est, err)) {
+        p->state = PORTAL_FAILED;
+        return err->code;
+    }
     p->computes = p->pinned = true;
     p->caller = s->running;
     s->running = p;

@@ -2,8 +2,10 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/mem.h"
 #include "base/optimization.h"
 #include "server/sql/run/run.h"
+#include "server/sql/session/session_admission.h"
 #include "types/type/text.h"
 
 bool statement_is_plannable(const struct ast_node *node)
@@ -41,12 +43,7 @@ static void run_parse(struct task *task, void *arg)
 
 void session_job(struct task *task, struct arena *arena, task_fn *fn, void *arg)
 {
-    struct mem_account *account = arena->account, own = {.limit_bytes = UINT64_MAX};
-    for (const struct mem_account *a = account; a; a = a->parent) {
-        uint64_t left = a->limit_bytes > a->used_bytes ? a->limit_bytes - a->used_bytes : 1;
-        if (a->limit_bytes && left < own.limit_bytes)
-            own.limit_bytes = left;
-    }
+    struct mem_account *account = arena->account, own = {.limit_bytes = mem_room(account) + 1};
     arena->account = &own;
     job_run_cancelable(task, fn, arg);
     arena->account = account;
@@ -55,8 +52,7 @@ void session_job(struct task *task, struct arena *arena, task_fn *fn, void *arg)
 
 struct mem_account statement_account(struct session *s)
 {
-    return (struct mem_account){.parent = &s->account,
-                                .limit_bytes = (uint64_t)s->settings->s.statement_mem_limit * 1024};
+    return (struct mem_account){.parent = &s->account, .limit_bytes = session_statement_limit(s)};
 }
 
 int statement_parse(struct task *task, struct session *s, struct arena *arena, const char *text,

@@ -123,6 +123,12 @@ static void describe_session(const struct session *s, struct arena *arena, struc
                                                          : "transactionid";
     snprintf(out->wait_type, sizeof out->wait_type, "%s", *lock ? "Lock" : active ? "" : "Client");
     snprintf(out->wait_event, sizeof out->wait_event, "%s", active ? lock : "ClientRead");
+    enum admit_wait wait = s->ticket.wait;
+    if (wait != ADMIT_WAIT_NONE) {
+        snprintf(out->wait_type, sizeof out->wait_type, "Admission");
+        snprintf(out->wait_event, sizeof out->wait_event, "%s",
+                 wait == ADMIT_WAIT_CPU ? "CPU" : "Memory");
+    }
     list_locks(s, arena, out);
     if (s->login && s->login->has_tls)
         describe_tls(&s->login->tls, &out->tls);

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "parser/blank.h"
 #include "server/sql/session/row_id.h"
+#include "server/sql/session/session_admission.h"
 #include "server/sql/session/transaction_timeout.h"
 #include "storage/kv_unflushed.h"
 #include "storage/tablet/store.h"
@@ -139,6 +140,7 @@ void session_activity_begin(struct task *task, struct session *s, const char *te
     show_text(s, text, len);
     stack_limit_set((size_t)s->settings->s.max_stack_depth * 1024);
     go_on_timing(task, s);
+    session_admission_begin(task, s);
 }
 
 void session_message_begin(struct task *task, struct session *s, const char *text, size_t len)
@@ -151,10 +153,12 @@ void session_message_begin(struct task *task, struct session *s, const char *tex
         show_text(s, text, len);
     stack_limit_set((size_t)s->settings->s.max_stack_depth * 1024);
     go_on_timing(task, s);
+    session_admission_begin(task, s);
 }
 
 void session_message_end(struct session *s, bool sync)
 {
+    admit_end(&s->ticket);
     if (sync) {
         s->deadline = 0;
         s->activity = SESSION_IDLE;
@@ -183,6 +187,7 @@ static void log_if_slow(const struct session *s, uint64_t us)
 void session_activity_end(struct session *s)
 {
     transaction_timeout_update(s);
+    admit_end(&s->ticket);
     s->deadline = 0;
     if (s->task) {
         if (s->task->deadline != TASK_FOREVER)

@@ -29,6 +29,7 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_H
 #define CAIRN_SERVER_SQL_SESSION_H
 
+#include "base/admit_queue.h"
 #include "base/core.h"
 #include "base/hashmap.h"
 #include "base/list.h"
@@ -41,6 +42,7 @@
 #include "executor/trigger_host.h"
 #include "parser/parser.h"
 #include "planner/planner.h"
+#include "server/sql/session/result_shape.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
 #include "server/sql/session/session_temp.h"
@@ -87,6 +89,8 @@ struct sql_node {
     struct cost_models *_Atomic models;            /* run/cost_models.h; from the first plan on */
     _Atomic uint64_t changes[SQL_CHANGE_COUNTERS]; /* statistics_changes */
     struct session_settings *_Atomic defaults; /* of new sessions */
+    struct mem_pool memory;            /* of all statements, including fragments */
+    struct admit_queue *admit_queue;
     struct spill_space spill;          /* temporary files of statements */
     _Atomic uint64_t next_row_id;      /* hidden row ids, see session_row_id */
     _Atomic uint64_t last_txid_tick;   /* session_txid.h */
@@ -108,7 +112,7 @@ struct sql_core {
     struct plan_cache *plans;
     struct stat_cache *stats;
     struct cost_log *pipelines; /* what they cost (planner/cost/actual.h) */
-    struct mem_account account; /* of all its sessions: node_mem_limit over the cores */
+    struct mem_account account; /* of all its sessions; it shares sql_node.memory */
     struct list connections;    /* of pgwire */
     struct list strangers;      /* those of them that have not logged in, the oldest first */
     uint32_t n_connections, n_strangers;
@@ -117,20 +121,6 @@ struct sql_core {
 struct sql_core *sql_core_of(struct core *core);
 
 /* ---- the client's side of a session ---- */
-
-struct result_column {
-    const char *name;
-    uint32_t type_oid;
-    int32_t typmod;
-    uint32_t table_oid;
-    int32_t attnum;
-    int16_t format; /* 0 text, 1 binary */
-};
-struct result_shape {
-    bool has_rows; /* also rows without columns: SELECT FROM t */
-    uint32_t n;
-    struct result_column *columns;
-};
 
 enum copy_format { COPY_TEXT, COPY_CSV, COPY_BINARY };
 
@@ -285,6 +275,7 @@ struct session {
     uint64_t portal_count;    /* made so far */
 
     struct mem_account account;
+    struct admit_ticket ticket;
     struct arena message_arena; /* reset at every message */
     struct prng random;
     bool random_seeded;

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/mem_trim.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/catalog/own_catalog.h"
 #include "server/sql/check/check.h"
@@ -19,6 +20,8 @@
 #include "server/sql/statement/large_store.h"
 #include "server/sql/statement/statement.h"
 #include "storage/kv_temp.h"
+
+enum { MEMTABLE_BYTES_MIN = 4 << 20, MEMTABLE_BYTES_MAX = 64 << 20, SLOTS_PER_CORE = 4 };
 
 static uint64_t memory_limit(const struct sql_node *node)
 {
@@ -35,9 +38,23 @@ uint64_t session_cache_limit(const struct sql_node *node)
     return !wanted ? quarter : wanted < 3 * quarter ? wanted : 3 * quarter;
 }
 
-uint64_t session_memory_limit(const struct sql_node *node)
+uint64_t session_memtable_limit(const struct sql_node *node)
 {
-    return memory_limit(node) - session_cache_limit(node);
+    uint64_t share = memory_limit(node) / 8;
+    if (share < MEMTABLE_BYTES_MIN)
+        return MEMTABLE_BYTES_MIN;
+    return share < MEMTABLE_BYTES_MAX ? share : MEMTABLE_BYTES_MAX;
+}
+
+void sql_memory_open(struct sql_node *node)
+{
+    uint32_t slots = (uint32_t)node->defaults->s.max_active_statements;
+    struct env_memory memory;
+    env_memory(node->env, &memory);
+    mem_trim_open(memory.system_total_bytes);
+    node->memory.limit_bytes = memory_limit(node) - session_cache_limit(node);
+    node->admit_queue = admit_queue_create(
+        &node->memory, slots ? slots : SLOTS_PER_CORE * node->runtime->core_count);
 }
 
 void sql_core_open(struct core *core, struct sql_node *node)
@@ -51,7 +68,7 @@ void sql_core_open(struct core *core, struct sql_node *node)
     sc->plans = plan_cache_create();
     sc->stats = stat_cache_create();
     sc->pipelines = cost_log_create();
-    sc->account.limit_bytes = session_memory_limit(node) / node->runtime->serving_count;
+    sc->account = mem_pool_account(&node->memory);
     core->local[CORE_LOCAL_SERVER] = sc;
 }
 
@@ -239,6 +256,7 @@ int session_create(struct task *task, struct sql_node *node, const struct sessio
 void session_destroy(struct task *task, struct session *s)
 {
     task_cancel_clear(task);
+    admit_end(&s->ticket);
     s->task = task;
     txn_abort(task, s);
     portal_drop_all(task, s);

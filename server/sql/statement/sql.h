@@ -13,8 +13,10 @@
 /* On the core itself, before its first and after its last session. */
 void sql_core_open(struct core *core, struct sql_node *node);
 void sql_core_close(struct core *core);
-/* Statements have a limit each; together they leave room for the storage below them. */
-uint64_t session_memory_limit(const struct sql_node *node);
+/* Sets up the memory pool of statements and the admission queue, before any core is opened. */
+void sql_memory_open(struct sql_node *node);
+/* Returns the budget of the node's memtables, which is in addition to node_mem_limit. */
+uint64_t session_memtable_limit(const struct sql_node *node);
 /* What node_mem_limit leaves for blocks of files. */
 uint64_t session_cache_limit(const struct sql_node *node);
 /* Once the catalog is loaded: does every table have the tablets its descriptor speaks of? Mends

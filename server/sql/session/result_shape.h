@@ -1,0 +1,22 @@
+/* result_shape.h: the columns of a statement's result, as they are described to the client. */
+#ifndef CAIRN_SERVER_SQL_RESULT_SHAPE_H
+#define CAIRN_SERVER_SQL_RESULT_SHAPE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct result_column {
+    const char *name;
+    uint32_t type_oid;
+    int32_t typmod;
+    uint32_t table_oid;
+    int32_t attnum;
+    int16_t format; /* 0 text, 1 binary */
+};
+struct result_shape {
+    bool has_rows; /* also rows without columns: SELECT FROM t */
+    uint32_t n;
+    struct result_column *columns;
+};
+
+#endif

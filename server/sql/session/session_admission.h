@@ -1,0 +1,12 @@
+/* session_admission.h: a session's statements under admission control (base/admit_queue.h). */
+#ifndef CAIRN_SERVER_SQL_SESSION_ADMISSION_H
+#define CAIRN_SERVER_SQL_SESSION_ADMISSION_H
+
+#include "server/sql/session/session.h"
+
+/* Attaches the session's ticket for admission control to the fiber, if it is not attached yet. */
+void session_admission_begin(struct task *task, struct session *s);
+/* Returns statement_mem_limit in bytes, or what the node has for all statements if that is less. */
+uint64_t session_statement_limit(const struct session *s);
+
+#endif
