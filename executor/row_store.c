@@ -121,6 +121,26 @@ static uint32_t add_nulls(struct row_store *store, struct vec *to, const struct 
     return count;
 }
 
+/* A batch can refer to one large value a thousand times. Once the statement is bound to fail, the
+ * last copy stands in for the remaining values, which keeps them valid and takes no more memory. */
+static void copy_values(struct row_store *store, const struct vec *to, struct bytes_view *views,
+                        uint32_t n)
+{
+    enum { LARGE_BYTES = 4096 };
+    const struct bytes_view *last = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        struct datum d = {.kind = PHYS_BYTES, .u.bytes = views[i]};
+        if (to->valid && !bit_get(to->valid, store->n + i)) {
+            views[i] = (struct bytes_view){0};
+        } else if (views[i].len > LARGE_BYTES && last && compute_over(0)) {
+            views[i] = *last;
+        } else if (views[i].len > VIEW_INLINE) {
+            views[i] = compute_copy_datum(&d, &store->bytes).u.bytes;
+            last = &views[i];
+        }
+    }
+}
+
 static void add_column(struct row_store *store, struct stored_column *column, struct vec from,
                        const struct batch *b)
 {
@@ -136,14 +156,8 @@ static void add_column(struct row_store *store, struct stored_column *column, st
         values_select(values, from.data, width, b->sel, n);
     else
         memset(values, 0, n * width);
-    struct bytes_view *views = values;
-    for (uint32_t i = 0; to->kind == PHYS_BYTES && i < n; i++) {
-        struct datum d = {.kind = PHYS_BYTES, .u.bytes = views[i]};
-        if (to->valid && !bit_get(to->valid, store->n + i))
-            views[i] = (struct bytes_view){0};
-        else if (views[i].len > VIEW_INLINE)
-            views[i] = compute_copy_datum(&d, &store->bytes).u.bytes;
-    }
+    if (to->kind == PHYS_BYTES)
+        copy_values(store, to, values, n);
     to->n = store->n + n;
     compute_tick(1 + n / (to->kind == PHYS_BYTES ? 8 : 32));
 }

@@ -21,7 +21,7 @@ void agg_order_hold(struct agg_order *o, const struct plan *plan, struct plan_li
                     const uint16_t *sel, uint8_t *const *states, uint32_t n, struct arena *arena)
 {
     struct buf key = {0};
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < n && !compute_over(0); i++) {
         if (o->n == o->cap) {
             o->cap = o->cap ? o->cap * 2 : 256;
             o->rows = mem_resize(o->rows, o->cap * sizeof *o->rows);

@@ -100,6 +100,7 @@ static struct bytes_view copy_key(const uint8_t *bytes, size_t len, struct arena
 
 static int add_rows(struct sort_op *s, struct batch *b, struct err *err)
 {
+    enum { LARGE_KEY_BYTES = 4096 };
     uint32_t live = batch_count(b), n = 0;
     uint16_t *sel = arena_alloc(b->arena, (live + 1) * sizeof *sel);
     struct buf key = compute_buf();
@@ -119,6 +120,8 @@ static int add_rows(struct sort_op *s, struct batch *b, struct err *err)
             continue;
         s->keys[s->rows.n + n] = copy_key(key.data, key.len, &s->key_bytes);
         sel[n++] = (uint16_t)batch_row(b, i);
+        if (key.len > LARGE_KEY_BYTES && compute_over(0))
+            break; /* The check below fails. */
     }
     buf_done(&key);
     b->sel = sel;

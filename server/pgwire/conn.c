@@ -6,6 +6,7 @@
 #include "base/metric.h"
 #include "server/pgwire/pgwire_int.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/session/session_admission.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 
@@ -121,6 +122,28 @@ bool conn_peek(const struct pg_conn *c, char *type)
     return conn_pending(c) >= (size_t)load_be32(c->in + c->in_at + 1) + 1;
 }
 
+static void release_message(struct pg_conn *c)
+{
+    if (!c->charged_bytes)
+        return;
+    mem_release(&c->session->account, c->charged_bytes);
+    c->charged_bytes = 0;
+}
+
+/* A large message stays in the socket until the node has memory for it. */
+static int admit_message(struct task *task, struct pg_conn *c, size_t len, struct err *err)
+{
+    if (len < ADMIT_BUFFER_BYTES_MIN || !c->session)
+        return 0;
+    release_message(c);
+    session_admission_begin(task, c->session);
+    if (admit_buffer(task, 2 * (uint64_t)len, "a message from the client", err))
+        return err->code;
+    c->charged_bytes = len;
+    mem_charge_always(&c->session->account, len);
+    return 0;
+}
+
 int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct buf_reader *body,
                       bool *got, struct err *err)
 {
@@ -134,7 +157,9 @@ int conn_read_message(struct task *task, struct pg_conn *c, char *type, struct b
                        (unsigned char)*type);
     if (len < 4 || len - 4 > longest_message(c))
         return err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message length");
-    rc = conn_need(task, c, (size_t)len + 1, got, err);
+    rc = admit_message(task, c, len, err);
+    if (!rc)
+        rc = conn_need(task, c, (size_t)len + 1, got, err);
     if (rc || !*got)
         return rc;
     *body = buf_reader_of(c->in + c->in_at + 5, len - 4);
@@ -151,6 +176,7 @@ static void close_conn(struct task *task, struct pg_conn *c)
     core_timer_stop(c->core, &c->idle_timer);
     if (c->session) {
         struct session *s = c->session;
+        release_message(c);
         session_destroy(task, s);
     }
     core_timer_stop(c->core, &c->notice_timer);
@@ -188,6 +214,10 @@ static int handle_messages(struct task *task, struct pg_conn *c, bool *over, str
         }
         rc = message_handle(task, c, type, &body, over, err);
         let_message_go(c);
+        if (c->charged_bytes) {
+            release_message(c);
+            admit_end(&c->session->ticket); /* A message that was skipped has not ended it. */
+        }
         if (rc)
             return rc;
     }

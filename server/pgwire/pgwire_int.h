@@ -42,6 +42,7 @@ struct pg_conn {
     struct sock_keepalive keepalive;
     uint8_t *in;
     size_t in_len, in_at, in_cap;
+    size_t charged_bytes; /* of a large message, to the session */
     uint8_t *kept; /* the bytes of a message that reads others while it is handled */
     struct buf out;
     uint64_t flushed; /* bytes that left before out.data[0] */

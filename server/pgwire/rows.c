@@ -47,6 +47,16 @@ static bool is_plain_text(uint32_t oid)
            oid == TYPE_UNKNOWN;
 }
 
+/* The buffer doubles as it grows, and the text form of a value may be longer than the value. */
+static int admit_value(struct pg_conn *c, const struct result_column *col,
+                       const struct bytes_view *value, struct err *err)
+{
+    if (c->out.len + value->len < ADMIT_BUFFER_BYTES_MIN)
+        return 0;
+    uint64_t factor = col->format || is_plain_text(col->type_oid) ? 1 : 3;
+    return admit_buffer(c->out.task, 3 * c->out.len + factor * value->len, "a result row", err);
+}
+
 /* One value behind its length word. */
 static int put_value(struct pg_conn *c, const struct type_env *env, const struct result_column *col,
                      const struct vec *v, uint32_t row, struct err *err)
@@ -56,10 +66,12 @@ static int put_value(struct pg_conn *c, const struct type_env *env, const struct
         buf_put_be32(out, UINT32_MAX);
         return 0;
     }
+    uint32_t i = v->form == VEC_CONST ? 0 : row;
+    if (v->kind == PHYS_BYTES && admit_value(c, col, &((const struct bytes_view *)v->data)[i], err))
+        return err->code;
     size_t at = out->len;
     buf_put_be32(out, 0);
     int rc = 0;
-    uint32_t i = v->form == VEC_CONST ? 0 : row;
     if (col->format == 0 && col->type_oid == TYPE_INT4) {
         put_decimal(out, ((const int32_t *)v->data)[i]);
     } else if (col->format == 0 && col->type_oid == TYPE_INT8) {

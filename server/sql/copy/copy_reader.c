@@ -1,5 +1,6 @@
 #include "server/sql/copy/copy_reader.h"
 
+#include "base/admit_queue.h"
 #include "types/charset/charset.h"
 
 void copy_reader_done(struct copy_reader *r)
@@ -35,6 +36,11 @@ static int read_more(struct copy_reader *r, struct err *err)
 {
     if (r->data.len - r->at > (size_t)1 << 30)
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "a line of COPY data is too long");
+    /* The line's buffer doubles as it grows, and its fields are copied out of it. */
+    uint64_t pending = r->data.len - r->at;
+    if (pending >= ADMIT_BUFFER_BYTES_MIN &&
+        admit_buffer(r->task, 3 * pending, "a line of COPY", err))
+        return err->code;
     bool binary = r->o->format == COPY_BINARY;
     struct buf *to = binary ? &r->data : &r->raw;
     size_t before = to->len;

@@ -46,6 +46,15 @@ static void begin_binary(struct copy_out *c)
     buf_put_be32(&c->line, 0);
 }
 
+/* A value is copied into its text form, into the line and into the connection's buffer. */
+static int admit_value(struct copy_out *c, const struct datum *d, struct err *err)
+{
+    uint64_t bytes = c->line.len + (d->kind == PHYS_BYTES ? d->u.bytes.len : 0);
+    if (bytes < ADMIT_BUFFER_BYTES_MIN)
+        return 0;
+    return admit_buffer(c->task, 4 * bytes, "a row of COPY", err);
+}
+
 static int put_binary_row(struct copy_out *c, struct batch *batch, uint32_t row, struct err *err)
 {
     begin_binary(c);
@@ -56,6 +65,8 @@ static int put_binary_row(struct copy_out *c, struct batch *batch, uint32_t row,
         if (vec_is_null(&batch->cols[i], row))
             continue;
         struct datum d = vec_datum(&batch->cols[i], row);
+        if (admit_value(c, &d, err))
+            return err->code;
         int rc = type_send(c->env, c->shape->columns[i].type_oid, &d, &c->line, err);
         if (rc)
             return rc;
@@ -76,6 +87,8 @@ static int put_line(struct copy_out *c, struct batch *batch, uint32_t row, struc
             continue;
         }
         struct datum d = vec_datum(&batch->cols[i], row);
+        if (admit_value(c, &d, err))
+            return err->code;
         buf_reset(&c->value);
         buf_reserve(&c->value, 64); /* no text of none is no NULL */
         int rc = type_out(c->env, c->shape->columns[i].type_oid, &d, &c->value, err);
