@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/optimization.h"
 #include "base/stack.h"
+#include "executor/batch_store.h"
 #include "executor/lanes.h"
 #include "executor/trigger_host.h"
 
@@ -491,7 +492,7 @@ void exec_close(struct exec *x)
     }
     for (uint32_t i = 0; i < x->n_spools; i++)
         if (x->spools && x->spools[i])
-            batch_list_clear(&x->spools[i]->store);
+            batch_store_destroy(task, x->spools[i]->store);
     for (struct program *p = x->programs; p; p = p->next)
         expr_exec_destroy(p->exec);
     compute_close(task, computes);

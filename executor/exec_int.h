@@ -269,7 +269,8 @@ uint32_t row_table_find(struct row_table *t, const struct vec *keys, uint32_t ro
 /* ---- spools (CTEs) ---- */
 struct spool {
     struct op *source; /* pulled when a reader runs ahead */
-    struct batch_list store;
+    /* The rows so far (batch_store.h), or NULL. */
+    struct batch_store *store;
     bool done;
     struct batch_list *working; /* recursion: readers see this instead */
     struct batch_queue *feed;   /* ROUTE: the only reader takes its rows from here instead */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "executor/batch_queue.h"
+#include "executor/batch_store.h"
 #include "executor/exec_int.h"
 #include "executor/key_table.h"
 
@@ -183,7 +184,8 @@ static void rewind_with(struct op *op)
     struct spool *s = exec_spool(op->x, ((struct with_op *)op)->slot);
     if (!((struct with_op *)op)->varies)
         return;
-    batch_list_clear(&s->store);
+    batch_store_destroy(op->x->env.task, s->store);
+    s->store = NULL;
     s->done = false;
 }
 
@@ -209,7 +211,9 @@ int op_plan_with(struct exec *x, const struct plan_with *plan, struct op **out, 
 struct cte_op {
     struct op op;
     uint16_t slot;
-    uint32_t at;
+    uint32_t at;  /* The next batch of a working table. */
+    uint64_t row; /* The next row of the store. */
+    struct batch_reader reader;
 };
 
 static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
@@ -218,9 +222,14 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
     struct spool *s = exec_spool(op->x, c->slot);
     if (s->feed)
         return batch_queue_pop(op->x, s->feed, out, err);
-    struct batch_list *from = s->working ? s->working : &s->store;
-    while (c->at == from->n) {
-        if (s->working || s->done || !s->source)
+    if (s->working) {
+        const struct batch *b = c->at < s->working->n ? s->working->batches[c->at++] : NULL;
+        *out = b ? batch_slice(op->x, b, 0, batch_count(b)) : NULL;
+        return 0;
+    }
+    const struct exec_env *env = &op->x->env;
+    while (c->row == batch_store_rows(s->store)) {
+        if (s->done || !s->source)
             return 0;
         struct batch *b;
         int rc = op_next(s->source, s->source->pure ? BATCH_ROWS : rows_max, &b, err);
@@ -230,22 +239,28 @@ static int next_cte(struct op *op, uint32_t rows_max, struct batch **out, struct
             s->done = true;
             return 0;
         }
-        rc = batch_list_add(op->x, &s->store, b, "WITH", err);
+        if (!s->store)
+            s->store = batch_store_create(env->account, env->spill);
+        rc = batch_store_add(env->task, s->store, b, err);
         batch_destroy(b);
         if (rc)
             return rc;
     }
-    const struct batch *b = from->batches[c->at++];
-    *out = batch_slice(op->x, b, 0, batch_count(b));
+    if (batch_store_read(env->task, s->store, &c->reader, c->row, BATCH_ROWS, out, err))
+        return err->code;
+    c->row += batch_count(*out);
     return 0;
 }
 
 static void rewind_cte(struct op *op)
 {
-    ((struct cte_op *)op)->at = 0;
+    struct cte_op *c = (struct cte_op *)op;
+    c->at = 0;
+    c->row = 0;
+    batch_reader_done(&c->reader);
 }
 
-static const struct op_vtable cte_vtable = {next_cte, rewind_cte, NULL};
+static const struct op_vtable cte_vtable = {next_cte, rewind_cte, rewind_cte};
 
 int op_plan_cte_scan(struct exec *x, const struct plan_cte_scan *plan, struct op **out,
                      struct err *err)

@@ -121,13 +121,12 @@ static void close_run(struct task *task, struct portal *p)
     close_exec(task, &p->exec);
 }
 
-static void drop_stored(struct portal *p)
+static void drop_stored(struct task *task, struct portal *p)
 {
-    for (uint64_t i = 0; i < p->n_stored; i++)
-        batch_destroy(p->stored[i]);
-    free(p->stored);
+    batch_reader_done(&p->stored_reader);
+    batch_store_destroy(task, p->stored);
     p->stored = NULL;
-    p->n_stored = p->stored_capacity = p->stored_rows = 0;
+    p->stored_rows = 0;
 }
 
 static void release_run(struct task *task, struct portal *p)
@@ -141,7 +140,7 @@ void portal_drop(struct task *task, struct session *s, struct portal *p)
 {
     if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
         hashmap_remove(&s->portals, p->name, strlen(p->name));
-    drop_stored(p);
+    drop_stored(task, p);
     portal_key_forget(p);
     release_run(task, p);
     close_exec(task, &p->before);
@@ -484,40 +483,20 @@ static int deliver(struct task *task, struct session *s, struct portal *p,
     return rc;
 }
 
-/* batch_compact with pauses, for a thousand wide rows are long. */
-static struct batch *copy_batch(struct task *task, struct batch *from, struct mem_account *account)
+static int store_batch(struct task *task, struct portal *p, struct batch *batch, struct err *err)
 {
-    struct batch *to = batch_create(from->n_cols, account);
-    uint32_t n = batch_count(from);
-    to->n_rows = n;
-    for (uint32_t c = 0; c < from->n_cols; c++) {
-        struct vec *v = &from->cols[c];
-        vec_flatten(v, from->sel, from->n_sel, from->arena);
-        vec_alloc(&to->cols[c], (enum phys_kind)v->kind, n, to->arena);
-        to->cols[c].dec_scale = v->dec_scale;
-        for (uint32_t i = 0; i < n; i++) {
-            struct datum d = vec_datum(v, batch_row(from, i));
-            vec_put_slowly(task, &to->cols[c], i, &d, to->arena);
-        }
-    }
-    return to;
-}
-
-static void store_batch(struct portal *p, struct batch *take_batch)
-{
-    if (p->n_stored == p->stored_capacity) {
-        p->stored_capacity = p->stored_capacity ? p->stored_capacity * 2 : 8;
-        p->stored = mem_resize(p->stored, p->stored_capacity * sizeof *p->stored);
-    }
-    p->stored[p->n_stored++] = take_batch;
-    p->stored_rows += take_batch->n_rows;
+    if (!p->stored)
+        p->stored = batch_store_create(&p->account, &sql_core_of(task->core)->node->spill);
+    int rc = batch_store_add(task, p->stored, batch, err);
+    p->stored_rows = batch_store_rows(p->stored);
+    if (rc)
+        p->state = PORTAL_FAILED;
+    return rc ? rc : check_memory(p, err);
 }
 
 int portal_keep(void *portal, struct batch *batch, struct err *err)
 {
-    struct portal *p = portal;
-    store_batch(p, batch_compact(batch, &p->account));
-    return check_memory(p, err);
+    return store_batch(task_running(), portal, batch, err);
 }
 
 /* Pulls until `rows` are stored (UINT64_MAX: all). */
@@ -533,39 +512,29 @@ static int store_until(struct task *task, struct portal *p, uint64_t rows, struc
             p->state = PORTAL_DONE;
             break;
         }
-        struct batch *copy = copy_batch(task, batch, &p->account);
+        rc = store_batch(task, p, batch, err);
         batch_destroy(batch);
-        store_batch(p, copy);
-        rc = check_memory(p, err);
         if (rc)
             return rc;
     }
     return 0;
 }
 
-/* Stored rows [from, from + n), forward or backward, as batches of a selection each. */
+/* Delivers the stored rows [from, from + n). */
 static int deliver_stored(struct task *task, struct session *s, struct portal *p,
                           const struct row_target *target, uint64_t from, uint64_t n,
                           struct err *err)
 {
-    uint16_t sel[BATCH_ROWS];
-    uint64_t first = 0;
-    for (uint64_t i = 0; i < p->n_stored && n; i++) {
-        struct batch *b = p->stored[i];
-        if (from < first + b->n_rows) {
-            uint32_t k = 0;
-            for (uint64_t row = from - first; row < b->n_rows && n; row++, n--, from++)
-                sel[k++] = (uint16_t)row;
-            struct batch part = *b;
-            part.sel = sel;
-            part.n_sel = k;
-            int rc = deliver(task, s, p, target, &part, err);
-            if (rc)
-                return rc;
-        }
-        first += b->n_rows;
+    int rc = 0;
+    for (uint64_t end = from + n; !rc && from < end && from < p->stored_rows;) {
+        struct batch *batch;
+        if (batch_store_read(task, p->stored, &p->stored_reader, from, end - from, &batch, err))
+            return err->code;
+        from += batch->n_rows;
+        rc = deliver(task, s, p, target, batch, err);
+        batch_destroy(batch);
     }
-    return 0;
+    return rc;
 }
 
 static int run_stored(struct task *task, struct session *s, struct portal *p,
@@ -766,7 +735,7 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
         if (target->to_client && !s->client->ops->rewind(s->client, mark))
             return rc;
         release_run(task, p);
-        drop_stored(p);
+        drop_stored(task, p);
         advisory_undo(task, s, advisory);
         s->txn.notify = notify;
         if (retry == KV_RETRY_GATE) {
@@ -906,22 +875,19 @@ static int outgrow_store(struct task *task, struct session *s, struct portal *p,
 {
     enum { KEPT_BYTES_MAX = 1 << 20, STEP_ROWS = 64 };
     uint64_t upto = *count == INT64_MAX ? UINT64_MAX : p->position + (uint64_t)*count;
-    size_t bytes = 0;
-    for (uint64_t i = 0; p->exec && p->stored_rows < upto && bytes < KEPT_BYTES_MAX;) {
+    while (p->exec && p->stored_rows < upto && batch_store_bytes(p->stored) < KEPT_BYTES_MAX) {
         uint64_t next = p->stored_rows + STEP_ROWS;
-        if (i == p->n_stored && store_until(task, p, next < upto ? next : upto, err))
+        if (store_until(task, p, next < upto ? next : upto, err))
             return err->code;
-        for (; i < p->n_stored; i++)
-            bytes += p->stored[i]->arena->total_bytes;
     }
-    if (bytes < KEPT_BYTES_MAX || !p->exec || p->stored_rows >= upto)
+    if (!p->exec || p->stored_rows >= upto)
         return 0;
     target->rows = p->stored_rows - p->position;
     int rc = deliver_stored(task, s, p, target, p->position, target->rows, err);
     *count -= *count == INT64_MAX ? 0 : (int64_t)target->rows;
     p->position = p->stored_rows;
     p->stores = false;
-    drop_stored(p);
+    drop_stored(task, p);
     return rc;
 }
 

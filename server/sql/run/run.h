@@ -6,6 +6,7 @@
 #ifndef CAIRN_SERVER_SQL_RUN_H
 #define CAIRN_SERVER_SQL_RUN_H
 
+#include "executor/batch_store.h"
 #include "server/sql/host/host.h"
 #include "server/sql/session/session.h"
 
@@ -175,8 +176,9 @@ struct portal {
     /* Stored rows: DML with RETURNING under a row limit, scrollable and held cursors. */
     bool stores;
     bool stores_first; /* a cursor without SCROLL: only while they are few */
-    struct batch **stored;
-    uint64_t n_stored, stored_capacity, stored_rows;
+    struct batch_store *stored; /* NULL until there is a row */
+    struct batch_reader stored_reader;
+    uint64_t stored_rows;
     uint64_t
         position; /* rows given so far (cursor: on row `position`; past the end stored_rows + 1) */
     struct batch *current; /* the keys of that row (portal_key.h); NULL: none */

@@ -1,0 +1,49 @@
+/* batch_store.h: rows that are appended once and read any number of times, from any position.
+ *
+ * It holds the rows of a materialized WITH query and of a scrollable or held cursor, like
+ * PostgreSQL's tuplestore. The first rows stay in memory. When they exceed a share of the account's
+ * limit, or when the account or the node runs short, all further rows go to a temporary file
+ * (spill.h) in segments of about 64 kB. Memory then grows by one index entry for each segment.
+ *
+ * A store belongs to one core. It does not depend on an execution, so it can outlive one.
+ */
+#ifndef CAIRN_EXECUTOR_BATCH_STORE_H
+#define CAIRN_EXECUTOR_BATCH_STORE_H
+
+#include "base/buf.h"
+#include "base/column.h"
+#include "executor/spill.h"
+
+struct batch_store;
+
+/* What one reader has last read from the file. All zero is a new reader. It must be reset with
+ * batch_reader_done before it is used with another store. */
+struct batch_reader {
+    struct buf bytes;    /* A segment. */
+    uint64_t next_row;   /* The first row of the record at next_offset. */
+    size_t next_offset;  /* In bytes. */
+    uint64_t end_row;    /* The row after the last one in bytes. */
+    struct batch *batch; /* The record before next_offset, decoded, or NULL. */
+};
+
+void batch_reader_done(struct batch_reader *reader);
+
+/* Without a space, all rows stay in memory. The account may be NULL. */
+struct batch_store *batch_store_create(struct mem_account *account, struct spill_space *space);
+/* Removes the file. NULL is allowed. */
+void batch_store_destroy(struct task *task, struct batch_store *store);
+
+/* Appends a copy of the batch's live rows. The caller checks the account's limit. */
+MUST_CHECK int batch_store_add(struct task *task, struct batch_store *store, struct batch *batch,
+                               struct err *err);
+/* Returns a copy of at least one and at most rows_max rows, starting at `row`, which counts from 0
+ * and must exist. The batch belongs to the caller. */
+MUST_CHECK int batch_store_read(struct task *task, struct batch_store *store,
+                                struct batch_reader *reader, uint64_t row, uint64_t rows_max,
+                                struct batch **out, struct err *err);
+
+/* These return 0 for NULL. The size counts both memory and the file. */
+uint64_t batch_store_rows(const struct batch_store *store);
+uint64_t batch_store_bytes(const struct batch_store *store);
+
+#endif
