@@ -14,6 +14,7 @@
 #include "base/compute.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/row.h"
 #include "base/rpc.h"
 #include "executor/batch_codec.h"
@@ -30,6 +31,7 @@ enum {
 /* Each core's own: a plan and its count are touched by one core alone. */
 struct remote_core {
     struct intmap plans;  /* hash -> struct exec_plan: plans peers sent to this core */
+    uint64_t plan_bytes;  /* of those plans */
     struct intmap known;  /* hash mixed with node: peers that were sent a plan from this core */
     struct cost_log *log; /* of fragments run on it for other nodes */
     struct mem_account account; /* of these fragments */
@@ -325,6 +327,7 @@ static void forget_plans(struct remote_core *c)
         if (c->plans.entries[i].value)
             exec_plan_unref(c->plans.entries[i].value);
     intmap_clear(&c->plans);
+    c->plan_bytes = 0;
 }
 
 static int find_plan(struct task *task, struct remote_core *c, const struct start *s,
@@ -353,8 +356,10 @@ static int find_plan(struct task *task, struct remote_core *c, const struct star
         return 0;
     }
     *out = made;
-    if (c->plans.count >= PLANS_MAX)
+    if (c->plans.count >= PLANS_MAX ||
+        c->plan_bytes >= (uint64_t)OPTIMIZATION(fragment_plan_cache_bytes))
         forget_plans(c);
+    c->plan_bytes += exec_plan_memory(made);
     intmap_put(&c->plans, s->hash, *out);
     return 0;
 }

@@ -5,6 +5,12 @@
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/run/run.h"
 
+uint64_t core_cache_limit(const struct sql_node *node, uint64_t most)
+{
+    uint64_t share = node->memory.limit_bytes / 8 / node->runtime->serving_count;
+    return share < most ? share : most;
+}
+
 struct cached_plan *cached_plan_ref(struct cached_plan *p)
 {
     p->refs++;

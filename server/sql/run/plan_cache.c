@@ -8,7 +8,7 @@
  * objects though its own are unchanged (a new table earlier in the search path, a renamed schema).
  * What was the best way into a table of ten rows may be the worst into one of a million: plans
  * whose tables have changed their size by much are made anew, looked at once a second. Least
- * recently used ones go when there are too many. */
+ * recently used ones go when there are too many or they take too much memory. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +22,7 @@ enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
 struct plan_cache {
     struct hashmap by_key;
     struct list lru; /* struct cached_plan.lru, oldest first */
+    uint64_t bytes;  /* The sum of cached_plan.cached_bytes. */
 };
 
 struct plan_cache *plan_cache_create(void)
@@ -37,6 +38,7 @@ static void forget(struct plan_cache *cache, struct cached_plan *p)
     if (!p->cached)
         return;
     p->cached = false;
+    cache->bytes -= p->cached_bytes;
     hashmap_remove(&cache->by_key, p->key, p->key_len);
     list_remove(&p->lru);
     cached_plan_unref(p);
@@ -216,19 +218,23 @@ int plan_for_values(struct task *task, struct session *s, struct prepared *pr,
     return 0;
 }
 
-static void put_in(struct plan_cache *cache, struct cached_plan *p, const struct buf *key)
+static void put_in(struct session *s, struct cached_plan *p, const struct buf *key)
 {
+    struct plan_cache *cache = s->sql_core->plans;
+    uint64_t bytes_max = core_cache_limit(s->node, (uint64_t)OPTIMIZATION(plan_cache_bytes));
     struct cached_plan *other = hashmap_get(&cache->by_key, key->data, key->len);
     if (other) /* made by another session while this one was planning */
         forget(cache, other);
     p->key = arena_memdup(&p->arena, key->data, key->len);
     p->key_len = (uint32_t)key->len;
     p->cached = true;
+    p->cached_bytes = p->arena.total_bytes + exec_plan_memory(p->exec);
+    cache->bytes += p->cached_bytes;
     p->refs++;
     hashmap_put(&cache->by_key, p->key, p->key_len, p);
     list_push_back(&cache->lru, &p->lru);
     while (cache->by_key.count > PLANS_MAX ||
-           (cache->by_key.count > 1 && mem_is_over(p->arena.account)))
+           (cache->by_key.count > 1 && (cache->bytes > bytes_max || mem_is_over(p->arena.account))))
         forget(cache, container_of(list_first(&cache->lru), struct cached_plan, lru));
 }
 
@@ -298,7 +304,7 @@ static int find_or_make(struct task *task, struct session *s, struct prepared *p
         rc = is_generic ? make_pruned_plan(task, s, pr, NULL, &p, err)
                         : make_plan(task, s, pr, &p, err);
         if (!rc && !p->momentary) {
-            put_in(s->sql_core->plans, p, &key);
+            put_in(s, p, &key);
             metric_add(task->core->metrics, METRIC_sql_plans_cached, 1);
         }
     }

@@ -23,6 +23,7 @@ struct cached_plan {
     const uint8_t *key;
     uint32_t key_len;
     struct list_node lru;
+    uint64_t cached_bytes; /* What it counts for in the cache. */
     struct exec_plan *exec;
     uint32_t flags;            /* enum plan_flags */
     uint16_t command;          /* enum plan_command */
@@ -52,6 +53,8 @@ struct cached_plan {
     uint64_t n_custom, n_custom_wide;
 };
 
+/* Returns the size of a cache of one core: `most`, or less on a node with little memory. */
+uint64_t core_cache_limit(const struct sql_node *node, uint64_t most);
 struct plan_cache *plan_cache_create(void);
 void plan_cache_destroy(struct plan_cache *cache);
 void cached_plan_unref(struct cached_plan *p);

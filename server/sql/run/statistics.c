@@ -14,6 +14,7 @@
 #include "base/core.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/sync.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
@@ -32,6 +33,7 @@ struct entry {
     storage_id storage; /* of keyed rows: name_keys */
     uint64_t changes;   /* statistics_changes, when it was sampled */
     struct list_node lru;
+    uint64_t gone_after;     /* The number of the last planning that may have read it. */
     struct stat_table table; /* of keyed rows: `rows` alone */
     struct stat_keyed keyed;
 };
@@ -39,6 +41,7 @@ struct entry {
 /* One statement being planned: other sessions' are planned meanwhile, for planning gives way. */
 struct planning {
     struct planning *next;
+    uint64_t number;
     const struct session *session;
     struct arena *arena;
     bool is_last; /* round: it makes do with what there is */
@@ -52,7 +55,9 @@ struct planning {
 struct stat_cache {
     struct intmap by_storage; /* struct entry */
     struct list lru;          /* oldest first */
-    struct planning *plannings;
+    uint64_t bytes;           /* of the entries in lru */
+    struct planning *plannings; /* newest first */
+    uint64_t planning_count;
     struct mutex sampler; /* Only one session of a core samples at a time. */
     struct list gone; /* forgotten, but perhaps still read by one of the plannings */
 };
@@ -69,9 +74,15 @@ struct stat_cache *stat_cache_create(void)
 
 static void free_gone(struct stat_cache *c)
 {
-    struct list_node *at;
-    while (!c->plannings && (at = list_pop_front(&c->gone))) {
-        struct arena arena = container_of(at, struct entry, lru)->arena;
+    uint64_t oldest = UINT64_MAX;
+    for (const struct planning *p = c->plannings; p && !list_is_empty(&c->gone); p = p->next)
+        oldest = p->number;
+    for (struct list_node *at; (at = list_first(&c->gone));) {
+        struct entry *e = container_of(at, struct entry, lru);
+        struct arena arena = e->arena;
+        if (e->gone_after >= oldest)
+            return;
+        list_remove(at);
         arena_done(&arena);
     }
 }
@@ -80,6 +91,8 @@ static void forget(struct stat_cache *c, struct entry *e)
 {
     intmap_remove(&c->by_storage, e->storage);
     list_remove(&e->lru);
+    c->bytes -= e->arena.total_bytes;
+    e->gone_after = c->planning_count;
     list_push_back(&c->gone, &e->lru);
     free_gone(c);
 }
@@ -256,14 +269,19 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
     return rc;
 }
 
-static void remember(struct stat_cache *c, struct entry *e)
+static void remember(struct session *s, struct entry *e)
 {
+    struct stat_cache *c = s->sql_core->stats;
+    uint64_t bytes_max = core_cache_limit(s->node, (uint64_t)OPTIMIZATION(statistics_cache_bytes));
     struct entry *old = intmap_get(&c->by_storage, e->storage);
     if (old)
         forget(c, old);
     intmap_put(&c->by_storage, e->storage, e);
     list_push_back(&c->lru, &e->lru);
-    if (c->by_storage.count > TABLES_MAX)
+    c->bytes += e->arena.total_bytes;
+    /* The tables of one statement stay together, or it would sample them in every round. */
+    while (c->by_storage.count > TABLES_MAX ||
+           (c->by_storage.count > ASKED_MAX && c->bytes > bytes_max))
         forget(c, container_of(list_first(&c->lru), struct entry, lru));
 }
 
@@ -275,7 +293,7 @@ static void remember_unless_canceled(struct task *task, struct session *s, struc
     if (task_check(task, &canceled))
         arena_done(&arena);
     else
-        remember(s->sql_core->stats, take_entry);
+        remember(s, take_entry);
 }
 
 /* A table that cannot be sampled has no statistics until it has grown: no reason to fail. */
@@ -397,8 +415,11 @@ const struct stat_table *session_table_stats(void *session, const struct cat_obj
         !statistics_stale(rows, 0, changes))
         return r->statistics;
     struct entry *e = intmap_get(&c->by_storage, r->storage);
-    if (e && is_current(e, rows, changes))
+    if (e && is_current(e, rows, changes)) {
+        list_remove(&e->lru);
+        list_push_back(&c->lru, &e->lru);
         return &e->table;
+    }
     if (!p || p->is_last || p->n_asked == ASKED_MAX)
         return e ? &e->table : NULL;
     p->asked[p->n_asked] = table;
@@ -430,6 +451,7 @@ static int plan_here(struct task *task, struct planning *planning, struct stat_c
     struct planner_options with_stats = *options;
     with_stats.stats = session_table_stats;
     planning->n_asked = 0;
+    planning->number = ++c->planning_count;
     planning->next = c->plannings;
     c->plannings = planning;
     bool computes = compute_open(task);
@@ -482,7 +504,7 @@ static bool has_current(struct session *s, uint64_t name, const struct cat_objec
     return e && is_current(e, rows, statistics_changes(s->node, schema->home));
 }
 
-/* A sample takes megabytes. Sessions that need the same one wait for the first and use its result. */
+/* A sample takes megabytes. Sessions that need the same one wait and share the result. */
 static int sample_tables(struct task *task, struct session *s, const struct planning *planning,
                          struct err *err)
 {
