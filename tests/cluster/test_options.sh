@@ -82,6 +82,7 @@ as_app() { PGPASSWORD=x sql -w -h 127.0.0.1 -p "$PORT" -U app "$@" 2>&1; }
 check 'ALTER ROLE SET role' 'app|tenant|7s app tenant' \
     "$(as_app cairn -c "SELECT session_user, current_user, current_setting('lock_timeout')" \
         -c 'SET ROLE NONE; SELECT current_user' -c 'RESET ROLE; SELECT current_user' | xargs)"
+check 'RESET SESSION AUTHORIZATION' tenant "$(as_app cairn -c 'SET ROLE NONE; RESET SESSION AUTHORIZATION; SELECT current_user')"
 check 'the option role' app "$(PGOPTIONS='-c role=none' as_app cairn -c 'SELECT current_user')"
 has 'a role of others' 'FATAL:  permission denied to set role "other"' "$(PGOPTIONS='-c role=other' as_app cairn -c '')"
 ask 1 'ALTER ROLE app SET role = other'

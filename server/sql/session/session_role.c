@@ -67,6 +67,8 @@ int session_role_set(struct session *s, const char *name, bool of_session, bool 
     if (!name && !of_session)
         oid = s->settings_start->role_oid; /* RESET ROLE returns to the role of the login. */
     session_settings_set_role(s, oid, of_session, local);
+    if (!name && of_session)
+        session_settings_set_role(s, s->settings_start->role_oid, false, local);
     session_role_follow(s);
     return 0;
 }
