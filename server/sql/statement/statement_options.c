@@ -107,12 +107,26 @@ static int check_sequence(struct option_check *c, const struct ast_list *options
     return option_check_unique(options, c->err);
 }
 
+static bool is_repeated(const struct ast_list *options, uint32_t at)
+{
+    const struct ast_def_elem *option = ast_to(def_elem, options->items[at]);
+    for (uint32_t i = 0; i < at; i++) {
+        const struct ast_def_elem *earlier = ast_to(def_elem, options->items[i]);
+        if (strcmp(earlier->name, option->name) == 0 && !earlier->name_space == !option->name_space)
+            return true;
+    }
+    return false;
+}
+
 static int check_storage_parameters(struct option_check *c, const struct ast_list *options)
 {
     static const char effective[] = " tablets security_barrier security_invoker check_option ";
     for (uint32_t i = 0; i < ast_count(options); i++) {
         const struct ast_def_elem *option = ast_to(def_elem, options->items[i]);
         bool has_oids = false;
+        if (is_repeated(options, i))
+            return err_set(c->err, ERR_INVALID_PARAMETER_VALUE,
+                           "parameter \"%s\" specified more than once", option->name);
         if (strcmp(option->name, "oids") != 0 && !is_among(c, option->name, effective))
             unused_options_add(c->unused, option->name, false);
         if (strcmp(option->name, "oids") == 0 && option_read_bool(option, &has_oids, c->err))
@@ -132,6 +146,21 @@ static int check_storage(struct option_check *c, const struct ast_list *options,
                        table_method);
     int rc = option_check_tablespace(tablespace, c->err);
     return rc ? rc : check_storage_parameters(c, options);
+}
+
+static int check_included_columns(struct option_check *c, const struct ast_list *columns)
+{
+    for (uint32_t i = 0; i < ast_count(columns); i++) {
+        const struct ast_index_elem *column = ast_to(index_elem, columns->items[i]);
+        const char *what = column->nulls ? "NULLS FIRST/LAST options" : NULL;
+        what = column->dir ? "ASC/DESC options" : what;
+        what = column->opclass ? "an operator class" : what;
+        what = column->collation ? "a collation" : what;
+        if (what)
+            return err_set(c->err, ERR_INVALID_OBJECT_DEFINITION,
+                           "including column does not support %s", what);
+    }
+    return 0;
 }
 
 static int check_compression(struct option_check *c, const char *method)
@@ -224,8 +253,11 @@ static int check_table_part(struct option_check *c, const struct ast_node *node)
     }
     case AST_index_stmt: {
         const struct ast_index_stmt *index = ast_to(index_stmt, node);
-        return check_storage(c, index->options, index->tablespace, NULL);
+        int rc = check_included_columns(c, index->including);
+        return rc ? rc : check_storage(c, index->options, index->tablespace, NULL);
     }
+    case AST_view_stmt:
+        return check_storage_parameters(c, ast_to(view_stmt, node)->options);
     case AST_constraint: {
         const struct ast_constraint *constraint = ast_to(constraint, node);
         return constraint->kind == AST_CONSTR_IDENTITY
@@ -317,6 +349,17 @@ static int check_node(struct ast_node *node, void *context)
     return rc ? -1 : 0;
 }
 
+static int check_cursor(struct option_check *c, const struct ast_declare_cursor_stmt *cursor)
+{
+    if (cursor->scroll && cursor->no_scroll)
+        return err_set(c->err, ERR_INVALID_CURSOR_DEFINITION,
+                       "cannot specify both SCROLL and NO SCROLL");
+    if (cursor->insensitive && cursor->asensitive)
+        return err_set(c->err, ERR_INVALID_CURSOR_DEFINITION,
+                       "cannot specify both ASENSITIVE and INSENSITIVE");
+    return 0;
+}
+
 static int check_statement(struct option_check *c, const struct ast_node *node)
 {
     switch (ast_tag_of(node)) {
@@ -327,6 +370,8 @@ static int check_statement(struct option_check *c, const struct ast_node *node)
         return check_maintenance(c, &reindex, ast_to(reindex_stmt, node)->options);
     case AST_cluster_stmt:
         return check_maintenance(c, &cluster, ast_to(cluster_stmt, node)->options);
+    case AST_declare_cursor_stmt:
+        return check_cursor(c, ast_to(declare_cursor_stmt, node));
     case AST_copy_stmt:
         add_if_on(c, ast_to(copy_stmt, node)->options, " freeze ");
         return 0;
