@@ -65,5 +65,9 @@ curl -s --noproxy '*' -o /dev/null --cacert "$DIR/n1/certs/ca.crt" -u boss:secre
 check 'a token of a role' 1 "$(entries '"login":"boss".*CREATE TOKEN')"
 at 1 cert create-client clerk --out "$DIR" >/dev/null
 check 'a certificate' 1 "$(entries 'CREATE CERTIFICATE","argument":"role clerk, serial [0-9]')"
+at 1 upgrade finalize >/dev/null
+ask 1 'SELECT cairn_node_drain(1, true)' >/dev/null
+ask 1 'SELECT cairn_node_drain(1)' >/dev/null
+check 'changes of the cluster, but no dry runs' '1 1' "$(entries 'FINALIZE UPGRADE') $(entries 'ALTER NODE 1.*node_drain')"
 
 end_rounds

@@ -2,8 +2,10 @@
  * (docs/members.md) and its level (docs/compatibility.md), and a node's status. Orders count at
  * once, whatever becomes of the transaction. */
 #include <stdio.h>
+#include <string.h>
 
 #include "server/sql/host/host_int.h"
+#include "server/sql/session/audit.h"
 #include "server/sql/status/encryption.h"
 #include "server/sql/status/status.h"
 #include "storage/placement/steward.h"
@@ -40,12 +42,26 @@ static void answer_outcome(struct host_answer *a, const struct roster_outcome *o
     answer_buf(a, take_json);
 }
 
+/* Records a command that changes the cluster, before it runs. */
+static void audit_order(const struct host_answer *a, const char *command, bool is_dry_run)
+{
+    struct session *s = a->host->session;
+    const char *text = s->query ? s->query : "";
+    struct audit_statement line = {
+        .class = AUDIT_ROLE, .command = command, .text = text, .len = strlen(text)};
+    if (!is_dry_run)
+        audit_statement(s, &line);
+}
+
 static int order_node(struct task *task, struct host_answer *a, uint8_t verb, struct err *err)
 {
     struct roster_order order = {.verb = verb,
                                  .dry_run = a->n_args > 1 && a->args[1].u.b,
                                  .node.id = (uint32_t)a->args[0].u.i32};
     struct roster_outcome outcome;
+    char command[32];
+    snprintf(command, sizeof command, "ALTER NODE %u", order.node.id);
+    audit_order(a, command, order.dry_run);
     if (steward_order(task, a->host->session->node->steward, &order, &outcome, err))
         return err->code;
     struct buf json = {0};
@@ -91,6 +107,7 @@ static int finalize(struct task *task, struct host_answer *a, struct err *err)
     struct roster_outcome outcome;
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to finalise an upgrade");
+    audit_order(a, "FINALIZE UPGRADE", order.dry_run);
     if (steward_order(task, s->node->steward, &order, &outcome, err))
         return err->code;
     bool changed = outcome.changed;
@@ -137,6 +154,9 @@ static int order_keys(struct task *task, struct host_answer *a, enum encryption_
     struct buf json = {0};
     if (!role || !role->role || !role->role->superuser)
         return err_set(err, ERR_INSUFFICIENT_PRIVILEGE, "must be superuser to manage encryption");
+    if (verb != ENCRYPTION_STATUS)
+        audit_order(a, verb == ENCRYPTION_ROTATE ? "ROTATE KEY" : "REWRITE STORE",
+                    a->n_args && a->args[0].u.b);
     buf_put_text(&json, "{");
     if (encryption_order(task, s->node, verb, a->n_args && a->args[0].u.b, &done, &json, err)) {
         buf_done(&json);
