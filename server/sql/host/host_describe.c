@@ -3,6 +3,7 @@
 
 #include "planner/catalog/relkind.h"
 #include "planner/catalog/system_def.h"
+#include "server/sql/host/host_describe_member.h"
 #include "server/sql/host/host_int.h"
 
 /* ---- functions ---- */
@@ -150,7 +151,10 @@ static int answer_description(struct host_answer *a, struct err *err)
         buf_put_text(&out, class == CLASS_TYPE ? "type " : "function ");
         there = session_type_names.name_of(
             a->host, class == CLASS_TYPE ? TYPE_REGTYPE : TYPE_REGPROCEDURE, oid, &out);
+    } else if (host_describe_member(a, class, oid, &out)) {
+        there = true;
     } else if (class || oid) {
+        buf_done(&out);
         return err_set(err, ERR_INTERNAL_ERROR, "unsupported object class: %u", class);
     }
     if (there) {
