@@ -13,6 +13,7 @@
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
 #include "planner/catalog/inherit.h"
+#include "planner/catalog/join_alias.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/array.h"
 #include "types/type/text.h"
@@ -495,8 +496,7 @@ static int bind_function_rel(struct binder *b, struct scope *s, const struct ast
     q->targets = arena_array(b->arena, struct target, fn->n_columns);
     for (uint32_t i = 0; i < fn->n_columns; i++)
         q->targets[i] =
-            (struct target){.name = fn->columns[i].name,
-                            .expr = rel_column_expr(b, fn, i)};
+            (struct target){.name = fn->columns[i].name, .expr = rel_column_expr(b, fn, i)};
     *out = show_function(b, q, n_outs ? NULL : e, alias);
     return rename_columns(b, *out, f->alias, err);
 }
@@ -831,7 +831,7 @@ static int bind_named_join(struct binder *b, struct scope *s, const struct ast_j
     struct ast_join_expr *unnamed = arena_memdup(b->arena, j, sizeof *j);
     struct ast_range_subselect *sub = ast_new(b->arena, range_subselect);
     sub->lateral = true;
-    sub->alias = j->alias;
+    sub->alias = b->view_depth ? join_alias_current(b->view, b->arena, j) : j->alias;
     unnamed->alias = NULL;
     sub->query = parsed.statements[0].node;
     ast_to(select_stmt, sub->query)->from->items[0] = &unnamed->node;

@@ -9,6 +9,7 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/join_alias.h"
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
 #include "planner/catalog/text_search.h"
@@ -248,7 +249,8 @@ static void hide_new_columns(struct unmark_args *a, struct ast_node **item)
         ast_is(range_table_sample, *item) ? ast_to(range_table_sample, *item)->relation : *item;
     if (!ast_is(range_var, table) || !has_new_columns(a, ast_to(range_var, table)))
         return;
-    const struct ast_alias *pinned = ast_to(range_var, table)->alias;
+    const struct ast_alias *pinned =
+        join_alias_of_table(a->view, a->arena, ast_to(range_var, table));
     struct ast_select_stmt *select = ast_new(a->arena, select_stmt);
     struct ast_range_subselect *sub = ast_new(a->arena, range_subselect);
     select->targets = add_pinned_columns(a->arena, NULL, pinned);
@@ -263,9 +265,22 @@ static int hide_below_join(struct ast_node *node, void *arg)
 {
     if (!ast_is(join_expr, node))
         return 1;
-    hide_new_columns(arg, &ast_to(join_expr, node)->left);
-    hide_new_columns(arg, &ast_to(join_expr, node)->right);
+    struct ast_join_expr *join = ast_to(join_expr, node);
+    if (join->alias && ast_count(join->alias->columns))
+        return 1; /* keep_join_positions comes to it later */
+    hide_new_columns(arg, &join->left);
+    hide_new_columns(arg, &join->right);
     return 0;
+}
+
+static void keep_join_positions(struct unmark_args *a, struct ast_join_expr *join)
+{
+    if (!join->alias || !ast_count(join->alias->columns))
+        return;
+    struct ast_alias *alias = join_alias_current(a->view, a->arena, join);
+    join->alias = NULL;
+    ast_walk(&join->node, a->arena, hide_below_join, a);
+    join->alias = alias;
 }
 
 /* A column that is named through a join's alias may belong to any table of the join. */
@@ -438,9 +453,8 @@ static int unmark_node(struct ast_node *node, void *arg)
         name_routine(a, ast_to(func_call, node));
     if (ast_is(select_stmt, node))
         expand_stars(a, ast_to(select_stmt, node));
-    if (ast_is(join_expr, node) && ast_to(join_expr, node)->alias &&
-        ast_count(ast_to(join_expr, node)->alias->columns))
-        ast_walk(node, a->arena, hide_below_join, a);
+    if (ast_is(join_expr, node))
+        keep_join_positions(a, ast_to(join_expr, node));
     if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
         name_table(a, ast_to(range_var, node));
     if (ast_is(column_ref, node) && a->table) {

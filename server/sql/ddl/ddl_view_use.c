@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
+#include "planner/catalog/join_alias.h"
 #include "server/sql/ddl/ddl_class.h"
 
 enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
@@ -17,12 +18,20 @@ struct column_name {
 };
 
 struct use {
+    const struct catalog_view *view;
     struct arena *arena;
     uint32_t oid;
     int32_t attnum;
     struct column_name *names; /* the column's in each FROM of the query */
     bool found;
 };
+
+static void add_name(struct use *u, const char *table, const char *column)
+{
+    struct column_name *name = arena_new(u->arena, struct column_name);
+    *name = (struct column_name){u->names, table, column};
+    u->names = name;
+}
 
 static int note_name(struct ast_node *node, void *arg)
 {
@@ -35,10 +44,28 @@ static int note_name(struct ast_node *node, void *arg)
         const char *text = ast_string_at(var->alias->columns, i);
         if (strtol(text + 1, &rest, 10) != u->attnum)
             continue;
-        struct column_name *name = arena_new(u->arena, struct column_name);
-        *name = (struct column_name){u->names, var->alias->name, *rest == ':' ? rest + 1 : rest};
-        u->names = name;
+        add_name(u, var->alias->name, *rest == ':' ? rest + 1 : rest);
     }
+    return 0;
+}
+
+/* Outside a join with an alias, its columns are named through that alias. */
+static int note_join_names(struct ast_node *node, void *arg)
+{
+    struct use *u = arg;
+    const struct ast_join_expr *join = ast_is(join_expr, node) ? ast_to(join_expr, node) : NULL;
+    if (!join || !join->alias)
+        return 0;
+    struct use inside = *u;
+    inside.names = NULL;
+    ast_walk(node, u->arena, note_name, &inside);
+    if (!inside.names)
+        return 0;
+    const struct ast_list *names = join_alias_names_of(u->view, u->arena, join, u->oid, u->attnum);
+    for (uint32_t i = 0; i < ast_count(names); i++)
+        add_name(u, join->alias->name, ast_string_at(names, i));
+    for (const struct column_name *name = inside.names; name; name = name->next)
+        add_name(u, join->alias->name, name->column);
     return 0;
 }
 
@@ -88,12 +115,14 @@ static bool view_uses(struct ddl *d, const struct cat_object *view, uint32_t oid
     const char *text = view->relation->view_query;
     if (attnum == PRIMARY_KEY)
         return is_badly_grouped(d, text, oid) && !is_badly_grouped(d, text, 0);
-    struct use u = {.arena = d->arena, .oid = oid, .attnum = attnum};
+    struct use u = {.view = d->view, .arena = d->arena, .oid = oid, .attnum = attnum};
     struct parse_result parsed;
     struct err ignored;
     if (parse_sql(text, strlen(text), d->arena, NULL, &parsed, &ignored))
         return true;
     ast_walk(parsed.statements[0].node, d->arena, note_name, &u);
+    if (u.names)
+        ast_walk(parsed.statements[0].node, d->arena, note_join_names, &u);
     if (u.names)
         ast_walk(parsed.statements[0].node, d->arena, find_use, &u);
     return u.found;
