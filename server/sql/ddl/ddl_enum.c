@@ -31,20 +31,22 @@ static int refuse_many(struct err *err)
                    LABELS_MAX);
 }
 
-/* Counts the labels from position `at` in the direction `step` that were added one after another,
- * each next to the one before it. */
-static int64_t count_run(const struct user_labels *labels, int64_t at, int step)
+/* Labels are often added in a series, for example always before a catch-all label. A series shows
+ * as a smaller gap next to the one that is split. The new label goes to that side, and the n-th of
+ * the series takes only 1 / (n + 1) of the gap, which therefore shrinks linearly and not by half
+ * each time. OIDs do not tell the age of labels, because each node has its own range of them. */
+static int64_t split_gap(const struct user_labels *labels, uint32_t at)
 {
-    int64_t n = 1;
-    for (; at + step >= 0 && at + step < labels->n; at += step, n++)
-        if (labels->items[at + step].oid > labels->items[at].oid)
-            break;
-    return n;
+    const struct user_label *above = &labels->items[at], *below = above - 1;
+    int64_t gap = above->place - below->place;
+    int64_t gap_below = at > 1 ? below->place - below[-1].place : INT64_MAX;
+    int64_t gap_above = at + 1 < labels->n ? above[1].place - above->place : INT64_MAX;
+    int64_t step = gap_below < gap_above ? gap_below : gap_above;
+    int64_t away = gap / ((gap + 1) / step + 2);
+    away += away == 0;
+    return gap_below < gap_above ? below->place + away : above->place - away;
 }
 
-/* Labels are often added in a series, for example always before a catch-all label. The n-th label
- * of a series takes only the n-th part of the gap, on the side of its predecessor, so that the
- * gap shrinks linearly and not by half each time. */
 static int find_place(const struct user_labels *labels, uint32_t at, int64_t *place,
                       struct err *err)
 {
@@ -54,13 +56,10 @@ static int find_place(const struct user_labels *labels, uint32_t at, int64_t *pl
         *place = below ? below->place + PLACE_STEP : above ? above->place - PLACE_STEP : 0;
         return 0;
     }
-    bool ascends = below->oid > above->oid;
-    int64_t gap = above->place - below->place;
-    int64_t away = gap / (1 + (ascends ? count_run(labels, at - 1, -1) : count_run(labels, at, 1)));
-    away += away == 0;
-    *place = ascends ? below->place + away : above->place - away;
-    if (gap > 1)
+    if (above->place - below->place > 1) {
+        *place = split_gap(labels, at);
         return 0;
+    }
     err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "no room is left between the labels \"%s\" and \"%s\"",
             below->name, above->name);
     return err_hint(err,
