@@ -29,6 +29,11 @@ struct lsm *sim_lsm_create(const struct kv_schema *schema, uint16_t shard, struc
     return lsm;
 }
 
+const struct kv_schema *lsm_schema(const struct lsm *lsm)
+{
+    return lsm->schema;
+}
+
 void sim_lsm_alter(struct lsm *lsm, const struct kv_schema *schema)
 {
     if (schema->version > lsm->schema->version)
