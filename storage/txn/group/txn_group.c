@@ -142,6 +142,32 @@ static void finish_proposal(struct group_proposal *base, enum group_outcome outc
     task_wake(p->task);
 }
 
+static void note_tablet(void *arg, uint64_t storage, uint16_t shard, struct lsm *lsm)
+{
+    *(bool *)arg = true;
+}
+
+/* Whether a command has bulk rows of a transaction that is committing or has committed. A late copy
+ * of such a request would mark the table as unfinished again, and upkeep would then drop it. */
+static bool is_late_bulk(struct txn_group *g, const struct buf *command)
+{
+    struct txn_command head;
+    struct txn_item item;
+    if (!txn_command_decode(command->data, command->len, &head) || head.kind != TXN_BULK ||
+        !txn_item_take(&head.items, &item) || item.op != LOCK_OP_CREATE)
+        return false;
+    const struct lock_txn *txn = lock_table_txn(&g->locks, &head.txn);
+    if (txn && txn->phase != LOCK_ACTIVE)
+        return true;
+    uint8_t key[TXN_KEY_MAX];
+    const uint8_t *value;
+    size_t len;
+    bool has_tablets = false;
+    if (!group_state_get(g->group, key, txn_key_storage(key, 'B', item.storage), &value, &len))
+        group_tablet_each(g->group, item.storage, note_tablet, &has_tablets);
+    return has_tablets;
+}
+
 /* Status OK: it was accepted. p has its callback, and perhaps a cut. */
 static int start_proposal(struct txn_group *g, const struct buf *command, struct group_proposal *p,
                           uint8_t *status, struct err *err)
@@ -154,6 +180,11 @@ static int start_proposal(struct txn_group *g, const struct buf *command, struct
     if (!g->leading) {
         *status = TXN_ELSEWHERE;
         return 0;
+    }
+    if (is_late_bulk(g, command)) {
+        *status = TXN_FAILED;
+        return err_set(err, ERR_SERIALIZATION_FAILURE,
+                       "bulk rows arrived after their transaction had ended");
     }
     switch (group_propose_start(g->group, p)) {
     case GROUP_PROPOSE_ACCEPTED:
