@@ -323,6 +323,7 @@ static void run_service(struct task *task, void *arg)
     struct rpc_out out = {0};
     struct err err;
     err.code = 0;
+    rpc_replay_delay(task, rc);
     rpc_in_fill(&in, &s->frame->header, s->frame->bytes, conn->remote, task->core);
     if (in.deadline != TASK_FOREVER)
         task_deadline_set(task, in.deadline, ERR_QUERY_CANCELED, /* it may overtake the caller's */
@@ -331,6 +332,7 @@ static void run_service(struct task *task, void *arg)
     int rc_code = m->fn(task, m->ctx, &in, &out, &err);
     if (rc_code && !err.code)
         err_set(&err, (enum err_code)rc_code, "call \"%s\" failed", m->name);
+    rpc_replay_delay(task, rc);
     s->task = NULL;
     intmap_remove(&conn->services, s->frame->header.corr);
     send_answer(task, s, &out, rc_code ? &err : NULL);
@@ -440,6 +442,7 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
             refuse_request(conn, h, h->kind == RPC_STREAM_OPEN);
             break;
         }
+        (void)rpc_replay(conn, h, body);
         f = f ? f : rpc_frame_make(h, body, body + h->msg_len);
         if (h->kind == RPC_REQUEST)
             start_service(conn, f);
@@ -451,7 +454,7 @@ static void dispatch(struct task *task, struct rpc_conn *conn, const struct rpc_
         take_answer(conn, f ? f : rpc_frame_make(h, body, body + h->msg_len));
         return;
     case RPC_ONEWAY:
-        if (serves)
+        if (serves && !rpc_replay(conn, h, body))
             run_oneway(task, conn, h, body);
         break;
     case RPC_CANCEL:

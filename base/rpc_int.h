@@ -264,6 +264,13 @@ MUST_CHECK int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct r
 /* Nobody waits for the rest. */
 void rpc_parts_drop(struct rpc_conn *conn, uint64_t corr);
 
+/* ---- rpc_replay.c ---- */
+/* May arrange for a copy of a request, one-way message or stream opening to be served later.
+ * Returns true if the copy takes the place of the original. */
+bool rpc_replay(struct rpc_conn *conn, const struct rpc_header *header, const uint8_t *body);
+/* May sleep, whether or not the task is canceled. */
+void rpc_replay_delay(struct task *task, const struct rpc_core *rc);
+
 /* ---- rpc_stream.c ---- */
 void rpc_stream_accept(struct rpc_conn *conn, struct rpc_frame *take_frame);
 /* Hands a stream's frame to it (copies). */

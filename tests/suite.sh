@@ -20,6 +20,7 @@ done
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_stop_fetching "$sim_bin/cluster_sim" --seeds 852..852 --everything --ms 3000
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_slow_disk "$sim_bin/cluster_sim" --seeds 1..2 --slow-disk --calm --ms 200
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_starved "$sim_bin/cluster_sim" --seeds 1..2 --starved --calm --ms 200
+[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_duplicates "$sim_bin/cluster_sim" --seeds 1..2 --duplicates --calm --ms 2000
 [ -x "$sim_bin/cluster_sim" ] && run sim/cluster_lanes "$sim_bin/cluster_sim" --seeds 1..2 --lanes --twice --ms 500
 [ -x "$sim_bin/cluster_sim" ] && run sim/bugs tests/sim/bugs.sh "$B" named
 [ -x "$B/tests/fuzz/fuzz_sql" ] && run fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*

@@ -49,6 +49,34 @@ void members_operate(struct task *task, void *arg)
     w->running--;
 }
 
+void members_take_orders_back(struct task *task, void *arg)
+{
+    struct cluster_work *w = arg;
+    struct client cl = {.w = w, .task = task};
+    cl.c.answer_ns = 8 * SIM_SECOND;
+    cl.c.log = w->verbose ? stderr : NULL;
+    uint32_t checked = 0;
+    while (!w->stop && !w->result->failed) {
+        if (!client_change_node(&cl) ||
+            sql_run(task, &cl.c, "SELECT cairn_node_drain(2)") != SQL_DONE ||
+            sql_run(task, &cl.c, "SELECT cairn_node_recommission(2)") != SQL_DONE) {
+            client_pause(&cl, 100);
+            continue;
+        }
+        client_pause(&cl, 300);
+        if (sql_run(task, &cl.c, "SELECT cairn_node_recommission(2, true) ->> 'changed'") !=
+            SQL_DONE)
+            continue;
+        checked++;
+        if (strcmp(sql_cell(&cl.c, 0), "false") != 0)
+            cluster_work_fail(w, "a node that was recommissioned is drained again");
+    }
+    if (!checked)
+        cluster_work_fail(w, "no order was carried out");
+    sql_done(&cl.c);
+    w->running--;
+}
+
 uint32_t members_settled(const struct store *store)
 {
     uint32_t held;

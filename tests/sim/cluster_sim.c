@@ -332,6 +332,7 @@ static void heal(struct world *w)
     world_say(w, "everything heals");
     w->slow = NULL;
     heal_event(w->sim, w);
+    sim_net_replay(w->sim, 0);
     for (uint32_t i = 0; i < w->n; i++) {
         resume_event(w->sim, &w->machines[i]);
         sim_node_starve(w->sim, i, false);
@@ -438,6 +439,8 @@ static void run_load(struct world *w, uint32_t ms)
     double rate = (0.1 + 0.3 * prng_double(prng)) / (w->config->members ? 2 : 1);
     if (w->config->slow_disk)
         slow_down(w);
+    if (w->config->duplicates)
+        sim_net_replay(w->sim, 1);
     if (w->config->starved)
         world_starve(w);
     if (!w->config->calm && w->config->seed % 5 == 2)
@@ -505,7 +508,8 @@ static void prepare(struct world *w)
     work->result = w->result;
     work->verbose = w->config->verbose;
     work->changes = w->config->changes;
-    work->calm = w->config->calm && !w->config->starved;
+    work->calm = w->config->calm && !w->config->starved && !w->config->duplicates;
+    work->takes_orders_back = w->config->duplicates;
     work->n_clients = 2 + (uint32_t)prng_below(prng, w->config->members ? 2 : 7);
     work->members = w->config->members;
     work->backs_up = w->config->backup;
@@ -556,6 +560,7 @@ void cluster_sim_run(const struct cluster_config *config, struct cluster_result 
                                              .cores_per_node = config->lanes ? 2 : 1,
                                              .log = config->verbose ? stderr : NULL});
     prepare(w);
+    sim_net_replay(w->sim, !config->calm && config->seed % 2 ? SIM_REPLAY_CHANCE : 0);
     sim_node_start(w->sim, w->n, cluster_work_run, work);
     if (!sim_run_until(w->sim, is_served, w, 60 * SIM_SECOND))
         cluster_work_fail(work, "the tables could not be made");

@@ -44,6 +44,7 @@ struct cluster_config {
     bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
     bool backup;      /* one is taken all along, and restored */
     bool big;         /* a transaction of a few rows spills, and its files are adopted */
+    bool duplicates;  /* Every request is served twice, while an operator takes orders back. */
     bool starved;     /* The nodes are starved of CPU and stand still in turn. */
     bool calm;        /* nothing breaks */
     bool verbose;     /* the nodes' logs and every fault to stderr */

@@ -11,6 +11,7 @@
  *       --lanes                    two cores a node; every scan that can be cut runs on both
  *       --slow-disk                one node has a disk 200 times as slow
  *       --starved                  with --calm: starved nodes keep their leaders and locks
+ *       --duplicates               every request is served twice, and orders are taken back
  *       --damage                   one node's disk flips bits
  *       --versions                 nodes run the level before or this one, until it is finalised
  *       --backup                   a backup is taken all along, and restored
@@ -82,7 +83,7 @@ static int usage(void)
 {
     fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
                     "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
-                    "[--lanes] [--starved] "
+                    "[--lanes] [--starved] [--duplicates] "
                     "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
                     "[--verbose]\n");
     return 2;
@@ -149,7 +150,7 @@ static bool take_flag(struct orders *o, const char *name)
                  {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
                  {"--damage", &c->damage},       {"--versions", &c->versions},
                  {"--backup", &c->backup},       {"--verbose", &c->verbose},
-                 {"--starved", &c->starved}};
+                 {"--starved", &c->starved},     {"--duplicates", &c->duplicates}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (!strcmp(name, flags[i].name))
             return *flags[i].is_set = true;

@@ -571,7 +571,9 @@ void cluster_work_run(struct task *task, void *arg)
     make_tables(task, w);
     w->ready = true;
     start_clients(task, w);
-    w->running += w->members + w->backs_up + w->upgrades;
+    w->running += w->members + w->backs_up + w->upgrades + w->takes_orders_back;
+    if (w->takes_orders_back)
+        task_spawn(task_core(task), TASK_TXN, "operator", members_take_orders_back, w);
     if (w->backs_up)
         task_spawn(task_core(task), TASK_TXN, "backup", backup_operate, w);
     if (w->upgrades)

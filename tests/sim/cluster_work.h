@@ -43,6 +43,7 @@ struct cluster_work {
     bool members;                 /* an operator is among the clients */
     bool backs_up, upgrades;      /* likewise */
     bool meets_damage;            /* rows may be unreadable while the whole copies are away */
+    bool takes_orders_back;       /* An operator drains and recommissions a node in turn. */
     bool keeps_locks;             /* No transaction may lose a lock, a leader or its lease. */
     bool verbose;
     uint32_t changes; /* kinds of schema changes beside the rest: cluster_change.h */

@@ -645,6 +645,17 @@ struct runtime *sim_node_runtime(struct sim *sim, uint32_t i)
     return sim->nodes[i].runtime;
 }
 
+void sim_net_replay(struct sim *sim, double chance)
+{
+    for (uint32_t i = 0; i < sim->config.node_count; i++) {
+        struct fault_set *faults = &sim->nodes[i].faults;
+        fault_arm_chance(faults, FAULT_rpc_duplicate_request, chance, UINT64_MAX);
+        /* Raft answers each copy, and copies of those answers would multiply at a high rate. */
+        fault_arm_chance(faults, FAULT_rpc_duplicate_oneway, chance > 0 ? 0.05 : 0, UINT64_MAX);
+        fault_arm_chance(faults, FAULT_rpc_late_message, chance > 0 ? 0.003 : 0, UINT64_MAX);
+    }
+}
+
 struct fault_set *sim_node_faults(struct sim *sim, uint32_t i)
 {
     return &sim->nodes[i].faults;

@@ -129,6 +129,10 @@ void sim_net_clog(struct sim *sim, uint32_t from, uint32_t to, uint64_t ns);
 void sim_net_reset(struct sim *sim, uint32_t a, uint32_t b);
 /* Chance that a piece, instead of arriving, resets its connection. */
 void sim_net_loss(struct sim *sim, double reset_chance);
+/* From now on nodes serve late and duplicate copies of the RPC messages they receive, of every
+ * method (base/rpc_replay.c). `chance` is that of a duplicate request, and 0 ends all this. */
+#define SIM_REPLAY_CHANCE 0.15
+void sim_net_replay(struct sim *sim, double chance);
 
 /* ---- disk ---- */
 struct sim_disk_faults {

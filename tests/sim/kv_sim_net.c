@@ -186,12 +186,21 @@ static struct message *post_message(struct rpc *rpc, const struct rpc_call *call
     return m;
 }
 
+/* A second copy arrives some time later, and nobody waits for its answer. */
+static void maybe_duplicate(struct rpc *rpc, const struct rpc_call *call)
+{
+    struct sim *sim = rpc->node->sim;
+    if (has_stragglers(sim) && call->to != rpc->node->id && prng_chance(&sim->rng, 0.05))
+        post_message(rpc, call, true);
+}
+
 int rpc_call(struct task *task, struct rpc *rpc, const struct rpc_call *call,
              struct rpc_reply *reply, struct err *err)
 {
     struct sim *sim = rpc->node->sim;
     if (!call->to || call->to > sim->n_nodes)
         return err_set(err, ERR_CONNECTION_DOES_NOT_EXIST, "no such node");
+    maybe_duplicate(rpc, call);
     bool broken = outlives_connection(sim, call, rpc->node->id, false);
     struct message *m = post_message(rpc, call, broken);
     if (broken) {
@@ -233,6 +242,7 @@ enum rpc_send_result rpc_send(struct core *core, struct rpc *rpc, const struct r
 {
     if (!message->to || message->to > rpc->node->sim->n_nodes)
         return RPC_DROPPED;
+    maybe_duplicate(rpc, message);
     post_message(rpc, message, true);
     return RPC_SENT;
 }

@@ -329,6 +329,7 @@ static void injure(struct world *w)
 static void heal(struct world *w)
 {
     w->calm = true;
+    sim_net_replay(w->sim, 0);
     sim_net_heal(w->sim);
     for (uint32_t i = 0; i < NODES; i++) {
         sim_node_pause(w->sim, i, false);
@@ -364,6 +365,7 @@ static void run_seed(uint64_t seed, uint32_t faults, bool verbose, struct kv_sim
     *result = (struct kv_sim_result){0};
     w->sim = sim_create(
         &(struct sim_config){.seed = seed, .node_count = NODES, .log = verbose ? stderr : NULL});
+    sim_net_replay(w->sim, seed % 4 == 1 || seed % 4 == 2 ? SIM_REPLAY_CHANCE : 0);
     w->result = result;
     w->faults = faults;
     prng_init(&w->prng, seed ^ 0x6b76);

@@ -431,6 +431,7 @@ void world_settle(struct world *world)
 {
     world->phase = WORLD_SETTLE;
     world_heal(world);
+    sim_net_replay(world->sim, 0);
     if (!sim_run_until(world->sim, world_has_converged, world, 40 * SIM_SECOND))
         world_violate(world, "the replicas did not converge in 40 s after everything was healed");
     if (!world->result->ok)
@@ -483,6 +484,7 @@ void store_sim_run(uint64_t seed, uint32_t bugs, bool verbose, struct store_sim_
     struct world *world = world_create(seed, verbose, result);
     world->bugs = bugs;
     world_start(world);
+    sim_net_replay(world->sim, seed % 2 ? SIM_REPLAY_CHANCE : 0);
     uint64_t calm_ms = world->bootstrap ? prng_below(sim_prng(world->sim), 400) : 2000;
     sim_run_until(world->sim, is_over, world, calm_ms * SIM_MS);
     for (uint32_t k = 0; k < 12 + seed % 12 && result->ok; k++) {
