@@ -196,7 +196,7 @@ static int return_rows(struct insert_op *ins, const struct batch *rows, bool upd
     return batch_queue_push(ins->op.x, &ins->out, &with, "INSERT", err);
 }
 
-/* Returns false if this statement has already written the row. With `note`, it counts as written. */
+/* Returns false if this statement has written the row. With `note`, it now counts as written. */
 static bool touch_key(struct insert_op *ins, struct bytes_view key, bool note, struct arena *arena)
 {
     struct vec keys;
