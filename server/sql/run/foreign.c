@@ -24,8 +24,8 @@
 #include "types/type/type.h"
 
 /* The events of an action join the queue of its statement, so actions do not nest by themselves.
- * They do through BEFORE triggers and rules. Each level runs on a stack of its own. */
-enum { ACTION_DEPTH_MAX = 1000 };
+ * They do through BEFORE triggers and rules. */
+enum { ACTION_DEPTH_MAX = 1000, ACTION_STACK_BYTES = 2 * STACK_RESERVE };
 
 /* What SET CONSTRAINTS said of one constraint, the last word first; never changed. */
 struct foreign_modes {
@@ -492,7 +492,7 @@ int foreign_event(void *ctx, struct task *task, const struct exec_foreign *event
                        ACTION_DEPTH_MAX);
     struct action a = {.task = task, .s = s, .event = event, .err = err};
     s->txn.foreign_depth++;
-    int rc = stack_call_sized(STACK_SEGMENT_BYTES, run_action, &a, err);
+    int rc = stack_call_roomy(ACTION_STACK_BYTES, run_action, &a, err);
     s->txn.foreign_depth--;
     return !rc && event->action == 'c' && event->new_key ? check_followed(task, s, event, err) : rc;
 }
