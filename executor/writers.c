@@ -18,6 +18,7 @@ struct writers {
     struct written *tables;
     struct unsettled *first, **last;
     struct target *whole;
+    bool is_known, are_disjoint;
 };
 
 static struct writers *writers_of(struct exec *x)
@@ -32,6 +33,21 @@ static struct writers *writers_of(struct exec *x)
 struct target **writers_whole(struct exec *x)
 {
     return &writers_of(x)->whole;
+}
+
+bool writers_are_disjoint(struct exec *x)
+{
+    struct writers *all = writers_of(x);
+    if (all->is_known)
+        return all->are_disjoint;
+    all->is_known = true;
+    all->are_disjoint =
+        x->plan->head->command == PLAN_INSERT || x->plan->head->command == PLAN_MERGE;
+    for (uint32_t i = 0; i < x->n_ops; i++)
+        if (x->ops[i] && x->ops[i]->plan->kind == PLAN_OP_WITH &&
+            ((const struct plan_with *)x->ops[i]->plan)->writes)
+            all->are_disjoint = false;
+    return all->are_disjoint;
 }
 
 static struct row_table *find_keys(struct exec *x, uint32_t table_oid)

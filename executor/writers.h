@@ -17,6 +17,10 @@ struct target;
 
 /* Every writing operator calls this when it is created. */
 void writers_open(struct exec *x);
+/* Returns whether each row reaches at most one writer, once. That holds for an INSERT and for a
+ * MERGE, which rejects repeated rows itself, unless a WITH query writes too. It must not be called
+ * before all operators of the plan have been created. */
+bool writers_are_disjoint(struct exec *x);
 /* Of n rows of a table, by their keys: clears live[i] where the statement has written the row. With
  * `note` the other live ones count as written from now on. */
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,

@@ -382,7 +382,8 @@ static int take_batch(struct insert_op *ins, struct batch *in, bool *again, stru
         if (ins->plan->role.counts)
             x->affected += kept;
         rc = check_written(ins, rows, &written, err);
-        if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE || ins->plan->role.shares))
+        if (rc == 0 && (ins->plan->on_conflict == PLAN_CONFLICT_UPDATE ||
+                        (ins->plan->role.shares && !writers_are_disjoint(x))))
             rc = touch_rows(ins, &written, err);
         if (rc == 0)
             rc = after_queue_add_rows(t, NULL, &written, err);

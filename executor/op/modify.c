@@ -52,7 +52,7 @@ struct modify_op {
 static void drop_repeats(struct modify_op *m, struct batch *rows, bool *live)
 {
     const struct vec *keys = &rows->cols[m->target.n_row];
-    if (!m->may_repeat) {
+    if (!m->may_repeat || writers_are_disjoint(m->op.x)) {
         memset(live, 1, rows->n_rows);
         return;
     }
@@ -68,7 +68,7 @@ static void drop_repeats(struct modify_op *m, struct batch *rows, bool *live)
 /* Nor is one that another part of the statement has changed. */
 static void claim_rows(struct modify_op *m, struct batch *rows, bool *live, bool note)
 {
-    if (m->plan->role.shares)
+    if (m->plan->role.shares && !writers_are_disjoint(m->op.x))
         writers_claim(m->op.x, m->target.plan->table_oid, &rows->cols[m->target.n_row],
                       rows->n_rows, live, note);
 }

@@ -25,7 +25,7 @@
 
 /* The events of an action join the queue of its statement, so actions do not nest by themselves.
  * They do through BEFORE triggers and rules. */
-enum { ACTION_DEPTH_MAX = 1000, ACTION_STACK_BYTES = 2 * STACK_RESERVE };
+enum { ACTION_DEPTH_MAX = 1000, ACTION_STACK_BYTES = 3 * STACK_RESERVE };
 
 /* What SET CONSTRAINTS said of one constraint, the last word first; never changed. */
 struct foreign_modes {
