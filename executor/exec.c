@@ -294,7 +294,9 @@ int op_next(struct op *op, uint32_t rows_max, struct batch **out, struct err *er
     if (rc)
         return rc;
     uint64_t batch_rows = (uint64_t)OPTIMIZATION(first_batch_rows) + op->actual.batches;
-    if (batch_rows < rows_max && !x->asked.is_running)
+    /* The batches of a COPY into a partitioned table decide the order of its AFTER triggers. */
+    bool is_routed_copy = x->env.source && x->root->plan->kind != PLAN_OP_INSERT;
+    if (batch_rows < rows_max && !x->asked.is_running && !is_routed_copy)
         rows_max = (uint32_t)batch_rows;
     rc = pull(op, rows_max, out, err);
     op->actual.executed = true;

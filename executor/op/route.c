@@ -136,7 +136,8 @@ static uint32_t choose_order(struct route_op *r)
     const struct op *child = r->op.child[0];
     bool is_merge_in_turn = r->plan->is_merge && child->in_turn;
     bool is_seen = r->op.plan->n_cols > 0 || r->op.x->sees_writes || is_merge_in_turn ||
-                   (r->order == PLAN_ROUTE_GROUPS && !OPTIMIZATION(route_groups));
+                   (r->order == PLAN_ROUTE_GROUPS && !OPTIMIZATION(route_groups) &&
+                    !r->op.x->env.source);
     if (is_seen && r->order < PLAN_ROUTE_RUNS && (r->order != PLAN_ROUTE_PHASES || !r->has_begun))
         r->order = PLAN_ROUTE_RUNS;
     bool may_look = r->op.x->sees_writes || (!r->has_begun && r->plan->order >= PLAN_ROUTE_RUNS);

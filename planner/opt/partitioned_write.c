@@ -277,6 +277,21 @@ static void make_way(struct writing *w, const struct query *q, const struct pnod
     stand_in_swap(p, &way->target);
 }
 
+/* Returns whether a trigger of the table could see the order of the rows. PostgreSQL's COPY writes
+ * partition by partition unless there is a BEFORE ROW trigger or a transition table. */
+static bool shows_order(struct planner *p, const struct cat_object *table, bool is_copy)
+{
+    enum { BEFORE_INSERT = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_INSERT };
+    const struct cat_object **all;
+    for (uint32_t n = cat_triggers_of(p->b->view, table->oid, p->arena, &all); n-- > 0;) {
+        const struct cat_trigger *t = all[n]->trigger;
+        if (!is_copy || (t->type & BEFORE_INSERT) == BEFORE_INSERT ||
+            ((t->type & TRIGGER_INSERT) && t->new_table))
+            return true;
+    }
+    return false;
+}
+
 /* q has no FROM; its RETURNING is plain columns, which are the Route's. */
 static struct pnode *make_route(struct writing *w, struct query *q, struct pnode *rows,
                                 const struct partition_node *tables)
@@ -285,7 +300,7 @@ static struct pnode *make_route(struct writing *w, struct query *q, struct pnode
     struct pnode *n = node_new(p, PLAN_OP_ROUTE, rows, NULL);
     struct route *route = n->route = arena_new(p->arena, struct route);
     *route = (struct route){.slot = p->b->n_ctes++, .oid = w->oid};
-    route->order = w->fires ? PLAN_ROUTE_RUNS : PLAN_ROUTE_GROUPS;
+    route->order = shows_order(p, w->rel->object, !q->shares) ? PLAN_ROUTE_RUNS : PLAN_ROUTE_GROUPS;
     n->query = q;
     n->rel = w->rel;
     n->n_order = 0;
@@ -299,9 +314,8 @@ static struct pnode *make_route(struct writing *w, struct query *q, struct pnode
     route->ways = arena_array(p->arena, struct route_way, count);
     for (const struct partition_node *node = tables; node && !w->rc; node = node->next) {
         struct route_way *way = &route->ways[route->n_ways++];
-        const struct cat_object **triggers;
         way->table = node->table;
-        if (cat_triggers_of(p->b->view, node->table->oid, p->arena, &triggers))
+        if (shows_order(p, node->table, !q->shares))
             route->order = PLAN_ROUTE_RUNS;
         if (!is_partitioned(node->table))
             make_way(w, q, n, way);
