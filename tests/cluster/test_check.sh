@@ -7,6 +7,7 @@ start_cluster "$1"
 
 # ---- a healthy cluster ----
 sql "$(node_url 1)" <<'SQL' || exit 1
+SET client_min_messages = error;
 CREATE EXTENSION citext;
 CREATE SCHEMA "Odd one";
 CREATE TYPE "Odd one".mood AS ENUM ('sad', 'fine');
@@ -49,6 +50,8 @@ for _ in 1 2; do
 done
 touch "$DIR/stop"
 wait "$writer"
+q "SELECT lo_from_bytea(0, 'large')" >/dev/null
+check 'large objects belong to the catalog' 'true|2' "$(q "SELECT j->'ok', j->'tables' FROM cairn_check_catalog() j" | tail -n 1)"
 check 'the counts' 'true|4|2' "$(q "SELECT j->'ok', j->'tables', j->'indexes' FROM cairn_check('part') j" | tail -n 1)"
 check 'a writer that has not committed is not waited for' '"ok":true' "$(sql "$(node_url 2)" -c 'BEGIN' -c 'DELETE FROM busy WHERE id % 2 = 0' \
     -c "\\! '$BUILD/cairnctl' check busy --json --url $(node_http 3)" | grep -o '"ok":[a-z]*')"

@@ -96,6 +96,18 @@ static int check_named_table(struct check *c, uint32_t oid, struct err *err)
 
 /* ---- the catalog and the database ---- */
 
+/* The only stored tables in pg_catalog are those of large objects. */
+static int check_tables(struct check *c, bool of_catalog, struct err *err)
+{
+    const struct cat_object *table;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (table = catalog_view_next(c->d.view, CLASS_RELATION, &at));)
+        if (is_stored(table) && (table->namespace_oid == OID_PG_CATALOG) == of_catalog &&
+            check_may(c, table) && !temp_is_others(c->d.view, table->namespace_oid))
+            rc = check_table(c, table->oid, err);
+    return rc;
+}
+
 static int check_catalog(struct check *c, struct err *err)
 {
     static const char *const names[] = {[CATALOG_OBJECT] = "catalog_objects",
@@ -108,18 +120,13 @@ static int check_catalog(struct check *c, struct err *err)
             rc = check_replicas(c, catalog_storage_schema(id), names[id], err);
     if (!rc)
         check_types(c);
-    return rc;
+    return rc ? rc : check_tables(c, true, err);
 }
 
 static int check_database(struct check *c, struct err *err)
 {
-    const struct cat_object *table;
     int rc = check_catalog(c, err);
-    for (uint64_t at = 0; !rc && (table = catalog_view_next(c->d.view, CLASS_RELATION, &at));)
-        if (is_stored(table) && check_may(c, table) &&
-            !temp_is_others(c->d.view, table->namespace_oid))
-            rc = check_table(c, table->oid, err);
-    return rc;
+    return rc ? rc : check_tables(c, false, err);
 }
 
 static int run_check(struct check *c, enum host_func func, const struct datum *args,
