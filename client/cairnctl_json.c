@@ -70,9 +70,12 @@ const char *json_text(const char *object, const char *name, char *out, size_t si
     for (; end && p < end && n + 1 < size; p++) {
         if (*p != '\\') {
             out[n++] = *p;
-        } else if (p[1] == 'u') { /* a node escapes control characters alone this way */
+        } else if (p[1] == 'u') { /* a node escapes only control characters this way */
             out[n++] = '?';
             p += 5;
+        } else if (p[1] && strchr("bfnrt", p[1])) {
+            out[n++] = '?';
+            p++;
         } else {
             out[n++] = *++p;
         }
