@@ -65,7 +65,7 @@ rm -f "$STORE/flaky"
 q "INSERT INTO small VALUES (1, 'first')"
 await_rounds 2
 BETWEEN=$(sed -n '$s/.*"as_of":"\([^"]*\)".*/\1/p' "$DIR/beside")
-$is_own && touch "$STORE/out" && eventually grep 'SlowDown.*trying on' "$DIR/beside.err"
+$is_own && touch "$STORE/out" && eventually grep 'with 503.*trying on' "$DIR/beside.err"
 q "INSERT INTO small VALUES (2, 'second')"
 rm -f "$STORE/out"
 await_rounds 2
