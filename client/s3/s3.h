@@ -23,7 +23,7 @@ struct s3_config {
     const char *bucket;
     bool is_virtual_host; /* the bucket is named in the host, not in the path */
     size_t part_bytes;    /* of every part of an upload; 0: chosen automatically */
-    bool is_quiet; /* one try, and no word: for what is done again soon anyway */
+    bool is_quiet;        /* one try, and no word: for what is done again soon anyway */
 };
 
 enum { S3_OK = 200, S3_NOT_FOUND = 404, S3_CONDITION_FAILED = 412, S3_NOT_IMPLEMENTED = 501 };

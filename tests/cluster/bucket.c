@@ -307,8 +307,7 @@ static void join_parts(struct exchange *x, const char *dir, struct buf *whole)
         struct stat st;
         snprintf(path, sizeof path, "%s/%s", dir, find(at, "<PartNumber>", "<").s);
         if (last < PART_BYTES_MIN || (first && last != first && exists("equal")) ||
-            !*find(at, "<ETag>", "<").s || stat(path, &st) ||
-            !load(path, 0, st.st_size, whole))
+            !*find(at, "<ETag>", "<").s || stat(path, &st) || !load(path, 0, st.st_size, whole))
             refuse(x, 400, "InvalidPart");
         else
             last = (size_t)st.st_size;

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # findings.sh: what the tests of cairnctl check share. It is sourced after common.sh.
 #
 #   q SQL                     runs it on node $AT (default 1), in database $DB (default cairn)
@@ -18,7 +19,8 @@ repair_all() {
     ends 0 'findings: 0, skipped: 0' check
 }
 start_with_icu() {
-    export OTHER_ICU="$2" LD_PRELOAD="$(cd "$1" && pwd)/tests/cluster/other_icu.so"
+    LD_PRELOAD=$(cd "$1" && pwd)/tests/cluster/other_icu.so
+    export OTHER_ICU="$2" LD_PRELOAD
     export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
     NODES=1 start_cluster "$1"
     unset LD_PRELOAD

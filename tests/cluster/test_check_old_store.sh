@@ -24,7 +24,7 @@ check 'the primary key' '1|2' "$(q "SELECT (SELECT count(*) FROM person WHERE na
 check 'it refuses duplicates' 1 "$(q "INSERT INTO person VALUES ('bob')" | grep -c 'duplicate key')"
 stop_cluster
 start_with_icu "$1" 1r
-DB=twin
+export DB=twin
 check 'the range type' 'double precision|gap' "$(q "SELECT pg_typeof(lower(s)), rngsubdiff FROM slots, pg_range WHERE rngtypid = 'span'::regtype LIMIT 1")"
 check 'values from before and after the copy' '[1.5,2.5)|1|t [10,20)|10|t' \
     "$(q "SELECT s, width(s), many[1] <@ span(1, 40) FROM slot WHERE s IN ('[1.5,2.5)', '[10,20)') ORDER BY s" | paste -sd ' ' -)"

@@ -11,6 +11,7 @@ dump() { # DATABASE
 
 q cairn 'CREATE DATABASE origin'
 sql "$(url origin)" <<'SQL' || exit 1
+SET client_min_messages = error;
 CREATE EXTENSION citext;
 CREATE SCHEMA shop;
 CREATE TYPE shop.mood AS ENUM ('sad', 'fine');

@@ -24,8 +24,8 @@ enum { VALUES_AT_ONCE = 16384, TICK_OBJECT = 200 };
 /* A storage that waits for its rows. */
 struct target {
     const struct kv_schema *schema;
-    const struct cat_object *table; /* the overlay's; NULL: a storage of the catalog */
-    const struct phys_part *parts;  /* of the key, if it holds ICU sort keys; else NULL */
+    const struct cat_object *table;    /* the overlay's; NULL: a storage of the catalog */
+    const struct phys_part *parts;     /* of the key, if it holds ICU sort keys; else NULL */
     char (*rules)[COLLATOR_RULES_MAX]; /* of each part that holds them */
 };
 
