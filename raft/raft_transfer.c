@@ -68,7 +68,7 @@ void raft_transfer_try(struct raft *r, struct raft_effects *out)
     if (pr->match != r->log.last || !may_lead(r, pr))
         return;
     r->transfer_sent = true;
-    r->transfer_until_us = r->now_us + ms_to_us(r->config.transfer_ms);
+    r->transfer_until_us = r->now_us + ms_to_us(r->config.transfer_ms) + r->patience_us;
     send_timeout_now(r, out, pr->id);
 }
 
