@@ -1,6 +1,7 @@
 #include "server/sql/run/deferred_events.h"
 
 #include "base/mem.h"
+#include "storage/kv_savepoint.h"
 
 struct deferred_events {
     struct deferred_event *first, **end;
@@ -25,16 +26,7 @@ int deferred_events_add(struct session *s, struct deferred_event *event,
 
 bool deferred_events_is_void(struct session *s, uint32_t seq)
 {
-    struct kv_read now = kv_read_now(s->txn.kv, &(struct kv_read){0});
-    uint32_t n = now.n_void;
-    for (uint32_t low = 0; low < n;) {
-        uint32_t middle = (low + n) / 2;
-        if (now.voided[middle].from <= seq)
-            low = middle + 1;
-        else
-            n = middle;
-    }
-    return n && seq < now.voided[n - 1].to;
+    return kv_is_rolled_back(s->txn.kv, seq);
 }
 
 static void requeue_last_fired(struct deferred_events *queue)

@@ -107,6 +107,9 @@ enum txn_status {
 /* Earlier releases send zero and ignore these flags, so a flag may only refine a request. */
 enum txn_call_flags {
     TXN_CALL_SAME_ROW = 1, /* LOCK: kv_lock_request.same_row */
+    /* UNLOCK: the answer ends with one more byte, which is 1 if no write from the savepoint on is
+     * left at the leader. */
+    TXN_CALL_ASKS_REMOVED = 2,
 };
 
 struct txn_call {

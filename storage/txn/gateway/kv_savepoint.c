@@ -1,7 +1,11 @@
-/* Savepoints: a rollback is a range of sequence numbers that travels with every request. */
+/* Savepoints: a rollback is a range of sequence numbers that travels with every request, until the
+ * leaders have removed all writes of that range. */
+#include "storage/kv_savepoint.h"
+
 #include <assert.h>
 
 #include "base/log.h"
+#include "base/optimization.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)
@@ -29,9 +33,11 @@ static int add_void(struct kv_txn *txn, uint32_t from, uint32_t to, struct err *
         txn->n_void = (uint16_t)n;
         return 0;
     }
-    if (n == UINT16_MAX)
-        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
-                       "cannot roll back to more than %u savepoints in one transaction", n);
+    if (n == UINT16_MAX) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                "cannot roll back to more than %u savepoints in one transaction", n);
+        return err_hint(err, "Split the work into several transactions.");
+    }
     if (n == txn->cap_void) {
         uint32_t cap = n ? n * 2 : 8;
         struct kv_seq_range *ranges = arena_array(&txn->arena, struct kv_seq_range, cap);
@@ -45,11 +51,30 @@ static int add_void(struct kv_txn *txn, uint32_t from, uint32_t to, struct err *
     return 0;
 }
 
+static void note_rolled_back(struct kv_txn *txn, uint32_t from, uint32_t to)
+{
+    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->rolled_back.data;
+    size_t n = txn->rolled_back.len / sizeof *ranges;
+    while (n && ranges[n - 1].to >= from) {
+        n--;
+        from = ranges[n].from < from ? ranges[n].from : from;
+    }
+    txn->rolled_back.len = n * sizeof *ranges;
+    buf_put(&txn->rolled_back, &(struct kv_seq_range){from, to}, sizeof *ranges);
+}
+
+bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq)
+{
+    const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->rolled_back.data;
+    return kv_read_is_void(ranges, (uint32_t)(txn->rolled_back.len / sizeof *ranges), seq);
+}
+
 int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, struct err *err)
 {
     assert(savepoint && savepoint <= txn->seq);
     txn->retry = KV_RETRY_NONE;
     int code = add_void(txn, savepoint, ++txn->seq, err);
+    note_rolled_back(txn, savepoint, txn->seq);
     if (txn->temps)
         kv_temp_roll_back(txn, savepoint);
     struct kv_private **at = &txn->privates;
@@ -69,30 +94,44 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
     return code;
 }
 
+/* Returns whether the group's leader is known to have no write from the savepoint on. */
+static bool unlock_part(struct task *task, struct kv_txn *txn, struct kv_part *part,
+                        uint32_t savepoint)
+{
+    struct txn_call call;
+    struct txn_result result = {0};
+    struct err err;
+    uint8_t body[12];
+    if (!part->incarnation && !part->gated)
+        return !part->rows; /* A write that was given up may have arrived. */
+    kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
+    call.deadline_ns = 0; /* that of the statement that failed, perhaps by passing it */
+    call.flags = TXN_CALL_ASKS_REMOVED;
+    store_le32(body, savepoint);
+    store_le64(body + 4, part->gate);
+    call.body = body;
+    call.body_len = part->gate ? 12 : 4; /* programs of level 1 take four, and give no gates */
+    /* Who fails to hear it keeps the locks until the end of the transaction. */
+    int code = txn_send(task, txn->kv, &call, true, &result, &err);
+    if (code)
+        log_event(txn->kv->env->log, LOG_DEBUG, "locks_kept", LOG_ERR(&err));
+    else if (part->gated && result.body.len >= 8)
+        part->gate = load_le64(result.body.data);
+    bool removed = !code && result.body.len == 9 && result.body.data[8];
+    buf_done(&result.body);
+    return removed;
+}
+
 void kv_unlock_since(struct task *task, struct kv_txn *txn, uint32_t savepoint)
 {
     assert(savepoint && !txn->committing);
+    bool removed = true;
     kv_gates_forget(txn, savepoint);
-    for (uint32_t i = 0; i < txn->n_parts; i++) {
-        struct txn_call call;
-        struct txn_result result = {0};
-        struct err err;
-        uint8_t body[12];
-        struct kv_part *part = &txn->parts[i];
-        if (!part->incarnation && !part->gated)
-            continue;
-        kv_txn_call_init(txn, part, TXN_OP_UNLOCK, part->group, &call);
-        call.deadline_ns = 0; /* that of the statement that failed, perhaps by passing it */
-        store_le32(body, savepoint);
-        store_le64(body + 4, part->gate);
-        call.body = body;
-        call.body_len = part->gate ? 12 : 4; /* programs of level 1 take four, and give no gates */
-        /* Who fails to hear it keeps the locks until the end of the transaction. */
-        if (txn_send(task, txn->kv, &call, true, &result, &err))
-            log_event(txn->kv->env->log, LOG_DEBUG, "locks_kept", LOG_ERR(&err));
-        else if (part->gated && result.body.len == 8)
-            part->gate = load_le64(result.body.data);
-        buf_done(&result.body);
-    }
+    for (uint32_t i = 0; i < txn->n_parts && txn->used_seq >= savepoint; i++)
+        removed &= unlock_part(task, txn, &txn->parts[i], savepoint);
+    /* Reads that go on began before the savepoint, so they do not include its range. */
+    if (removed && OPTIMIZATION(forget_rolled_back_ranges) && txn->n_void &&
+        txn->voided[txn->n_void - 1].from == savepoint)
+        txn->n_void--;
     txn->seq++; /* the numbers up to here were given back: nothing more is taken with them */
 }

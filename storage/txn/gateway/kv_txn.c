@@ -50,6 +50,7 @@ void kv_txn_free(struct kv_txn *txn)
         txn->next_of_client->link_of_client = txn->link_of_client;
     intmap_remove(&txn->core->txns, txn->id.number);
     list_remove(&txn->link);
+    buf_done(&txn->rolled_back);
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
     arena_done(&txn->arena);

@@ -182,7 +182,8 @@ struct kv_txn {
     uint32_t n_parts, cap_parts;
     struct kv_part *parts;
     uint16_t n_void, cap_void;
-    struct kv_seq_range *voided; /* ascending */
+    struct kv_seq_range *voided; /* ascending; the rolled-back ranges that leaders must skip */
+    struct buf rolled_back;      /* struct kv_seq_range, ascending: all rolled-back ranges */
     uint16_t n_opened;
     const uint32_t *opened;
     uint16_t n_pending;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/txn/entry/kv_read.h"
 
 void lock_table_init(struct lock_table *table)
@@ -242,6 +243,37 @@ static bool has_mode(const struct lock_row *row, const struct lock_txn *txn, uin
     return false;
 }
 
+/* A holder that was added, strengthened or written to by the statement `seq`. */
+struct journal_entry {
+    struct lock_holder *holder; /* Its row is NULL once it has been released. */
+    uint32_t seq;
+};
+
+static struct journal_entry *last_in_journal(const struct lock_txn *txn)
+{
+    return txn->journal.len ? (struct journal_entry *)(txn->journal.data + txn->journal.len) - 1
+                            : NULL;
+}
+
+/* Makes rollbacks to `seq` or earlier look at all holders. */
+static void bypass_journal(struct lock_txn *txn, uint32_t seq)
+{
+    if (txn->journal_from && txn->journal_from <= seq)
+        txn->journal_from = seq + 1;
+}
+
+static void add_to_journal(struct lock_holder *holder, uint32_t seq)
+{
+    struct lock_txn *txn = holder->txn;
+    const struct journal_entry *last = last_in_journal(txn);
+    if (!txn->journal_from || (last && last->holder == holder && last->seq == seq))
+        return;
+    if (last && last->seq > seq)
+        bypass_journal(txn, seq);
+    else
+        buf_put(&txn->journal, &(struct journal_entry){holder, seq}, sizeof *last);
+}
+
 static void add_holder(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
                        uint8_t mode)
 {
@@ -255,6 +287,7 @@ static void add_holder(struct lock_table *table, struct lock_txn *txn, struct lo
             holder->weaker = weaker;
             holder->mode = mode;
             holder->spilled = false;
+            add_to_journal(holder, txn->seq);
         }
         return;
     }
@@ -264,6 +297,7 @@ static void add_holder(struct lock_table *table, struct lock_txn *txn, struct lo
     holder->mode = mode;
     holder->weaker = NULL;
     holder->seq = txn->seq;
+    add_to_journal(holder, txn->seq);
     list_push_back(&row->holders, &holder->row_link);
     list_push_back(&txn->holders, &holder->txn_link);
     txn->lock_count++;
@@ -452,6 +486,7 @@ static void release_holder(struct lock_table *table, struct lock_holder *holder)
     list_remove(&holder->txn_link);
     assert(holder->txn->lock_count && (row->writer != holder->txn || lock_held(row, holder->txn)));
     holder->txn->lock_count--;
+    holder->row = NULL;
     grant_waiters(table, row);
     drop_row_if_idle(table, row);
 }
@@ -465,13 +500,15 @@ void lock_release(struct lock_table *table, struct lock_txn *txn, struct lock_ro
 
 bool lock_was_released(const struct lock_txn *txn, uint32_t seq)
 {
-    struct buf_reader in = buf_reader_of(txn->released.data, txn->released.len);
-    while (buf_reader_left(&in)) {
-        uint32_t from = buf_take_le32(&in), to = buf_take_le32(&in);
-        if (seq >= from && seq <= to)
-            return true;
+    size_t low = 0, high = txn->released.len / 8;
+    while (low < high) { /* Both ends of the ranges ascend. */
+        size_t middle = (low + high) / 2;
+        if (load_le32(txn->released.data + 8 * middle) <= seq)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    return false;
+    return low && seq <= load_le32(txn->released.data + 8 * low - 4);
 }
 
 static void note_released(struct lock_txn *txn, uint32_t from, uint32_t to)
@@ -485,13 +522,15 @@ static void note_released(struct lock_txn *txn, uint32_t from, uint32_t to)
 
 /* What was written since is void: who had only locked the row before has not written it. The last
  * value stays where there may be one below it in the side tablet. */
-static void drop_values_since(const struct lock_txn *txn, struct lock_row *row, uint32_t from)
+static void drop_values_since(struct lock_txn *txn, struct lock_row *row, uint32_t from)
 {
     while (row->writer == txn && row->value && (row->value->older || !txn->spill) &&
            row->value->seq >= from)
         row->value = row->value->older;
     if (row->writer == txn && !row->value)
         row->writer = NULL;
+    else if (row->writer == txn && row->value->seq >= from && row->value->seq > txn->lasting_seq)
+        txn->lasting_seq = row->value->seq;
 }
 
 /* A lock from before the savepoint that became stronger since. */
@@ -511,32 +550,47 @@ static void weaken(struct lock_table *table, struct lock_holder *h, uint32_t fro
     grant_waiters(table, row);
 }
 
+static void roll_back_holder(struct lock_table *table, struct lock_holder *h, uint32_t from,
+                             uint32_t to)
+{
+    struct lock_row *row = h->row;
+    if (!row || h->seq > to)
+        return;
+    if (h->seq < from) {
+        drop_values_since(h->txn, row, from);
+        weaken(table, h, from);
+        return;
+    }
+    if (row->writer == h->txn && (!is_table_row(row) || h->mode == LOCK_CHANGE)) {
+        row->writer = NULL;
+        row->value = NULL;
+    }
+    release_holder(table, h);
+}
+
 void lock_release_since(struct lock_table *table, struct lock_txn *txn, uint32_t from, uint32_t to)
 {
     uint32_t n = 0;
     assert(txn->phase == LOCK_ACTIVE); /* the entry on its way names them all */
-    if (txn->spill)
+    if (txn->spill && (txn->lasting_seq >= from || !txn->lasting_seq))
         note_released(txn, from, to);
     for (uint32_t i = 0; i < txn->n_uses; i++)
         if (txn->uses[i].seq < from || txn->uses[i].seq > to)
             txn->uses[n++] = txn->uses[i];
     txn->n_uses = n;
-    list_each_safe(struct lock_holder, h, &txn->holders, txn_link)
-    {
-        struct lock_row *row = h->row;
-        if (h->seq > to)
-            continue;
-        if (h->seq < from) {
-            drop_values_since(txn, row, from);
-            weaken(table, h, from);
-            continue;
+    const struct journal_entry *last = last_in_journal(txn);
+    if (OPTIMIZATION(rollback_journal) && txn->journal_from && from >= txn->journal_from &&
+        (!last || last->seq <= to)) {
+        while ((last = last_in_journal(txn)) && last->seq >= from) {
+            txn->journal.len -= sizeof *last;
+            roll_back_holder(table, last->holder, from, to);
         }
-        if (row->writer == txn && (!is_table_row(row) || h->mode == LOCK_CHANGE)) {
-            row->writer = NULL;
-            row->value = NULL;
-        }
-        release_holder(table, h);
+        return;
     }
+    list_each_safe(struct lock_holder, h, &txn->holders, txn_link)
+        roll_back_holder(table, h, from, to);
+    buf_reset(&txn->journal);
+    txn->journal_from = to >= txn->seq ? from : txn->seq + 1;
 }
 
 /* Earlier waiters in the way of one that does not hold the row, the nearest first. Where one of
@@ -622,7 +676,9 @@ static void put_value(struct lock_table *table, struct lock_txn *txn, struct loc
     value->older = row->value;
     row->value = value;
     row->writer = txn;
-    find_holder(row, txn)->spilled = false;
+    struct lock_holder *holder = find_holder(row, txn);
+    holder->spilled = false;
+    add_to_journal(holder, seq);
     txn->bytes += sizeof *value + len;
     table->bytes += sizeof *value + len;
 }
@@ -757,6 +813,7 @@ void lock_forget(struct lock_table *table, struct lock_holder *holder)
     list_remove(&holder->row_link);
     list_remove(&holder->txn_link);
     txn->lock_count--;
+    holder->row = NULL;
     table->moves++;
     drop_row_if_idle(table, row);
 }
@@ -775,6 +832,8 @@ void lock_txn_shrink(struct lock_table *table, struct lock_txn *txn)
     while ((node = list_pop_front(&txn->holders)))
         list_push_back(&holders, node);
     arena_init(&txn->arena, NULL);
+    buf_reset(&txn->journal);
+    txn->journal_from = 0;
     if (txn->n_uses)
         txn->uses = arena_memdup(&txn->arena, txn->uses, txn->cap_uses * sizeof *txn->uses);
     table->bytes -= txn->bytes;
@@ -801,6 +860,7 @@ struct lock_row *lock_restore(struct lock_table *table, struct lock_txn *txn, ui
         struct lock_holder *holder = find_holder(row, txn);
         holder->spilled = true;
         holder->seq = seq;
+        bypass_journal(txn, seq);
     }
     return row;
 }
@@ -836,6 +896,8 @@ void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struc
     txn->prep_ts = txn->outcome_ts = 0;
     txn->request = txn->running = txn->published_ns = txn->heard_ns = 0;
     txn->recovering = false;
+    buf_reset(&txn->journal);
+    txn->journal_from = 0;
     wake_watchers(table, txn);
 }
 
@@ -865,6 +927,7 @@ void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
     table->bytes -= txn->bytes;
     buf_done(&txn->reply);
     buf_done(&txn->released);
+    buf_done(&txn->journal);
     replaced_rows_destroy(txn->replaced);
     if (txn->heir)
         *txn->heir = txn->arena;

@@ -159,6 +159,12 @@ struct lock_txn {
     bool discards;        /* an heir that rolls back */
     uint32_t parked_anchor;
     struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */
+    /* Lets a rollback visit only the holders that changed since its savepoint. The journal starts
+     * with the first rollback, and covers the savepoints from journal_from on (0: none). */
+    struct buf journal;
+    uint32_t journal_from;
+    /* The last sequence number with a write that a rollback cannot remove from the leader. */
+    uint32_t lasting_seq;
     struct replaced_rows *replaced; /* keys that it deleted and inserted again; may be NULL */
     bool moved_rows;                /* it has changed the key of some row */
     struct list_node spill_link; /* of table->spilled, when it has one */
@@ -269,7 +275,8 @@ void lock_waits_fail(struct lock_table *table, struct lock_txn *txn, int code);
 /* Gives one lock back that carries no value (a row that turned out not to be there). */
 void lock_release(struct lock_table *table, struct lock_txn *txn, struct lock_row *row);
 /* The locks, with their values, that statements with a seq in from..to took; `to` is the last one.
- * Those in the side tablet too. */
+ * Those in the side tablet too. Afterwards no write from `from` on is left, unless lasting_seq is
+ * at least `from`. */
 void lock_release_since(struct lock_table *table, struct lock_txn *txn, uint32_t from, uint32_t to);
 bool lock_was_released(const struct lock_txn *txn, uint32_t seq);
 /* The mode the transaction holds the row in, KV_LOCK_NONE if it does not. */

@@ -151,10 +151,12 @@ static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, st
     int code = need_tablet(s, (uint16_t)buf_take_varint(&first), err); /* its table's lock */
     if (code || s->result->status != TXN_OK)
         return code;
-    if (txn_claim_begin(c, s->txn, in, left))
+    if (txn_claim_begin(c, s->txn, in, left)) {
         s->claimed = c->rows;
-    else
+        s->txn->lasting_seq = s->call->seq;
+    } else {
         s->unclaimed = UNCLAIMED_TIMES * (rows_min - 1);
+    }
     return 0;
 }
 
@@ -354,6 +356,7 @@ static void note_reinsert(struct serving *s, const struct lock_row *row, struct 
         return; /* The deletion was spilled, and the row may live on under another key. */
     struct replaced_row replaced = {call->seq, deletion ? deletion->len : 0,
                                     deletion ? deletion->data : NULL};
+    s->txn->lasting_seq = call->seq;
     replaced_rows_add(&s->txn->replaced, key, replaced, call->voided, call->n_void);
 }
 

@@ -124,6 +124,7 @@ int txn_spill(struct task *task, struct txn_group *g, const struct txn_call *cal
     assert(s.txn->phase == LOCK_ACTIVE && !s.txn->spilling);
     s.incarnation = s.txn->incarnation;
     s.txn->spilling = true;
+    s.txn->lasting_seq = call->seq;
     s.txn->heir = &s.heir;
     arena_init(&s.heir, NULL);
     if (!s.txn->spill) {

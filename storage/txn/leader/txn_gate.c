@@ -288,6 +288,8 @@ int txn_eval_unlock(struct task *task, struct txn_group *g, const struct txn_cal
         return code;
     lock_release_since(&g->locks, txn, since, call->seq);
     answer_number(g, &call->txn, result);
+    if (call->flags & TXN_CALL_ASKS_REMOVED)
+        buf_put_u8(&result->body, txn->lasting_seq < since);
     return 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/key.h"
+#include "storage/kv_savepoint.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/txn_parked.h"
@@ -330,6 +331,33 @@ static void check_many_rollbacks(struct fixture *f)
     rt_ok(kv_commit(f->task, txn, NULL, &err), &err);
 }
 
+/* Each rollback is followed by a write that stays, so no two rolled-back ranges can be merged. */
+static void check_rollbacks_forgotten(struct fixture *f)
+{
+    enum { ROUNDS = 200 };
+    if (f->c.spill_bytes)
+        return;
+    const char *before = read_now(f, 0);
+    struct kv_txn *txn = begin(f, f->c.n - 1, KV_READ_COMMITTED);
+    uint32_t outer = kv_savepoint(txn), inner = 0;
+    for (int64_t i = 1; i <= ROUNDS; i++) {
+        statement(f, txn);
+        write_row(f, txn, KV_PUT, 1, i);
+        inner = kv_savepoint(txn);
+        write_row(f, txn, KV_PUT, 1, -i);
+        write_row(f, txn, KV_INSERT, 100 + i, i);
+        rt_ok(kv_rollback_to(f->task, txn, inner, &err), &err);
+        kv_unlock_since(f->task, txn, inner);
+    }
+    struct kv_read read = statement(f, txn);
+    rt_check(read.n_void == 0 && kv_is_rolled_back(txn, inner) && !kv_is_rolled_back(txn, outer));
+    expect(read_text(f, 0, txn, &read, false), "1:200 2:20 4:40 5:50 6:60 ");
+    rt_ok(kv_rollback_to(f->task, txn, outer, &err), &err);
+    kv_unlock_since(f->task, txn, outer);
+    rt_ok(kv_commit(f->task, txn, NULL, &err), &err);
+    expect(read_now(f, 0), before);
+}
+
 struct crossing {
     struct fixture *f;
     int node;
@@ -491,6 +519,7 @@ static void run_all(struct task *task, void *arg)
     check_cancelled_wait(&f);
     check_late_rollback(&f);
     check_many_rollbacks(&f);
+    check_rollbacks_forgotten(&f);
     check_one_request_at_a_time(&f);
     check_deadlock(&f);
     check_deadlock_number(&f);

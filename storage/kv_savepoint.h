@@ -1,0 +1,11 @@
+/* kv_savepoint.h: which statements of a transaction were rolled back. */
+#ifndef CAIRN_STORAGE_KV_SAVEPOINT_H
+#define CAIRN_STORAGE_KV_SAVEPOINT_H
+
+#include "storage/kv.h"
+
+/* Returns whether kv_rollback_to has undone the statement or savepoint with this sequence number.
+ * The ranges of a struct kv_read do not tell, because they omit ranges without remaining writes. */
+bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq);
+
+#endif
