@@ -102,6 +102,7 @@ static void add_stream(struct kv_scan *scan, uint16_t shard, const uint32_t *ord
         .with_span = spec->with_span,
         .reverse = spec->reverse,
         .shard = shard,
+        .rows_wanted = s->limit <= BATCH_ROWS ? (uint32_t)s->limit : 0,
     };
     if (add_spans(scan, s, order))
         scan->n_streams++;

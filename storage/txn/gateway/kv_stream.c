@@ -100,6 +100,17 @@ static int next_local(struct task *task, struct kv_stream *s, uint32_t rows_max,
                       bool *left, struct err *err)
 {
     enum kv_retry retry;
+    if (txn_scan_is_partial(s->local)) {
+        uint32_t rows_left = s->spec.rows_wanted - (uint32_t)s->given;
+        *left = !rows_left;
+        if (*left) { /* The limit was only a hint. The rest is read by requests. */
+            close_local(s);
+            s->skip = s->given;
+            s->limit = 0;
+            return 0;
+        }
+        rows_max = rows_left < rows_max ? rows_left : rows_max;
+    }
     int code = txn_scan_next(task, s->local, rows_max, out, &retry, err);
     *left = lsm_is_unreadable(code) && leave_damaged(task, s);
     if (*left)

@@ -2,8 +2,10 @@
 #include <assert.h>
 
 #include "base/buf.h"
+#include "base/optimization.h"
 #include "storage/kv_level.h"
 #include "storage/kv_row.h"
+#include "storage/kv_unflushed.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 /* ---- rows to groups ------------------------------------------------------------------------- */
@@ -229,6 +231,46 @@ static int check_writable(struct kv_txn *txn, struct err *err)
     return err_set(err, ERR_READ_ONLY_SQL_TRANSACTION, "cannot write in a read-only transaction");
 }
 
+/* Counts the rows of a write that succeeded for kv_uncommitted_est. A rollback is ignored. */
+static void note_growth(const struct share_work *work)
+{
+    enum { COLUMN_BYTES = 8 };
+    const struct kv_write *write = work->write;
+    struct kv_growth *all = work->txn->growth, *growth = all;
+    if (write->schema->id != write->schema->home || write->op == KV_PUT)
+        return;
+    for (size_t i = 0; i < sizeof work->txn->growth / sizeof *all; i++)
+        if (growth->table != write->schema->id &&
+            (all[i].table == write->schema->id || all[i].rows < growth->rows))
+            growth = &all[i];
+    uint64_t n = 0;
+    for (uint32_t i = 0; i < write->n_rows; i++)
+        n += work->results[i] == KV_ROW_OK;
+    if (write->op == KV_INSERT && growth->table != write->schema->id) {
+        uint64_t bytes = weigh_rows(work, &(uint32_t){0}, 1) + COLUMN_BYTES * work->values.n;
+        *growth = (struct kv_growth){write->schema->id, n, (uint32_t)bytes};
+    } else if (write->op == KV_INSERT) {
+        growth->rows += n;
+    } else if (growth->table == write->schema->id) {
+        growth->rows -= n < growth->rows ? n : growth->rows;
+    }
+}
+
+void kv_uncommitted_est(const struct kv_txn *txn, const struct kv_schema *schema, uint64_t *rows,
+                        uint64_t *bytes)
+{
+    enum { INDEX_ROW_BYTES = 24 };
+    *rows = *bytes = 0;
+    for (size_t i = 0; txn && i < sizeof txn->growth / sizeof *txn->growth; i++) {
+        const struct kv_growth *growth = &txn->growth[i];
+        if (growth->table != schema->home ||
+            growth->rows < (uint64_t)OPTIMIZATION(own_rows_for_planning))
+            continue;
+        *rows = growth->rows;
+        *bytes = *rows * (schema->id == schema->home ? growth->row_bytes : INDEX_ROW_BYTES);
+    }
+}
+
 static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                       uint8_t flags, uint8_t *results, struct err *err)
 {
@@ -250,6 +292,8 @@ static int write_rows(struct task *task, struct kv_txn *txn, const struct kv_wri
     work.values = kv_row_columns(write->schema, has_values(write) ? write->columns : NULL, &arena);
     if (!code)
         code = do_shares(task, &work, &shares, err);
+    if (!code)
+        note_growth(&work);
     arena_done(&arena);
     return code;
 }

@@ -148,6 +148,13 @@ struct kv_private {
     const struct kv_schema *schema;
 };
 
+/* The rows that a transaction has inserted into a table, less those it has deleted. */
+struct kv_growth {
+    storage_id table;
+    uint64_t rows;
+    uint32_t row_bytes;
+};
+
 struct kv_txn {
     struct kv *kv;
     struct kv_core *core;
@@ -194,6 +201,7 @@ struct kv_txn {
     struct kv_private *privates;
     struct temp_storage *temps; /* that it has changed */
     uint64_t written;           /* kv_txn_table_bit of each table that it has written rows to */
+    struct kv_growth growth[8]; /* of the tables that have grown most */
     struct kv_gate *gates;
     struct buf named;        /* by the last kv_stmt_begin: as the body of TXN_OP_OPEN */
     struct buf named_groups; /* u32 each */

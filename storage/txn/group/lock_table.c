@@ -122,6 +122,17 @@ struct lock_row *lock_table_seek(const struct lock_table *table, uint64_t storag
     return space && space->count ? find_place(space, key, key_len) : NULL;
 }
 
+struct lock_row *lock_table_seek_before(const struct lock_table *table, uint64_t storage,
+                                        uint16_t shard, const void *key, uint32_t key_len)
+{
+    struct lock_space *space = find_space(table, storage, shard);
+    struct lock_row *at = NULL, *row;
+    for (int level = LOCK_LEVELS - 1; space && level >= 0; level--)
+        while ((row = *link_behind(space, at, level)) && (!key || is_before(row, key, key_len)))
+            at = row;
+    return at;
+}
+
 struct lock_row *lock_table_find(const struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len)
 {

@@ -237,6 +237,9 @@ struct lock_row *lock_table_find(const struct lock_table *table, uint64_t storag
 /* First row with key >= key of the space, NULL when none; then lock_row_next. */
 struct lock_row *lock_table_seek(const struct lock_table *table, uint64_t storage, uint16_t shard,
                                  const void *key, uint32_t key_len);
+/* The last row with a key below `key` (NULL: the last of all), or NULL if there is none. */
+struct lock_row *lock_table_seek_before(const struct lock_table *table, uint64_t storage,
+                                        uint16_t shard, const void *key, uint32_t key_len);
 static inline struct lock_row *lock_row_next(const struct lock_row *row)
 {
     return row->next[0];

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_side.h"
@@ -37,6 +38,8 @@ struct txn_scan {
     bool all_points;
     struct own_row *own;
     uint32_t n_own, cap_own, at_own;
+    bool is_partial;
+    uint32_t lsm_rows; /* how many of the tablet's rows to fetch next for merging */
     struct side *sides;
     uint32_t n_sides;
     struct batch *pending; /* tablet rows being merged */
@@ -279,12 +282,69 @@ static void add_own(struct txn_scan *scan, const struct lock_row *row,
     };
 }
 
+/* Returns whether the scan will return this row of its own transaction. */
+static bool is_own_row_returned(struct txn_scan *scan, const struct own_row *own)
+{
+    const struct txn_scan_spec *spec = &scan->spec;
+    if (own->deleted || !spec->n_tests)
+        return !own->deleted;
+    if (!scan->values)
+        scan->values = arena_array(&scan->arena, struct datum, spec->schema->n_columns);
+    arena_reset(&scan->row_arena);
+    return kv_schema_row_decode(spec->schema, own->key, own->key_len, own->data, own->len,
+                                scan->values, &scan->row_arena) &&
+           kv_schema_tests_pass(spec->schema, spec->tests, spec->n_tests, scan->values);
+}
+
+/* Returns the row of the lock table that follows `row` (NULL: the first) in the scan's one span and
+ * in its direction, or NULL at the end. */
+static struct lock_row *step_in_span(struct txn_group *g, const struct txn_scan_spec *spec,
+                                     const struct lock_row *row)
+{
+    const struct kv_span *span = spec->spans;
+    if (!spec->reverse) {
+        struct lock_row *next = row ? lock_row_next(row)
+                                    : lock_table_seek(&g->locks, spec->schema->id, spec->shard,
+                                                      span->start, span->start_len);
+        return next && is_row_in_span(next, span) ? next : NULL;
+    }
+    struct lock_row *next =
+        lock_table_seek_before(&g->locks, spec->schema->id, spec->shard, row ? row->key : span->end,
+                               row ? row->key_len : span->end_len);
+    return next && key_compare(next->key, next->key_len, span->start, span->start_len) >= 0 ? next
+                                                                                            : NULL;
+}
+
+/* Copies own rows in the order of the scan until they alone are as many as the scan wants. */
+static void collect_first_own(struct txn_scan *scan, struct txn_group *g,
+                              const struct kv_read *read, const struct lock_txn *txn)
+{
+    uint32_t n_returned = 0;
+    for (struct lock_row *row = NULL; (row = step_in_span(g, &scan->spec, row));) {
+        scan->is_partial = n_returned == scan->spec.rows_wanted;
+        if (scan->is_partial)
+            return;
+        const struct lock_value *value =
+            row->writer == txn ? lock_value_seen(row, read->read_seq, read->voided, read->n_void)
+                               : NULL;
+        if (!value)
+            continue;
+        add_own(scan, row, value, 0);
+        n_returned += is_own_row_returned(scan, &scan->own[scan->n_own - 1]);
+    }
+}
+
 static void collect_own(struct txn_scan *scan, struct txn_group *g, const struct kv_read *read)
 {
     struct lock_txn *txn = lock_table_txn(&g->locks, &read->txn);
     const struct txn_scan_spec *spec = &scan->spec;
     if (!txn)
         return;
+    if (spec->rows_wanted && spec->n_spans == 1 && !scan->all_points &&
+        OPTIMIZATION(copy_first_own_rows)) {
+        collect_first_own(scan, g, read, txn);
+        return;
+    }
     for (uint32_t i = 0; i < spec->n_spans; i++) {
         const struct kv_span *span = &spec->spans[i];
         struct lock_row *row =
@@ -325,6 +385,8 @@ static struct txn_scan *create_scan(const struct txn_scan_spec *spec)
     arena_init(&scan->row_arena, NULL);
     scan->spec = *spec;
     scan->all_points = true;
+    scan->lsm_rows =
+        spec->rows_wanted && spec->rows_wanted < BATCH_ROWS ? spec->rows_wanted : BATCH_ROWS;
     for (uint32_t i = 0; i < spec->n_spans; i++)
         scan->all_points &= spec->spans[i].point;
     return scan;
@@ -615,6 +677,11 @@ void txn_scan_close(struct txn_scan *scan)
     free(scan);
 }
 
+bool txn_scan_is_partial(const struct txn_scan *scan)
+{
+    return scan->is_partial;
+}
+
 void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to)
 {
     if (scan->lsm)
@@ -829,9 +896,10 @@ static int fill_merged(struct task *task, struct merging *m, uint32_t rows, enum
     struct txn_scan *scan = m->scan;
     while (m->n < rows) {
         if (!scan->pending) {
-            int code = next_lsm_batch(task, scan, BATCH_ROWS, &scan->pending, retry, err);
+            int code = next_lsm_batch(task, scan, scan->lsm_rows, &scan->pending, retry, err);
             if (code)
                 return code;
+            scan->lsm_rows = scan->lsm_rows < BATCH_ROWS / 4 ? 4 * scan->lsm_rows : BATCH_ROWS;
             scan->pending_at = 0;
             for (uint32_t c = scan->spec.n_columns; scan->pending && c < scan->pending->n_cols; c++)
                 vec_flatten(&scan->pending->cols[c], scan->pending->sel, scan->pending->n_sel,

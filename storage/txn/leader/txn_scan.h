@@ -42,6 +42,7 @@ struct txn_scan_spec {
     uint32_t n_spans;
     bool with_key, with_span, reverse;
     uint16_t shard;
+    uint32_t rows_wanted; /* 0 = all. See txn_scan_is_partial. */
 };
 
 /* result->status OK: *out is open. ELSEWHERE, BUSY: nothing happened. */
@@ -51,6 +52,9 @@ int txn_scan_open(struct task *task, struct txn_group *g, const struct kv_read *
 /* *out NULL at the end. *retry: what to do after an error. */
 int txn_scan_next(struct task *task, struct txn_scan *scan, uint32_t rows_max, struct batch **out,
                   enum kv_retry *retry, struct err *err) MUST_CHECK;
+/* Returns whether only the first spec->rows_wanted rows may be read from the scan, because it has
+ * copied no more of the transaction's own rows than those need. */
+bool txn_scan_is_partial(const struct txn_scan *scan);
 void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to);
 void txn_scan_close(struct txn_scan *scan);
 

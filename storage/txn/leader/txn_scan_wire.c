@@ -268,6 +268,7 @@ int txn_scan_serve(struct task *task, struct txn_group *g, const struct txn_call
     result->status = TXN_OK;
     result->retry = KV_RETRY_NONE;
     int code = decode_request(call->body, call->body_len, &arena, &request, err);
+    request.spec.rows_wanted = request.rows_max;
     if (!code)
         code = txn_scan_open(task, g, &request.read, &request.spec, &scan, result, err);
     if (!code && result->status == TXN_OK) {
