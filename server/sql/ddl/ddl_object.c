@@ -13,6 +13,7 @@
 #include "server/sql/ddl/ddl_view_option.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
+#include "storage/kv_gates.h"
 #include "types/type/type.h"
 
 /* ---- views ---- */
@@ -301,10 +302,32 @@ int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *st
     return rc;
 }
 
+static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    struct catalog_view inside = *d->view;
+    struct buf schemas = {0};
+    const struct cat_object *obj;
+    uint32_t n = 0;
+    inside.db_oid = db_oid;
+    for (uint64_t at = 0; (obj = catalog_view_next(&inside, 0, &at));) {
+        if (obj->db_oid != db_oid || !obj->relation || obj->relation->kind != 'r' ||
+            !obj->relation->schema)
+            continue;
+        buf_put(&schemas, &obj->relation->schema, sizeof obj->relation->schema);
+        n++;
+    }
+    int rc = kv_gates_close(d->task, d->txn, (const struct kv_schema *const *)schemas.data, n,
+                            KV_ACCESS_EXCLUSIVE, err);
+    buf_done(&schemas);
+    return rc;
+}
+
 /* Everything of a database, seen as from inside it. */
 static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
 {
     uint64_t at = 0;
+    if (lock_contents(d, db_oid, err))
+        return err->code;
     for (;;) {
         struct catalog_view inside = *d->view; /* each step changes it */
         inside.db_oid = db_oid;

@@ -35,7 +35,9 @@
  *     UNLOCK   savepoint (u32): locks taken since go; the number of its table locks (u64), if it
  *              has one. Answer: as GATE, or nothing
  *     GATE     table (varint) mode wait (u8) number (u64) of those it has, 0: none: a strong table
- *              lock. Answer: the number (u64) of all that the transaction has in the group
+ *              lock. Answer: the number (u64) of all that the transaction has in the group.
+ *              Further tables (varints) may follow. A leader that has locked these too, which
+ *              earlier releases do not, adds one byte to its answer
  *     DRAIN    table (varint) version (u32). Answered when nobody is left who wrote under an older
  *              version
  *     GATE_WAIT   as OPEN; answered when they let that pass

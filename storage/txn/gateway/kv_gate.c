@@ -2,6 +2,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/mem.h"
+#include "base/optimization.h"
+#include "storage/kv_gates.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 static int compare_groups(const void *a, const void *b)
@@ -29,24 +32,44 @@ static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, 
 
 bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
 {
-    for (const struct kv_gate *gate = txn->gates; gate; gate = gate->next)
-        if (gate->storage == storage && lock_tables_include(gate->mode, mode))
-            return true;
-    return false;
+    const struct kv_gate *gate = intmap_get(&txn->gates_by_table, storage);
+    while (gate && !lock_tables_include(gate->mode, mode))
+        gate = gate->other;
+    return gate != NULL;
 }
 
+static void remember_gate(struct kv_txn *txn, storage_id table, uint8_t mode)
+{
+    struct kv_gate *gate = arena_new(&txn->arena, struct kv_gate);
+    *gate = (struct kv_gate){txn->gates, intmap_get(&txn->gates_by_table, table), table, txn->seq,
+                             mode};
+    txn->gates = gate;
+    intmap_put(&txn->gates_by_table, table, gate);
+}
+
+static bool needs_gate(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
+{
+    return !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->home) &&
+           !kv_gate_held(txn, schema->home, mode);
+}
+
+/* `more` lists further tables and may be NULL. It is emptied if the leader has locked them too. */
 static int close_gate(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *what,
-                      struct err *err)
+                      struct buf *more, struct err *err)
 {
     struct txn_result result = {0};
     struct buf body = {0};
     kv_txn_part(txn, group)->gated = true;
     buf_put(&body, what->data, what->len);
     buf_put_le64(&body, kv_txn_part(txn, group)->gate);
+    if (more)
+        buf_put(&body, more->data, more->len);
     int code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE, 0, &body, NULL,
                               &result, err);
     buf_done(&body);
-    if (!code && result.body.len != 8)
+    if (!code && more && result.body.len == 9)
+        buf_reset(more);
+    else if (!code && result.body.len != 8)
         code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a table lock is malformed");
     if (!code)
         kv_txn_part(txn, group)->gate = load_le64(result.body.data);
@@ -88,8 +111,7 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
     assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
     txn->retry = KV_RETRY_NONE;
-    if (kv_is_temp(schema->id) || kv_txn_private(txn, schema->home) ||
-        kv_gate_held(txn, schema->home, mode))
+    if (!needs_gate(txn, schema, mode))
         return 0;
     int code = strong ? kv_gates_known(txn->kv, err) : 0;
     uint32_t n = list_groups(txn, schema, groups);
@@ -100,17 +122,63 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     else
         txn->seq++; /* what is taken while it waits goes by this number */
     for (uint32_t i = 0; i < n && !code; i++)
-        code = strong ? close_gate(task, txn, groups[i], &body, err)
+        code = strong ? close_gate(task, txn, groups[i], &body, NULL, err)
                       : pass_gate(task, txn, groups[i], &body, wait, err);
     buf_done(&body);
     if (code || !strong)
         return code;
-    struct kv_gate *gate = arena_new(&txn->arena, struct kv_gate);
     for (uint32_t i = 0; i < n; i++)
         assert(kv_txn_part(txn, groups[i])->gate); /* S16: COMMIT can name them all */
-    *gate = (struct kv_gate){txn->gates, schema->home, txn->seq, mode};
-    txn->gates = gate;
+    remember_gate(txn, schema->home, mode);
     return 0;
+}
+
+/* `tables` is a list of varints. A leader of an earlier release locks one table for each request. */
+static int close_gates(struct task *task, struct kv_txn *txn, uint32_t group,
+                       const struct buf *tables, uint8_t mode, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(tables->data, tables->len);
+    struct buf what = {0}, more = {0};
+    int code = 0;
+    for (bool first = true; !code && buf_reader_left(&in) && (first || more.len); first = false) {
+        buf_reset(&what);
+        buf_put_varint(&what, buf_take_varint(&in));
+        buf_put_u8(&what, mode);
+        buf_put_u8(&what, KV_WAIT);
+        if (first)
+            buf_put(&more, in.at, buf_reader_left(&in));
+        code = close_gate(task, txn, group, &what, first ? &more : NULL, err);
+    }
+    buf_done(&what);
+    buf_done(&more);
+    return code;
+}
+
+int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                   uint32_t n_schemas, uint8_t mode, struct err *err)
+{
+    assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
+    uint32_t groups[TXN_GROUP_ID_MAX + 1];
+    txn->retry = KV_RETRY_NONE;
+    int code = n_schemas ? kv_gates_known(txn->kv, err) : 0;
+    for (uint32_t i = 0; i < n_schemas && !code; i++) {
+        if (!OPTIMIZATION(table_locks_together))
+            code = kv_gate_close(task, txn, schemas[i], mode, KV_WAIT, err);
+        uint32_t n = needs_gate(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
+        while (n--)
+            buf_put_varint(&tables[groups[n]], schemas[i]->home);
+    }
+    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++) {
+        if (!code)
+            code = close_gates(task, txn, group, &tables[group], mode, err);
+        buf_done(&tables[group]);
+    }
+    free(tables);
+    for (uint32_t i = 0; i < n_schemas && !code; i++)
+        if (needs_gate(txn, schemas[i], mode))
+            remember_gate(txn, schemas[i]->home, mode);
+    return code;
 }
 
 int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
@@ -146,10 +214,10 @@ int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema 
 
 void kv_gates_forget(struct kv_txn *txn, uint32_t since)
 {
-    struct kv_gate **at = &txn->gates;
-    while (*at)
-        if ((*at)->seq >= since)
-            *at = (*at)->next;
+    for (struct kv_gate *gate; (gate = txn->gates) && gate->seq >= since; txn->gates = gate->next) {
+        if (gate->other)
+            intmap_put(&txn->gates_by_table, gate->storage, gate->other);
         else
-            at = &(*at)->next;
+            intmap_remove(&txn->gates_by_table, gate->storage);
+    }
 }

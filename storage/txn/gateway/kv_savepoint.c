@@ -86,10 +86,12 @@ int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, st
             code = kv_bulk_void(task, txn, p, err);
         if (p->bulk_seq >= savepoint)
             p->bulk_seq = 0;
-        if (p->created_seq >= savepoint)
+        if (p->created_seq >= savepoint) {
+            intmap_remove(&txn->privates_by_id, p->id);
             *at = p->next;
-        else
+        } else {
             at = &p->next;
+        }
     }
     return code;
 }

@@ -12,6 +12,8 @@ struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)
     struct kv_core *core = kv->cores[core_running()->index];
     struct kv_txn *txn = mem_zalloc(1, sizeof *txn);
     arena_init(&txn->arena, NULL);
+    intmap_init(&txn->gates_by_table);
+    intmap_init(&txn->privates_by_id);
     txn->kv = kv;
     txn->core = core;
     txn->options = *options;
@@ -50,6 +52,8 @@ void kv_txn_free(struct kv_txn *txn)
         txn->next_of_client->link_of_client = txn->link_of_client;
     intmap_remove(&txn->core->txns, txn->id.number);
     list_remove(&txn->link);
+    intmap_done(&txn->gates_by_table);
+    intmap_done(&txn->privates_by_id);
     buf_done(&txn->rolled_back);
     buf_done(&txn->named);
     buf_done(&txn->named_groups);
@@ -200,10 +204,7 @@ int kv_txn_request(struct task *task, struct kv_txn *txn, struct kv_part *part, 
 
 struct kv_private *kv_txn_private(const struct kv_txn *txn, storage_id id)
 {
-    struct kv_private *p = txn->privates;
-    while (p && p->id != id)
-        p = p->next;
-    return p;
+    return txn->privates ? intmap_get(&txn->privates_by_id, id) : NULL;
 }
 
 /* ---- statements ----------------------------------------------------------------------------- */

@@ -485,6 +485,7 @@ int kv_storage_create(struct task *task, struct kv_txn *txn, struct kv_schema *s
     p->schema = kv_schema_copy(schema, &txn->arena);
     p->next = txn->privates;
     txn->privates = p;
+    intmap_put(&txn->privates_by_id, p->id, p);
     return 0;
 }
 

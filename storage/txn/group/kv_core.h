@@ -132,7 +132,8 @@ struct kv_part {
 
 /* A table lock that was given. */
 struct kv_gate {
-    struct kv_gate *next;
+    struct kv_gate *next;  /* the one that was given before */
+    struct kv_gate *other; /* the one that was given before on the same table */
     storage_id storage;
     uint32_t seq;
     uint8_t mode;
@@ -203,6 +204,8 @@ struct kv_txn {
     uint64_t written;           /* kv_txn_table_bit of each table that it has written rows to */
     struct kv_growth growth[8]; /* of the tables that have grown most */
     struct kv_gate *gates;
+    struct intmap gates_by_table; /* the last struct kv_gate of each */
+    struct intmap privates_by_id;
     struct buf named;        /* by the last kv_stmt_begin: as the body of TXN_OP_OPEN */
     struct buf named_groups; /* u32 each */
     struct list_node link;   /* of the core's */

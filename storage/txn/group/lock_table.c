@@ -308,6 +308,8 @@ static void add_holder(struct lock_table *table, struct lock_txn *txn, struct lo
     holder->mode = mode;
     holder->weaker = NULL;
     holder->seq = txn->seq;
+    if (is_table_row(row) && txn->seq > txn->table_lock_seq)
+        txn->table_lock_seq = txn->seq;
     add_to_journal(holder, txn->seq);
     list_push_back(&row->holders, &holder->row_link);
     list_push_back(&txn->holders, &holder->txn_link);

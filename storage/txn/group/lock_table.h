@@ -165,6 +165,7 @@ struct lock_txn {
     uint32_t journal_from;
     /* The last sequence number with a write that a rollback cannot remove from the leader. */
     uint32_t lasting_seq;
+    uint32_t table_lock_seq; /* No table lock was taken with a higher sequence number. */
     struct replaced_rows *replaced; /* keys that it deleted and inserted again; may be NULL */
     bool moved_rows;                /* it has changed the key of some row */
     struct list_node spill_link; /* of table->spilled, when it has one */

@@ -25,6 +25,8 @@ static bool is_given_back(const struct lock_holder *h, uint32_t since, uint32_t 
 
 static bool has_gates_since(const struct lock_txn *txn, uint32_t since, uint32_t to)
 {
+    if (txn->table_lock_seq < since)
+        return false;
     list_each(struct lock_holder, h, &txn->holders,
               txn_link) if (is_gate(h) && is_given_back(h, since, to)) return true;
     return false;
@@ -174,14 +176,23 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
     struct lock_txn *txn;
     if (in.bad || mode < KV_SHARE_UPDATE_EXCLUSIVE || mode > KV_ACCESS_EXCLUSIVE)
         return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
+    bool several = buf_reader_left(&in) > 0;
     int code = take_place(task, g, call, storage, mode, wait, &txn, result, err);
+    uint64_t incarnation = txn ? txn->incarnation : 0;
+    while (!code && txn && buf_reader_left(&in)) {
+        storage = buf_take_varint(&in);
+        if (in.bad)
+            return err_set(err, ERR_PROTOCOL_VIOLATION, "request for a table lock is malformed");
+        code = take_place(task, g, call, storage, mode, wait, &txn, result, err);
+        assert(!txn || txn->incarnation == incarnation); /* A wait fails if the locks are lost. */
+    }
     if (code || !txn)
         return code;
     if (txn->dropping) /* since it began to wait */
         return txn_fail_locks_lost(result, err);
     assert(stands_alone(g, txn, storage, mode) || g->kv->faults);
     assert(mode < KV_SHARE || has_no_writers(g, txn, storage) || g->kv->faults); /* S6 */
-    if (is_recorded(g, &txn->id, storage, mode))
+    if (!several && is_recorded(g, &txn->id, storage, mode))
         code = 0;
     else if (known && known != txn_state_gates(g->group, &txn->id, NULL))
         code = txn_fail_locks_lost(result, err); /* the new one must not stand for them (S16) */
@@ -191,6 +202,8 @@ int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call 
            !lock_table_txn(&g->locks, &call->txn) || g->kv->faults); /* S7 */
     if (!code)
         answer_number(g, &call->txn, result);
+    if (!code && several && result->status == TXN_OK)
+        buf_put_u8(&result->body, 1);
     return code;
 }
 
