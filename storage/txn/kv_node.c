@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/txn_group.h"
@@ -138,7 +139,8 @@ int kv_node_create(const struct kv_node_config *config, struct kv **out, struct 
     kv->self = config->self;
     kv->faults = config->faults;
     kv->lock_bytes_max = config->lock_bytes_max ? config->lock_bytes_max : UINT64_C(256) << 20;
-    kv->spill_bytes = config->spill_bytes ? config->spill_bytes : UINT64_C(2) << 20;
+    kv->spill_bytes =
+        config->spill_bytes ? config->spill_bytes : (uint64_t)OPTIMIZATION(transaction_spill_bytes);
     kv->retention_us = config->retention_us ? config->retention_us : 5000000;
     kv->recover_ns = config->recover_us ? config->recover_us * 1000 : 200 * TXN_MS;
     kv->recover_unasked = config->recover_unasked;

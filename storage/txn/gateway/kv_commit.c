@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/txn/gateway/kv_certify.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------
@@ -42,6 +43,7 @@ struct commit {
     struct kv_part **parts;
     uint32_t *groups;
     struct prepare *prepares;
+    bool forces_stale; /* the next request to the last group names a wrong generation */
     bool sent;       /* something may have reached a log */
     uint8_t outcome; /* TXN_COMMITTED, TXN_ABORTED; TXN_NONE while open */
     hlc_time ts;
@@ -64,6 +66,8 @@ static void encode_body(const struct commit *c, const struct kv_part *part, stru
     buf_put_le32(body, (at_anchor ? TXN_AT_ANCHOR : 0) | (c->txn->drops ? TXN_FREES : 0) |
                            (part->gated ? TXN_GATES : 0));
     uint32_t heard = atomic_load(&c->txn->kv->generations[part->group]);
+    if (c->forces_stale && part == c->parts[c->n - 1])
+        heard = UINT32_MAX;
     buf_put_le32(body, heard ? heard : 1);
     buf_put_le32(body, c->epoch);
     buf_put_le16(body, (uint16_t)(at_anchor ? c->n : 0));
@@ -89,9 +93,10 @@ static int send_commit(struct task *task, struct commit *c, struct kv_part *part
     call.deadline_ns = c->deadline_ns;
     call.body = body.data;
     call.body_len = body.len;
-    do {
+    int repeats = (int)OPTIMIZATION(commit_repeated);
+    do { /* A repeat is answered from the first. */
         code = txn_send(task, c->txn->kv, &call, true, &result, err);
-    } while (!code && result.status == TXN_UNSURE); /* a repeat is answered from the first */
+    } while (!code && (result.status == TXN_UNSURE || repeats-- > 0));
     *status = code ? TXN_FAILED : result.status;
     if (!code && result.status == TXN_OK &&
         !txn_answer_decode(result.body.data, result.body.len, answer))
@@ -155,6 +160,7 @@ static void commit_one(struct task *task, struct commit *c)
     for (uint32_t tries = 0; tries < 4; tries++) {
         uint8_t status;
         int code = send_commit(task, c, part, TXN_OP_COMMIT, &status, &answer, &err);
+        c->forces_stale = false;
         if (!code && status == TXN_OK) {
             if (answer.verdict == TXN_STALE) {
                 atomic_store(&c->txn->kv->generations[part->group], answer.generation);
@@ -233,6 +239,7 @@ static void commit_many(struct task *task, struct commit *c)
         c->prepares[i] = (struct prepare){.c = c, .part = c->parts[i]};
     do {
         prepare_all(task, c);
+        c->forces_stale = false;
         got = judge_prepares(c, &ts);
     } while (got == SOME_STALE && c->epoch++ < 5);
     if (got == ALL_PREPARED)
@@ -260,7 +267,9 @@ static void list_parts(struct commit *c)
     struct kv_txn *txn = c->txn;
     c->parts = arena_array(&txn->arena, struct kv_part *, txn->n_parts);
     c->groups = arena_array(&txn->arena, uint32_t, txn->n_parts);
-    c->prepares = arena_array(&txn->arena, struct prepare, txn->n_parts > 1 ? txn->n_parts : 0);
+    c->prepares =
+        arena_array(&txn->arena, struct prepare,
+                    txn->n_parts > 1 || !OPTIMIZATION(one_entry_commit) ? txn->n_parts : 0);
     for (uint32_t i = 0; i < txn->n_parts; i++) {
         struct kv_part *part = &txn->parts[i];
         if ((!part->incarnation && !part->gate) ||
@@ -373,7 +382,7 @@ static int fail_commit(struct commit *c, struct err *err)
 static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, struct err *err)
 {
     struct kv_core *core = txn->core;
-    struct commit c = {.txn = txn, .epoch = 1};
+    struct commit c = {.txn = txn, .epoch = 1, .forces_stale = OPTIMIZATION(commit_staged_again)};
     int code = 0;
     if (!has_to_decide(txn)) /* locks alone leave nothing to decide */
         return release_locks(task, txn, NULL, true) ? 0 : fail_locks_lost(err);
@@ -387,7 +396,7 @@ static int commit(struct task *task, struct kv_txn *txn, hlc_time *commit_ts, st
     c.session = take_slot(core);
     c.deadline_ns = env_mono_ns(txn->kv->env) + TXN_COMMIT_NS;
     task_mask(task); /* once sent, its fate is waited for */
-    if (c.n == 1)
+    if (c.n == 1 && OPTIMIZATION(one_entry_commit))
         commit_one(task, &c);
     else
         commit_many(task, &c);

@@ -3,13 +3,12 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/kv_history.h"
 #include "storage/kv_spread.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 static_assert((int)KV_GROUP_FIRST == (int)PLACE_DATA_GROUP_FIRST, "one numbering of groups");
-
-enum { SEND_BYTES = 192 * 1024 }; /* applied in one turn: commits of the group wait behind it */
 
 uint32_t kv_spread_groups(struct kv *kv)
 {
@@ -55,7 +54,8 @@ static int pass_on(struct round *r, const struct history_version *v, struct err 
     buf_put_varint(&bulk->body, shard);
     buf_put_sized(&bulk->body, v->key, v->key_len);
     buf_put_sized(&bulk->body, v->row, v->row_len);
-    return bulk->body.len >= SEND_BYTES ? send_rows(r, bulk, err) : 0;
+    return bulk->body.len >= (size_t)OPTIMIZATION(reshard_entry_bytes) ? send_rows(r, bulk, err)
+                                                                       : 0;
 }
 
 /* Of each key the first version, which is its newest; the others may follow on the next page. */

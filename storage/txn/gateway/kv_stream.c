@@ -1,5 +1,6 @@
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -40,7 +41,7 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
     struct kv *kv = s->scan->kv;
     struct txn_group *g = txn_local_group(kv, s->group);
     *opened = false;
-    if (!g || !g->leading)
+    if (!g || !g->leading || !OPTIMIZATION(local_scan))
         return 0;
     struct local_open o = {.stream = s, .g = g};
     struct core *core = store_group_core(kv->store, s->group);

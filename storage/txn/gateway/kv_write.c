@@ -203,15 +203,14 @@ static uint64_t weigh_rows(const struct share_work *work, const uint32_t *rows, 
 static int write_share(struct task *task, const struct share_work *work, const struct share *share,
                        struct err *err)
 {
-    enum { SLICE_BYTES = 8 << 20 };
     struct share slice = {.group = share->group, .rows = share->rows, .shards = share->shards};
     uint64_t bytes = 0;
-    if (weigh_rows(work, share->rows, share->n) <= SLICE_BYTES)
+    if (weigh_rows(work, share->rows, share->n) <= (uint64_t)OPTIMIZATION(write_request_bytes))
         return write_slice(task, work, share, err);
     for (uint32_t i = 0; i < share->n; i++) {
         uint64_t more = weigh_rows(work, share->rows + i, 1);
         int code = kv_check_row_size(more, err);
-        if (!code && slice.n && bytes + more > SLICE_BYTES) {
+        if (!code && slice.n && bytes + more > (uint64_t)OPTIMIZATION(write_request_bytes)) {
             code = write_slice(task, work, &slice, err);
             slice = (struct share){share->group, 0, share->rows + i, share->shards + i};
             bytes = 0;
@@ -306,7 +305,7 @@ int kv_write(struct task *task, struct kv_txn *txn, const struct kv_write *write
 
 bool kv_may_write_unchanged(const struct kv_txn *txn, const struct kv_read *read)
 {
-    return store_level(txn->kv->store) >= KV_LEVEL_GRANTS &&
+    return OPTIMIZATION(write_while_locking) && store_level(txn->kv->store) >= KV_LEVEL_GRANTS &&
            read->isolation == txn->options.isolation &&
            (read->isolation == KV_READ_COMMITTED || read->read_ts == txn->read_ts);
 }

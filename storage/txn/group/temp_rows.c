@@ -3,13 +3,14 @@
 #include <assert.h>
 
 #include "base/core.h"
+#include "base/optimization.h"
 #include "storage/kv_row.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/lsm/lsm_temp.h"
 #include "storage/txn/entry/row_size.h"
 
-enum { SEQ_SHIFT = 16, RECENT_BYTES_MAX = 64 * 1024, RECENT_TAIL = 12, TICK_ROW = 3 };
+enum { SEQ_SHIFT = 16, RECENT_TAIL = 12, TICK_ROW = 3 };
 
 /* ---- forms ---- */
 
@@ -197,7 +198,7 @@ static hlc_time stamp(struct temp_rows *r, const struct bytes_view *key, uint32_
     }
     r->first_ts = r->first_ts ? r->first_ts : ts;
     r->last_ts = ts;
-    if (r->recent.len + key->len > RECENT_BYTES_MAX) {
+    if (r->recent.len + key->len > (size_t)OPTIMIZATION(temporary_recent_key_bytes)) {
         buf_reset(&r->recent);
         r->recent_from = ts + 1;
         return ts;

@@ -33,7 +33,7 @@
 #include "storage/txn/group/read_cache.h"
 #include "storage/txn/group/serial_table.h"
 
-enum { TXN_OUTCOMES = 4096, TXN_OPEN_PENDING = 64 };
+enum { TXN_OUTCOMES = 4096 };
 
 /* Outcome of a prepared transaction, as resolved under this leadership. */
 struct txn_outcome {

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_fault.h"
@@ -19,7 +20,7 @@
 #include "storage/txn/group/txn_side.h"
 
 /* An entry of this size is applied in one turn of the core. */
-enum { SETTLE_ENTRY_BYTES = 224 * 1024, SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };
+enum { SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };
 
 struct settling {
     struct txn_group *g;
@@ -73,7 +74,8 @@ static int put_rows(struct task *task, const struct source *from, struct buf *co
     const struct txn_spill_found *row;
     int code = 0;
     *n = 0;
-    while (!(code = find_row(task, from, &row, err)) && row && command->len < SETTLE_ENTRY_BYTES) {
+    while (!(code = find_row(task, from, &row, err)) && row &&
+           command->len < (size_t)OPTIMIZATION(spill_entry_bytes)) {
         assert(row->op == LOCK_OP_PUT || row->op == LOCK_OP_DELETE);
         txn_item_put(command, &(struct txn_item){.storage = row->storage,
                                                  .shard = row->shard,

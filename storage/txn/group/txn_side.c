@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/kv_level.h"
 #include "storage/tablet/store.h"
 #include "storage/txn/entry/txn_spill.h"
@@ -34,7 +35,8 @@ void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn
     if (!txn->spill_batches || !find_held(g, txn, &e->held))
         e->held = (struct txn_held){.storage = txn->spill};
     txn_annexes_copy(&e->held, &e->annexes);
-    bool may_annex = store_level(g->kv->store) >= KV_LEVEL_LARGE;
+    bool may_annex =
+        store_level(g->kv->store) >= KV_LEVEL_LARGE && OPTIMIZATION(ingest_spilled_files);
     txn_command_begin(&e->command,
                       &(struct txn_command){.kind = TXN_SPILL,
                                             .flags = may_annex ? TXN_ANNEXES : 0,

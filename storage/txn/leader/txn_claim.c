@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/sort.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_side.h"
@@ -12,7 +13,6 @@
 enum {
     CLAIM_BYTES = 512 * 1024,
     CLAIM_ROW_BYTES = 8 * 1024,
-    CLAIM_ROWS = 4 * BATCH_ROWS,
     CLAIM_UNORDERED_ROWS = BATCH_ROWS,
     CLAIM_LOOKUPS = 1024,
     SPILL_BYTES_A_ROW = 32 * 1024, /* 64 rows where a transaction spills at 2 MiB */
@@ -61,7 +61,9 @@ uint8_t txn_claim_mode(const struct txn_claim *c, uint64_t storage, uint16_t sha
 static void take_rows(struct txn_claim *c, struct buf_reader in, uint64_t left)
 {
     if (!c->rows) {
-        c->cap = left < CLAIM_ROWS ? (uint32_t)left : CLAIM_ROWS;
+        c->cap = left < (uint32_t)OPTIMIZATION(spill_direct_rows)
+                     ? (uint32_t)left
+                     : (uint32_t)OPTIMIZATION(spill_direct_rows);
         c->rows = mem_alloc(c->cap * sizeof *c->rows);
         c->sorted = mem_alloc(c->cap * sizeof(struct txn_claim_row *));
     }

@@ -1,6 +1,7 @@
 /* The leader's answers, by the kind of the request; here those that need no rows. */
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/leader/txn_claim.h"
 #include "storage/txn/leader/txn_park.h"
 #include "storage/txn/leader/txn_serial.h"
@@ -68,7 +69,9 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || txn->settling)
             continue;
-        if (++n > TXN_OPEN_PENDING) { /* too many to name: the group does not count as opened */
+        if (++n >
+            (uint32_t)OPTIMIZATION(
+                snapshot_pending_commits)) { /* too many to name: the group does not count as opened */
             buf_reset(&result->body);
             buf_put_u8(&result->body, 0);
             return 0;

@@ -1,6 +1,7 @@
 /* Rows of private storages: filling them past the lock table, and taking a filling back. */
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/leader/txn_leader.h"
 
 struct bulk_serving {
@@ -96,7 +97,7 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
     buf_take_varint(&in); /* the version is the schema's */
     uint64_t n = buf_take_varint(&in);
     const uint8_t *schema = buf_take_sized(&in, &schema_len);
-    s.all_new = call->op == TXN_OP_BULK && are_all_new(&s, in, n);
+    s.all_new = call->op == TXN_OP_BULK && OPTIMIZATION(bulk_sorted_keys) && are_all_new(&s, in, n);
     hashmap_init(&seen);
     buf_reserve(&command, call->body_len + call->body_len / 2);
     txn_command_begin(&command,
@@ -140,8 +141,6 @@ int txn_eval_bulk(struct task *task, struct txn_group *g, const struct txn_call 
 
 /* ---- taking bulk rows back ------------------------------------------------------------------ */
 
-enum { VOID_BYTES = 512 * 1024 };
-
 static void begin_void(const struct txn_call *call, struct txn_group *g, struct buf *command)
 {
     buf_reset(command);
@@ -182,7 +181,7 @@ static int void_shard(struct task *task, struct txn_group *g, const struct txn_c
         uint32_t n = 0;
         struct batch *batch = NULL;
         begin_void(call, g, &command);
-        while (command.len < VOID_BYTES &&
+        while (command.len < (size_t)OPTIMIZATION(bulk_rollback_entry_bytes) &&
                !(code = lsm_scan_next(task, scan, BATCH_ROWS, NULL, &batch, err)) && batch) {
             put_tombstones(batch, spec->schema->id, shard, &command);
             n += batch_count(batch);

@@ -1,6 +1,7 @@
 /* The leader's answers about rows: writing, locking, storage changes, bulk rows. */
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/leader/txn_claim.h"
 #include "storage/txn/leader/txn_serial.h"
 
@@ -145,7 +146,8 @@ static int claim_next(struct serving *s, struct buf_reader in, uint64_t left, st
             return code;
     }
     uint32_t rows_min = txn_claim_rows_min(s->g->kv);
-    if (!s->txn->spill_batches || !c->mode || left < rows_min || (s->unclaimed && s->unclaimed--))
+    if (!s->txn->spill_batches || !OPTIMIZATION(spill_directly) || !c->mode || left < rows_min ||
+        (s->unclaimed && s->unclaimed--))
         return 0;
     struct buf_reader first = in;
     int code = need_tablet(s, (uint16_t)buf_take_varint(&first), err); /* its table's lock */
@@ -463,8 +465,9 @@ static bool copy_ahead(struct serving *s, const uint8_t *data, size_t len)
 /* A new claim whose rows have no past that a write minds: write_row would take each as it is. */
 static bool is_claim_plain(const struct serving *s)
 {
-    return s->claimed && s->claimed == s->claim.rows && !s->claim.may_be_own &&
-           !s->claim.may_be_committed && s->call->isolation != KV_SERIALIZABLE;
+    return s->claimed && OPTIMIZATION(spill_unchecked_rows) && s->claimed == s->claim.rows &&
+           !s->claim.may_be_own && !s->claim.may_be_committed &&
+           s->call->isolation != KV_SERIALIZABLE;
 }
 
 /* `in` goes on behind its rows. */

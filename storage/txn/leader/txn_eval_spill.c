@@ -4,13 +4,11 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/txn_side.h"
 #include "storage/txn/leader/txn_claim.h"
-
-/* An entry of this size is applied in one turn of the core. */
-enum { SPILL_ENTRY_BYTES = 224 * 1024 };
 
 /* ---- filling -------------------------------------------------------------------------------- */
 
@@ -86,7 +84,8 @@ static int spill_some(struct task *task, struct spilling *s, struct list_node **
     struct list_node *end = &s->txn->holders.head, *node = *from;
     uint32_t batch = s->txn->spill_batches + 1;
     txn_side_entry_init(&e, task, s->g, s->txn);
-    for (; s->txn && node != end && e.command.len < SPILL_ENTRY_BYTES; node = node->next) {
+    for (; s->txn && node != end && e.command.len < (size_t)OPTIMIZATION(spill_entry_bytes);
+         node = node->next) {
         const struct lock_holder *h = container_of(node, struct lock_holder, txn_link);
         if (is_spillable(h))
             put_row(s, h, &e);

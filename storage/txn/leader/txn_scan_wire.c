@@ -1,6 +1,7 @@
 /* Scans between nodes: requests without state at the server, answers of whole batches. */
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "base/row.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/leader/txn_leader.h"
@@ -13,9 +14,7 @@ enum {
     SPAN_POINT = 1,
     SPAN_OPEN = 2,
     SPAN_WANTS_ONE = 4, /* who does not know it gives all rows, as he may */
-    SCAN_ANSWER_BYTES = 512 * 1024, /* an answer ends behind the batch that passes it */
-    SCAN_ANSWER_TURNS = 64,         /* or after so many batches */
-    SCAN_ANSWER_MAX = 64 << 20,     /* a batch is cut behind the row that passes it */
+    SCAN_ANSWER_TURNS = 64, /* an answer has at most this many batches */
 };
 
 /* ---- request -------------------------------------------------------------------------------- */
@@ -169,12 +168,12 @@ static bool cut_batch(struct batch *batch)
     uint32_t n = batch_count(batch), i = 0;
     for (uint32_t c = 0; c < batch->n_cols; c++)
         vec_flatten(&batch->cols[c], batch->sel, batch->n_sel, batch->arena);
-    for (; i < n && (!i || bytes <= SCAN_ANSWER_MAX); i++)
+    for (; i < n && (!i || bytes <= (uint64_t)OPTIMIZATION(scan_batch_bytes)); i++)
         for (uint32_t c = 0; c < batch->n_cols; c++)
             if (batch->cols[c].kind == PHYS_BYTES &&
                 !vec_is_null(&batch->cols[c], batch_row(batch, i)))
                 bytes += ((const struct bytes_view *)batch->cols[c].data)[batch_row(batch, i)].len;
-    if (i > 1 && bytes > SCAN_ANSWER_MAX)
+    if (i > 1 && bytes > (uint64_t)OPTIMIZATION(scan_batch_bytes))
         i--;
     if (batch->sel)
         batch->n_sel = i;
@@ -209,7 +208,8 @@ static int fill_answer(struct task *task, struct txn_scan *scan, const struct sc
     bool whole = true;
     int code = 0;
     *done = false;
-    for (uint32_t turn = 0; whole && turn < SCAN_ANSWER_TURNS && batches->len < SCAN_ANSWER_BYTES;
+    for (uint32_t turn = 0; whole && turn < SCAN_ANSWER_TURNS &&
+                            batches->len < (size_t)OPTIMIZATION(scan_answer_bytes);
          turn++) {
         struct batch *batch;
         uint32_t want = request->rows_max ? request->rows_max - rows : BATCH_ROWS;

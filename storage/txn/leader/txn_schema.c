@@ -1,6 +1,7 @@
 /* Do table locks let this transaction pass, and is the storage there at the schema it goes by? */
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err)
@@ -54,8 +55,11 @@ int txn_pass_gates(struct task *task, struct txn_group *g, const struct txn_use 
         txn_result_elsewhere(g, result); /* ended while it waited */
         return 0;
     }
-    if (may_pass(g, use, user, row))
+    if (may_pass(g, use, user, row)) {
+        if (use->notes && !OPTIMIZATION(weak_table_locks) && use->table >= PLACE_SYSTEM_STORAGES)
+            lock_uses_show(&g->locks, use->table);
         return 0;
+    }
     assert(row); /* whoever is in the way stands there */
     struct lock_txn *ending = find_ending(use, user, row);
     if (!ending) {

@@ -11,10 +11,11 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 
-enum { FINISH_BATCH = 256, FINISH_LAZY_MS = 200 };
+enum { FINISH_LAZY_MS = 200 };
 
 struct finish_txn {
     struct txn_decided d;
@@ -128,7 +129,7 @@ static void put_items(struct finisher *f, struct list *taken, struct buf *comman
     uint32_t n = 0;
     struct list_node *node;
     txn_command_begin(command, &(struct txn_command){.kind = TXN_FINISH}, NULL);
-    while (n < FINISH_BATCH && (node = list_pop_front(&f->items))) {
+    while (n < (uint32_t)OPTIMIZATION(resolves_per_entry) && (node = list_pop_front(&f->items))) {
         struct finish_item *item = container_of(node, struct finish_item, link);
         const struct finish_txn *txn = item->txn;
         list_push_back(taken, node);

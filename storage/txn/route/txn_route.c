@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "base/optimization.h"
 #include "storage/txn/group/txn_group.h"
 
 struct core_eval {
@@ -136,8 +137,12 @@ static int send_to(struct task *task, struct kv *kv, node_id to, const struct tx
     }
     if (to && to != kv->self && call->body_len > BUF_LONG && !is_ready(task, kv, to, call, result))
         return 0;
-    if (to && to != kv->self)
-        return send_once(task, kv, to, call, left_ns, result, maybe, err);
+    if (to && to != kv->self) {
+        int code = send_once(task, kv, to, call, left_ns, result, maybe, err);
+        if (!code && result->status == TXN_OK && call->request && OPTIMIZATION(request_repeated))
+            code = send_once(task, kv, to, call, left_ns, result, maybe, err);
+        return code;
+    }
     result->status = TXN_ELSEWHERE;
     result->hint = 0;
     return 0;
