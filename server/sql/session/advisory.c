@@ -80,7 +80,7 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
 {
     const struct kv_schema *schema = catalog_storage_schema(CATALOG_SEQUENCE);
     struct buf bytes = {0};
-    struct kv_read read;
+    struct kv_read read = {.isolation = KV_READ_COMMITTED, .read_ts = HLC_MAX};
     struct err old;
     put_key(wish->key, &bytes);
     struct bytes_view view = view_of(bytes.data, (uint32_t)bytes.len);
@@ -100,7 +100,8 @@ static int lock_key(struct task *task, struct session *s, struct kv_txn *txn,
         struct batch *changed = NULL;
         if (attempt)
             rc = make_row(task, s, &view, err);
-        if (!rc) /* not the transaction's snapshot: the row may have been made a moment ago */
+        /* A key without a row needs no snapshot. A row may have been made a moment ago. */
+        if (!rc && !request.without_row)
             rc = kv_read_latest(task, txn, &schema, 1, &read, err);
         if (!rc)
             rc = kv_lock(task, txn, &request, &result, &changed, err);
