@@ -102,6 +102,9 @@ void manifest_edit_flushed(struct manifest_edit *edit, struct tablet_id id, uint
  * repeated here for those who list groups). Replaces the one before. Bytes are copied. */
 void manifest_edit_group_put(struct manifest_edit *edit, uint32_t group, uint64_t index,
                              const void *state, size_t state_len);
+/* Acts as manifest_edit_group_put, but yields while it copies a long state. */
+void manifest_edit_group_put_slowly(struct task *task, struct manifest_edit *edit, uint32_t group,
+                                    uint64_t index, const void *state, size_t state_len);
 void manifest_edit_group_drop(struct manifest_edit *edit, uint32_t group);
 
 /* Durable when it returns 0; takes the edit in any case. From a fiber; not cancelable. Waits while

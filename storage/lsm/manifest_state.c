@@ -421,11 +421,19 @@ void manifest_edit_flushed(struct manifest_edit *edit, struct tablet_id id, uint
 void manifest_edit_group_put(struct manifest_edit *edit, uint32_t group, uint64_t index,
                              const void *state, size_t state_len)
 {
+    manifest_edit_group_put_slowly(NULL, edit, group, index, state, state_len);
+}
+
+void manifest_edit_group_put_slowly(struct task *task, struct manifest_edit *edit, uint32_t group,
+                                    uint64_t index, const void *state, size_t state_len)
+{
     if (state_len > MANIFEST_INLINE_MAX) {
         struct manifest_blob *blob = mem_zalloc(1, sizeof *blob);
         blob->group = group;
         blob->index = index;
+        blob->state.task = task;
         buf_put(&blob->state, state, state_len);
+        blob->state.task = NULL;
         blob->next = edit->blobs;
         edit->blobs = blob;
         return;

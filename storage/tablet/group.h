@@ -157,7 +157,7 @@ void group_gc_threshold_set(struct group_apply *apply, hlc_time threshold);
 
 /* ---- state store, readable at any time ---- */
 
-/* Borrowed until the next change of the state store. False: not there. */
+/* The value is borrowed until its key is put or deleted. False: not there. */
 bool group_state_get(const struct group *group, const void *key, size_t key_len,
                      const uint8_t **value, size_t *value_len);
 

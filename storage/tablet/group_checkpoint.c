@@ -28,7 +28,8 @@ enum {
     FILL_ENTRIES = 1000
 };
 
-void group_checkpoint_encode(const struct group *group, struct buf *out)
+/* Encodes the state at the time of the call. `task` may be NULL; otherwise the call may yield. */
+static void encode_checkpoint(struct task *task, const struct group *group, struct buf *out)
 {
     uint8_t conf[RAFT_CONF_ENCODED_MAX];
     size_t conf_len = raft_conf_encode(&group->conf, conf);
@@ -40,7 +41,12 @@ void group_checkpoint_encode(const struct group *group, struct buf *out)
     buf_put_le64(out, group->gc_threshold);
     buf_put_le64(out, hlc_last(&group->store->hlc));
     buf_put(out, conf, conf_len);
-    state_map_encode(&group->state, out);
+    state_map_encode_slowly(task, &group->state, out);
+}
+
+void group_checkpoint_encode(const struct group *group, struct buf *out)
+{
+    encode_checkpoint(NULL, group, out);
 }
 
 int group_checkpoint_decode(const void *data, size_t len, struct group_checkpoint_head *head,
@@ -136,10 +142,8 @@ static int flush_tablets(struct task *task, struct group *group, raft_index inde
     return f.rc;
 }
 
-static struct manifest_edit *make_edit(struct group *group, raft_index index,
-                                       const struct buf *state)
+static void add_changed_tablets(struct group *group, struct manifest_edit *edit)
 {
-    struct manifest_edit *edit = manifest_edit_create();
     struct buf schema = {0};
     for (size_t i = 0; i < group->n_tablets; i++) {
         struct group_tablet *tablet = group->tablets[i];
@@ -151,9 +155,7 @@ static struct manifest_edit *make_edit(struct group *group, raft_index index,
         manifest_edit_tablet_put(edit, tablet->id, group->id, schema.data, schema.len);
         tablet->durable_version = now->version; /* a commit that fails ends the store */
     }
-    manifest_edit_group_put(edit, group->id, index, state->data, state->len);
     buf_done(&schema);
-    return edit;
 }
 
 /* Where the follower goes on once it has the snapshot that was sent last; 0: none is worth it. */
@@ -229,17 +231,23 @@ static int write_checkpoint(struct task *task, struct group *group, struct buf *
     raft_index index = group->complete;
     raft_term term = group->complete_term;
     uint64_t bytes = group->applied_bytes;
-    group_checkpoint_encode(group, state);
+    encode_checkpoint(task, group, state);
     int rc = 0;
     if (store_has_bug(group->store, STORE_BUG_LOG_CUT_AHEAD))
         shorten_log(task, group, index);
     if (!store_has_bug(group->store, STORE_BUG_CHECKPOINT_UNFLUSHED))
         rc = flush_tablets(task, group, index, err);
-    if (rc || group->stopped)
-        return rc ? rc : err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    if (rc)
+        return rc;
+    struct manifest_edit *edit = manifest_edit_create();
+    manifest_edit_group_put_slowly(task, edit, group->id, index, state->data, state->len);
+    if (group->stopped) {
+        manifest_edit_destroy(edit);
+        return err_set(err, ERR_ADMIN_SHUTDOWN, "the store is closing");
+    }
     while (group_is_dropping(group)) /* replay from here would not repeat them */
         wait_queue_wait_always(task, &group->checkpointed);
-    struct manifest_edit *edit = make_edit(group, index, state);
+    add_changed_tablets(group, edit);
     rc = manifest_commit(task, lsm_node_manifest(group->store->lsm), edit, err);
     if (rc) {
         store_fail(group->store, err);

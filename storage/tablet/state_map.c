@@ -6,9 +6,17 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/optimization.h"
+#include "base/task.h"
+
+/* A value outlives its key while state_map_encode_slowly still has to copy it. */
+struct state_value {
+    size_t ref_count;
+    uint8_t bytes[];
+};
 
 struct state_node {
-    uint8_t *value;
+    struct state_value *value;
     uint32_t value_len;
     uint32_t key_len;
     uint32_t height;
@@ -18,6 +26,12 @@ struct state_node {
 static uint8_t *key_of(const struct state_node *node)
 {
     return (uint8_t *)(uintptr_t)&node->next[node->height];
+}
+
+static void unref_value(struct state_value *value)
+{
+    if (!--value->ref_count)
+        free(value);
 }
 
 static int compare_keys(const void *a, size_t a_len, const void *b, size_t b_len)
@@ -38,7 +52,7 @@ void state_map_clear(struct state_map *map)
 {
     for (struct state_node *n = map->heads[0], *next; n; n = next) {
         next = n->next[0];
-        free(n->value);
+        unref_value(n->value);
         free(n);
     }
     state_map_init(map);
@@ -85,12 +99,13 @@ void state_map_put(struct state_map *map, const void *key, size_t key_len, const
     assert(key_len <= UINT32_MAX && value_len <= UINT32_MAX);
     struct state_node **links[STATE_MAP_HEIGHT_MAX];
     struct state_node *node = find(map, key, key_len, links);
-    uint8_t *copy = mem_alloc(value_len);
+    struct state_value *copy = mem_alloc(sizeof *copy + value_len);
+    copy->ref_count = 1;
     if (value_len)
-        memcpy(copy, value, value_len);
+        memcpy(copy->bytes, value, value_len);
     if (node && compare_keys(key_of(node), node->key_len, key, key_len) == 0) {
         map->bytes += value_len - node->value_len;
-        free(node->value);
+        unref_value(node->value);
         node->value = copy;
         node->value_len = (uint32_t)value_len;
         return;
@@ -123,7 +138,7 @@ bool state_map_del(struct state_map *map, const void *key, size_t key_len)
         *links[h] = node->next[h];
     map->count--;
     map->bytes -= node->key_len + node->value_len;
-    free(node->value);
+    unref_value(node->value);
     free(node);
     return true;
 }
@@ -134,7 +149,7 @@ bool state_map_get(const struct state_map *map, const void *key, size_t key_len,
     const struct state_node *node = find(map, key, key_len, NULL);
     if (!node || compare_keys(key_of(node), node->key_len, key, key_len) != 0)
         return false;
-    *value = node->value;
+    *value = node->value->bytes;
     *value_len = node->value_len;
     return true;
 }
@@ -159,17 +174,44 @@ const uint8_t *state_node_key(const struct state_node *node, size_t *len)
 const uint8_t *state_node_value(const struct state_node *node, size_t *len)
 {
     *len = node->value_len;
-    return node->value;
+    return node->value->bytes;
+}
+
+/* A value that still has to be copied to its place in the encoded map. */
+struct late_value {
+    struct state_value *value;
+    size_t offset, len;
+};
+
+void state_map_encode_slowly(struct task *task, const struct state_map *map, struct buf *out)
+{
+    struct buf late = {0};
+    buf_reserve(out, map->bytes + map->count * 8 + VARINT_BYTES_MAX);
+    buf_put_varint(out, map->count);
+    for (const struct state_node *n = map->heads[0]; n; n = n->next[0]) {
+        buf_put_sized(out, key_of(n), n->key_len);
+        if (!task || n->value_len < OPTIMIZATION(checkpoint_late_value_bytes)) {
+            buf_put_sized(out, n->value->bytes, n->value_len);
+            continue;
+        }
+        buf_put_varint(out, n->value_len);
+        struct late_value value = {n->value, out->len, n->value_len};
+        buf_put(&late, &value, sizeof value);
+        buf_extend(out, n->value_len);
+        n->value->ref_count++;
+    }
+    const struct late_value *values = (const struct late_value *)late.data;
+    for (size_t i = 0; i < late.len / sizeof *values; i++) {
+        memcpy(out->data + values[i].offset, values[i].value->bytes, values[i].len);
+        unref_value(values[i].value);
+        task_tick(task, TASK_BYTES(values[i].len));
+    }
+    buf_done(&late);
 }
 
 void state_map_encode(const struct state_map *map, struct buf *out)
 {
-    buf_reserve(out, map->bytes + map->count * 4 + VARINT_BYTES_MAX);
-    buf_put_varint(out, map->count);
-    for (const struct state_node *n = map->heads[0]; n; n = n->next[0]) {
-        buf_put_sized(out, key_of(n), n->key_len);
-        buf_put_sized(out, n->value, n->value_len);
-    }
+    state_map_encode_slowly(NULL, map, out);
 }
 
 int state_map_decode(struct state_map *map, struct buf_reader *in, struct err *err)

@@ -54,6 +54,10 @@ const uint8_t *state_node_key(const struct state_node *node, size_t *len);
 const uint8_t *state_node_value(const struct state_node *node, size_t *len);
 
 void state_map_encode(const struct state_map *map, struct buf *out);
+/* Encodes the map as it is at the call, but lets other tasks run, and change the map, while it
+ * copies long values. The rows of prepared transactions can amount to hundreds of megabytes. With
+ * `task` NULL it does not yield. */
+void state_map_encode_slowly(struct task *task, const struct state_map *map, struct buf *out);
 /* Replaces the content. DATA_CORRUPTED (map empty) when the bytes are no encoded map. */
 int state_map_decode(struct state_map *map, struct buf_reader *in, struct err *err) MUST_CHECK;
 

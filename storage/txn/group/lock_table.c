@@ -710,6 +710,26 @@ void lock_value_take(struct lock_table *table, struct lock_txn *txn, struct lock
     put_value(table, txn, row, seq, op, take_block, len);
 }
 
+void lock_value_borrow(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
+                       enum lock_op op, const void *data, uint32_t len)
+{
+    txn->borrows_values = true;
+    put_value(table, txn, row, 0, op, len ? data : NULL, len);
+}
+
+void lock_txn_copy_values(struct lock_txn *txn)
+{
+    if (!txn->borrows_values)
+        return;
+    txn->borrows_values = false;
+    list_each(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        struct lock_value *value = h->row->writer == txn ? h->row->value : NULL;
+        if (value && value->len)
+            value->data = arena_memdup(&txn->arena, value->data, value->len);
+    }
+}
+
 bool lock_value_undo(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
                      uint32_t seq)
 {
@@ -777,6 +797,23 @@ void lock_txn_prepared(struct lock_table *table, struct lock_txn *txn)
         table->prepared_count++;
     assert(txn->prep_ts); /* readers would pass it by */
     txn->phase = LOCK_PREPARED;
+}
+
+void lock_txn_count_parked(struct lock_table *table, struct lock_txn *txn, size_t bytes)
+{
+    table->parked_bytes += bytes - txn->parked_bytes;
+    txn->parked_bytes = bytes;
+}
+
+size_t lock_txn_measure(const struct lock_txn *txn)
+{
+    size_t bytes = txn->bytes;
+    list_each(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        if (h->row->writer == txn) /* Other rows may be shared. */
+            bytes += row_bytes(h->row);
+    }
+    return bytes;
 }
 
 /* ---- side tablets --------------------------------------------------------------------------- */
@@ -938,6 +975,7 @@ void lock_txn_end(struct lock_table *table, struct lock_txn *txn, int code)
     wake_watchers(table, txn);
     assert(list_is_empty(&txn->waits) && table->bytes >= txn->bytes);
     table->bytes -= txn->bytes;
+    table->parked_bytes -= txn->parked_bytes;
     buf_done(&txn->reply);
     buf_done(&txn->released);
     buf_done(&txn->journal);

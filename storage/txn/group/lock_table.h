@@ -157,7 +157,9 @@ struct lock_txn {
     uint64_t heard_ns;   /* the driver's: when its gateway was last known to live */
     bool parked;          /* kept with its values, and no gateway knows it: txn_parked.h */
     bool discards;        /* an heir that rolls back */
+    bool borrows_values;  /* see lock_value_borrow */
     uint32_t parked_anchor;
+    size_t parked_bytes; /* its part of table->parked_bytes */
     struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */
     /* Lets a rollback visit only the holders that changed since its savepoint. The journal starts
      * with the first rollback, and covers the savepoints from journal_from on (0: none). */
@@ -195,6 +197,7 @@ struct lock_table {
     struct prng prng;
     uint64_t incarnation_next;
     size_t bytes;
+    size_t parked_bytes; /* of `bytes`, those of prepared transactions (PREPARE TRANSACTION) */
     uint64_t row_count;
     uint32_t prepared_count; /* published or prepared transactions */
     struct list spilled;     /* of struct lock_txn: those with a side tablet */
@@ -291,6 +294,11 @@ void lock_value_put(struct lock_table *table, struct lock_txn *txn, struct lock_
 /* The same for bytes in an arena_block, which are not copied again. */
 void lock_value_take(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
                      uint32_t seq, enum lock_op op, void *take_block, uint32_t len);
+/* Acts as lock_value_put without copying `data`, which must stay valid until lock_txn_copy_values.
+ * No value of the transaction may be read before that call. */
+void lock_value_borrow(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
+                       enum lock_op op, const void *data, uint32_t len);
+void lock_txn_copy_values(struct lock_txn *txn);
 /* Takes the newest value back, and the lock if the transaction took it with that. False: there is
  * no value of this statement. */
 bool lock_value_undo(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
@@ -304,6 +312,10 @@ void lock_txn_unpublish(struct lock_table *table, struct lock_txn *txn);
 void lock_txn_prepared(struct lock_table *table, struct lock_txn *txn);
 /* Locks and values go on as those of another transaction, ACTIVE and of a new incarnation. */
 void lock_txn_rename(struct lock_table *table, struct lock_txn *txn, const struct kv_txn_id *id);
+/* Returns the part of table->bytes that belongs to this transaction alone. */
+size_t lock_txn_measure(const struct lock_txn *txn);
+/* Sets how much of table->bytes counts as the memory of this prepared transaction. */
+void lock_txn_count_parked(struct lock_table *table, struct lock_txn *txn, size_t bytes);
 /* The transaction has a side tablet from now on. */
 void lock_txn_spill(struct lock_table *table, struct lock_txn *txn, uint64_t storage);
 /* The row is in the side tablet now: it goes from here; one that others wait for keeps its lock,

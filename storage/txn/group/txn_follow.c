@@ -228,13 +228,17 @@ static void load_kept(struct txn_group *g, const struct txn_command *c)
     txn->parked_anchor = c->anchor_group;
     for (uint32_t i = 0; txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         struct lock_row *row = i ? load_row(g, txn, &item) : NULL;
+        /* The values stay in the state store. Copying hundreds of megabytes here would stall the
+         * new leader until it loses its leadership again. */
         if (row && item.op != LOCK_OP_NONE)
-            lock_value_put(&g->locks, txn, row, 0, item.op, item.data, item.data_len);
+            lock_value_borrow(&g->locks, txn, row, item.op, item.data, item.data_len);
     }
     for (uint32_t i = 0; !txn->parked && i < c->n_items && txn_item_take(&in, &item); i++) {
         txn->seq = item.data_len == 4 ? load_le32(item.data) : 0;
         load_lock(g, txn, item.storage, &item, item.mode);
     }
+    if (txn->parked)
+        lock_txn_count_parked(&g->locks, txn, lock_txn_measure(txn));
 }
 
 void txn_group_started(struct txn_group *g, raft_term term)

@@ -18,6 +18,7 @@ bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id)
 
 void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn, const struct kv_txn_id *heir)
 {
+    lock_txn_copy_values(txn); /* Its entry in the state store may go before the heir ends. */
     assert(txn->parked && !txn->dropping && txn->phase == LOCK_ACTIVE);
     txn->adopted = txn->id;
     txn->parked = txn->kept = false;

@@ -229,7 +229,7 @@ static int fail_concurrent(struct serving *s, const uint8_t *key, uint32_t key_l
 
 static int check_memory(struct serving *s, struct err *err)
 {
-    if (s->g->locks.bytes <= s->g->kv->lock_bytes_max)
+    if (s->g->locks.bytes <= s->g->kv->lock_bytes_max + s->g->locks.parked_bytes)
         return 0;
     return err_set(err, ERR_OUT_OF_MEMORY, "lock table of group %u is full", group_id(s->g->group));
 }

@@ -61,12 +61,23 @@ static void build_entry(const struct txn_call *call, struct lock_txn *txn, struc
 }
 
 static int check_room(const struct txn_group *g, const struct txn_call *call,
-                      const struct lock_txn *txn, struct err *err)
+                      const struct lock_txn *txn, size_t bytes, struct err *err)
 {
+    enum { ROW_BYTES_MIN = 160 }; /* A new leader rebuilds the lock of each row without yielding. */
+    uint64_t rows_max = g->kv->lock_bytes_max / ROW_BYTES_MIN;
+    uint64_t bytes_max = 2 * g->kv->lock_bytes_max;
     if (txn->spill)
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "PREPARE of a transaction with over %llu kB in one group is not supported",
                        (unsigned long long)g->kv->spill_bytes >> 10);
+    if (g->locks.parked_bytes + bytes > bytes_max || g->locks.row_count > rows_max) {
+        err_set(err, ERR_OUT_OF_MEMORY,
+                "prepared transactions would exceed their limit of %llu MB or %llu rows in "
+                "group %u",
+                (unsigned long long)bytes_max >> 20, (unsigned long long)rows_max,
+                group_id(g->group));
+        return err_hint(err, "Commit or roll back some of the transactions in pg_prepared_xacts.");
+    }
     if (!call->body_len || list_parked(g, NULL) < KV_PARKED_MAX)
         return 0;
     err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");
@@ -88,8 +99,10 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
         result->status = TXN_BUSY; /* that try is on its way */
         return 0;
     }
-    if (check_room(g, call, txn, err))
+    size_t bytes = lock_txn_measure(txn);
+    if (check_room(g, call, txn, bytes, err))
         return err->code;
+    lock_txn_count_parked(&g->locks, txn, bytes);
     txn->parked = txn->kept = true; /* upkeep does not look at its gateway any more */
     txn->parked_anchor = call->anchor_group;
     replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);
@@ -97,8 +110,10 @@ int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call 
     int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
     buf_done(&entry);
     if (result->status != TXN_OK && result->status != TXN_UNSURE && txn_group_is_leading(g, term) &&
-        (txn = lock_table_txn(&g->locks, &call->txn)))
+        (txn = lock_table_txn(&g->locks, &call->txn))) {
         txn->parked = txn->kept = false;
+        lock_txn_count_parked(&g->locks, txn, 0);
+    }
     return code;
 }
 
