@@ -17,20 +17,7 @@ void removals_done(struct removals *r)
 /* An entry a row at most, which is surely that row's. */
 static bool may_wait(const struct target_index *x)
 {
-    return !x->plan->items.n && !(x->plan->partial && x->plan->unique);
-}
-
-static int remove_now(struct target *t, uint32_t index, struct batch *old, struct err *err)
-{
-    struct arena arena;
-    bool *own = NULL;
-    arena_init(&arena, t->x->env.account);
-    uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
-    int rc = target_own_entries(t, index, old, NULL, &own, &arena, err);
-    if (!rc)
-        rc = target_write(t, index, KV_DELETE, old, own, results, false, NULL, &arena, err);
-    arena_done(&arena);
-    return rc;
+    return !x->plan->items.n && !x->plan->partial;
 }
 
 int removals_add(struct removals *r, struct target *t, struct batch *old, struct err *err)
@@ -46,7 +33,7 @@ int removals_add(struct removals *r, struct target *t, struct batch *old, struct
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
         if (!may_wait(&t->indexes[index])) {
-            rc = remove_now(t, index, old, err);
+            rc = target_delete_entries(t, index, old, NULL, err);
             continue;
         }
         struct bytes_view *keys = arena_array(&r->arena, struct bytes_view, old->n_rows + 1);

@@ -100,8 +100,9 @@ int target_write_gathered(struct target *t, bool bulk, struct err *err);
 void target_drop_gathered(struct target *t);
 /* Adds the entries that only the old rows have, and those that only the new ones have. */
 int target_compare_items(struct target *t, uint32_t index, struct batch *old,
-                         struct batch *new_rows, const bool *pick, struct item_list *gone,
-                         struct item_list *added, struct err *err);
+                         struct batch *new_rows, const bool *old_pick, const bool *pick,
+                         struct item_list *gone, struct item_list *added,
+                         struct err *err) MUST_CHECK;
 
 /* Stored value vectors of an index's value columns for all rows. */
 int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,
@@ -144,6 +145,10 @@ int target_remove(struct target *t, struct batch *old, const struct bytes_view *
  * row has as well. *own: [n] whose entries are the rows' own; NULL: all are. */
 int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
                        bool **own, struct arena *arena, struct err *err);
+/* Deletes the entries that the rows have in one index (0: the table). `leaving` is as for
+ * target_remove. */
+int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
+                          const struct bytes_view *leaving, struct err *err) MUST_CHECK;
 /* Stable column id of each full-row position. */
 uint32_t *target_ids(struct target *t);
 /* The row a key of an index leads to: its newest version, locked (enum kv_lock_mode; KEY SHARE does

@@ -204,8 +204,8 @@ static void keep_differences(const struct item_list *was, const struct item_list
 }
 
 int target_compare_items(struct target *t, uint32_t index, struct batch *old,
-                         struct batch *new_rows, const bool *pick, struct item_list *gone,
-                         struct item_list *added, struct err *err)
+                         struct batch *new_rows, const bool *old_pick, const bool *pick,
+                         struct item_list *gone, struct item_list *added, struct err *err)
 {
     struct arena arena;
     bool some[BATCH_ROWS];
@@ -213,10 +213,9 @@ int target_compare_items(struct target *t, uint32_t index, struct batch *old,
     arena_init(&arena, t->x->env.account);
     for (uint32_t from = 0; !rc && from < old->n_rows; from += ROWS_AT_ONCE) {
         struct item_list was = {.arena = &arena}, is = {.arena = &arena};
-        if (!pick_some(old, pick, from, some))
-            continue;
-        rc = make_entries(t, index, old, some, (struct entry_maker){.keys = &was}, err);
-        if (!rc)
+        if (pick_some(old, old_pick, from, some))
+            rc = make_entries(t, index, old, some, (struct entry_maker){.keys = &was}, err);
+        if (!rc && pick_some(new_rows, pick, from, some))
             rc = make_entries(t, index, new_rows, some, (struct entry_maker){.keys = &is}, err);
         item_list_sort(&was);
         item_list_sort(&is);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "executor/write_int.h"
+#include "executor/write_invalid.h"
 #include "types/type/type.h"
 
 uint32_t *target_ids(struct target *t)
@@ -139,9 +140,12 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
     const bool *pick = pick_changed(t, x, old, new_rows, arena);
     const struct plan_target_index *ix = t->indexes[x].plan;
     c->gone.arena = c->added.arena = arena;
+    const bool *old_pick = pick;
+    if (target_pick_indexable(t, x, old, &old_pick, arena, err))
+        return err->code;
     if (ix->items.n)
-        return target_compare_items(t, x, old, new_rows, pick, &c->gone, &c->added, err);
-    int rc = target_keys(t, x, old, pick, old_keys, arena, err);
+        return target_compare_items(t, x, old, new_rows, old_pick, pick, &c->gone, &c->added, err);
+    int rc = target_keys(t, x, old, old_pick, old_keys, arena, err);
     if (rc == 0)
         rc = target_keys(t, x, new_rows, pick, c->new_keys, arena, err);
     if (rc)
@@ -163,7 +167,7 @@ static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct 
             c->puts[i] = true;
     }
     bool *own;
-    rc = target_own_entries(t, x, old, pick, &own, arena, err);
+    rc = target_own_entries(t, x, old, old_pick, &own, arena, err);
     for (uint32_t i = 0; rc == 0 && own && i < n; i++) {
         c->was[i] &= own[i];
         c->is[i] |= c->puts[i] && !own[i]; /* as if it were new there */
@@ -277,21 +281,30 @@ int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint
     return rc ? rc : kv_write_unchanged(x->env.task, x->env.txn, &w, results, err);
 }
 
+int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
+                          const struct bytes_view *leaving, struct err *err)
+{
+    struct arena arena;
+    const bool *pick = NULL;
+    bool *own = NULL;
+    arena_init(&arena, t->x->env.account);
+    uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
+    int rc = target_pick_indexable(t, index, old, &pick, &arena, err);
+    if (rc == 0)
+        rc = target_own_entries(t, index, old, pick, &own, &arena, err);
+    if (rc == 0)
+        rc = target_write(t, index, KV_DELETE, old, own ? own : pick, results, false, leaving,
+                          &arena, err);
+    arena_done(&arena);
+    return rc;
+}
+
 int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
                   struct err *err)
 {
-    struct arena arena;
-    arena_init(&arena, t->x->env.account);
-    uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
     int rc = 0;
-    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++) {
-        bool *own;
-        rc = target_own_entries(t, x, old, NULL, &own, &arena, err);
-        if (rc == 0)
-            rc = target_write(t, x, KV_DELETE, old, own, results, false, x ? NULL : leaving, &arena,
-                              err);
-    }
-    arena_done(&arena);
+    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++)
+        rc = target_delete_entries(t, x, old, x ? NULL : leaving, err);
     return rc;
 }
 
