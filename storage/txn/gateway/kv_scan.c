@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/optimization.h"
 #include "storage/txn/gateway/kv_certify.h"
 
 /* ---- opening -------------------------------------------------------------------------------- */
@@ -339,11 +340,26 @@ static void strip_key(const struct kv_scan *scan, struct batch *batch)
     batch->n_cols--;
 }
 
+/* A consumer whose first request is for a few rows will probably stop soon, as under a LIMIT with a
+ * filter between. */
+static void expect_few_rows(struct kv_scan *scan, uint32_t rows)
+{
+    enum { SPARE_ROWS = 16 };
+    for (uint32_t i = 0; i < scan->n_streams; i++) {
+        struct kv_stream *s = &scan->streams[i];
+        if (!s->opened && !s->limit && s->spec.n_spans == 1 && !s->spans[0].point)
+            s->spec.rows_wanted = rows + SPARE_ROWS;
+    }
+}
+
 int kv_scan_next(struct task *task, struct kv_scan *scan, uint32_t rows_max, struct batch **out,
                  struct err *err)
 {
     struct batch *batch;
     uint32_t rows = rows_max && rows_max < BATCH_ROWS ? rows_max : BATCH_ROWS;
+    if (!scan->begun && rows < OPTIMIZATION(short_scan_rows))
+        expect_few_rows(scan, rows);
+    scan->begun = true;
     for (;;) {
         int code = scan->merges ? next_merged(task, scan, rows, &batch, err)
                                 : next_in_turn(task, scan, rows, &batch, err);

@@ -57,6 +57,7 @@ struct kv_scan {
     const struct kv_scan_spec *spec;
     bool with_key; /* asked for, or needed to merge or lock */
     bool merges;
+    bool begun; /* kv_scan_next was called */
     uint32_t n_streams, at_stream;
     struct kv_stream *streams;
     struct kv_scan_stats stats;

@@ -107,7 +107,7 @@ static int next_local(struct task *task, struct kv_stream *s, uint32_t rows_max,
         if (*left) { /* The limit was only a hint. The rest is read by requests. */
             close_local(s);
             s->skip = s->given;
-            s->limit = 0;
+            s->limit = s->spec.rows_wanted = 0;
             return 0;
         }
         rows_max = rows_left < rows_max ? rows_left : rows_max;
@@ -168,7 +168,7 @@ static void fetch_answer(struct task *task, struct kv_stream *s)
     struct kv_fetch *f = &s->next;
     struct buf request = {0};
     struct txn_result result = {0};
-    uint64_t max = s->limit && s->limit < UINT32_MAX ? s->limit : 0;
+    uint64_t max = s->limit && s->limit < UINT32_MAX ? s->limit : s->spec.rows_wanted;
     txn_scan_request_encode(&s->scan->read, &s->spec, (uint32_t)max, &request);
     struct txn_call call = {
         .op = TXN_OP_SCAN,
@@ -259,8 +259,9 @@ static int need_answer(struct task *task, struct kv_stream *s, struct err *err)
         s->done = true;
     else
         go_on_behind(s, &s->now.answer);
-    if (!s->done && !s->limit)
+    if (!s->done && !s->limit && !s->spec.rows_wanted)
         start_fetch(task, s);
+    s->spec.rows_wanted = 0;
     return 0;
 }
 
