@@ -16,6 +16,7 @@
 #include "base/metric.h"
 #include "base/optimization.h"
 #include "server/sql/run/cost_models.h"
+#include "storage/kv_unflushed.h"
 
 enum { PLANS_MAX = 1024, PLAN_TEXT_MAX = 16384, SIZE_CHECK_NS = 1000000000 };
 
@@ -79,6 +80,26 @@ static void make_key(struct session *s, const struct session_settings *reads, co
     buf_put(out, text, len);
 }
 
+static uint64_t count_uncommitted(const struct session *s, const struct kv_schema *schema)
+{
+    uint64_t rows, bytes;
+    kv_uncommitted_est(s->txn.kv, schema, &rows, &bytes);
+    return rows;
+}
+
+/* Sizes are checked once a second, but a transaction can fill a table much faster than that. */
+static bool is_outgrown_by_own_rows(const struct session *s, const struct cached_plan *p)
+{
+    uint32_t n;
+    const struct kv_schema *const *schemas = exec_plan_schemas(p->exec, &n);
+    for (uint32_t i = 0; s->txn.kv && i < n; i++) {
+        uint64_t rows = count_uncommitted(s, schemas[i]);
+        if (rows > p->rows[i] && statistics_outgrown(p->rows[i], rows))
+            return true;
+    }
+    return false;
+}
+
 static void note_sizes(struct task *task, struct session *s, struct cached_plan *p)
 {
     uint32_t n;
@@ -89,6 +110,7 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
     p->changes = arena_array(&p->arena, uint64_t, n + 1);
     for (uint32_t i = 0; i < n; i++) {
         kv_size_est(s->node->kv, schemas[i], &p->rows[i], &bytes);
+        p->rows[i] += count_uncommitted(s, schemas[i]);
         p->changes[i] = statistics_changes(s->node, schemas[i]->home);
     }
 }
@@ -96,7 +118,7 @@ static void note_sizes(struct task *task, struct session *s, struct cached_plan 
 static bool sizes_hold(struct task *task, struct session *s, struct cached_plan *p)
 {
     mono_ns now = env_mono_ns(task->env);
-    p->outgrown |= !cost_models_hold(s->node, p);
+    p->outgrown |= !cost_models_hold(s->node, p) || is_outgrown_by_own_rows(s, p);
     if (p->outgrown || now - p->sized < SIZE_CHECK_NS)
         return !p->outgrown;
     uint32_t n;
@@ -105,6 +127,7 @@ static bool sizes_hold(struct task *task, struct session *s, struct cached_plan 
     p->sized = now;
     for (uint32_t i = 0; i < n && !p->outgrown; i++) {
         kv_size_est(s->node->kv, schemas[i], &rows, &bytes);
+        rows += count_uncommitted(s, schemas[i]);
         p->outgrown =
             statistics_outgrown(p->rows[i], rows) ||
             statistics_stale(rows, p->changes[i], statistics_changes(s->node, schemas[i]->home));

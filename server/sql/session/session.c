@@ -18,16 +18,28 @@ struct sql_core *sql_core_of(struct core *core)
     return core->local[CORE_LOCAL_SERVER];
 }
 
+/* The planner sees the session's uncommitted rows as rows of a memtable. */
+static void add_uncommitted(const struct session *s, const struct kv_schema *schema, uint64_t *rows,
+                            uint64_t *bytes)
+{
+    uint64_t own_rows, own_bytes;
+    kv_uncommitted_est(s->txn.kv, schema, &own_rows, &own_bytes);
+    *rows += own_rows;
+    *bytes += own_bytes;
+}
+
 static void estimate_size(void *ctx, const struct kv_schema *schema, uint64_t *rows,
                           uint64_t *bytes)
 {
     kv_size_est(((struct session *)ctx)->node->kv, schema, rows, bytes);
+    add_uncommitted(ctx, schema, rows, bytes);
 }
 
 static void estimate_unflushed(void *ctx, const struct kv_schema *schema, uint64_t *rows,
                                uint64_t *bytes)
 {
     kv_unflushed_est(((struct session *)ctx)->node->kv, schema, rows, bytes);
+    add_uncommitted(ctx, schema, rows, bytes);
 }
 
 void session_planner_options(struct session *s, const struct type_env *env, const char *text,
