@@ -1,4 +1,4 @@
-/* kv_savepoint.h: which statements of a transaction were rolled back. */
+/* kv_savepoint.h: what a session needs to know to undo or repeat statements. */
 #ifndef CAIRN_STORAGE_KV_SAVEPOINT_H
 #define CAIRN_STORAGE_KV_SAVEPOINT_H
 
@@ -7,5 +7,7 @@
 /* Returns whether kv_rollback_to has undone the statement or savepoint with this sequence number.
  * The ranges of a struct kv_read do not tell, because they omit ranges without remaining writes. */
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq);
+/* Returns whether the transaction has ever waited for a lock for a tenth of a second or longer. */
+bool kv_txn_has_waited(const struct kv_txn *txn);
 
 #endif

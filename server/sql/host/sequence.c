@@ -33,6 +33,7 @@ struct session_sequences {
     struct seq_memory *first;
     uint32_t last_oid; /* of lastval; 0 = none */
     uint32_t n_loans;
+    uint64_t n_calls; /* of nextval */
     bool is_lost; /* a loan of this transaction was */
 };
 
@@ -394,6 +395,7 @@ int sequence_nextval(struct task *task, struct session *s, const struct catalog_
     if (m->n_ahead)
         m->ahead += m->increment;
     ((struct session_sequences *)s->sequences)->last_oid = oid;
+    ((struct session_sequences *)s->sequences)->n_calls++;
     return 0;
 }
 
@@ -410,6 +412,11 @@ int sequence_currval(struct session *s, const struct catalog_view *view, uint32_
                        "currval of sequence \"%s\" is not yet defined in this session", obj->name);
     *value = m->last;
     return 0;
+}
+
+uint64_t sequence_call_count(const struct session *s)
+{
+    return s->sequences ? ((const struct session_sequences *)s->sequences)->n_calls : 0;
 }
 
 uint32_t sequence_last_used(const struct session *s)

@@ -28,6 +28,8 @@ int sequence_settle(struct task *task, struct session *s, struct err *err) MUST_
 void sequence_abort(struct task *task, struct session *s);
 int sequence_currval(struct session *s, const struct catalog_view *view, uint32_t oid,
                      int64_t *value, struct err *err) MUST_CHECK;
+/* Returns how many values nextval has returned in this session since DISCARD SEQUENCES. */
+uint64_t sequence_call_count(const struct session *s);
 uint32_t sequence_last_used(const struct session *s); /* by nextval; 0: none */
 int sequence_lastval(struct session *s, const struct catalog_view *view, int64_t *value,
                      struct err *err) MUST_CHECK;

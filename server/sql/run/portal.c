@@ -11,9 +11,9 @@
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/portal_key.h"
+#include "server/sql/run/retry_point.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
-#include "server/sql/session/advisory.h"
 #include "storage/kv_whole.h"
 
 /* ---- making and dropping ---- */
@@ -138,6 +138,8 @@ static void release_run(struct task *task, struct portal *p)
 
 void portal_drop(struct task *task, struct session *s, struct portal *p)
 {
+    if (p->name)
+        retry_point_note_cursor(s, p);
     if (p->name && hashmap_get(&s->portals, p->name, strlen(p->name)) == p)
         hashmap_remove(&s->portals, p->name, strlen(p->name));
     drop_stored(task, p);
@@ -705,41 +707,31 @@ static int run_once(struct task *task, struct session *s, struct portal *p,
     return rc ? rc : portal_run(task, s, p, target, err);
 }
 
-int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
-                        struct row_target *target, bool alone, struct err *err)
+static int run_attempts(struct task *task, struct session *s, struct portal *p,
+                        struct row_target *target, bool alone, const struct retry_point *point,
+                        struct err *err)
 {
     bool fresh = p->state == PORTAL_NEW;
-    uint32_t locks = object_lock_count(s);
-    const struct advisory_step *advisory = s->txn.advisory_steps;
-    struct notify_step *notify = s->txn.notify;
-    uint64_t changes = catalog_overlay_stamp(s->txn.overlay); /* a function's DDL is not undone */
-    uint64_t large_moves = s->txn.large_moves;                /* nor a large object's position */
-    uint64_t mark = target->to_client ? s->client->ops->mark(s->client) : 0;
     for (int attempt = 0;; attempt++) {
         bool began;
+        enum kv_retry retry = KV_RETRY_NONE;
+        p->is_retried = attempt > 0;
         int rc = run_once(task, s, p, target, &began, err);
-        if (!rc)
-            return 0;
-        enum kv_retry retry = s->txn.kv ? kv_txn_retry(s->txn.kv) : KV_RETRY_NONE;
-        if (s->begin_again && p->prepared) { /* of a statement within this one */
-            retry = KV_RETRY_SCHEMA;
-            s->begin_again = false;
-        }
-        bool retriable = err->code == ERR_SERIALIZATION_FAILURE ||
-                         err->code == ERR_DEADLOCK_DETECTED || retry == KV_RETRY_STATEMENT ||
-                         retry == KV_RETRY_SCHEMA || retry == KV_RETRY_GATE;
-        if (!fresh || !retriable || attempt >= RETRIES_MAX || err->code == ERR_DEADLOCK_DETECTED ||
-            (!target->to_client && target->each && target->rows) ||
-            changes != catalog_overlay_stamp(s->txn.overlay) || large_moves != s->txn.large_moves)
+        if (!rc && !attempt)
+            retry = retry_point_force(point, s, p, target->to_client, alone);
+        if ((rc ? !retry_point_judge_error(s, p, err, &retry) : !retry) || !fresh ||
+            attempt >= RETRIES_MAX || (!target->to_client && target->each && target->rows) ||
+            !retry_point_is_reachable(point, s, p) ||
+            (target->to_client && !s->client->ops->rewind(s->client, point->output)))
             return rc;
-        if (target->to_client && !s->client->ops->rewind(s->client, mark))
-            return rc;
+        bool failed = rc != 0;
+        if (!failed)
+            rc = err_set(err, ERR_SERIALIZATION_FAILURE, "a forced retry of the statement failed");
         release_run(task, p);
         drop_stored(task, p);
-        advisory_undo(task, s, advisory);
-        s->txn.notify = notify;
+        retry_point_restore(task, point, s, retry);
         if (retry == KV_RETRY_GATE) {
-            rc = wait_for_gate(task, s, p, began, locks, err);
+            rc = wait_for_gate(task, s, p, began, point->lock_count, err);
             if (rc && rc != ERR_SERIALIZATION_FAILURE)
                 return rc;
             retry = rc ? kv_txn_retry(s->txn.kv) : KV_RETRY_GATE; /* lost while it waited */
@@ -750,13 +742,25 @@ int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
             *err = why;
             return rc;
         }
-        p->own_snapshot |= retry == KV_RETRY_SCHEMA || why.code == ERR_SERIALIZATION_FAILURE;
+        p->own_snapshot |=
+            retry == KV_RETRY_SCHEMA || (failed && why.code == ERR_SERIALIZATION_FAILURE);
         p->state = PORTAL_NEW;
         p->position = 0;
         rc = wait_before_retry(task, attempt, err);
         if (rc)
             return rc;
     }
+}
+
+int portal_run_retrying(struct task *task, struct session *s, struct portal *p,
+                        struct row_target *target, bool alone, struct err *err)
+{
+    struct retry_point point;
+    retry_point_init(&point, s);
+    p->first_inner = point.portal_count;
+    int rc = run_attempts(task, s, p, target, alone, &point, err);
+    retry_point_done(&point);
+    return rc;
 }
 
 /* ---- cursors ---- */
@@ -948,6 +952,7 @@ static int move(struct task *task, struct session *s, struct portal *p, uint8_t 
 int portal_fetch(struct task *task, struct session *s, struct portal *p, uint8_t dir, int64_t count,
                  struct row_target *target, struct err *err)
 {
+    retry_point_note_cursor(s, p);
     int rc = move(task, s, p, dir, count, target, err);
     if (rc || !is_on_row(p))
         portal_key_forget(p);

@@ -168,6 +168,9 @@ struct portal {
     uint32_t read_seq;
     int64_t statement_us;
     bool own_snapshot; /* it is run again: its caller's may be older than a table's storage */
+    bool is_retried;        /* this is not its first attempt */
+    bool used_older_cursor; /* a function that it called has moved or closed such a cursor */
+    uint64_t first_inner;   /* portals from this number on were made while it ran; 0: unknown */
     bool computes;
     struct portal *caller; /* while it is among session.running: the one around it */
     struct exec *exec;

@@ -69,6 +69,14 @@ bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq)
     return kv_read_is_void(ranges, (uint32_t)(txn->rolled_back.len / sizeof *ranges), seq);
 }
 
+bool kv_txn_has_waited(const struct kv_txn *txn)
+{
+    for (uint32_t i = 0; i < txn->n_parts; i++)
+        if (txn->parts[i].wait.since)
+            return true;
+    return txn->outside.since != 0;
+}
+
 int kv_rollback_to(struct task *task, struct kv_txn *txn, uint32_t savepoint, struct err *err)
 {
     assert(savepoint && savepoint <= txn->seq);

@@ -1,0 +1,49 @@
+/* retry_point.h: the state of a session that an internal retry of a statement returns to.
+ *
+ * Storage undoes the rows of a failed attempt. The functions and triggers that the attempt ran may
+ * also have changed the session: its settings, cursors, notifications and advisory locks. A retry
+ * point records that state before the first attempt, so that the statement takes effect once.
+ * Sequence values that an attempt has drawn are not given back, as after any rollback.
+ */
+#ifndef CAIRN_SERVER_SQL_RETRY_POINT_H
+#define CAIRN_SERVER_SQL_RETRY_POINT_H
+
+#include "server/sql/run/run.h"
+
+struct retry_point {
+    struct session_settings *settings, *settings_session; /* Both are counted references. */
+    const struct advisory_step *advisory_steps;
+    const struct advisory_held *advisory;
+    const struct sequence_held *sequences;
+    const struct foreign_modes *foreign_modes;
+    struct notify_step *notify;
+    struct prng random;
+    uint32_t lock_count;
+    uint64_t portal_count;
+    uint64_t output; /* The client's mark. */
+    /* These cannot be restored. They tell whether an attempt has changed them. */
+    uint64_t catalog_stamp, large_moves, prepared_count, sequence_calls;
+};
+
+void retry_point_init(struct retry_point *point, struct session *s);
+void retry_point_done(struct retry_point *point);
+/* Returns whether the error of an attempt allows another one, and sets *retry to its kind. */
+bool retry_point_judge_error(struct session *s, const struct portal *p, const struct err *err,
+                             enum kv_retry *retry);
+/* Returns false if the attempt in portal `p` did something that cannot be undone and must not
+ * happen twice, such as DDL in a function or a FETCH from an older cursor. */
+bool retry_point_is_reachable(const struct retry_point *point, const struct session *s,
+                              const struct portal *p);
+/* Returns the session to the point. `retry` tells whether storage gives the attempt's locks back.
+ * The caller takes back the rows and the output. */
+void retry_point_restore(struct task *task, const struct retry_point *point, struct session *s,
+                         enum kv_retry retry);
+/* Returns the kind of retry that debug_optimizations forces after an attempt that has succeeded,
+ * or KV_RETRY_NONE. A retry is forced only where it cannot change the result. `alone` is as for
+ * portal_run_retrying. */
+enum kv_retry retry_point_force(const struct retry_point *point, const struct session *s,
+                                const struct portal *p, bool to_client, bool alone);
+/* Notes in the running statements that a function has moved or closed the cursor. */
+void retry_point_note_cursor(struct session *s, const struct portal *cursor);
+
+#endif
