@@ -133,7 +133,7 @@ int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema 
     return 0;
 }
 
-/* `tables` is a list of varints. A leader of an earlier release locks one table for each request. */
+/* `tables` is a list of varints. Leaders of earlier releases lock one table per request. */
 static int close_gates(struct task *task, struct kv_txn *txn, uint32_t group,
                        const struct buf *tables, uint8_t mode, struct err *err)
 {

@@ -1,11 +1,10 @@
 /* Savepoints: a rollback is a range of sequence numbers that travels with every request, until the
  * leaders have removed all writes of that range. */
-#include "storage/kv_savepoint.h"
-
 #include <assert.h>
 
 #include "base/log.h"
 #include "base/optimization.h"
+#include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_txn.h"
 
 uint32_t kv_savepoint(struct kv_txn *txn)

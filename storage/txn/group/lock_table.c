@@ -713,15 +713,11 @@ void lock_value_take(struct lock_table *table, struct lock_txn *txn, struct lock
 void lock_value_borrow(struct lock_table *table, struct lock_txn *txn, struct lock_row *row,
                        enum lock_op op, const void *data, uint32_t len)
 {
-    txn->borrows_values = true;
     put_value(table, txn, row, 0, op, len ? data : NULL, len);
 }
 
 void lock_txn_copy_values(struct lock_txn *txn)
 {
-    if (!txn->borrows_values)
-        return;
-    txn->borrows_values = false;
     list_each(struct lock_holder, h, &txn->holders, txn_link)
     {
         struct lock_value *value = h->row->writer == txn ? h->row->value : NULL;

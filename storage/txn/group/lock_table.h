@@ -157,7 +157,6 @@ struct lock_txn {
     uint64_t heard_ns;   /* the driver's: when its gateway was last known to live */
     bool parked;          /* kept with its values, and no gateway knows it: txn_parked.h */
     bool discards;        /* an heir that rolls back */
-    bool borrows_values;  /* see lock_value_borrow */
     uint32_t parked_anchor;
     size_t parked_bytes; /* its part of table->parked_bytes */
     struct kv_txn_id adopted; /* of an heir: whose locks these are; else zeros */

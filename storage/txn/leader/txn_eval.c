@@ -69,9 +69,8 @@ static int eval_open(struct task *task, struct txn_group *g, const struct txn_ca
         const struct lock_txn *txn = g->locks.txns.entries[i].value;
         if (!txn || txn->phase == LOCK_ACTIVE || txn->one_group || txn->settling)
             continue;
-        if (++n >
-            (uint32_t)OPTIMIZATION(
-                snapshot_pending_commits)) { /* too many to name: the group does not count as opened */
+        /* With too many to name, the group does not count as opened. */
+        if (++n > OPTIMIZATION(snapshot_pending_commits)) {
             buf_reset(&result->body);
             buf_put_u8(&result->body, 0);
             return 0;
