@@ -4,6 +4,8 @@
 
 #include "storage/kv.h"
 
+/* Returns the sequence number that a write would have now. */
+uint32_t kv_txn_seq(const struct kv_txn *txn);
 /* Returns whether kv_rollback_to has undone the statement or savepoint with this sequence number.
  * The ranges of a struct kv_read do not tell, because they omit ranges without remaining writes. */
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq);

@@ -18,7 +18,8 @@ int deferred_events_add(struct session *s, struct deferred_event *event,
         queue = s->txn.deferred = arena_new(&s->txn.arena, struct deferred_events);
         queue->end = &queue->first;
     }
-    *event = (struct deferred_event){.kind = kind, .number = queue->count++};
+    *event = (struct deferred_event){
+        .kind = kind, .number = queue->count++, .queued_seq = kv_txn_seq(session_kv(s))};
     *queue->end = event;
     queue->end = &event->next;
     return mem_check(s->txn.arena.account, err);
@@ -60,6 +61,7 @@ static uint32_t take_events(struct session *s, struct deferred_event **link, boo
     const struct deferred_kind *kind = (*link)->kind;
     uint32_t count = 0, seq = kv_savepoint(session_kv(s));
     while (*link && (*link)->kind == kind && count < kind->count_max &&
+           !deferred_events_is_void(s, (*link)->queued_seq) &&
            (!count || at_commit || !kind->is_deferred(s, *link))) {
         struct deferred_event *event = out[count++] = *link;
         *link = event->next;
@@ -82,6 +84,13 @@ int deferred_events_fire(struct task *task, struct session *s, bool at_commit, s
     int rc = session_view_refresh(task, s, err);
     for (struct deferred_event **link = &queue->first; !rc && *link;) {
         task_tick(task, 1);
+        if (kv_is_rolled_back(session_kv(s), (*link)->queued_seq)) {
+            *link = (*link)->next;
+            if (!*link)
+                queue->end = link;
+            queue->changes++;
+            continue;
+        }
         if (!at_commit && (*link)->kind->is_deferred(s, *link)) {
             link = &(*link)->next;
             continue;

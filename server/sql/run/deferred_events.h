@@ -17,8 +17,9 @@ enum { DEFERRED_EVENTS_AT_ONCE_MAX = 512 };
 struct deferred_event {
     const struct deferred_kind *kind;
     struct deferred_event *next;
-    uint64_t number;    /* Its place in the queue's order. */
-    uint32_t fired_seq; /* Valid after it has fired. */
+    uint64_t number;     /* Its place in the queue's order. */
+    uint32_t queued_seq; /* The event does not fire if a rollback voids this number. */
+    uint32_t fired_seq;  /* Valid after it has fired. */
 };
 
 struct deferred_kind {

@@ -662,6 +662,7 @@ static bool prepare_retry(struct task *task, struct session *s, uint32_t savepoi
         struct kv_txn *kv = s->txn.kv;
         s->txn.kv = NULL;
         s->txn.advisory = NULL; /* let go with it */
+        s->txn.deferred = NULL;
         if (kv)
             kv_abort(task, kv);
         return true;

@@ -62,6 +62,11 @@ static void note_rolled_back(struct kv_txn *txn, uint32_t from, uint32_t to)
     buf_put(&txn->rolled_back, &(struct kv_seq_range){from, to}, sizeof *ranges);
 }
 
+uint32_t kv_txn_seq(const struct kv_txn *txn)
+{
+    return txn->seq;
+}
+
 bool kv_is_rolled_back(const struct kv_txn *txn, uint32_t seq)
 {
     const struct kv_seq_range *ranges = (const struct kv_seq_range *)txn->rolled_back.data;
