@@ -11,6 +11,10 @@ findings() {
     awk -F '\t' '{ printf "%s%s %s", (NR > 1 ? ", " : ""), $1, $4 }' "$DIR/findings"
 }
 repair_all() {
+    if awk -F '\t' 'NF != 5 || $1 == "skipped" || $2 !~ /^[a-z]+$/' "$DIR/findings" | grep ''; then
+        round_is 'these lines are no findings' 1
+        return
+    fi
     for line in $(seq "$(wc -l <"$DIR/findings")"); do
         command=$(sed -n "${line}p" "$DIR/findings" | cut -f 5)
         said=$(DB=$(sed -n "${line}p" "$DIR/findings" | cut -f 2) q "$command")

@@ -54,7 +54,7 @@ q "SELECT lo_from_bytea(0, 'large')" >/dev/null
 check 'large objects belong to the catalog' 'true|2' "$(q "SELECT j->'ok', j->'tables' FROM cairn_check_catalog() j" | tail -n 1)"
 check 'the counts' 'true|4|2' "$(q "SELECT j->'ok', j->'tables', j->'indexes' FROM cairn_check('part') j" | tail -n 1)"
 check 'a writer that has not committed is not waited for' '"ok":true' "$(sql "$(node_url 2)" -c 'BEGIN' -c 'DELETE FROM busy WHERE id % 2 = 0' \
-    -c "\\! '$BUILD/cairnctl' check busy --json --url $(node_http 3)" | grep -o '"ok":[a-z]*')"
+    -c "\\! '$BUILD/cairnctl' check busy --json --quiet --url $(node_http 3)" | grep -o '"ok":[a-z]*')"
 check 'within a transaction' true "$(q "BEGIN ISOLATION LEVEL REPEATABLE READ; CREATE TEMP TABLE own (i int UNIQUE); INSERT INTO own VALUES (1);
     CALL add_rows(1); SELECT cairn_check()->'ok'" | tail -n 1)"
 q 'DROP MATERIALIZED VIEW totals; DROP TABLE busy, part, "Odd one".parent'
