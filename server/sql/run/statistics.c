@@ -110,6 +110,8 @@ void stat_cache_destroy(struct stat_cache *c)
 
 struct sampling {
     struct arena *arena; /* of the values */
+    uint64_t bytes_max;  /* No more rows are taken once the values have this size. */
+    uint64_t bytes;
     uint32_t n_columns, rows, capacity;
     struct stat_sample *columns;
     bool *starts;             /* stat_sample's */
@@ -120,6 +122,9 @@ static void take_rows(struct sampling *s, struct batch *b, uint32_t first, uint3
 {
     if (s->rows + n > s->capacity)
         n = s->capacity - s->rows;
+    if (s->bytes > s->bytes_max)
+        return;
+    uint64_t before = s->arena->total_bytes;
     for (uint32_t c = 0; c < s->n_columns; c++) {
         struct stat_sample *column = &s->columns[c];
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
@@ -129,6 +134,7 @@ static void take_rows(struct sampling *s, struct batch *b, uint32_t first, uint3
         }
     }
     s->rows += n;
+    s->bytes += s->arena->total_bytes - before;
 }
 
 static int take_batch(void *ctx, struct batch *b, struct err *err)
@@ -227,7 +233,9 @@ int session_sample_table(struct task *task, struct session *s, const struct cat_
         s->node->changes[r->schema->home % SQL_CHANGE_COUNTERS] = 0;
     struct arena scratch;
     arena_init(&scratch, &s->account);
-    struct sampling sampling = {.arena = &scratch, .capacity = rows_max + BATCH_ROWS};
+    struct sampling sampling = {.arena = &scratch,
+                                .bytes_max = s->node->memory.limit_bytes / 4,
+                                .capacity = rows_max + BATCH_ROWS};
     uint32_t *ids = arena_array(&scratch, uint32_t, r->n_columns + 1);
     sampling.starts = arena_array(&scratch, bool, sampling.capacity + 1);
     sampling.columns = arena_array(&scratch, struct stat_sample, r->n_columns + 1);
