@@ -8,7 +8,7 @@ case $1 in *asan* | *tsan*)
 esac
 # shellcheck disable=SC3045
 ulimit -v 800000
-NODES=1
+export NODES=1
 start_cluster "$1"
 url=$(node_url 1)
 

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Statements that together need more memory than the node has wait in a queue instead of failing.
 . "$(dirname "$0")/common.sh"
-NODES=1
-SETTINGS='node_mem_limit = 32MB'
+export NODES=1
+export SETTINGS='node_mem_limit = 32MB'
 start_cluster "$1"
 url=$(node_url 1)
 sql "$url" -c 'CREATE TABLE t (id int PRIMARY KEY, h text)' \
