@@ -21,6 +21,8 @@
 # build/tsan: what a sanitizer found fails it too.
 set -u
 export TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp ${TSAN_OPTIONS:-}"
+# Some scripts preload clock.so, which AddressSanitizer refuses by default.
+export ASAN_OPTIONS="verify_asan_link_order=0 ${ASAN_OPTIONS:-}"
 DIR=
 DEMO_PID=
 LOAD_PID=
@@ -88,6 +90,9 @@ start_cluster() {
     BOOK=$DIR/book
     : "${PORT:=$(free_port $$)}"
     : >"$DIR/demo.log"
+    # STALL_MS limits the CPU time between yields. A sanitizer multiplies that time, so only the plain
+    # build is held to the limit.
+    case ${BUILD%/} in */asan | */tsan) STALL_MS=0 ;; esac
     printf 'core_stall_abort_ms = %s\n%s\n' "${STALL_MS:-0}" "${SETTINGS:-}" >"$DIR/settings"
     [ -z "${OPTIMIZATIONS:-}" ] || echo "debug_optimizations = '$OPTIMIZATIONS'" >>"$DIR/settings"
     "$BUILD/cairnd" demo --nodes "${NODES:-3}" --cores "${CORES:-1}" --dir "$DIR/nodes" --sql-port "$PORT" --no-shell \
@@ -230,8 +235,12 @@ slt_everywhere() {
     shift
     total_ok=0
     total_bad=0
+    case $URLS in # some files need several sessions
+    *,*) sessions=$URLS ;;
+    *) sessions=$URLS,$URLS,$URLS ;;
+    esac
     for tablets in ${TABLETS:-1 3}; do
-        "$slt" --tablets "$tablets" ${OPTIMIZATIONS:+--mode "$OPTIMIZATIONS"} --url "$URLS" "$@" >"$DIR/out" 2>&1
+        "$slt" --tablets "$tablets" ${OPTIMIZATIONS:+--mode "$OPTIMIZATIONS"} --url "$sessions" "$@" >"$DIR/out" 2>&1
         cat "$DIR/out"
         line=$(tail -n 1 "$DIR/out")
         total_ok=$((total_ok + ${line%% passed*}))
