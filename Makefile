@@ -158,17 +158,30 @@ asan tsan: export TEST_TIMEOUT ?= 1200
 asan: ; @$(MAKE) --no-print-directory VARIANT=asan check
 tsan: ; @TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan.supp $$TSAN_OPTIONS" \
 	$(MAKE) --no-print-directory VARIANT=tsan check
+# The SQL tests and a sample of the cluster scripts under each sanitizer: tests/sanitizer_suite.sh.
+.PHONY: sanitize sanitize-programs
+sanitize: export TEST_TIMEOUT ?= 900
+sanitize:
+	@deploy/deps.sh build test
+	@for variant in asan tsan; do \
+		$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 VARIANT=$$variant B=$(B)/$$variant \
+			sanitize-programs || exit; \
+	done
+	@tests/run.sh --sanitizers $(B)
+sanitize-programs: $(addprefix $(B)/,cairnd cairnctl cairnsql tests/sql/slt tests/sql/iso tests/sql/wire \
+	tests/cluster/load tests/cluster/clock.so)
 clean: # podman leaves its storage mounted
 	@awk '!index($$2, "$(CURDIR)/build/containers/") { next } { print $$2 }' /proc/self/mounts | \
 		sort -r | xargs -r umount
 	rm -rf build
 help:
 	@echo 'make              build build/cairnd, build/cairnsql, build/cairnctl'
-	@echo 'make deps         install what building and testing need (Debian 12; asks sudo when not root)'
+	@echo 'make deps         install what building and testing need (with apt and, when not root, sudo)'
 	@echo 'make demo         install, build, start three nodes on loopback with a sample, open a SQL shell'
 	@echo 'make test         install, build, run every test; ends with "N passed, N failed"'
 	@echo 'make check        the unit tests only'
 	@echo 'make asan, tsan   the unit tests with sanitizers'
+	@echo 'make sanitize     the SQL tests and some cluster scripts under AddressSanitizer and ThreadSanitizer'
 	@echo 'make fuzz         every fuzzer with sanitizers; FUZZ_RUNS=20000 inputs each'
 	@echo 'make sim-many N=  N seeds of each simulation'
 	@echo 'make sim-bugs     planted bugs, each of which a simulator must find'

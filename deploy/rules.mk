@@ -1,4 +1,4 @@
-# Containers, packages, installation. `make deps` installs what building and testing need (Debian 12).
+# Containers, packages, installation. `make deps` installs what building and testing need.
 .PHONY: deps image image-test install
 deps:
 	@deploy/deps.sh build test

@@ -2,11 +2,17 @@
 # run.sh: every test, one after another; ends with "N passed, N failed".
 #
 #   tests/run.sh BUILD_DIR [PATTERN]     only tests whose name contains PATTERN
+#   tests/run.sh --sanitizers BUILD_DIR [PATTERN]     the tests of sanitizer_suite.sh instead
 #
 # A unit test is a cmocka program: each of its tests counts. Every other test is a command that either prints a closing line
 # "N passed, N failed" of its own, which is added, or counts as one by its exit status. What fails prints its output.
 set -u
-B=${1:?usage: tests/run.sh BUILD_DIR [PATTERN]}
+SUITE=tests/suite.sh
+if [ "${1:-}" = --sanitizers ]; then
+    SUITE=tests/sanitizer_suite.sh
+    shift
+fi
+B=${1:?usage: tests/run.sh [--sanitizers] BUILD_DIR [PATTERN]}
 PATTERN=${2:-}
 TMP=$(mktemp -d)
 trap 'rm -rf "$TMP"' EXIT
@@ -58,10 +64,13 @@ beside() {
     running="$running $!:$name"
 }
 
-for t in $(find "$B/tests/unit" -type f -name 'test_*' ! -name '*.*' | LC_ALL=C sort); do
-    run "${t#"$B/tests/"}" "$t"
-done
-. tests/suite.sh
+if [ "$SUITE" = tests/suite.sh ]; then
+    for t in $(find "$B/tests/unit" -type f -name 'test_*' ! -name '*.*' | LC_ALL=C sort); do
+        run "${t#"$B/tests/"}" "$t"
+    done
+fi
+# shellcheck source=tests/suite.sh
+. "$SUITE"
 for job in $running; do
     wait "${job%%:*}"
     count "${job#*:}" $? "$TMP/beside.${job##*/}"
