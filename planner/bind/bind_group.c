@@ -1,6 +1,7 @@
 /* bind_group.c: GROUP BY: what it groups by, its grouping sets, and what may stand beside them. */
 #include <string.h>
 
+#include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
 
 static uint32_t add_group(struct binder *b, struct query *q, struct expr *e)
@@ -322,6 +323,24 @@ struct group_check {
     const struct expr *bad;
 };
 
+/* A whole row on the nullable side of an outer join tests a hidden column for its presence
+ * (bind_record.c). A query that groups by the row's visible columns has no such column, so there
+ * the row counts as absent if all of them are null. */
+static void test_presence_by_columns(struct binder *b, struct query *q, struct expr *row)
+{
+    const struct expr *test = row->args[0];
+    if (test->op != EXPR_IS_NULL || test->args[0]->op != EXPR_COLUMN)
+        return;
+    struct rel *rel = b->rels[test->args[0]->rel];
+    int32_t attnum = rel->columns[test->args[0]->index].attnum;
+    if ((attnum != REL_PRESENT && attnum != REL_TABLEOID) || is_determined(b, q, test->args[0]))
+        return;
+    struct expr **terms = arena_array(b->arena, struct expr *, rel->n_visible + 1);
+    for (uint32_t i = 0; i < rel->n_visible; i++)
+        terms[i] = bind_is_null(b, rel_column_expr(b, rel, i), false);
+    row->args[0] = expr_and(b->arena, terms, rel->n_visible);
+}
+
 static bool check_grouped(const struct expr *e, void *arg, bool *stop)
 {
     struct group_check *c = arg;
@@ -330,6 +349,8 @@ static bool check_grouped(const struct expr *e, void *arg, bool *stop)
             return false;
     if (e->op == EXPR_AGG || e->op == EXPR_GROUPING)
         return false;
+    if (e->op == EXPR_CASE && e->sub)
+        test_presence_by_columns(c->b, c->q, (struct expr *)e);
     if (e->op == EXPR_COLUMN) {
         if (is_determined(c->b, c->q, e)) {
             add_determined(c->b, c->q, (struct expr *)e);
