@@ -39,6 +39,7 @@ static const char usage[] =
     "  partition                      rows are stored in the wrong partition\n"
     "  collation                      an index or collation is from another version of ICU\n"
     "  range_type, cast               an earlier version copied it wrongly from a template\n"
+    "  array                          an earlier version stored it with the wrong element type\n"
     "  replica                        one node's replica of a tablet differs from the others\n"
     "\n"
     "Exit status\n"

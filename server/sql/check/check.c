@@ -48,7 +48,8 @@ static int check_table(struct check *c, uint32_t oid, struct err *err)
     c->table_name = check_qualify(c, table->namespace_oid, table->name);
     c->table_count++;
     rc = check_all_replicas(c, err);
-    if (!rc && !is_partitioned(table) && !(rc = check_indexes(c, err)))
+    if (!rc && !is_partitioned(table) && !(rc = check_indexes(c, err)) &&
+        !(rc = check_arrays(c, err)))
         rc = check_constraints(c, err);
     c->table = NULL;
     c->table_name = "";

@@ -65,6 +65,7 @@ const char *check_delete_rows(struct check *c, const char *condition);
 
 int check_indexes(struct check *c, struct err *err) MUST_CHECK;
 int check_constraints(struct check *c, struct err *err) MUST_CHECK;
+int check_arrays(struct check *c, struct err *err) MUST_CHECK;
 /* `name` names the index or table in findings. */
 int check_replicas(struct check *c, const struct kv_schema *schema, const char *name,
                    struct err *err) MUST_CHECK;
