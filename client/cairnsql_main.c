@@ -235,7 +235,7 @@ static void read_options(struct cairnsql *shell, struct options *options, int ar
                                           {"no-psqlrc", 0, NULL, 'X'},
                                           {"no-password", 0, NULL, 'w'},
                                           {"version", 0, NULL, 'V'},
-                                          {"help", 0, NULL, OPTION_HELP},
+                                          {"help", 2, NULL, OPTION_HELP},
                                           {NULL, 0, NULL, 0}};
     int option;
     while ((option = getopt_long(argc, argv, "c:f:h:p:U:d:lv:qaebEAtxHT:F:zR:0P:o:1nXwV?", longs,

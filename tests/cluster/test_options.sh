@@ -43,6 +43,7 @@ has 'a name that would be truncated' 'at most 63 bytes' "$(at 1 user add "$(prin
 shell() { "$BUILD/cairnsql" -h 127.0.0.1 -p "$PORT" -U cairn -d cairn -qAt "$@" 2>&1; }
 shell --no-such-flag -c 'SELECT 1' >/dev/null
 check 'an unknown flag' 1 $?
+has 'help with a topic, as psql takes it' 'interactive SQL shell' "$(shell --help=options)"
 has 'an extra argument' 'extra command-line argument "more" ignored' "$(shell more -c 'SELECT 1')"
 # shellcheck disable=SC2046
 check 'many commands' 300 "$(shell $(seq -f '-cVALUES(%g)' 300) | tail -n 1)"
