@@ -9,12 +9,10 @@ sanitized() {
     run "$variant/$script" env "$@" "tests/cluster/$script" "$B/$variant"
 }
 
-# The SQL tests. A data race needs several threads in one process, so ThreadSanitizer gets one node
-# with two cores. That also takes much less time than three nodes.
-sanitized asan postgres TABLETS=3
-sanitized tsan postgres TABLETS=3 NODES=1 CORES=2
-
+# The SQL tests run on one node with two cores, to save time. The other scripts cover the code that
+# runs between nodes.
 for sanitizer in asan tsan; do
+    sanitized $sanitizer postgres TABLETS=3 NODES=1 CORES=2
     sanitized $sanitizer isolation CORES=2
     sanitized $sanitizer drivers
     sanitized $sanitizer activity CORES=2
