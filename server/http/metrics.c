@@ -22,23 +22,23 @@ static void put_counter(struct buf *out, const char *name, const char *help, uin
 
 static void put_log(const struct wal_stats *log, struct buf *out)
 {
-    put_counter(out, "log_appended_bytes", "Bytes written to the log", log->appended_bytes);
-    put_counter(out, "log_syncs", "Syncs of the log; each covers all that waited for one",
+    put_counter(out, "log_appended_bytes", "Bytes written to the WAL", log->appended_bytes);
+    put_counter(out, "log_syncs", "Syncs of the WAL, each of which can cover many commits",
                 log->syncs);
-    put_counter(out, "log_sync_us", "Time spent in syncs of the log in microseconds",
+    put_counter(out, "log_sync_us", "Time spent in syncs of the WAL in microseconds",
                 log->sync_ns_sum / 1000);
-    put_gauge(out, "log_sync_max_us", "Longest sync of the log since the start in microseconds",
+    put_gauge(out, "log_sync_max_us", "Longest sync of the WAL since startup in microseconds",
               log->sync_ns_max / 1000);
-    put_gauge(out, "log_bytes", "Size of the log on disk", log->log_bytes);
+    put_gauge(out, "log_bytes", "Size of the WAL on disk", log->log_bytes);
 }
 
 static void put_tablets(const struct lsm_node_stats *t, struct buf *out)
 {
-    put_gauge(out, "memtable_bytes", "Rows in memory that are not in files yet",
+    put_gauge(out, "memtable_bytes", "Memory of rows not yet flushed to table files",
               t->memtable_bytes + t->frozen_bytes);
     put_counter(out, "flushes", "Memtables written to files", t->flushes);
     put_counter(out, "flushed_bytes", "Bytes written by flushes", t->flushed_bytes);
-    put_counter(out, "compactions", "Compactions", t->compactions);
+    put_counter(out, "compactions", "Compactions of table files", t->compactions);
     put_counter(out, "compaction_read_bytes", "Bytes read by compactions", t->compacted_bytes_in);
     put_counter(out, "compaction_written_bytes", "Bytes written by compactions",
                 t->compacted_bytes_out);
@@ -97,11 +97,11 @@ static void put_machine(struct task *task, const struct sql_node *node, struct b
     struct err err;
     metric_print(out, "clock_offset_us", "How far this machine's clock is ahead of the others'",
                  METRIC_GAUGE, (double)trouble_clock_offset_us(node));
-    put_gauge(out, "cluster_level", "Rises when an upgrade is finalised", store_level(node->store));
+    put_gauge(out, "cluster_level", "The cluster version", store_level(node->store));
     if (stalled_ms || fs_free_space(task, node->store_path, &free_bytes, &total_bytes, &err))
         return;
-    put_gauge(out, "disk_free_bytes", "Room on the disk of the store", free_bytes);
-    put_gauge(out, "disk_bytes", "Its size", total_bytes);
+    put_gauge(out, "disk_free_bytes", "Free space on the store's file system", free_bytes);
+    put_gauge(out, "disk_bytes", "Size of the store's file system", total_bytes);
 }
 
 static void put_store(struct task *task, const struct sql_node *node, struct buf *out)
@@ -115,10 +115,11 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
     struct store_scrub scrub;
     store_scrub_get(node->store, &scrub);
     put_counter(out, "scrubbed_files", "Table files read by the weekly check", scrub.files);
-    put_counter(out, "scrubbed_bytes", "Their size", scrub.bytes);
-    put_counter(out, "scrubbed_damaged_files", "Of these, files that could not be read whole",
+    put_counter(out, "scrubbed_bytes", "Bytes read by the weekly check of table files",
+                scrub.bytes);
+    put_counter(out, "scrubbed_damaged_files", "Corrupt table files found by the weekly check",
                 scrub.damaged);
-    put_gauge(out, "quorum", "Whether a majority of the nodes supports this one",
+    put_gauge(out, "quorum", "Whether this node is in contact with a majority of the nodes",
               store_has_quorum(node->store));
     struct arena arena;
     struct store_group_status *groups;
@@ -127,14 +128,14 @@ static void put_store(struct task *task, const struct sql_node *node, struct buf
     arena_init(&arena, NULL);
     if (!store_status_brief(task, node->store, &arena, &groups, &n, &err)) {
         put_groups(groups, n, "group_leads", "Whether this node leads the group", leads_here, out);
-        put_groups(groups, n, "group_has_leader", "Whether a leader is known here", knows_leader,
-                   out);
+        put_groups(groups, n, "group_has_leader", "Whether this node knows the group's leader",
+                   knows_leader, out);
         put_groups(groups, n, "group_quarantined",
-                   "Whether the replica waits to be refilled after damage", is_quarantined, out);
-        put_groups(groups, n, "group_term", "Elections raise it", term_of, out);
-        put_groups(groups, n, "group_unapplied_entries", "Entries in the log, not applied yet",
+                   "Whether the replica is being repaired after corruption", is_quarantined, out);
+        put_groups(groups, n, "group_term", "The group's Raft term", term_of, out);
+        put_groups(groups, n, "group_unapplied_entries", "Raft log entries not applied yet",
                    unapplied, out);
-        put_groups(groups, n, "group_behind_entries", "Committed entries not applied here",
+        put_groups(groups, n, "group_behind_entries", "Committed entries not applied on this node",
                    behind, out);
     }
     arena_done(&arena);
@@ -151,7 +152,8 @@ static void put_troubles(struct task *task, struct sql_node *node, struct buf *o
         bool here = false;
         for (size_t i = 0; i < n; i++)
             here = here || (int)list[i].kind == kind;
-        metric_print_labelled(out, "trouble", kind ? NULL : "What keeps the node from its work",
+        metric_print_labelled(out, "trouble",
+                              kind ? NULL : "Whether the node has this health problem",
                               METRIC_GAUGE, "kind", trouble_name(kind), here);
     }
     arena_done(&arena);
@@ -162,13 +164,14 @@ void metrics_page(struct task *task, struct sql_node *node, struct buf *out)
     bool ready = atomic_load(&node->accepting);
     struct env_memory memory;
     env_memory(node->env, &memory);
-    put_gauge(out, "ready", "Whether statements are served", ready);
-    put_gauge(out, "process_resident_bytes", "Memory of the process", memory.resident_bytes);
+    put_gauge(out, "ready", "Whether the node serves statements", ready);
+    put_gauge(out, "process_resident_bytes", "Resident memory of the process",
+              memory.resident_bytes);
     put_gauge(out, "sql_sessions", "Open SQL sessions", atomic_load(&node->n_sessions));
-    put_counter(out, "bugs", "Broken invariants that cost a statement", bug_count());
+    put_counter(out, "bugs", "Internal errors (XX000) that failed a statement", bug_count());
     int64_t left_s = node->login && ready ? credentials_time_left(node->login->credentials) : 0;
     if (node->login && ready)
-        put_gauge(out, "certificate_left_seconds", "Until the node's certificate runs out",
+        put_gauge(out, "certificate_left_seconds", "Seconds until the node's certificate expires",
                   left_s > 0 ? (uint64_t)left_s : 0);
     put_troubles(task, node, out);
     metrics_print(node->runtime->metrics, out);
