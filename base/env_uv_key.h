@@ -1,4 +1,4 @@
-/* env_uv_key.h: the operator's keys, from "file:PATH" or "command:LINE" (docs/encryption.md).
+/* env_uv_key.h: the operator's keys, from "file:PATH" or "command:LINE" (encryption.md).
  *
  * The text is lines of 64 hex digits: the key in use, then those that were. Empty lines and lines
  * that begin with # do not count. A command runs in /bin/sh, for half a minute at most.

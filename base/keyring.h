@@ -1,4 +1,4 @@
-/* keyring.h: the keys of a store, and records sealed with them (docs/encryption.md).
+/* keyring.h: the keys of a store, and records sealed with them (encryption.md).
  *
  *     operator's key ── seals ──> KEYS: store keys 1, 2, ... ── salt ──> a file's, a run's key
  *

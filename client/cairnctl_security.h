@@ -1,4 +1,4 @@
-/* cairnctl_security.h: cairnctl user, token, cert and rules (docs/security.md). */
+/* cairnctl_security.h: cairnctl user, token, cert and rules (tls.md). */
 #ifndef CAIRN_CLIENT_CAIRNCTL_SECURITY_H
 #define CAIRN_CLIENT_CAIRNCTL_SECURITY_H
 

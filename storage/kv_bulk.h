@@ -1,4 +1,4 @@
-/* kv_bulk.h: when a statement may load a table in bulk (docs/transactions.md, B6).
+/* kv_bulk.h: when a statement may load a table in bulk (transactions.md, B6).
  *
  * A bulk load writes rows straight into the tablets of a table that only its own transaction can
  * see. All rows of a load have one sequence number, so a read or a rollback takes either all of

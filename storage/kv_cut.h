@@ -1,6 +1,6 @@
 /* kv_cut.h: one scan (kv.h) read in parts, by several cores at once.
  *
- * The scan is opened once, by the rules of docs/transactions.md, where its shards are led; that
+ * The scan is opened once, by the rules of transactions.md, where its shards are led; that
  * pins its rows. A part is a scan of its own over a range of them: opening it asks nobody.
  *
  * Invariants

@@ -1,6 +1,6 @@
 /* kv_history.h: the committed versions of a storage over a stretch of time, for backups.
  *
- * A page is a reading like any other (docs/transactions.md, R2, R3, R5): nothing commits in its
+ * A page is a reading like any other (transactions.md, R2, R3, R5): nothing commits in its
  * group at or below its timestamp afterwards. It leaves no state at the leader, so the next page
  * may be another leader's, and it passes table locks: it neither waits for DDL nor makes DDL wait,
  * but says what DDL has taken away (base/history.h).

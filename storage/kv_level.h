@@ -5,7 +5,7 @@
  *
  * The cluster has a level too, durable in every store's identity. It is born with that of its
  * program and keeps it when the nodes are upgraded, so each may go back; finalising raises it
- * (docs/compatibility.md). Programs up to level 5 keep none: their forms are used unless a node is
+ * (versioning.md). Programs up to level 5 keep none: their forms are used unless a node is
  * known to be older.
  */
 #ifndef CAIRN_STORAGE_KV_LEVEL_H

@@ -4,7 +4,7 @@
  * PostgreSQL's table lock modes. ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE are weak: whoever reads
  * or writes rows takes them, and nothing is stored for them. The others are strong: a gate in the
  * log of every group that carries the table. Rows are read and written only at the leaders of those
- * groups, so nobody gets past it, whatever his node knows and whoever leads (docs/transactions.md,
+ * groups, so nobody gets past it, whatever his node knows and whoever leads (transactions.md,
  * S5 to S7).
  */
 #ifndef CAIRN_STORAGE_KV_LOCK_H

@@ -1,7 +1,7 @@
 /* kv_park.h: a transaction that waits for its end without a session (PREPARE TRANSACTION).
  *
  * Its rows and row locks are in the logs, so it outlives its node and all leaders. Nobody sees the
- * rows, and no reader waits for them. docs/transactions.md, K1 to K5.
+ * rows, and no reader waits for them. transactions.md, K1 to K5.
  *
  * `names` is a storage of one shard, the same in all calls; its keys are locked, never written.
  */

@@ -1,4 +1,4 @@
-/* kv_serial.h: what a SERIALIZABLE transaction promises (docs/transactions.md, V1 to V9). */
+/* kv_serial.h: what a SERIALIZABLE transaction promises (transactions.md, V1 to V9). */
 #ifndef CAIRN_STORAGE_KV_SERIAL_H
 #define CAIRN_STORAGE_KV_SERIAL_H
 

@@ -1,5 +1,5 @@
 /* kv_spread.h: in which groups a storage's tablets lie, and its rows into other tablets while
- * they are read and written (docs/tablets.md).
+ * they are read and written (resharding.md).
  *
  * A copy is made in rounds by one transaction, into a storage that it has created. The first round
  * takes the rows as of its timestamp, each later one what was committed since the one before. It

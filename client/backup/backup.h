@@ -1,4 +1,4 @@
-/* backup.h: the verbs of `cairnctl backup` and `cairnctl restore` (docs/backup.md).
+/* backup.h: the verbs of `cairnctl backup` and `cairnctl restore` (backup-restore.md).
  *
  * Each prints its result to the standard output and leaves its error to the caller. 40001 and 72000
  * mean that nothing is wrong but the moment: the same command may do it.

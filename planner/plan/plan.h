@@ -28,7 +28,7 @@
  * aggregation) share one. The executor records each pipeline's actuals under its number
  * (planner/cost).
  *
- * Demand (types/expr, sql.md): next(op, rows_max) never computes a row its consumer cannot use,
+ * Demand (types/expr): next(op, rows_max) never computes a row its consumer cannot use,
  * where the row's computation may fail or has side effects; rows before a failing row are delivered
  * first.
  *

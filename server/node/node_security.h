@@ -1,4 +1,4 @@
-/* node_security.h: the steps of a node's life that make it a secure one (docs/security.md).
+/* node_security.h: the steps of a node's life that make it a secure one (tls.md).
  *
  *     security_open     the store is locked: credentials from files; sql_node.login
  *     security_guard    rpc is about to listen

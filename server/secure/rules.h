@@ -4,7 +4,7 @@
  *     host | hostssl | hostnossl  DATABASE  ROLE  ADDRESS  METHOD  [OPTION]
  *
  * The first line that fits decides; none means no. Lists are parted by commas, and double quotes
- * take a word's special meaning away. docs/security.md has the words. No name of a host is
+ * take a word's special meaning away. authentication.md has the words. No name of a host is
  * resolved, and no file is read. Pure.
  *
  * Fails: INVALID_PARAMETER_VALUE with the number of the line.

@@ -8,12 +8,12 @@
  *
  * Orders only say what is wanted, and may be given twice. roster_tend takes the steps, one a call.
  *
- * Invariants (docs/members.md)
+ * Invariants (membership.md)
  * 1. One node a roster goes along one of these arrows, and only once the last has spread.
  * 2. A copy is given up only for one on a node that answers; only an order makes them fewer.
  * 3. No step leaves a majority of those that count silent.
  * 4. Nobody is gone without an order: an operator's, or an empty store's at the same address.
- * 5. A new group takes tablets only once a roster that has it has spread (docs/tablets.md, P3).
+ * 5. A new group takes tablets only once a roster that has it has spread (resharding.md, P3).
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_ROSTER_PLAN_H
 #define CAIRN_STORAGE_PLACEMENT_ROSTER_PLAN_H

@@ -15,7 +15,7 @@ enum {
     TEND_MS = 100,
     BALANCE_MS = 1000,
     /* Support that was promised has run out, and the locks of who lost it with it
-     * (docs/transactions.md, S13). */
+     * (transactions.md, S13). */
     SPREAD_MS = 1700,
     JOINED_LATELY_MS = 600000,
     FIND_MS = 5000,
@@ -229,7 +229,7 @@ struct obeying {
     int rc;
 };
 
-/* Each sequence number is good for one order (docs/members.md, M7). It contains the leader's term,
+/* Each sequence number is good for one order (membership.md, M7). It contains the leader's term,
  * so no other leader, and no other boot of this one, expects it. Returns 0 if the order may be
  * carried out, and otherwise the number that is expected. */
 static uint64_t take_sequence(struct steward *s, const struct roster_order *order, uint64_t term)

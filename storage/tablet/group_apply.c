@@ -213,7 +213,7 @@ uint32_t group_roster(const struct group *group, const uint8_t **bytes, size_t *
     return found ? store_identity_roster_version(*bytes, *size_bytes) : 0;
 }
 
-/* Of two that were made from the same one, the first counts (docs/members.md, M1). */
+/* Of two that were made from the same one, the first counts (membership.md, M1). */
 static void apply_roster(struct group *group, const uint8_t *bytes, size_t size_bytes)
 {
     const uint8_t *last;

@@ -1,4 +1,4 @@
-/* group_shed.c: a replica that has moved to another node gives its disk back (docs/tablets.md, P4).
+/* group_shed.c: a replica that has moved to another node gives its disk back (resharding.md, P4).
  *
  * What stays is its term and vote, and a quarantine: it is a replica that has lost its log, and
  * raft treats it so if it is ever called on again. So a wrong moment costs a copy, never a promise.

@@ -176,7 +176,7 @@ void store_set_copy_rate(struct store *store, uint64_t bytes_per_second);
 void store_give_lead(struct task *task, struct store *store, uint32_t group_id, uint32_t heir,
                      uint32_t lull_ms, bool anyway);
 
-/* ---- the roster (docs/members.md) ---- */
+/* ---- the roster (membership.md) ---- */
 
 uint32_t store_roster_version(const struct store *store);
 /* The cluster's (kv_level.h): no program below it is in, or ever will be again. */

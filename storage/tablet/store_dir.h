@@ -18,7 +18,7 @@
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
  *                   with a roster: u64 nonce, u32 drained epoch
  *
- * The nodes and who holds which group are the roster (docs/members.md). As long as it is the one
+ * The nodes and who holds which group are the roster (membership.md). As long as it is the one
  * the cluster was formed with, version 0, none is written. The file has the lowest format that
  * can say what it holds, so that older programs open it until the level is raised (kv_level.h).
  * Rosters travel and are logged in the same bytes; node id and boot epoch mean nothing there.

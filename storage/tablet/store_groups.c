@@ -1,5 +1,5 @@
 /* store_groups.c: a store's replicas are opened, when it starts and when the roster has a new group
- * (docs/tablets.md, P1); and what placement asks of those that lead.
+ * (resharding.md, P1); and what placement asks of those that lead.
  */
 #include <stdlib.h>
 

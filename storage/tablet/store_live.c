@@ -20,7 +20,7 @@
  * that it is cut off, and whoever supports it again begins a new period (quorum_since).
  *
  * A lapse of that support ends the node's table locks only if a majority has told a schema change
- * about it. Each pong says how often its sender has done so (docs/transactions.md, S12).
+ * about it. Each pong says how often its sender has done so (transactions.md, S12).
  *
  * A node whose log writer owes a sync for longer than STORE_GRAY_MS sends nothing: a stalled disk
  * shall look like a dead node.
@@ -286,7 +286,7 @@ static void hear_pong(struct store *store, struct store_peer *peer, const struct
     uint64_t now_us = store_now_us(store), until = hb->sent_us + SUPPORT_US;
     if (hb->sent_us > now_us || hb->sent_us < store->boot_us)
         return; /* to an earlier boot of ours */
-    /* docs/members.md, M3 */
+    /* membership.md, M3 */
     if (hb->report.roster_version <= store_roster_version(store) && until > peer->counts_until_us) {
         peer->counts_until_us = until;
         note_revocations(peer, hb, now_us);

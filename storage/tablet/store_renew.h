@@ -1,4 +1,4 @@
-/* store_renew.h: all that a store has on its disk comes under its newest key (docs/encryption.md).
+/* store_renew.h: all that a store has on its disk comes under its newest key (encryption.md).
  *
  * Table files and checkpoints are copied as they are, the manifest begins a generation, the log a
  * segment, after which upkeep empties the older ones as it does those of a log that is too long.

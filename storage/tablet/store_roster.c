@@ -1,4 +1,4 @@
-/* store_roster.c: a store follows the roster (store_dir.h; docs/members.md has the rules).
+/* store_roster.c: a store follows the roster (store_dir.h; membership.md has the rules).
  *
  *     the steward ── entry of group 1 ──> its state store ──┐
  *                                                           ├──> IDENTITY ──> peers, routes, lease
@@ -85,7 +85,7 @@ static int keep_newer(struct task *task, struct store *store, const struct buf *
     return rc;
 }
 
-/* Nothing goes by a roster before its groups are open here (docs/tablets.md, P2). */
+/* Nothing goes by a roster before its groups are open here (resharding.md, P2). */
 static int adopt(struct task *task, struct store *store, const struct buf *bytes, struct err *err)
 {
     const struct store_identity *id = &store->dir->identity;
@@ -219,7 +219,7 @@ static void steer_group(struct task *task, void *arg)
         group_shed(task, s->group, s->gone_to);
 }
 
-/* docs/tablets.md, P4. Older programs would not know what is left of it. */
+/* resharding.md, P4. Older programs would not know what is left of it. */
 static node_set find_successors(const struct store *store, node_set holders)
 {
     if (node_set_has(holders, store->node) || store_level(store) < STORE_SPREAD_LEVEL)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What the audit log records (docs/audit.md), and that a client can neither hide nor forge an entry.
+# What the audit log records (docs/security/audit.md), and that a client can neither hide nor forge an entry.
 . "$(dirname "$0")/common.sh"
 . "$(dirname "$0")/secure.sh"
 

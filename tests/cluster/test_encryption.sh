@@ -1,5 +1,5 @@
 #!/bin/sh
-# Data at rest (docs/encryption.md): a store is switched on and rewritten, keys are rotated, wrong
+# Data at rest (docs/security/encryption.md): a store is switched on and rewritten, keys are rotated, wrong
 # ones refused, damage is mended, backups are encrypted; a marker value is in no file meanwhile.
 . "$(dirname "$0")/common.sh"
 start_cluster "$1"

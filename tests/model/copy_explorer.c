@@ -1,4 +1,4 @@
-/* copy_explorer: a table's rows go to other tablets while they are written (docs/tablets.md, T1 to
+/* copy_explorer: a table's rows go to other tablets while they are written (resharding.md, T1 to
  * T5).
  *
  * One key, three writers that put or delete it one after the other, and a copier that makes up to

@@ -137,7 +137,7 @@ static int list(const struct protocol *p)
     printf("scenarios\n");
     for (int i = 0; i < p->n_worlds; i++)
         printf("  %-17s %s\n", p->world(i).name, p->world(i).about);
-    printf("rules (docs/transactions.md; V SERIALIZABLE, M moved keys)\n");
+    printf("rules (transactions.md; V SERIALIZABLE, M moved keys)\n");
     for (int i = 0; i < p->n_rules; i++)
         printf("  %-19s %-3s  %s\n", p->rules[i].name, p->rules[i].where, p->rules[i].text);
     return 0;

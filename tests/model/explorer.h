@@ -12,7 +12,7 @@
 enum { OFF_MAX = 4 };
 
 struct rule_words {
-    const char *name, *where, *text; /* where: the rule of docs/transactions.md it is part of */
+    const char *name, *where, *text; /* where: the rule of transactions.md it is part of */
 };
 
 struct world {

@@ -1,4 +1,4 @@
-/* lease_explorer: table locks across a lapse of a node's lease (docs/transactions.md, S12).
+/* lease_explorer: table locks across a lapse of a node's lease (transactions.md, S12).
  *
  * One node holds locks under a lease from its peers. A peer whose promise has expired may tell a
  * schema change so, which revokes its support. Once a majority has said so, the change may ignore

@@ -1,4 +1,4 @@
-/* park_explorer: PREPARE TRANSACTION and its end (docs/transactions.md, K1 to K5).
+/* park_explorer: PREPARE TRANSACTION and its end (transactions.md, K1 to K5).
  *
  * One transaction with its name in the anchor and rows in another group, a session that commits it
  * and one that rolls it back. Gateways die, sessions give up, upkeep asks, and each group's leader

@@ -1,5 +1,5 @@
-/* roster_explorer: catalog leases while the nodes of a cluster change (docs/members.md, M1 to M6;
- * docs/tablets.md, P3).
+/* roster_explorer: catalog leases while the nodes of a cluster change (membership.md, M1 to M6;
+ * resharding.md, P3).
  *
  * The steward commits the rosters of a script one after the other; each node takes over any of them
  * at any later time, or never. Two nodes are watched, whichever: one that changes tables and one

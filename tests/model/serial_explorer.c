@@ -1,4 +1,4 @@
-/* serial_explorer: SERIALIZABLE (docs/transactions.md, V1 to V9).
+/* serial_explorer: SERIALIZABLE (transactions.md, V1 to V9).
  *
  * Three transactions over keys that each lie in a group of their own. They take a snapshot, leave
  * their marks, draw a stamp, are judged group by group in any order, commit, and tell each group.

@@ -1,24 +1,28 @@
--- docs/settings.md out of pg_settings: psql -X -q -A -t -f tests/sql/settings_page.sql > docs/settings.md
+-- Prints docs/reference/settings.md from pg_settings. tests/cluster/test_manual.sh compares the two.
 \echo '# Settings'
 \echo
-\echo 'All of PostgreSQL 15''s settings are known with their types, units and ranges, and a few of Cairn''s own. `SET`, `SHOW`,'
-\echo '`set_config`, the options of a connection and the lines of `--settings FILE` take them; `pg_settings` lists them. This page is'
-\echo 'made from it (tests/sql/settings_page.sql).'
+\echo 'Cairn knows all settings of PostgreSQL 15 and has a few of its own. You can set them with `SET`, `set_config`, the `options` of a'
+\echo 'connection, or the file given with `cairnd --settings`. This page is generated from `pg_settings`.'
 \echo
-\echo '## What does something'
+\echo 'Four cluster-wide settings are changed with ALTER SYSTEM instead: [`privileges`](../security/privileges.md#reporting-and-enforcing),'
+\echo '[`audit`](../security/audit.md), [`login_rules`](../security/authentication.md#login-rules) and'
+\echo '[`revoked_certificates`](../security/tls.md#after-a-leak).'
 \echo
-\echo 'user: any session may change it. sighup, postmaster: from the settings file, at the start of a node. internal: shown only.'
+\echo '## Settings with an effect'
 \echo
-\echo '| setting | default | context | |'
+\echo 'The context says where a setting can be changed: `user` in any session, `superuser` in a session with that privilege, `sighup` in the'
+\echo 'settings file followed by a reload, and `postmaster` in the settings file followed by a restart. An `internal` setting is read-only.'
+\echo
+\echo '| Setting | Default | Context | Description |'
 \echo '|---|---|---|---|'
 SELECT '| `' || name || '` | ' || coalesce(nullif(replace(boot_val, '|', '\|'), ''), '(empty)') || coalesce(' ' || unit, '') || ' | '
     || context || ' | ' || replace(short_desc, '|', '\|') || ' |'
 FROM pg_settings WHERE short_desc NOT LIKE 'No effect here:%' ORDER BY lower(name);
 \echo
-\echo '## What has no effect here'
+\echo '## Settings without effect'
 \echo
-\echo 'Programs and dumps may set these; a value out of range is refused, and `SHOW` gives back what was set. Where another value would'
-\echo 'change what statements answer (`array_nulls`, ...), it is refused with SQLSTATE 0A000.'
+\echo 'Programs and dumps can set these. A value out of range is refused, and `SHOW` returns what was set. If a value would change the'
+\echo 'results of statements in PostgreSQL, as for `array_nulls`, it is refused with `feature_not_supported` (0A000).'
 \echo 'In the settings file, each gives the warning `setting_has_no_effect` in the log, as does a setting that is given twice.'
 \echo
 SELECT '- ' || category || ' (' || rtrim(substring(short_desc from 17), '.') || '): '

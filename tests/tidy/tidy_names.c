@@ -5,7 +5,7 @@
  * anything. Somebody else's is said to be so in its line: "PostgreSQL's analyze.c". Of no file are
  * x.c, NAME.c, _int.h, ./mine.sh, what build/ holds and what the grammar is made into.
  *
- * A rule is cited as "docs/transactions.md, S5 to S7, S11": a paragraph there begins with each. A
+ * A rule is cited as "transactions.md, S5 to S7, S11": a paragraph there begins with each. A
  * walk is a table with rows "| 3 | its/NAME.c, NAME.c | `function`, `another` | ...".
  */
 #include <ctype.h>

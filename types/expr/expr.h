@@ -9,7 +9,7 @@
  * OR, CASE, COALESCE narrow a stack of selections and jump, so nothing recurses, arms see only the
  * rows that reach them, and depth is bounded by memory.
  *
- * The demand and error contract (design: sql.md)
+ * The demand and error contract
  * 1. Only the first `rows_max` live rows of the batch are touched. A program that is volatile or
  * waits touches a row only if it is asked for: give rows_max = what the consumer still needs.
  * Others may be given the whole batch.

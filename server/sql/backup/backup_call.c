@@ -67,7 +67,7 @@ static int serve_hello(struct call *c)
 
 /* ---- backing up ---- */
 
-/* Above every commit that was acknowledged (docs/transactions.md, R1). */
+/* Above every commit that was acknowledged (transactions.md, R1). */
 static int find_now(struct call *c, hlc_time *now, struct err *err)
 {
     struct kv_txn_options options = {

@@ -213,7 +213,7 @@ static bool ask_others(struct task *task, struct sql_node *node, const struct ca
             return true;
         over |= f == SUPPORT_OVER ? node_set_of(other) : 0;
     }
-    /* docs/members.md, M5 */
+    /* membership.md, M5 */
     return node_set_is_majority(over, counted) &&
            node_set_is_majority(find_over_at_once(task, node, c, untils, over), counted) &&
            store_has_quorum(node->store) && store_roster_version(node->store) == version;
@@ -243,7 +243,7 @@ int catalog_lease_tell_all(struct task *task, struct sql_node *node, uint16_t me
     bool answered, granted;
     int rc = 0;
     while (node->store && !rc) {
-        bool knows_all = store_has_quorum(node->store); /* docs/members.md, M6 */
+        bool knows_all = store_has_quorum(node->store); /* membership.md, M6 */
         call.to = node_set_next(store_nodes(node->store) & ~told, 0);
         told |= node_set_of(call.to);
         if (call.to)

@@ -24,7 +24,7 @@ static inline bool check_may(const struct check *c, const struct cat_object *obj
 /* ---- check_report.c ---- */
 
 struct finding {
-    const char *kind;   /* one of the words that docs/check.md lists */
+    const char *kind;   /* one of the words that check.md lists */
     const char *object; /* the name of the index, constraint, column or type */
     const char *text;
     const char *repair; /* SQL */

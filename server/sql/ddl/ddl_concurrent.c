@@ -4,7 +4,7 @@
  *     DRAIN   until everybody has ended who wrote without knowing the index
  *     FILL    some rows a transaction: locked, and given their entries by ordinary writes. So it is
  *             one writer among others, and waits for them as they do for it
- *     READY   the index may be read, by snapshots from then on (docs/transactions.md, S18)
+ *     READY   the index may be read, by snapshots from then on (transactions.md, S18)
  *     DONE    that was committed: nothing is left
  *
  * Whatever ends it before leaves the index invalid: writers keep it, nobody reads it. Between its

@@ -312,7 +312,7 @@ int ddl_drop_views(struct ddl *d, const struct cat_object *table, int32_t attnum
 int ddl_build_index(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                     struct cat_index *index, struct err *err) MUST_CHECK;
 /* `new` has a constraint that `old` has not: rows written by who does not know it are refused from
- * its commit on (docs/transactions.md, S10). */
+ * its commit on (transactions.md, S10). */
 int ddl_oblige_writers(struct ddl *d, const struct cat_object *old, struct cat_object *new,
                        struct err *err) MUST_CHECK;
 /* The table's columns changed: raises the version of its storage's schema. */

@@ -1,7 +1,7 @@
 /* ddl_restore.h: a backup's objects and rows as one DDL statement of the session's transaction.
  *
  * Tables get new storages, placed as this cluster places them, and are filled in bulk
- * (docs/transactions.md, B6); their indexes are built from the rows. Nobody sees any of it before
+ * (transactions.md, B6); their indexes are built from the rows. Nobody sees any of it before
  * the commit, and nothing is left of it without one.
  *
  * A whole cluster keeps its OIDs, which stand in bound text and in regclass values. So it goes only

@@ -297,7 +297,7 @@ int ddl_run(struct task *task, struct session *s, const struct ast_node *stmt, c
 
 /* A weak mode asks the gates once: afterwards nobody changes the table until this transaction ends,
  * and its statements wait for nobody's table lock. At a closed gate it waits as nobody's user, with
- * the n_locks it had before, and begins again (docs/transactions.md, S11). */
+ * the n_locks it had before, and begins again (transactions.md, S11). */
 static int pass_gate(struct ddl *d, const struct cat_object *obj, uint8_t mode, uint32_t n_locks,
                      struct err *err)
 {

@@ -1,4 +1,4 @@
-/* ddl_spread.c: a table gets other tablets while it is read and written (docs/tablets.md).
+/* ddl_spread.c: a table gets other tablets while it is read and written (resharding.md).
  *
  *     SHARE UPDATE EXCLUSIVE   new storages; all rows; then what was committed meanwhile, in rounds
  *     ACCESS EXCLUSIVE         asked for with little patience, so that few queue up behind it

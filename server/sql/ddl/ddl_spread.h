@@ -1,4 +1,4 @@
-/* ddl_spread.h: how many tablets a table has and where they lie (docs/tablets.md). */
+/* ddl_spread.h: how many tablets a table has and where they lie (resharding.md). */
 #ifndef CAIRN_SERVER_SQL_DDL_SPREAD_H
 #define CAIRN_SERVER_SQL_DDL_SPREAD_H
 

@@ -1,5 +1,5 @@
 /* host_nodes.c: the verbs of cairnctl as functions: orders about the cluster's nodes
- * (docs/members.md) and its level (docs/compatibility.md), and a node's status. Orders count at
+ * (membership.md) and its level (versioning.md), and a node's status. Orders count at
  * once, whatever becomes of the transaction. */
 #include <stdio.h>
 #include <string.h>

@@ -41,7 +41,7 @@ int sequence_peek(struct task *task, struct session *s, const struct catalog_vie
                   const struct cat_object *obj, int64_t *last, bool *called,
                   struct err *err) MUST_CHECK;
 
-/* Part of the session's transaction, for DDL (docs/transactions.md, S23). From then on nextval
+/* Part of the session's transaction, for DDL (transactions.md, S23). From then on nextval
  * goes through the transaction. Whoever calls them also writes the sequence's object. */
 int sequence_lock(struct task *task, struct session *s, const struct cat_object *obj, int64_t *last,
                   bool *called, struct err *err) MUST_CHECK;

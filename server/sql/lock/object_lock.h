@@ -2,7 +2,7 @@
  *
  * PostgreSQL's eight modes. The weak ones (ACCESS SHARE, ROW SHARE, ROW EXCLUSIVE) are notes of the
  * transaction itself: taking one is a look at a counter that stands still while no table changes.
- * A strong one is asked for in three steps (docs/transactions.md, "Schema changes"):
+ * A strong one is asked for in three steps (transactions.md, "Schema changes"):
  *
  *     MARK     every node: new users wait (object_mark.h); until nobody uses the object in a mode
  *              that conflicts. A node passes for clear, too, once its lease is certainly over

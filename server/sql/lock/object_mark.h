@@ -3,7 +3,7 @@
  * A mark says that a transaction, of this node or another, waits for the users of an object, or has
  * it to itself: who is not yet a user waits there. Nobody has to take a mark back: one of another
  * node goes by itself unless it is renewed, so who gave up, vanished or was late blocks a second at
- * most (docs/transactions.md, S3). Marks are courtesy: what protects rows are gates in the log.
+ * most (transactions.md, S3). Marks are courtesy: what protects rows are gates in the log.
  *
  * Each mark has a number, which renewing keeps. Who was told "nobody uses it" asks for that number
  * later: another one, or none, and somebody may have begun in between.

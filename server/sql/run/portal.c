@@ -608,7 +608,7 @@ static int wait_before_retry(struct task *task, int attempt, struct err *err)
 }
 
 /* The statement met a table lock. It is nobody's user while it waits for the holder, and is planned
- * by what that left (docs/transactions.md, S11). */
+ * by what that left (transactions.md, S11). */
 static int wait_for_gate(struct task *task, struct session *s, struct portal *p, bool began,
                          uint32_t locks, struct err *err)
 {

@@ -166,11 +166,11 @@ const char *pg_setting_effect(const struct pg_setting *p)
     if (strcmp(p->info.name, "check_function_bodies") == 0)
         return "Whether CREATE FUNCTION and CREATE PROCEDURE check the body.";
     if (strcmp(p->info.name, "default_text_search_config") == 0)
-        return "Text search configuration of the functions that are given none.";
+        return "The text search configuration that functions use when none is given.";
     if (strcmp(p->info.name, "session_replication_role") == 0)
-        return "With replica, foreign keys and ordinary triggers do nothing.";
+        return "The value replica disables foreign keys and ordinary triggers.";
     if (strcmp(p->info.name, "row_security") == 0)
-        return "With off, a statement that a policy would hold for fails instead.";
+        return "If off, a statement fails instead of being filtered by a row security policy.";
     if (strcmp(p->info.name, "xmlbinary") == 0)
         return "How bytea is written in xml: base64 or hex.";
     if (strcmp(p->info.name, "xmloption") == 0)

@@ -2,7 +2,7 @@
  *
  * Programs set them, dumps set them, tools read them: each is known with its type, unit and range,
  * so that a wrong value is refused as PostgreSQL refuses it, and SHOW gives back what was set.
- * docs/settings.md lists them. A few would change answers: those keep their default, and another
+ * settings.md lists them. A few would change answers: those keep their default, and another
  * value is 0A000.
  */
 #ifndef CAIRN_SERVER_SQL_PG_SETTING_H

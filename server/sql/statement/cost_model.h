@@ -1,5 +1,5 @@
 /* cost_model.h: TRAIN, PROMOTE and ROLLBACK COST MODEL, SHOW COST MODELS: for superusers, about the
- * node that the session is on (docs/planner.md). */
+ * node that the session is on (cost-model.md). */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_COST_MODEL_H
 #define CAIRN_SERVER_SQL_STATEMENT_COST_MODEL_H
 

@@ -1,5 +1,5 @@
 /* grow_tables.h: tables that have outgrown their tablets get more, one table at a time, by the
- * statement that a client would give (docs/tablets.md).
+ * statement that a client would give (resharding.md).
  *
  * Every node runs this fiber, on core 0; it acts where group 1 is led. It stores nothing: what is
  * due follows from the catalog and the tablets' sizes, and what is interrupted begins again.

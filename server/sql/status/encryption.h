@@ -1,4 +1,4 @@
-/* encryption.h: a node's keys, and the orders about those of all nodes (docs/encryption.md).
+/* encryption.h: a node's keys, and the orders about those of all nodes (encryption.md).
  *
  * Every node has keys of its own and tells nobody of them. An order is one message to each:
  *

@@ -4,7 +4,7 @@
  * written again after the commit. But most rows of a big transaction are written once and then left
  * alone. Those go to an *annex*: a tablet with the columns and the key of the one they are meant
  * for, one for each. After the commit every replica makes its annexes' files those of their tablets
- * (storage/lsm/lsm_adopt.h). docs/transactions.md, B9 to B12, has the rules.
+ * (storage/lsm/lsm_adopt.h). transactions.md, B9 to B12, has the rules.
  *
  * Annex n, counted from 1, is shard n of the side tablet's storage; 'H' lists them. What the side
  * tablet has in a row's columns is in the timestamp here:

@@ -5,7 +5,7 @@
  * leader checks locks, read cache and clock before it proposes; what must hold against entries that
  * overtook the proposal in the log is checked again here:
  *
- * Invariants (docs/transactions.md, C6 to C8, O2 to O9, B2)
+ * Invariants (transactions.md, C6 to C8, O2 to O9, B2)
  *  1. A commit or prepare that finds its own outcome (slot, record, marker) is answered with it and
  * does nothing.
  *  2. A commit or prepare of another generation than the group's does nothing and is answered

@@ -1,4 +1,4 @@
-/* kv_certify.h: the gateway's part of SERIALIZABLE (docs/transactions.md, V1 to V9).
+/* kv_certify.h: the gateway's part of SERIALIZABLE (transactions.md, V1 to V9).
  *
  * Such a transaction runs as REPEATABLE READ until it is enrolled, and again once its snapshot is
  * known to be safe. In between it has a struct kv_serial, and its requests say SERIALIZABLE.

@@ -335,7 +335,7 @@ static void add_group(uint32_t *groups, uint32_t *n, uint32_t group)
 }
 
 /* Whatever was committed before the statement looked at its node's lease lies in groups that the
- * node knows (docs/tablets.md, P3). Its catalog may be newer than that. */
+ * node knows (resharding.md, P3). Its catalog may be newer than that. */
 static uint32_t count_groups(const struct kv_txn *txn, const struct kv_schema *const *schemas,
                              uint32_t n_schemas)
 {

@@ -1,4 +1,4 @@
-/* lent_snapshots.h: snapshots that were imported lately count as read (docs/transactions.md, R8).
+/* lent_snapshots.h: snapshots that were imported lately count as read (transactions.md, R8).
  *
  * Time is cut into periods, and a snapshot counts until the end of the period after its own. So it
  * is let go although others are lent all the time. Pure; begins as zeros.

@@ -2,7 +2,7 @@
  *
  * The commit of such a transaction stores one new version of the key, just as an UPDATE does. A
  * READ COMMITTED statement that read the old row must not go on with the new one, so the leader
- * remembers these keys (docs/transactions.md, L2). A transaction collects them in a struct
+ * remembers these keys (transactions.md, L2). A transaction collects them in a struct
  * replaced_rows, which its commit hands over to the group's struct replaced_log.
  *
  * Both are bounded and exist only in the leader's memory. A key that is not remembered counts as

@@ -1,6 +1,6 @@
 /* serial_table.h: what a group's leader knows of SERIALIZABLE transactions. Pure.
  *
- * docs/transactions.md, V1 to V9. A transaction is enrolled with its snapshot, leaves marks on what
+ * transactions.md, V1 to V9. A transaction is enrolled with its snapshot, leaves marks on what
  * it reads and writes, is judged under a stamp before it commits, and is remembered afterwards for
  * as long as one runs that did not see it.
  *

@@ -1,4 +1,4 @@
-/* txn_parked.h: parked transactions in a leader's memory (docs/transactions.md, K1 to K5).
+/* txn_parked.h: parked transactions in a leader's memory (transactions.md, K1 to K5).
  *
  * One is a KEEP entry whose first item is LOCK_OP_PARKED, with the note; the others are its locks
  * and values. Its *heir* is an ordinary transaction under whose name its lock_txn goes on, and

@@ -1,4 +1,4 @@
-/* Table locks at a group's leader (docs/transactions.md, S5 to S7, S11, S16).
+/* Table locks at a group's leader (transactions.md, S5 to S7, S11, S16).
  *
  * A strong lock first gets its place on the storage's row of the lock table, where it queues behind
  * who holds another or has written (lock_table.h), and keeps who comes later out. Then it is

@@ -427,7 +427,7 @@ static bool has_locks(const struct txn_group *g, const struct kv_read *read,
     return txn_has_locks(g, &read->txn, hold->lock_epoch, hold->incarnation);
 }
 
-/* Was the storage there when the snapshot was taken (docs/transactions.md, S18)? Its first rows may
+/* Was the storage there when the snapshot was taken (transactions.md, S18)? Its first rows may
  * lie below every reading. *lsm NULL: to the snapshot, there are none. */
 static int check_age(const struct txn_group *g, const struct kv_read *read,
                      const struct kv_schema *schema, hlc_time limit, struct lsm **lsm,

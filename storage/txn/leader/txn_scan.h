@@ -1,4 +1,4 @@
-/* txn_scan.h: reading one shard at its group's leader by the rules of docs/transactions.md,
+/* txn_scan.h: reading one shard at its group's leader by the rules of transactions.md,
  * R2 to R7.
  *
  * txn_scan_open does, on the group's core and in this order: checks leadership, lease, read limit,

@@ -1,4 +1,4 @@
-/* txn_serial.h: the leader's part of SERIALIZABLE (docs/transactions.md, V1 to V9).
+/* txn_serial.h: the leader's part of SERIALIZABLE (transactions.md, V1 to V9).
  *
  * Bodies of its requests; timestamps are u64:
  *

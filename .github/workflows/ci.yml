@@ -1,0 +1,20 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # The recorded answers of the tests depend on Debian 12's ICU and time zone data.
+    # Some cluster tests create network and mount namespaces.
+    container:
+      image: debian:12
+      options: --privileged --init
+    steps:
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && .ci/run
