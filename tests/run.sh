@@ -22,7 +22,7 @@ passed=0
 failed=0
 : "${TEST_TIMEOUT:=300}"
 
-# count NAME STATUS OUTPUT_FILE
+# count NAME STATUS OUTPUT_FILE [NOTE]
 count() {
     name=$1 status=$2 out=$3
     line=$(grep -aE '^[0-9]+ passed, [0-9]+ failed' "$out" | tail -n 1)
@@ -42,7 +42,7 @@ count() {
         echo "FAIL  $name (exit status $status)"
         tail -c 6000 "$out" | sed 's/^/      /'
     else
-        echo "ok    $name ($ok)"
+        echo "ok    $name ($ok${4:-})"
     fi
 }
 
@@ -51,8 +51,9 @@ run() {
     name=$1
     shift
     case "$name" in *"$PATTERN"*) ;; *) return ;; esac
+    began=$(date +%s)
     timeout "$TEST_TIMEOUT" "$@" >"$TMP/out" 2>&1 </dev/null
-    count "$name" $? "$TMP/out"
+    count "$name" $? "$TMP/out" ", $(($(date +%s) - began)) s"
 }
 
 # beside NAME COMMAND...: the same, with the processor time that the tests after it leave; counted at the end.
