@@ -13,5 +13,8 @@
  * and its indexes: kv_storage_is_private holds, and no earlier statement has loaded the table. */
 bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
                       const struct kv_read *statement);
+/* Returns whether the transaction has built an index on an older table since the read with this
+ * sequence number began. That read would find the index empty, so its plan must not use it. */
+bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq);
 
 #endif

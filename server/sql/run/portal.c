@@ -14,6 +14,7 @@
 #include "server/sql/run/retry_point.h"
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
+#include "storage/kv_bulk.h"
 #include "storage/kv_whole.h"
 
 /* ---- making and dropping ---- */
@@ -302,13 +303,29 @@ static int plan_prepared(struct task *task, struct session *s, struct portal *p,
     return 0;
 }
 
+/* A STABLE routine reads with its caller's snapshot, which may be older than an index that the
+ * transaction has built (transactions.md, S18). */
+static int plan_for_snapshot(struct task *task, struct session *s, struct portal *p,
+                             struct err *err)
+{
+    if (!p->read_seq || s->txn.tables_only || !s->txn.kv ||
+        !kv_bulk_built_index_since(s->txn.kv, p->read_seq))
+        return plan_prepared(task, s, p, err);
+    s->txn.tables_only = true;
+    s->view_stamp++;
+    int rc = plan_prepared(task, s, p, err);
+    s->txn.tables_only = false;
+    s->view_stamp++;
+    return rc;
+}
+
 /* The plan as things stand. */
 static int settle_plan(struct task *task, struct session *s, struct portal *p, struct err *err)
 {
     int rc;
     if (p->prepared) {
         p->prepared->for_cursor |= p->is_cursor;
-        rc = plan_prepared(task, s, p, err);
+        rc = plan_for_snapshot(task, s, p, err);
     } else {
         rc = bug_if(p->plan->needs_values, err) ? err->code : settle_made(task, s, p, err);
     }

@@ -93,6 +93,17 @@ bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
     return !load_seq || load_seq > statement->read_seq;
 }
 
+bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
+{
+    /* The list has the newest storage first. */
+    for (const struct kv_private *p = txn->privates; p && p->created_seq >= read_seq; p = p->next) {
+        const struct kv_private *table = kv_txn_private(txn, p->schema->home);
+        if (!table || table->created_seq < read_seq)
+            return true;
+    }
+    return kv_temp_built_index_since(txn, read_seq);
+}
+
 int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *write,
                   uint8_t *results, struct err *err)
 {

@@ -82,6 +82,17 @@ int kv_temp_create(struct kv_txn *txn, struct kv_temps *temps, const struct kv_s
     return 0;
 }
 
+bool kv_temp_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
+{
+    for (const struct temp_storage *t = txn->temps; t; t = t->next) {
+        const struct temp_storage *table =
+            t->created_seq >= read_seq ? find_own(txn, temp_rows_home(&t->rows)) : NULL;
+        if (table && table->created_seq < read_seq)
+            return true;
+    }
+    return false;
+}
+
 int kv_temp_alter(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   struct err *err)
 {

@@ -13,6 +13,8 @@ int kv_temp_lock(struct task *task, struct kv_txn *txn, const struct kv_lock_req
 int kv_temp_alter(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
                   struct err *err) MUST_CHECK;
 void kv_temp_drop(struct kv_txn *txn, storage_id id);
+/* Answers kv_bulk_built_index_since for temporary tables. */
+bool kv_temp_built_index_since(const struct kv_txn *txn, uint32_t read_seq);
 
 void kv_temp_roll_back(struct kv_txn *txn, uint32_t savepoint);
 void kv_temp_end(struct kv_txn *txn, bool committed);

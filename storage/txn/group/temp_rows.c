@@ -63,6 +63,11 @@ void temp_rows_done(struct temp_rows *r)
 
 /* ---- reading ---- */
 
+storage_id temp_rows_home(const struct temp_rows *r)
+{
+    return r->form->schema->home;
+}
+
 struct lsm *temp_rows_tablet(const struct temp_rows *r)
 {
     return r->form->lsm;

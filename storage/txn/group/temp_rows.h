@@ -47,6 +47,8 @@ void temp_rows_init(struct temp_rows *r, struct lsm_node *node, const struct kv_
                     struct mem_account *account);
 void temp_rows_done(struct temp_rows *r);
 
+/* Returns the storage of the table that the rows belong to. For an index it is not their own. */
+storage_id temp_rows_home(const struct temp_rows *r);
 /* NULL: there are no rows. */
 struct lsm *temp_rows_tablet(const struct temp_rows *r);
 /* Where a reading with this sequence number reads; UINT32_MAX: everything. */
