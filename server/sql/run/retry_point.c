@@ -101,6 +101,9 @@ enum kv_retry retry_point_force(const struct retry_point *point, const struct se
         kinds[n++] = KV_RETRY_TXN;
     if (!n || !s->txn.kv || would_retry_show(point, s, p, to_client))
         return KV_RETRY_NONE;
+    /* A referential action takes back the events that it has queued only if it fails. */
+    if (s->triggers.action_queue)
+        return KV_RETRY_NONE;
     /* Retrying in both attempts of each enclosing statement would take exponential time. */
     for (const struct portal *caller = s->running; caller; caller = caller->caller)
         if (!caller->is_retried)
