@@ -63,7 +63,9 @@ static int open_local(struct task *task, struct kv_stream *s, bool *opened, stru
 
 static void close_local(struct kv_stream *s)
 {
+    uint64_t rows_out = s->scan->stats.rows_out; /* kv_scan_next has counted them already. */
     txn_scan_stats_add(s->local, &s->scan->stats);
+    s->scan->stats.rows_out = rows_out;
     txn_scan_close(s->local);
     s->local = NULL;
 }
