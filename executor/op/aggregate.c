@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "base/compute.h"
+#include "base/mem.h"
 #include "base/optimization.h"
 #include "executor/exec_int.h"
 #include "executor/key_table.h"
@@ -418,6 +419,9 @@ static bool is_short(const struct agg_op *a, bool partial)
     uint64_t more = (partial ? held_bytes(a) : 0) + row_store_growth(&a->first);
     if (a->n + BATCH_ROWS > a->table.cap)
         more += a->table.charged_bytes;
+    /* A fragment on another node has no temporary files, but it can send its groups early. */
+    if (partial && !a->op.x->env.spill)
+        return more > mem_room(a->op.x->env.account);
     return spill_wanted(a->op.x, held_bytes(a), more);
 }
 
