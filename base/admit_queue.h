@@ -15,8 +15,8 @@
  * hold at most as much as is left of that budget. A small statement therefore finds room beside
  * large ones. A statement that outgrows its share spills to disk if it can (admit_should_spill).
  * Otherwise it waits until it fits or becomes the primary. While there is a primary, what the
- * others hold is exempt from the pool's limit, up to a quarter of that limit. A statement that fits
- * on an idle node therefore also fits on a busy one.
+ * others hold is exempt from the pool's limit, up to a quarter of that limit. What blocked
+ * statements hold beyond that, and what plan fragments hold, is not available to the primary.
  *
  * Order. Waiters are served by their arrival time plus a bounded delay that grows with their cost.
  * Short statements go first, and no statement is overtaken for longer than that bound.
