@@ -606,9 +606,17 @@ static void drop_recheck(struct planner *p, struct query *q, const bool *anti, u
     q->recheck = expr_and(p->arena, terms, kept);
 }
 
+static bool has_full_join(const struct join_node *j)
+{
+    return j && !j->is_leaf &&
+           (j->type == PLAN_JOIN_FULL || has_full_join(j->left) || has_full_join(j->right));
+}
+
 static int unnest(struct planner *p, struct query *q, struct err *err)
 {
-    if (!q->where || !p->opt->unnest || (!OPTIMIZATION(subquery_unnesting) && !q->recheck))
+    /* Unnesting decides what is checked again after a wait, and can reduce a FULL JOIN. */
+    bool is_enabled = OPTIMIZATION(subquery_unnesting) || q->recheck || has_full_join(q->from);
+    if (!q->where || !p->opt->unnest || !is_enabled)
         return 0;
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, kept = 0;
@@ -691,12 +699,6 @@ static void reduce_outer(struct planner *p, struct join_node *j, const struct re
         relset_join(&met, needed);
     reduce_outer(p, j->left, all_met ? &met : needed);
     reduce_outer(p, j->right, &met);
-}
-
-static bool has_full_join(const struct join_node *j)
-{
-    return j && !j->is_leaf &&
-           (j->type == PLAN_JOIN_FULL || has_full_join(j->left) || has_full_join(j->right));
 }
 
 /* ---- all of it ---- */

@@ -1,8 +1,15 @@
 #!/bin/sh
-# modes.sh BUILD_DIR MODE: runs the SQL tests on three nodes whose debug_optimizations is MODE
+# modes.sh BUILD_DIR MODE: runs the SQL tests on nodes whose debug_optimizations is MODE
 # (base/optimization.h). The expected answers are the same as without a mode.
+#
+# One node is the default, because the eager mode writes a log entry for every few rows.
+# NODES=3 runs the same tests on a cluster, which takes about three times as long.
 . "$(dirname "$0")/common.sh"
-export OPTIMIZATIONS="$2" CORES=2 TABLETS="${TABLETS:-3}"
+export OPTIMIZATIONS="$2" CORES=2 TABLETS="${TABLETS:-3}" NODES="${NODES:-1}"
+# These tests do not need durability, so a RAM disk with 2 GB free saves the time of the syncs.
+if [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print ($4 > 2000000) }')" = 1 ]; then
+    DIR=$(mktemp -d -p /dev/shm)
+fi
 start_cluster "$1"
 sql "$(node_url 1)" -c "ALTER SYSTEM SET privileges = enforce" || exit 1
 
@@ -13,10 +20,10 @@ add_results() {
     passed=$((passed + ${count:-0}))
 }
 
-check "the mode is in effect" t "$(sql "$(node_url 2)" -c \
+check "the mode is in effect" t "$(sql "$(node_url 1)" -c \
     "SELECT count(*) > 0 FROM cairn_optimizations() WHERE value <> default_value")"
 add_results slt_everywhere "$1" tests/sql/pg/*.slt tests/sql/walls/*.slt
-add_results "$1/tests/sql/iso" --url "$URLS" tests/sql/isolation/*.iso
 add_results "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire
 add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/temporary*.slt
+add_results "$1/tests/sql/iso" --url "$URLS" tests/sql/isolation/*.iso
 end_rounds
