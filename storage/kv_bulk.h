@@ -10,7 +10,8 @@
 #include "storage/kv.h"
 
 /* Returns whether the statement that reads with `statement` may call kv_bulk_write for the table
- * and its indexes: kv_storage_is_private holds, and no earlier statement has loaded the table. */
+ * and its indexes: kv_storage_is_private holds, and no earlier statement has loaded the table, not
+ * even one that was rolled back. */
 bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
                       const struct kv_read *statement);
 /* Returns whether the transaction has built an index on an older table since the read with this

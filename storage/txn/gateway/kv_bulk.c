@@ -89,8 +89,11 @@ bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
 {
     if (!kv_storage_is_private(txn, schema))
         return false;
-    uint32_t load_seq = kv_txn_private(txn, schema->id)->bulk_seq;
-    return !load_seq || load_seq > statement->read_seq;
+    /* A load that was rolled back counts too. All bulk versions are older than the garbage
+     * collection threshold, so compaction would drop its tombstones below the rows of a second
+     * load. A read from between the two loads would then find the rows of the first. */
+    const struct kv_private *p = kv_txn_private(txn, schema->id);
+    return !p->filling || p->bulk_seq > statement->read_seq;
 }
 
 bool kv_bulk_built_index_since(const struct kv_txn *txn, uint32_t read_seq)
