@@ -59,6 +59,8 @@ static int begin_within(struct task *task, struct row_update *u, struct datum *v
     return rc;
 }
 
+enum { LOCKED_RETRY_NS = 2000000 };
+
 int row_update_begin(struct task *task, struct row_update *u, struct datum *values, bool *found,
                      struct err *err)
 {
@@ -86,7 +88,9 @@ int row_update_begin(struct task *task, struct row_update *u, struct datum *valu
         u->txn = NULL;
         if (retry == KV_RETRY_NONE || rc == ERR_DEADLOCK_DETECTED)
             return rc;
-        rc = task_check(task, err);
+        /* A table lock refuses the request without waiting, and its holder may need this core. */
+        rc = retry == KV_RETRY_GATE ? task_sleep(task, LOCKED_RETRY_NS, err)
+                                    : task_check(task, err);
         if (rc)
             return rc;
     }
