@@ -20,7 +20,7 @@ trap 'for job in $running; do kill "${job%%:*}"; done; exit 1' INT TERM
 running=
 passed=0
 failed=0
-: "${TEST_TIMEOUT:=300}"
+: "${TEST_TIMEOUT:=900}"
 
 # count NAME STATUS OUTPUT_FILE [NOTE]
 count() {

@@ -25,5 +25,8 @@ check "the mode is in effect" t "$(sql "$(node_url 1)" -c \
 add_results slt_everywhere "$1" tests/sql/pg/*.slt tests/sql/walls/*.slt
 add_results "$1/tests/sql/wire" --url "$URLS" tests/sql/wire/*.wire
 add_results "$1/tests/sql/slt" --mode "$2" --url "$URLS" tests/sql/session/temporary*.slt
-add_results "$1/tests/sql/iso" --url "$URLS" tests/sql/isolation/*.iso
+# Two transcripts show row estimates and the predicate locks of a plan, which a mode may change.
+# shellcheck disable=SC2046
+add_results "$1/tests/sql/iso" --url "$URLS" $(find tests/sql/isolation -name '*.iso' \
+    ! -name analyze.iso ! -name serializable_index.iso | LC_ALL=C sort)
 end_rounds

@@ -43,6 +43,9 @@ round_is 'an ingest on a full disk' $?
 # The other nodes truncate their Raft logs when they stop, so node 1 needs a snapshot afterwards.
 fall_behind() { # FIRST LAST
     kill -STOP "$(node_pid 1)"
+    # The restart closes their connections to node 1, which would otherwise buffer the new entries.
+    for n in 2 3; do stop_node $n; done
+    for n in 2 3; do start_node $n; done
     insert t "$1" "$2"
     for n in 2 3; do stop_node $n; done
     fill

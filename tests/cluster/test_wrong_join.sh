@@ -20,7 +20,7 @@ refused() { # WHAT TEXT N OPTION...
 for n in 1 2; do node_up $n; done
 for n in 1 2; do said $n '^ready'; done
 node_down 1
-at 2 token first >"$DIR/token"
+"$BUILD/cairnctl" token first >"$DIR/token"
 refused 'another secure cluster' 'has the certificate of another cluster' 1 --join "$ALL" --token-file "$DIR/token"
 node_down 2
 refused 'no listed node is up' 'which it formed when it ran alone' 1 --join "$ALL" --token-file "$DIR/token"
