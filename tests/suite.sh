@@ -29,6 +29,8 @@ done
 [ -x "$B/tests/tidy/tidy" ] && run tidy/tree "$B/tests/tidy/tidy" .
 run tidy/symbols tests/tidy/symbols.sh "$B"
 run tidy/build tests/tidy/build_test.sh
+run modes/eager tests/cluster/modes.sh "$B" eager
+run modes/off_retry tests/cluster/modes.sh "$B" off,retry
 for t in $(find tests/cluster -name 'test_*.sh' 2>/dev/null | LC_ALL=C sort); do
     run "${t#tests/}" "$t" "$B"
 done

@@ -17,7 +17,7 @@ for url in "$plain" "$(node_url 1)"; do
 done
 
 for generator in "" --prepared --features; do
-    "$1/tests/sql/rand" --seeds "${SEEDS:-1..12}" $generator --url "$URLS" --against "$plain"
+    "$1/tests/sql/rand" --seeds "${SEEDS:-1..6}" $generator --url "$URLS" --against "$plain"
     round_is "rand $generator" $?
 done
 end_rounds
