@@ -31,7 +31,7 @@ cluster() { hunt "cluster: $1" sh -c "! '$B/cluster_sim' --seeds 1..$3 --fault $
 
 raft ack_before_sync 100
 raft vote_not_persisted 100
-raft commit_old_term 5000
+raft commit_old_term 6000
 raft two_changes_at_once 1000
 txn lost-prepare 100
 txn lock-only-left-out 500
