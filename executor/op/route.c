@@ -13,7 +13,7 @@ struct route_op {
     struct op op;
     const struct plan_route *plan;
     const struct plan_route_way *ways;
-    struct op **writers; /* by way */
+    struct op **writers;        /* by way */
     struct batch_queue *inputs; /* By way: the rows that the writer has not read yet. */
     struct batch_queue out;
     uint8_t order; /* enum plan_route_order */
@@ -135,9 +135,9 @@ static uint32_t choose_order(struct route_op *r)
 {
     const struct op *child = r->op.child[0];
     bool is_merge_in_turn = r->plan->is_merge && child->in_turn;
-    bool is_seen = r->op.plan->n_cols > 0 || r->op.x->sees_writes || is_merge_in_turn ||
-                   (r->order == PLAN_ROUTE_GROUPS && !OPTIMIZATION(route_groups) &&
-                    !r->op.x->env.source);
+    bool is_seen =
+        r->op.plan->n_cols > 0 || r->op.x->sees_writes || is_merge_in_turn ||
+        (r->order == PLAN_ROUTE_GROUPS && !OPTIMIZATION(route_groups) && !r->op.x->env.source);
     if (is_seen && r->order < PLAN_ROUTE_RUNS && (r->order != PLAN_ROUTE_PHASES || !r->has_begun))
         r->order = PLAN_ROUTE_RUNS;
     bool may_look = r->op.x->sees_writes || (!r->has_begun && r->plan->order >= PLAN_ROUTE_RUNS);

@@ -10,6 +10,7 @@ if ! mount -t tmpfs -o size=240m,mode=700 tmpfs "$small" 2>"$DIR/why"; then
     echo "0 passed, 0 failed"
     exit 0
 fi
+status=0
 trap 'status=$?; kill -CONT "$(node_pid 1)" 2>/dev/null; stop_cluster; umount -l "$small"; (exit $status); finish' EXIT
 
 fill() { dd if=/dev/zero bs=64k >>"$small/filler" 2>/dev/null; }

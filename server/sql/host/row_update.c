@@ -89,8 +89,8 @@ int row_update_begin(struct task *task, struct row_update *u, struct datum *valu
         if (retry == KV_RETRY_NONE || rc == ERR_DEADLOCK_DETECTED)
             return rc;
         /* A table lock refuses the request without waiting, and its holder may need this core. */
-        rc = retry == KV_RETRY_GATE ? task_sleep(task, LOCKED_RETRY_NS, err)
-                                    : task_check(task, err);
+        rc =
+            retry == KV_RETRY_GATE ? task_sleep(task, LOCKED_RETRY_NS, err) : task_check(task, err);
         if (rc)
             return rc;
     }

@@ -127,7 +127,7 @@ struct frame {
     const struct caught *caught;
     struct transition_table tables[2];
     struct slot row_tableoids[2]; /* NEW.tableoid and OLD.tableoid of a trigger */
-    const struct slot *returned; /* RETURN NEW: holds the result in place of its own slot */
+    const struct slot *returned;  /* RETURN NEW: holds the result in place of its own slot */
     uint64_t row_count;
     uint32_t steps;
     struct buf record; /* where rows are put together */
