@@ -87,7 +87,7 @@ static void put_bulk_row(const struct kv_write *write, const struct row_columns 
 bool kv_bulk_may_load(const struct kv_txn *txn, const struct kv_schema *schema,
                       const struct kv_read *statement)
 {
-    if (!kv_storage_is_private(txn, schema))
+    if (!kv_storage_is_private(txn, schema) || !OPTIMIZATION(bulk_load))
         return false;
     /* A load that was rolled back counts too. All bulk versions are older than the garbage
      * collection threshold, so compaction would drop its tombstones below the rows of a second
@@ -126,7 +126,7 @@ int kv_bulk_write(struct task *task, struct kv_txn *txn, const struct kv_write *
                        "bulk rows need a storage created by the same transaction");
     /* A savepoint or an ordinary write to the table ends the load, also in the middle of a
      * statement. The remaining rows go through the lock table. */
-    if (!kv_storage_is_private(txn, schema) || !OPTIMIZATION(bulk_load))
+    if (!kv_storage_is_private(txn, schema))
         return kv_write(task, txn, write, results, err);
     assert(!p->bulk_seq || p->bulk_seq == p->filling); /* what was taken back is filled anew */
     if (!p->bulk_seq)
