@@ -168,6 +168,9 @@ static int map_subquery(struct map_args *a)
 {
     const struct sub_link *link = a->e->extra;
     struct expr **tests = NULL, *both[2];
+    /* The forms below read the parameters, and a rewrite may have replaced only the arguments. */
+    for (uint32_t i = 0; i < link->query->n_params && i < a->e->n_args; i++)
+        link->query->params[i].from = a->e->args[i];
     struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
     if (set)
         return map_subplan(a, set, tests, a->out);
