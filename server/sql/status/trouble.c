@@ -87,6 +87,11 @@ static void describe_majority(struct task *task, struct sql_node *node, struct t
     uint32_t count = node_set_count(counted), alive = 0;
     for (uint32_t id = 0; (id = node_set_next(counted, id));)
         alive += store_node_alive(node->store, id);
+    if (alive == count) {
+        snprintf(one->text, sizeof one->text,
+                 "no majority: all nodes answer, but they have not renewed this node's lease yet");
+        return;
+    }
     size_t len = (size_t)snprintf(one->text, sizeof one->text,
                                   "no majority: this node reaches %u of %u nodes%s", alive, count,
                                   node_set_has(counted, store_node_id(node->store))
