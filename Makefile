@@ -170,6 +170,13 @@ sanitize:
 	@tests/run.sh --sanitizers $(B)
 sanitize-programs: $(addprefix $(B)/,cairnd cairnctl cairnsql tests/sql/slt tests/sql/iso tests/sql/wire \
 	tests/cluster/load tests/cluster/clock.so)
+# A compilation database for clangd and other editor tools. It has the options that all sources share.
+.PHONY: compile_commands.json
+compile_commands.json: $(foreach f,$(FLOORS),$(GEN_HDR_$(f)))
+	@find $(FLOORS) client tests tools -name '*.c' | LC_ALL=C sort | awk -v dir='$(CURDIR)' \
+		-v command='$(CC) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -I/usr/include/postgresql' \
+		'{ printf "%s{\"directory\": \"%s\", \"file\": \"%s\", \"command\": \"%s -c %s\"}\n", \
+			NR == 1 ? "[" : ",", dir, $$0, command, $$0 } END { print "]" }' >$@
 clean: # podman leaves its storage mounted
 	@awk '!index($$2, "$(CURDIR)/build/containers/") { next } { print $$2 }' /proc/self/mounts | \
 		sort -r | xargs -r umount
