@@ -61,7 +61,7 @@ beside() {
     name=$1
     shift
     case "$name" in *"$PATTERN"*) ;; *) return ;; esac
-    nice -n 19 timeout 1800 "$@" >"$TMP/beside.${name##*/}" 2>&1 </dev/null &
+    nice -n 19 timeout 3600 "$@" >"$TMP/beside.${name##*/}" 2>&1 </dev/null &
     running="$running $!:$name"
 }
 

@@ -430,9 +430,10 @@ static struct plan_list emit_places(struct planner *p, const struct cat_relation
                                     const struct cat_relation *r)
 {
     uint32_t width = row_width(whole), *places = arena_array(p->arena, uint32_t, width + 1);
-    for (uint32_t i = 0; i < width; i++)
-        places[i] =
-            (uint32_t)row_position(r, cat_column_named(r, live_column(whole, i)->name)->attnum);
+    uint32_t n = 0;
+    for (const struct cat_column *c = whole->columns; c < whole->columns + whole->n_columns; c++)
+        if (!c->dropped)
+            places[n++] = (uint32_t)row_position(r, cat_column_named(r, c->name)->attnum);
     return plan_put_list(&p->pb, places, width);
 }
 

@@ -319,10 +319,13 @@ struct entry_range {
     uint32_t from, to;
 };
 
-/* Narrows the range to the entries that may have a key for which `key op value` is true. */
+/* Narrows the range to the entries that may have a key for which `key op value` is true.
+ * A value that is not known (NULL) leaves it as it is. */
 static struct entry_range narrow_range(const struct partition_index *index, struct entry_range r,
                                        enum opclass_strategy op, const struct datum *value)
 {
+    if (!value)
+        return r;
     if (value->null)
         return (struct entry_range){0};
     uint32_t from = op >= STRATEGY_EQ ? partition_index_from(index, value) : r.from;

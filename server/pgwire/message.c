@@ -321,8 +321,10 @@ const struct session_client_ops conn_client_ops = {
  * fails. The reader has tried to take every field. */
 static int check_message_end(const struct buf_reader *r, struct err *err)
 {
-    if (r->bad)
-        return err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
+    if (r->bad) {
+        err_set(err, ERR_PROTOCOL_VIOLATION, "insufficient data left in message");
+        return ERR_PROTOCOL_VIOLATION;
+    }
     return buf_reader_left(r) ? err_set(err, ERR_PROTOCOL_VIOLATION, "invalid message format") : 0;
 }
 

@@ -23,7 +23,7 @@ static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, con
     *name = "role";
     *value = sets ? arena_strdup(d->arena, buf_text(&text)) : NULL;
     buf_done(&text);
-    if (rc || !sets || strcmp(*value, "none") == 0)
+    if (rc || !*value || strcmp(*value, "none") == 0)
         return rc;
     const struct cat_object *role = catalog_view_named(d->view, CLASS_ROLE, 0, *value);
     if (!role)
