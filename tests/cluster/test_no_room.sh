@@ -63,10 +63,20 @@ eventually has_installed "$installed"
 wait_healthy
 round_is 'a snapshot beside a large WAL' $?
 
-# The WAL is small now, and the files of the replica are all that can be freed.
-installed=$(count snapshot_installed) discarded=$(count stale_replica_discarded)
-fall_behind 2101 2500
-eventually logged 'event=snapshot_failed.*node 1 has no room for a snapshot of group 2'
+# The snapshot is refused once the files of the replica are all that can be freed. The node may
+# still have spare WAL segments to give up, and then the step is repeated with the space they took.
+was_refused() { logged 'event=snapshot_failed.*node 1 has no room for a snapshot of group 2'; }
+is_answered() { was_refused || has_installed "$installed"; }
+rows=2100
+for _ in 1 2 3 4 5; do
+    installed=$(count snapshot_installed) discarded=$(count stale_replica_discarded)
+    fall_behind $((rows + 1)) $((rows + 400))
+    rows=$((rows + 400))
+    eventually is_answered
+    was_refused && break
+    echo "the snapshot fitted: $(df -k "$small" | awk 'NR == 2 { print $4 }') kB are free"
+done
+eventually was_refused
 check 'a replica is kept if discarding it would not help' "$discarded" "$(count stale_replica_discarded)"
 truncate -s -4M "$small/filler"
 eventually has_installed "$installed"
@@ -76,6 +86,6 @@ wait_healthy
 
 # Node 1 now has to vote and to store the next commit.
 kill_node 3
-insert t 2501 2501
-check 'all rows' 2501 "$(sql "$(node_url 1)" -c 'SELECT count(v) FROM t')"
+insert t $((rows + 1)) $((rows + 1))
+check 'all rows' $((rows + 1)) "$(sql "$(node_url 1)" -c 'SELECT count(v) FROM t')"
 end_rounds
