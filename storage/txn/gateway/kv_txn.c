@@ -274,11 +274,12 @@ static int open_groups(struct task *task, struct kv_txn *txn, struct opening *op
         remote += !is_led_here(txn->kv, task, openings[i].group);
     for (uint32_t i = 0; i < n; i++) {
         openings[i].txn = txn;
-        openings[i].children = &children;
-        if (remote > 1 && !is_led_here(txn->kv, task, openings[i].group))
+        if (remote > 1 && !is_led_here(txn->kv, task, openings[i].group)) {
+            openings[i].children = &children;
             task_group_spawn(&children, task->cls, "kv_open", run_open, &openings[i]);
-        else if (!code)
+        } else if (!code) {
             code = open_group(task, &openings[i], err);
+        }
     }
     if (remote > 1) {
         int child_code = task_group_wait(task, &children, code ? NULL : err);
