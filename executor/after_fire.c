@@ -88,8 +88,6 @@ static struct trigger_call decode_event(const struct event *event)
         call.old = take_values(&reader, source, source->old);
     if ((event->type & TRIGGER_ROW) && call.event != TRIGGER_DELETE)
         call.new_row = take_values(&reader, source, source->new_row);
-    if (event->type & EVENT_MOVED)
-        take_values(&reader, source, source->new_row);
     return call;
 }
 
@@ -202,7 +200,7 @@ static int fire_key(struct after_queue *queue, const struct event *event, uint32
     struct after_step *step = &source->steps[index];
     struct foreign_key *key = prepare_key(queue, source, step);
     struct datum values[FOREIGN_COLUMNS_MAX];
-    const struct datum *new_row = event->type & EVENT_MOVED ? source->new_row : call->new_row;
+    const struct datum *new_row = call->new_row;
     int rc;
     copy_key(source, step, key->plan->reverse ? call->old : new_row, values);
     if (event->states[index] == AFTER_STEP_ACTED || !key->plan->action) {

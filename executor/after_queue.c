@@ -26,6 +26,16 @@ static struct after_queue *get_queue(struct exec *x)
     return queue;
 }
 
+static void drop_moves(struct after_queue *queue)
+{
+    const struct after_move *moves = (const void *)queue->moves.data;
+    for (size_t i = 0; i < queue->moves.len / sizeof *moves; i++) {
+        batch_destroy(moves[i].old);
+        batch_destroy(moves[i].new_rows);
+    }
+    buf_reset(&queue->moves);
+}
+
 /* The effects of the last source batch and of all events that fired have been rolled back. */
 static void take_over(struct exec *x, struct exec *before)
 {
@@ -80,10 +90,14 @@ static void take_back(struct after_queue *queue, const struct exec *x)
 void after_queue_detach(struct exec *x)
 {
     struct after_queue *queue = x->after.queue;
+    if (!queue)
+        return;
+    drop_moves(queue);
     if (x->after.is_action && !x->after.has_succeeded)
         take_back(queue, x);
-    if (!queue || x->after.is_action)
+    if (x->after.is_action)
         return;
+    buf_done(&queue->moves);
     for (uint32_t i = 0; i < queue->source_count; i++)
         exec_plan_unref(queue->sources[i]->plan);
     for (size_t i = 0; i < queue->moves_by_key.entry_count; i++)
@@ -285,6 +299,7 @@ struct new_event {
     struct after_source *source;
     struct after_group *group;
     uint32_t type;
+    bool is_move; /* The event is only for the foreign keys that follow a row to its partition. */
     const struct batch *old, *new_rows;
     uint32_t row;
     uint8_t *states;
@@ -300,13 +315,12 @@ static int choose_steps(struct new_event *event, bool *has_any, struct err *err)
     for (uint32_t i = 0; i < event->source->step_count; i++) {
         const struct after_step *step = &event->source->steps[i];
         bool is_needed = false;
-        if (!step->trigger && has_keys) {
-            bool is_gone = (event->type & EVENT_MOVED) && !step->key.plan->follows_move;
-            is_needed = foreign_is_affected(t, step->key.plan, event->old,
-                                            is_gone ? NULL : event->new_rows, event->row);
-        }
-        if (step->trigger && trigger_applies(t, step->trigger_index, event->type, event->old,
-                                             event->new_rows, event->row, &is_needed, err))
+        if (!step->trigger && has_keys && step->key.plan->follows_move == event->is_move)
+            is_needed =
+                foreign_is_affected(t, step->key.plan, event->old, event->new_rows, event->row);
+        if (step->trigger && !event->is_move &&
+            trigger_applies(t, step->trigger_index, event->type, event->old, event->new_rows,
+                            event->row, &is_needed, err))
             return err->code;
         event->states[i] = is_needed ? AFTER_STEP_PENDING : AFTER_STEP_DONE;
         *has_any |= is_needed;
@@ -359,19 +373,18 @@ static int append_event(const struct new_event *event, struct err *err)
 static int add_rows(struct target *t, const struct batch *old, const struct batch *new_rows,
                     bool is_move, struct err *err)
 {
-    uint32_t operation = !old                   ? TRIGGER_INSERT
-                         : new_rows && !is_move ? TRIGGER_UPDATE
-                                                : TRIGGER_DELETE;
+    uint32_t operation = !old ? TRIGGER_INSERT : new_rows ? TRIGGER_UPDATE : TRIGGER_DELETE;
     /* A row that moves to another partition is an UPDATE in the transition tables. */
     uint32_t captured = t->plan->gathers_moves ? TRIGGER_UPDATE : operation;
-    bool captures = triggers_capture(t, captured);
+    bool captures = !is_move && triggers_capture(t, captured);
     if (!captures && !t->plan->foreign_keys.n && !triggers_follow_rows(t))
         return 0;
     const struct batch *rows = new_rows ? new_rows : old;
     struct new_event event = {.t = t,
                               .source = get_source(t),
                               .group = captures ? get_group(t, captured) : NULL,
-                              .type = operation | TRIGGER_ROW | (is_move ? EVENT_MOVED : 0),
+                              .type = operation | TRIGGER_ROW,
+                              .is_move = is_move,
                               .old = old,
                               .new_rows = new_rows};
     event.states = arena_alloc(rows->arena, event.source->step_count + 1);
@@ -419,10 +432,25 @@ int after_queue_add_rows(struct target *t, const struct batch *old, const struct
                                                 : add_rows(t, old, new_rows, false, err);
 }
 
-int after_queue_add_moved(struct target *t, const struct batch *old, const struct batch *new_rows,
+int after_queue_add_moved(struct target *t, const struct batch *old, struct batch *take_new_rows,
                           struct err *err)
 {
-    return add_to_parent(t, old, NULL, err) ? err->code : add_rows(t, old, new_rows, true, err);
+    struct after_move move = {t, batch_slice(t->x, old, 0, batch_count(old)), take_new_rows};
+    buf_put(&get_queue(t->x)->moves, &move, sizeof move);
+    return after_queue_add_rows(t, old, NULL, err);
+}
+
+int after_queue_finish_moves(struct exec *x, struct err *err)
+{
+    struct after_queue *queue = x->after.queue;
+    if (!queue)
+        return 0;
+    const struct after_move *moves = (const void *)queue->moves.data;
+    int rc = 0;
+    for (size_t i = 0; !rc && i < queue->moves.len / sizeof *moves; i++)
+        rc = add_rows(moves[i].target, moves[i].old, moves[i].new_rows, true, err);
+    drop_moves(queue);
+    return rc;
 }
 
 int after_queue_add_statement(struct target *t, struct err *err)

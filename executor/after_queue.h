@@ -34,10 +34,13 @@ uint64_t after_queue_position(const struct exec *x);
  * NULL for a DELETE. For an UPDATE, both batches have the same live rows. */
 MUST_CHECK int after_queue_add_rows(struct target *t, const struct batch *old,
                                     const struct batch *new_rows, struct err *err);
-/* Queues the events for rows that were deleted to move to another partition as `new_rows`. Triggers
- * see a DELETE, and foreign keys to the partitioned table see an UPDATE. */
+/* Queues the DELETE events for rows that leave their partition. Foreign keys to the partitioned
+ * table see an UPDATE instead, which is held back until after_queue_finish_moves. */
 MUST_CHECK int after_queue_add_moved(struct target *t, const struct batch *old,
-                                     const struct batch *new_rows, struct err *err);
+                                     struct batch *take_new_rows, struct err *err);
+/* Queues the events that were held back. The caller has inserted the rows into their new
+ * partitions, so these events follow those of the INSERT, as in PostgreSQL. */
+MUST_CHECK int after_queue_finish_moves(struct exec *x, struct err *err);
 /* Queues the target's AFTER STATEMENT triggers, and cancels those that were queued before. */
 MUST_CHECK int after_queue_add_statement(struct target *t, struct err *err);
 /* Returns whether the BEFORE STATEMENT triggers for an event (TRIGGER_INSERT, TRIGGER_UPDATE or

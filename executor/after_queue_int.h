@@ -20,9 +20,6 @@
 
 enum { VALUE_KIND = 0x0f, VALUE_SCALED = 0x40, VALUE_NULL = 0x80 };
 
-/* A flag in the type of a DELETE event: the row has moved, and the event holds its new values. */
-enum { EVENT_MOVED = 0x80 };
-
 enum after_step_state {
     AFTER_STEP_DONE,
     AFTER_STEP_PENDING,
@@ -69,6 +66,12 @@ struct after_group {
     struct datum old_table, new_table;
 };
 
+/* Rows that have left their partition and have not been inserted into the new one yet. */
+struct after_move {
+    struct target *target;
+    struct batch *old, *new_rows;
+};
+
 struct after_queue {
     struct exec *owner;
     struct arena arena;
@@ -77,6 +80,7 @@ struct after_queue {
     uint32_t source_count, source_capacity, group_count, group_capacity;
     struct after_source **sources;
     struct after_group **groups;
+    struct buf moves; /* An array of struct after_move, which owns its batches. */
     struct intmap source_by_target, open_groups;
     struct intmap moves_by_key; /* By constraint OID. All partitions of a table share an entry. */
     uint64_t statement_count;   /* The owner is statement 1, and its referential actions follow. */

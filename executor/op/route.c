@@ -4,6 +4,7 @@
 
 #include "base/compute.h"
 #include "base/optimization.h"
+#include "executor/after_queue.h"
 #include "executor/batch_queue.h"
 #include "executor/write_int.h"
 #include "executor/writers.h"
@@ -157,8 +158,8 @@ static int route_next_batch(struct route_op *r, struct err *err)
     if (rc || op_next(r->op.child[0], rows_max, &in, err))
         return err->code;
     r->is_done = !in;
-    if (in)
-        rc = write_batch(r, in, err);
+    /* A route that deletes moving rows ends only after its consumer has inserted all of them. */
+    rc = in ? write_batch(r, in, err) : after_queue_finish_moves(r->op.x, err);
     batch_destroy(in);
     for (uint32_t way = 0; !rc && r->is_done && r->plan->is_merge && way < r->plan->n_ways; way++)
         rc = run_writer(r, way, err);
