@@ -105,6 +105,12 @@ static bool is_idle_flag(const PGresult *res, int column, int at)
     return at >= 4 && at < 8 && (PQftype(res, column) == 1007 || PQftype(res, column) == 1009);
 }
 
+/* Whether the byte is part of the display scale of a numeric in binary format. */
+static bool is_scale(const PGresult *res, int column, int at)
+{
+    return (at == 6 || at == 7) && PQftype(res, column) == NUMERIC;
+}
+
 /* Of equal values any may stand for its group: 1.0 for 1.00, 0 for -0. */
 static void print_loosely(const char *v, FILE *out)
 {
@@ -126,7 +132,10 @@ static char *print_row(const PGresult *res, int row, bool loose)
         fputs(c ? "|" : "", out);
         if (PQfformat(res, c) == 1 && !PQgetisnull(res, row, c))
             for (int i = 0; i < PQgetlength(res, row, c); i++)
-                fprintf(out, "%02x", is_idle_flag(res, c, i) ? 0u : (unsigned char)v[i]);
+                fprintf(out, "%02x",
+                        is_idle_flag(res, c, i) || (loose && is_scale(res, c, i))
+                            ? 0u
+                            : (unsigned char)v[i]);
         else if (loose && PQftype(res, c) == NUMERIC)
             print_loosely(v, out);
         else
@@ -212,8 +221,11 @@ static struct answer ask(struct runner *r, struct side *s, const char *marked)
     PGresult *res = send_statement(r, next_connection(s), &sql);
     FILE *out = open_memstream(&a.text, &size);
     ExecStatusType status = PQresultStatus(res);
+    /* ORDER BY leaves the order of 0 and 0.00 open, so the scales are compared in sorted rows. */
+    if (status == PGRES_TUPLES_OK && sql.ordered)
+        print_rows(res, false, true, out);
     if (status == PGRES_TUPLES_OK)
-        print_rows(res, !sql.ordered, has_groups(sql.text), out);
+        print_rows(res, true, has_groups(sql.text), out);
     if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
         fprintf(out, "%s\n", PQcmdStatus(res));
     } else {
