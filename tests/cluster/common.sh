@@ -65,30 +65,47 @@ finish() {
 trap finish EXIT
 trap 'exit 1' INT TERM
 
-# A port P such that the nine the demo takes (P, P + 100, P + 200 and two neighbours each) are free.
+# reserve_ports FIRST_BLOCK sets FIRST_PORT to the start of a block of ports that no other script has.
+# A block consists of 25 ports, and of those 100 and 200 above them. The 160 blocks lie between 20000
+# and 31999, below the ports that the kernel assigns. The reservation is a lock on descriptor 7. The
+# nodes inherit it, so it lasts until the script and all of its nodes have ended.
+reserve_ports() {
+    locks=/tmp/cairn-test-ports # not in TMPDIR, because all users of the machine share the ports
+    mkdir -m 1777 "$locks" 2>/dev/null
+    for attempt in $(seq 0 159); do
+        block=$((($1 + attempt) % 160))
+        FIRST_PORT=$((20000 + (block - block % 4) * 75 + block % 4 * 25))
+        mkdir -m 755 "$locks/$FIRST_PORT" 2>/dev/null
+        exec 7<"$locks/$FIRST_PORT"
+        flock -n 7 && block_is_unused "$FIRST_PORT" && return
+    done
+    echo "could not reserve a block of ports between 20000 and 31999 in $locks"
+    exit 1
+}
+
+# Succeeds if no socket, such as one of an unrelated program, has a port of the block.
+block_is_unused() {
+    cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v first="$1" '
+        BEGIN { for (i = 0; i < 225; i++) if (i % 100 < 25) block[sprintf("%04X", first + i)] }
+        { split($2, address, ":"); if (address[2] in block) exit 1 }'
+}
+reserve_ports $$
+
+# free_port prints the SQL port of the first node of a cluster of up to 10 nodes. `free_port N`, with N
+# from 1 to 15, prints that of one further node. The RPC and HTTP ports are 100 and 200 above it.
 free_port() {
-    awk -v seed="$1" '
-        FNR > 1 { split($2, a, ":"); used[a[2]] = 1 }
-        function taken(p,  i, k) {
-            for (i = 0; i <= 200; i += 100)
-                for (k = 0; k < 3; k++)
-                    if (sprintf("%04X", p + i + k) in used)
-                        return 1
-            return 0
-        }
-        END {
-            for (n = 0; n < 1200; n++) {
-                p = 20000 + (seed + n) % 1200 * 10
-                if (!taken(p)) { print p; exit }
-            }
-        }' /proc/net/tcp
+    case ${1:-} in
+    '') echo "$FIRST_PORT" ;;
+    [1-9] | 1[0-5]) echo $((FIRST_PORT + 9 + $1)) ;;
+    *) echo "free_port: the argument must be between 1 and 15, not $1" >&2 && kill $$ ;;
+    esac
 }
 
 start_cluster() {
     BUILD=$1
     [ -n "$DIR" ] || DIR=$(mktemp -d)
     BOOK=$DIR/book
-    : "${PORT:=$(free_port $$)}"
+    : "${PORT:=$(free_port)}"
     : >"$DIR/demo.log"
     # STALL_MS limits the CPU time between yields. A sanitizer multiplies that time, so only the plain
     # build is held to the limit.
@@ -130,7 +147,7 @@ stop_node() {
 }
 # machine N: one more place for a node, in the form in which `cairnd demo` names its own.
 machine() {
-    port=$(free_port $(($$ + 37 * $1)))
+    port=$(free_port "$1")
     echo "node $1 pid=0 sql=postgresql://cairn@127.0.0.1:$port/cairn rpc=127.0.0.1:$((port + 100))" \
         "http=127.0.0.1:$((port + 200)) store=$DIR/nodes/n$1" >>"$DIR/demo.log"
 }

@@ -9,7 +9,7 @@
 #   at N ARGUMENT...       cairnctl
 BUILD=$1
 DIR=$(mktemp -d)
-: "${PORT:=$(free_port $$)}"
+: "${PORT:=$(free_port)}"
 export HOME="$DIR" # no ~/.postgresql of whoever runs this
 unset PGPASSWORD PGUSER PGSSLMODE PGSSLROOTCERT CAIRN_TOKEN
 

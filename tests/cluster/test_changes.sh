@@ -4,7 +4,7 @@
 . "$(dirname "$0")/common.sh"
 BUILD=$1
 DIR=$(mktemp -d)
-: "${PORT:=$(free_port $$)}"
+: "${PORT:=$(free_port)}"
 url=postgresql://cairn@127.0.0.1:$PORT/cairn
 
 cat >"$DIR/restart" <<EOF

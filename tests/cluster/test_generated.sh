@@ -5,7 +5,7 @@
 export OPTIMIZATIONS=eager,retry CORES=2
 start_cluster "$1"
 
-port=$(free_port $(($$ + 500)))
+port=$(free_port 1)
 plain=postgresql://cairn@127.0.0.1:$port/cairn
 echo "debug_optimizations = 'off'" >"$DIR/plain.conf"
 "$1/cairnd" start --store "$DIR/nodes/plain" --sql "127.0.0.1:$port" --rpc "127.0.0.1:$((port + 100))" \

@@ -3,7 +3,7 @@
 . "$(dirname "$0")/common.sh"
 BUILD=$1
 DIR=$(mktemp -d)
-PORT=$(free_port $$)
+PORT=$(free_port)
 HTTP=127.0.0.1:$((PORT + 200))
 
 cairnd_start() { # STORE OPTIONS...: in a shell of its own, which it replaces
