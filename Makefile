@@ -1,8 +1,9 @@
-# Cairn's build. `make help` lists what can be asked for.
+# The build of Cairn. `make help` lists the targets.
 #
-# One static library a floor (build/lib/lib<floor>.a), made of every .c below the floor's folder; a floor
-# that generates code says how in <floor>/rules.mk. Programs and tests link the floors they may see.
-# VARIANT=asan|tsan|fuzz builds the same tree with that instrumentation under build/<variant>/.
+# Each layer becomes one static library, build/lib/libLAYER.a, from all .c files below its folder. A
+# layer that generates code has the rules for it in LAYER/rules.mk. Programs and tests link only the
+# layers that they may use. VARIANT=asan, tsan or coverage builds the same sources with that
+# instrumentation in build/VARIANT/.
 
 VARIANT ?=
 B := build$(if $(VARIANT),/$(VARIANT))
@@ -24,7 +25,7 @@ HARDEN := -fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fPIE
 # Results, hashes and stored bytes must be the same on every architecture. Without these options,
 # aarch64 fuses multiplications with additions and has an unsigned plain char.
 SEMANTICS := -ffp-contract=off -fno-strict-aliasing -fsigned-char
-# Expanded late: the variants below change OPT and HARDEN.
+# This variable is expanded late, because the variants below change OPT and HARDEN.
 CFLAGS_ALL = -std=gnu11 -D_GNU_SOURCE $(DEBUG_INFO) $(OPT) $(WARN) $(HARDEN) $(SEMANTICS) \
               -fno-omit-frame-pointer -I. -I$(B)/gen -MMD -MP $(CFLAGS)
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now,--build-id=sha1 $(LDFLAGS)
@@ -55,8 +56,8 @@ LIBS_SYS := -luv -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lgmp -lm -lpthread -l
 .SECONDARY:
 .DELETE_ON_ERROR:
 
-FLOORS := base types parser raft storage planner executor server
-# What a floor's library needs below it, in link order.
+LAYERS := base types parser raft storage planner executor server
+# The lower layers that each layer needs, in link order.
 NEEDS_base :=
 NEEDS_types := base
 NEEDS_parser := base
@@ -66,12 +67,12 @@ NEEDS_planner := parser types storage raft base
 NEEDS_executor := planner parser types storage raft base
 NEEDS_server := executor planner parser types storage raft base
 
-# Main programs live in server/main.c and client/*_main.c; they are linked, not archived.
+# Files with a main function are linked into their programs and left out of the libraries.
 MAINS := server/main.c
 
--include $(wildcard $(addsuffix /rules.mk,$(FLOORS) client tests deploy))
+-include $(wildcard $(addsuffix /rules.mk,$(LAYERS) client tests deploy))
 
-define FLOOR_RULES
+define LAYER_RULES
 SRC_$(1) := $$(filter-out $$(MAINS),$$(shell find $(1) -name '*.c' 2>/dev/null | LC_ALL=C sort))
 OBJ_$(1) := $$(SRC_$(1):%.c=$$(B)/obj/%.o) $$(GEN_OBJ_$(1))
 $$(B)/lib/lib$(1).a: $$(OBJ_$(1))
@@ -80,7 +81,7 @@ $$(B)/lib/lib$(1).a: $$(OBJ_$(1))
 	@ar rcs $$@ $$(OBJ_$(1))
 $$(OBJ_$(1)): | $$(foreach n,$(1) $$(NEEDS_$(1)),$$(GEN_HDR_$$(n)))
 endef
-$(foreach f,$(FLOORS),$(eval $(call FLOOR_RULES,$(f))))
+$(foreach f,$(LAYERS),$(eval $(call LAYER_RULES,$(f))))
 
 libs_of = $(foreach n,$(1) $(NEEDS_$(1)),$(B)/lib/lib$(n).a)
 
@@ -102,11 +103,12 @@ ifneq ($(WERROR),)
 $(basename $(shell find $(B)/obj -name '*.o.warnings' 2>/dev/null)): recompile
 endif
 
-# Unit tests: tests/unit/<floor>/test_x.c sees exactly the floors <floor> sees, plus tests/support/.
+# A unit test in tests/unit/LAYER/ links that layer, the layers it needs, and tests/support/.
 UNIT_SRC := $(shell find tests/unit -name 'test_*.c' 2>/dev/null | LC_ALL=C sort)
 UNIT_BIN := $(UNIT_SRC:%.c=$(B)/%)
-# libsupport.a holds kv_local, a second implementation of storage/kv.h: the planner's and the executor's tests
-# take all of it, or the real one would answer what it is asked for later. The tests of storage and server have the real one alone.
+# libsupport.a contains kv_local, an in-memory implementation of storage/kv.h. The tests of the planner
+# and the executor link the whole archive, so that the linker takes no function from the real
+# implementation. The tests of storage and the server use only the real one.
 SUPPORT_FIRST_planner := $(B)/lib/libsupport.a
 SUPPORT_FIRST_executor := $(B)/lib/libsupport.a
 SUPPORT_LAST_storage := $(B)/lib/libsupportkv.a
@@ -126,75 +128,87 @@ $$(B)/tests/unit/$(1)/%: $$(B)/obj/tests/unit/$(1)/%.o $$(call libs_of,$(1)) $$(
 $$(patsubst %.c,$$(B)/obj/%.o,$$(filter tests/unit/$(1)/%,$$(UNIT_SRC))): | \
 	$$(foreach n,$(1) $$(NEEDS_$(1)),$$(GEN_HDR_$$(n)))
 endef
-$(foreach f,$(FLOORS),$(eval $(call UNIT_RULES,$(f))))
+$(foreach f,$(LAYERS),$(eval $(call UNIT_RULES,$(f))))
 
-.PHONY: all unit test test-programs check clean help demo install
-all: $(foreach f,$(FLOORS),$(if $(wildcard $(f)/*),$(B)/lib/lib$(f).a))
+.PHONY: all unit test test-long test-programs check clean help demo install
+all: $(foreach f,$(LAYERS),$(if $(wildcard $(f)/*),$(B)/lib/lib$(f).a))
 unit: $(UNIT_BIN)
 unit-%: ; @$(MAKE) --no-print-directory $(filter $(B)/tests/unit/$*/%,$(UNIT_BIN))
 
-# Programs that tests run beside the unit tests.
+# The programs that the tests need in addition to the unit tests.
 SIMULATORS := $(addprefix $(B)/tests/sim/,raft_sim engine_sim store_sim kv_sim kv_stack_sim cluster_sim)
 TEST_PROGRAMS := $(EXPLORERS) $(SIMULATORS) \
                  $(B)/tests/bench/tpch_gen $(B)/tests/tidy/tidy $(B)/tests/sql/slt $(B)/tests/sql/iso $(B)/tests/sql/spec $(B)/tests/sql/wire $(B)/tests/sql/rand $(B)/tests/sql/access $(B)/tests/cluster/load \
                  $(B)/tests/cluster/hostile $(B)/tests/cluster/crowd $(B)/tests/cluster/greedy \
                  $(B)/tests/cluster/clock.so $(B)/tests/cluster/other_icu.so $(FUZZERS)
-$(B)/tests/sql/access: $(B)/obj/tests/sql/access.o # random statements about privileges: tests/sql/access.sh
+# Generates random statements about privileges for tests/sql/access.sh.
+$(B)/tests/sql/access: $(B)/obj/tests/sql/access.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $<
-test: # two steps: the rules below find only what is installed when make reads them
+# A second make builds the programs, because some rules depend on what is installed when make starts.
+test test-long:
 	@deploy/deps.sh build test
 	@$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 test-programs
-	@tests/run.sh $(B)
+	@tests/run.sh $(if $(filter test,$@),--short,--long) $(B)
 test-programs: all $(UNIT_BIN) $(TEST_PROGRAMS)
 check:
 	@$(MAKE) --no-print-directory WERROR=1 all unit
 	@tests/run.sh $(B) unit/
 demo:
 	@deploy/demo.sh $(B)
-# What is instrumented takes its time.
+# Instrumented tests need a longer timeout.
 asan tsan: export TEST_TIMEOUT ?= 1200
 asan: ; @$(MAKE) --no-print-directory VARIANT=asan check
 tsan: ; @TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan.supp $$TSAN_OPTIONS" \
 	$(MAKE) --no-print-directory VARIANT=tsan check
-# The SQL tests and a sample of the cluster scripts under each sanitizer: tests/sanitizer_suite.sh.
-.PHONY: sanitize sanitize-programs
-sanitize: export TEST_TIMEOUT ?= 900
+# Runs the SQL tests and a sample of the cluster scripts under each sanitizer.
+.PHONY: sanitize sanitize-build sanitize-programs
+sanitize: export TEST_TIMEOUT ?= 1200
 sanitize:
 	@deploy/deps.sh build test
+	@$(MAKE) --no-print-directory sanitize-build
+	@tests/run.sh --sanitizers $(B)
+sanitize-build:
 	@for variant in asan tsan; do \
 		$(MAKE) --no-print-directory -j"$$(nproc)" WERROR=1 VARIANT=$$variant B=$(B)/$$variant \
 			sanitize-programs || exit; \
 	done
-	@tests/run.sh --sanitizers $(B)
 sanitize-programs: $(addprefix $(B)/,cairnd cairnctl cairnsql tests/sql/slt tests/sql/iso tests/sql/wire \
 	tests/cluster/load tests/cluster/clock.so)
 # A compilation database for clangd and other editor tools. It has the options that all sources share.
 .PHONY: compile_commands.json
-compile_commands.json: $(foreach f,$(FLOORS),$(GEN_HDR_$(f)))
-	@find $(FLOORS) client tests tools -name '*.c' | LC_ALL=C sort | awk -v dir='$(CURDIR)' \
+compile_commands.json: $(foreach f,$(LAYERS),$(GEN_HDR_$(f)))
+	@find $(LAYERS) client tests tools -name '*.c' | LC_ALL=C sort | awk -v dir='$(CURDIR)' \
 		-v command='$(CC) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -I/usr/include/postgresql' \
 		'{ printf "%s{\"directory\": \"%s\", \"file\": \"%s\", \"command\": \"%s -c %s\"}\n", \
 			NR == 1 ? "[" : ",", dir, $$0, command, $$0 } END { print "]" }' >$@
-clean: # podman leaves its storage mounted
+# podman leaves its storage mounted, so it is unmounted first.
+clean:
 	@awk '!index($$2, "$(CURDIR)/build/containers/") { next } { print $$2 }' /proc/self/mounts | \
 		sort -r | xargs -r umount
 	rm -rf build
 help:
-	@echo 'make              build build/cairnd, build/cairnsql, build/cairnctl'
-	@echo 'make deps         install what building and testing need (with apt and, when not root, sudo)'
-	@echo 'make demo         install, build, start three nodes on loopback with a sample, open a SQL shell'
-	@echo 'make test         install, build, run every test; ends with "N passed, N failed"'
-	@echo 'make check        the unit tests only'
-	@echo 'make asan, tsan   the unit tests with sanitizers'
-	@echo 'make sanitize     the SQL tests and some cluster scripts under AddressSanitizer and ThreadSanitizer'
-	@echo 'make fuzz         every fuzzer with sanitizers; FUZZ_RUNS=20000 inputs each'
-	@echo 'make sim-many N=  N seeds of each simulation'
-	@echo 'make sim-bugs     planted bugs, each of which a simulator must find'
-	@echo 'make model        the explorers of the commit protocol, schema changes and rosters; model-all: to their ends'
-	@echo 'make tidy         the conventions: who includes whom, sizes, names'
-	@echo 'make image        the container image; make image-test runs three containers and kills one'
+	@echo 'make                 build build/cairnd, build/cairnsql and build/cairnctl'
+	@echo 'make deps            install the packages for building and testing (uses apt and sudo)'
+	@echo 'make demo            build, start three local nodes with sample data, and open a SQL shell'
+	@echo 'make install         install the programs, the systemd unit and the manual under PREFIX'
+	@echo 'make test            build and run the tests of every feature; JOBS=N runs N tests at once'
+	@echo 'make test-long       run the static analyzer, the linters and the slow tests'
+	@echo 'make test-programs   build all tests, for use with tests/run.sh build PATTERN'
+	@echo 'make check           run only the unit tests'
+	@echo 'make asan, tsan      run the unit tests under AddressSanitizer or ThreadSanitizer'
+	@echo 'make sanitize        run the SQL tests and some cluster scripts under both sanitizers'
+	@echo 'make fuzz            run each fuzzer under the sanitizers, on FUZZ_RUNS=20000 inputs'
+	@echo 'make sim-many        run each simulator with N=1000 seeds'
+	@echo 'make sim-bugs        check that the simulators find every injected bug'
+	@echo 'make model           run the model checkers on the small scenarios'
+	@echo 'make model-all       run the model checkers on all scenarios'
+	@echo 'make tidy            check the conventions for includes, sizes and names'
+	@echo 'make image           build the container image'
+	@echo 'make image-test      start three containers and test a failover'
+	@echo 'make clean           remove build/'
+	@echo 'make compile_commands.json   write the compilation database for clangd'
 N ?= 1000
 sim-many: $(SIMULATORS)
 	@failed=; for sim in $^; do $$sim --seeds 1..$(N) || failed="$$failed $$sim"; done; \

@@ -1,22 +1,27 @@
 # shellcheck shell=sh
-# sanitizer_suite.sh: what `make sanitize` runs; read by run.sh. A report of a sanitizer in any node
-# fails the script that started the node (tests/cluster/common.sh).
+# sanitizer_suite.sh lists the tests of `make sanitize`, and run.sh reads it. A report of a sanitizer
+# in any node fails the script that started the node (tests/cluster/common.sh).
 
-# sanitized VARIANT SCRIPT [VARIABLE=VALUE...]: runs tests/cluster/test_SCRIPT.sh with that build.
+# sanitized KIND SCRIPT [VARIABLE=VALUE...] adds tests/cluster/test_SCRIPT.sh for $sanitizer.
 sanitized() {
-    variant=$1 script=test_$2.sh
+    kind=$1 file=test_$2.sh
     shift 2
-    run "$variant/$script" env "$@" "tests/cluster/$script" "$B/$variant"
+    "$kind" "$sanitizer/$file" env "$@" "tests/cluster/$file" "$B/$sanitizer"
 }
 
-# The SQL tests run on one node with two cores, to save time. The other scripts cover the code that
-# runs between nodes.
-for sanitizer in asan tsan; do
-    sanitized $sanitizer postgres TABLETS=3 NODES=1 CORES=2
-    sanitized $sanitizer isolation CORES=2
-    sanitized $sanitizer drivers
-    sanitized $sanitizer activity CORES=2
-    sanitized $sanitizer kill_leader CORES=2 ROUNDS=1
-    sanitized $sanitizer kill_all CORES=2 ROUNDS=1
-    sanitized $sanitizer scrub CORES=2
-done
+# The SQL files run on one node with two cores, to save time. The other scripts cover the code that
+# runs between nodes. They run alone, because three instrumented nodes need the whole machine.
+list_sanitizers() {
+    for sanitizer in tsan asan; do
+        suite "SQL files, repeated under $sanitizer"
+        sanitized shared postgres TABLETS=3 NODES=1 CORES=2
+        sanitized alone isolation CORES=2
+        sanitized alone drivers
+
+        suite "cluster scripts, repeated under $sanitizer"
+        sanitized alone activity CORES=2
+        sanitized alone kill_leader CORES=2 ROUNDS=1
+        sanitized alone kill_all CORES=2 ROUNDS=1
+        sanitized alone scrub CORES=2
+    done
+}

@@ -1,36 +1,150 @@
-# suite.sh: the tests that are no cmocka programs; read by run.sh. run NAME COMMAND...
-sim_bin=$B/tests/sim
-beside tidy/analyser tests/tidy/analyse.sh "$B"
-beside tidy/lint tests/tidy/lint.sh "$B"
-for e in "$B"/tests/model/*_explorer; do
-    [ -x "$e" ] && run "model/${e##*/}" "$e" check
-done
-[ -x "$sim_bin/raft_sim" ] && run sim/raft "$sim_bin/raft_sim" --seeds 1..2000
-[ -x "$sim_bin/store_sim" ] && run sim/store "$sim_bin/store_sim" --seeds 1..20
-[ -x "$sim_bin/engine_sim" ] && run sim/engine "$sim_bin/engine_sim" --seeds 1..40
-[ -x "$sim_bin/engine_sim" ] && run sim/engine_every "$sim_bin/engine_sim" --every 16
-[ -x "$sim_bin/store_sim" ] && run sim/store_scenes "$sim_bin/store_sim" --scenes 2
-[ -x "$sim_bin/kv_sim" ] && run sim/kv "$sim_bin/kv_sim" --seeds 1..200
-[ -x "$sim_bin/kv_sim" ] && run sim/kv_late_request "$sim_bin/kv_sim" --seeds 3678..3678
-[ -x "$sim_bin/kv_sim" ] && run sim/kv_unheard_writer "$sim_bin/kv_sim" --seeds 6020..6020
-[ -x "$sim_bin/kv_stack_sim" ] && run sim/kv_stack "$sim_bin/kv_stack_sim" --seeds 1..10
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster "$sim_bin/cluster_sim" --seeds 1..20
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_everything "$sim_bin/cluster_sim" --seeds 1..10 --everything
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_big "$sim_bin/cluster_sim" --seeds 1..3 --big --everything
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_stop_fetching "$sim_bin/cluster_sim" --seeds 852..852 --everything --ms 3000
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_slow_disk "$sim_bin/cluster_sim" --seeds 1..2 --slow-disk --calm --ms 200
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_starved "$sim_bin/cluster_sim" --seeds 1..2 --starved --calm --ms 200
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_duplicates "$sim_bin/cluster_sim" --seeds 1..2 --duplicates --calm --ms 2000
-[ -x "$sim_bin/cluster_sim" ] && run sim/cluster_lanes "$sim_bin/cluster_sim" --seeds 1..2 --lanes --twice --ms 500
-[ -x "$sim_bin/cluster_sim" ] && run sim/bugs tests/sim/bugs.sh "$B" named
-[ -x "$B/tests/fuzz/fuzz_sql" ] && run fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
-[ -x "$B/tests/bench/tpch_gen" ] && run bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"
-[ -x "$B/tests/tidy/tidy" ] && run tidy/checker tests/tidy/tidy_test.sh "$B/tests/tidy/tidy"
-[ -x "$B/tests/tidy/tidy" ] && run tidy/tree "$B/tests/tidy/tidy" .
-run tidy/symbols tests/tidy/symbols.sh "$B"
-run tidy/build tests/tidy/build_test.sh
-run modes/eager tests/cluster/modes.sh "$B" eager
-run modes/off_retry tests/cluster/modes.sh "$B" off,retry
-for t in $(find tests/cluster -name 'test_*.sh' 2>/dev/null | LC_ALL=C sort); do
-    run "${t#tests/}" "$t" "$B"
-done
+# shellcheck shell=sh
+# suite.sh lists the tests of `make test` and `make test-long`. run.sh reads it, and explains the
+# commands suite, shared, alone and background.
+#
+# A new tests/unit/*/test_*.c or tests/cluster/test_*.sh needs no entry here. It becomes a shared
+# test of `make test`.
+
+SQL_SUITE='SQL files'
+REPEATED_SUITE='SQL files, repeated on other topologies'
+
+# script KIND NAME[:VARIANT] [VARIABLE=VALUE...] adds tests/cluster/test_NAME.sh.
+script() {
+    kind=$1 file=test_${2%%:*}.sh variant=${2#"${2%%:*}"}
+    shift 2
+    "$kind" "cluster/$file$variant" env "$@" "tests/cluster/$file" "$B"
+}
+
+# simulation NAME SIMULATOR ARGUMENT...
+simulation() {
+    name=sim/$1 simulator=$B/tests/sim/$2_sim
+    shift 2
+    background "$name" "$simulator" "$@"
+}
+
+# ---- make test ----
+
+list_short() {
+    list_sql_files
+    list_cluster_scripts
+    list_unit_tests
+    list_simulations
+
+    suite 'model checkers'
+    for checker in "$B"/tests/model/*_explorer; do
+        background "model/${checker##*/}" "$checker" check
+    done
+
+    suite fuzzers
+    shared fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
+
+    suite 'conventions and tools'
+    background bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"
+    background tidy/checker tests/tidy/tidy_test.sh "$B/tests/tidy/tidy"
+    background tidy/tree "$B/tests/tidy/tidy" .
+    background tidy/symbols tests/tidy/symbols.sh "$B"
+    background tidy/build tests/tidy/build_test.sh
+    shared tidy/runner tests/tidy/runner_test.sh
+}
+
+list_sql_files() {
+    suite "$SQL_SUITE"
+    script shared postgres TABLETS=3
+    script shared walls TABLETS=3
+    script shared drivers
+    script shared index_plans
+    script alone isolation
+    script alone large_value TABLETS=3
+
+    suite "$REPEATED_SUITE"
+    script shared walls:one_tablet TABLETS=1
+}
+
+list_cluster_scripts() {
+    suite 'cluster scripts'
+    script shared generated SEEDS=1..1
+    for path in tests/cluster/test_*.sh; do
+        name=${path#*/test_}
+        name=${name%.sh}
+        case $name in
+        # These are listed above.
+        postgres | walls | drivers | index_plans | isolation | large_value | generated) ;;
+        # These are in list_long.
+        changing_tables | cores | flips | late_start | no_room | rebalance) ;;
+        # These mount file systems, create namespaces, or may link the programs again.
+        full_disk | install | machines | status) script alone "$name" ;;
+        # These expect that no leader changes unless the script causes it.
+        lost_group | members | pause | rolling_restart | stall | tablets) script alone "$name" ;;
+        # These depend on how soon a statement starts to wait, or on how fast it runs.
+        admission | cost_model | greedy | scenes | sequence_loans | temporary)
+            script alone "$name"
+            ;;
+        *) script shared "$name" ;;
+        esac
+    done
+}
+
+list_unit_tests() {
+    suite 'unit tests'
+    for source in $(find tests/unit -name 'test_*.c' | LC_ALL=C sort); do
+        name=${source#tests/}
+        name=${name%.c}
+        case $name in
+        unit/raft/*) kind=background ;;
+        # These use short timers, or release a port that the kernel chose and then bind it again.
+        unit/base/* | unit/server/*) kind=alone ;;
+        *) kind=shared ;;
+        esac
+        "$kind" "$name" "$B/tests/$name"
+    done
+}
+
+list_simulations() {
+    suite simulations
+    simulation raft raft --seeds 1..500
+    simulation store store --seeds 1..20
+    simulation store_scenes store --scenes 2
+    simulation engine engine --seeds 1..40
+    simulation engine_every engine --every 16
+    simulation kv kv --seeds 1..200
+    simulation kv_late_request kv --seeds 3678..3678
+    simulation kv_unheard_writer kv --seeds 6020..6020
+    simulation kv_stack kv_stack --seeds 1..10
+    simulation cluster cluster --seeds 1..20
+    simulation cluster_everything cluster --seeds 1..10 --everything
+    simulation cluster_big cluster --seeds 1..3 --big --everything
+    simulation cluster_stop_fetching cluster --seeds 852..852 --everything --ms 3000
+    simulation cluster_slow_disk cluster --seeds 1..2 --slow-disk --calm --ms 200
+    simulation cluster_starved cluster --seeds 1..2 --starved --calm --ms 200
+    simulation cluster_duplicates cluster --seeds 1..2 --duplicates --calm --ms 2000
+    simulation cluster_lanes cluster --seeds 1..2 --lanes --twice --ms 500
+}
+
+# ---- make test-long ----
+
+# The background tests of this list keep all processors busy, so running its other tests side by
+# side would save no time.
+list_long() {
+    suite 'static analysis (source files)'
+    background tidy/analyser tests/tidy/analyse.sh "$B"
+    background tidy/lint tests/tidy/lint.sh "$B"
+
+    suite simulations
+    background sim/bugs tests/sim/bugs.sh "$B" named
+    simulation raft:more_seeds raft --seeds 501..2000
+
+    suite "$REPEATED_SUITE"
+    script alone postgres:one_tablet TABLETS=1
+    script alone large_value:one_tablet TABLETS=1
+    script alone cores
+
+    suite 'SQL files, repeated in optimization modes'
+    alone modes/eager tests/cluster/modes.sh "$B" eager
+    alone modes/off_retry tests/cluster/modes.sh "$B" off,retry
+
+    suite 'cluster scripts'
+    script alone generated:more_seeds SEEDS=2..6
+    for name in changing_tables flips late_start no_room rebalance; do
+        script alone "$name"
+    done
+}

@@ -3,7 +3,7 @@
 # on by a bit, each of which a simulator has to find.
 #
 #   tests/sim/bugs.sh BUILD_DIR          all of them (minutes)
-#   tests/sim/bugs.sh BUILD_DIR named    those every database of this kind has had; part of make test
+#   tests/sim/bugs.sh BUILD_DIR named    those every database of this kind has had; part of make test-long
 #
 # Ends with "N passed, N failed": found and missed.
 set -u

@@ -1,0 +1,68 @@
+#!/bin/sh
+# runner_test.sh checks tests/run.sh on lists of made-up tests, and the port reservation of
+# tests/cluster/common.sh. It ends with "N passed, N failed".
+. "$(dirname "$0")/../cluster/common.sh"
+DIR=$(mktemp -d)
+export DIR JOBS=2 TEST_LISTS="$DIR/lists" TEST_TIMEOUT=120
+
+# The two tests named "meet" each wait for the other, so they pass only if they run at once.
+cat >"$TEST_LISTS" <<'END'
+meet='touch "$DIR/$0"; until [ -e "$DIR/$1" ]; do sleep 0.05; done; sleep 0.2; touch "$DIR/$0.done"'
+list_short() {
+    suite first
+    alone good/after test -e "$DIR/a.done" -a -e "$DIR/b.done"
+    shared good/meet_a sh -c "$meet" a b
+    shared good/meet_b sh -c "$meet" b a
+    suite second
+    background good/counted echo '5 passed, 0 failed'
+    shared bad/counted printf '%s\n' 'the reason' '2 passed, 3 failed'
+    shared bad/crash sh -c 'echo "[       OK ] one"; exit 3'
+    alone bad/missing "$DIR/missing"
+}
+list_long() {
+    suite first
+    shared good/long true
+    shared endless sh -c 'echo $$ >"$DIR/pid"; exec sleep 600'
+}
+END
+
+# summary ARGUMENT... prints the runner's exit status and what follows the results of the tests.
+summary() {
+    tests/run.sh "$@" >"$DIR/out" 2>&1
+    echo "$?|$(sed '1,/^$/d' "$DIR/out" | tr -s ' ' | paste -sd '|' -)"
+}
+
+check 'both lists' \
+    '0|suite first 4 passed, 0 failed|suite second 5 passed, 0 failed|9 passed, 0 failed' \
+    "$(summary build good/)"
+check 'one list' '0|suite first 1 passed, 0 failed|1 passed, 0 failed' "$(summary --long build good/)"
+names='failed: bad/counted|failed: bad/crash|failed: bad/missing'
+check 'failures' "1|suite second 3 passed, 5 failed|$names|3 passed, 5 failed" "$(summary build bad/)"
+check 'the output follows its test' '      the reason' \
+    "$(grep -A 1 '^FAIL  bad/counted' "$DIR/out" | tail -n 1)"
+check 'a pattern that matches nothing' '2|' "$(summary build nothing)"
+check 'a timeout' '1|suite first 0 passed, 1 failed|failed: endless|0 passed, 1 failed' \
+    "$(TEST_TIMEOUT=1 summary build endless)"
+
+rm -f "$DIR/pid"
+tests/run.sh build endless >"$DIR/out" 2>&1 &
+runner=$!
+eventually test -s "$DIR/pid"
+kill "$runner"
+wait "$runner"
+check 'a signal ends the runner and its test' '1 ended' \
+    "$? $([ -e "/proc/$(cat "$DIR/pid")" ] || echo ended)"
+
+# Eight scripts start their search at the same block, and hold their ports until all have some.
+: >"$DIR/ports"
+for _ in 1 2 3 4 5 6 7 8; do
+    (
+        reserve_ports 0
+        echo "$(free_port) $(free_port 1) $(free_port 14)" >>"$DIR/ports"
+        until [ "$(wc -l <"$DIR/ports")" -eq 8 ]; do sleep 0.05; done
+    ) &
+done
+wait
+check 'scripts that start together get different ports' 72 "$(awk '
+    { for (i = 1; i <= NF; i++) print $i "\n" $i + 100 "\n" $i + 200 }' "$DIR/ports" | sort -u | wc -l)"
+end_rounds
