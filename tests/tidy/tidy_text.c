@@ -15,6 +15,16 @@ static int count_columns(const char *line)
     return n;
 }
 
+/* Counts the lines from `first` up to but excluding `end`, except those that hold only a comment.
+ * Comments do not count, so that a size limit is never a reason to shorten one. */
+static int count_lines(const struct source *s, int first, int end)
+{
+    int n = 0;
+    for (int i = first; i < end; i++)
+        n += !s->line[i][0] || s->code_line[i][strspn(s->code_line[i], " ")];
+    return n;
+}
+
 static void check_lines(struct tidy *t, const struct source *s)
 {
     for (int i = 0; i < s->lines; i++) {
@@ -30,10 +40,11 @@ static void check_lines(struct tidy *t, const struct source *s)
     }
     if (s->is_golden || s->is_table || s->is_template)
         return;
+    int lines = count_lines(s, 0, s->lines);
     if (s->is_header)
-        tidy_report_size(t, s->path, 0, "file-size", s->lines, H_LINES_MAX, "lines");
+        tidy_report_size(t, s->path, 0, "file-size", lines, H_LINES_MAX, "lines");
     else if (s->is_c)
-        tidy_report_size(t, s->path, 0, "file-size", s->lines, C_LINES_MAX, "lines");
+        tidy_report_size(t, s->path, 0, "file-size", lines, C_LINES_MAX, "lines");
 }
 
 /* The identifier before the first parenthesis of a signature. */
@@ -62,7 +73,7 @@ static void check_functions(struct tidy *t, const struct source *s)
         if (line[0] == '}' && start >= 0) {
             char what[NAME_SIZE + 32];
             snprintf(what, sizeof what, "lines in %s()", name);
-            tidy_report_size(t, s->path, start + 1, "function-size", i - start - 1,
+            tidy_report_size(t, s->path, start + 1, "function-size", count_lines(s, start + 1, i),
                              FUNCTION_LINES_MAX, what);
             start = -1;
         }
