@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "base/task.h"
 #include "base/varint.h"
+#include "base/yield.h"
 
 void buf_grow(struct buf *buf, size_t more)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "base/task.h"
+#include "base/yield.h"
 
 const uint8_t phys_width[PHYS_KIND_COUNT] = {
     [PHYS_BOOL] = 1,    [PHYS_INT16] = 2,   [PHYS_INT32] = 4,   [PHYS_INT64] = 8,

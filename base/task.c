@@ -9,6 +9,19 @@
 #include "base/mem.h"
 #include "base/task_int.h"
 
+_Static_assert(offsetof(struct task, head) == 0, "yield.h reaches the head through the task");
+
+/* Implements task_copy (yield.h). */
+static void copy_in_pieces(struct task *task, void *to, const void *from, size_t len)
+{
+    enum { PIECE_BYTES = 256 * 1024 };
+    for (size_t at = 0, n; at < len; at += n) {
+        n = len - at > PIECE_BYTES ? PIECE_BYTES : len - at;
+        memcpy((char *)to + at, (const char *)from + at, n);
+        task_tick(task, TASK_BYTES(n));
+    }
+}
+
 struct core *task_core(struct task *task)
 {
     return task->core;
@@ -134,6 +147,7 @@ static struct task *start_task(struct core *core, enum task_class cls, const cha
     assert(stack_thread()->core == core || stack_thread()->core == NULL);
     struct task *task = alloc_task(core);
     *task = (struct task){
+        .head.copy = copy_in_pieces,
         .core = core,
         .env = core->env,
         .segment_bytes_max = core->runtime->config.stack_depth_max_bytes,
@@ -180,6 +194,7 @@ void task_join(struct task *task, struct task *child)
 void task_init_thread(struct task *task, struct env *env)
 {
     *task = (struct task){
+        .head.copy = copy_in_pieces,
         .env = env,
         .name = "thread",
         .state = TASK_RUNNING,
@@ -266,17 +281,6 @@ int task_cancel_error(struct task *task, struct err *err)
 }
 
 /* core->now stands still while a fiber runs: it is compared with the clock itself. */
-void task_copy(struct task *task, void *to, const void *from, size_t len)
-{
-    enum { PIECE_BYTES = 256 * 1024 };
-    for (size_t at = 0, n; at < len; at += n) {
-        n = task && len - at > PIECE_BYTES ? PIECE_BYTES : len - at;
-        memcpy((char *)to + at, (const char *)from + at, n);
-        if (task)
-            task_tick(task, TASK_BYTES(n));
-    }
-}
-
 int task_check(struct task *task, struct err *err)
 {
     if (is_cancelled_now(task))

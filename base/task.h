@@ -35,6 +35,7 @@
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/stack.h"
+#include "base/yield.h"
 
 struct admit_ticket;
 struct core;
@@ -74,6 +75,7 @@ enum task_state { TASK_READY, TASK_RUNNING, TASK_PARKED, TASK_ENDED };
 
 /* Fields are read by the inline functions below; only base/ writes them. */
 struct task {
+    struct task_head head;
     struct core *core; /* NULL: a job on a worker thread */
     struct env *env;
     void *sp; /* while not running */
@@ -163,9 +165,6 @@ static inline void task_tick(struct task *task, uint32_t units)
 
 /* Units of reading or writing n bytes, fresh memory included. */
 #define TASK_BYTES(n) ((uint32_t)((n) / 256))
-/* memcpy that gives way: for what may be of megabytes. task NULL: in one go. What either side lies
- * in must last while others run. */
-void task_copy(struct task *task, void *to, const void *from, size_t len);
 
 /* 0, or the error of a cancelled task or a passed deadline. Does not wait; looks at the clock. */
 MUST_CHECK int task_check(struct task *task, struct err *err);

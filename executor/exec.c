@@ -502,3 +502,17 @@ void exec_close(struct exec *x)
     struct arena last = x->arena;
     arena_done(&last);
 }
+
+int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err)
+{
+    for (;;) {
+        struct batch *b;
+        int rc = op_next(child, BATCH_ROWS, &b, err);
+        if (rc || !b)
+            return rc;
+        rc = batch_list_add(child->x, s, b, what, err);
+        batch_destroy(b);
+        if (rc)
+            return rc;
+    }
+}

@@ -221,20 +221,6 @@ void batch_list_clear(struct batch_list *s)
     *s = (struct batch_list){0};
 }
 
-int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err)
-{
-    for (;;) {
-        struct batch *b;
-        int rc = op_next(child, BATCH_ROWS, &b, err);
-        if (rc || !b)
-            return rc;
-        rc = batch_list_add(child->x, s, b, what, err);
-        batch_destroy(b);
-        if (rc)
-            return rc;
-    }
-}
-
 /* ---- hashing ---- */
 
 uint64_t hash_text(const uint8_t *p, size_t len)

@@ -6,6 +6,7 @@
 
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/collation.h"
 #include "planner/catalog/relkind.h"
 #include "server/sql/catalog/catalog_lease.h"
 #include "server/sql/catalog/node_catalog.h"
@@ -15,6 +16,9 @@
 #include "server/sql/ddl/ddl_partition.h"
 #include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/host/sequence.h"
+#include "storage/kv_level.h"
+#include "types/type/form.h"
+#include "types/type/type.h"
 
 /* ---- names and look-ups ---- */
 
@@ -492,4 +496,103 @@ void ddl_rollback_to(struct session *s, uint32_t seq, bool unlocked)
     struct ddl_txn *t = s->txn.ddl;
     while (unlocked && t && t->n_own && t->own[t->n_own - 1].seq >= seq)
         t->n_own--;
+}
+
+const char *ddl_last_name(const struct ast_node *object, const char **schema)
+{
+    *schema = NULL;
+    if (ast_is(string, object))
+        return ast_to(string, object)->text;
+    if (!ast_is(node_list, object))
+        return "";
+    const struct ast_list *names = ast_to(node_list, object)->items;
+    uint32_t n = ast_count(names);
+    *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
+    return n ? ast_string_at(names, n - 1) : "";
+}
+
+int ddl_find_index(struct ddl *d, const struct ast_range_var *rv, enum kv_table_lock mode,
+                   const struct cat_object **table, uint32_t *at, struct err *err)
+{
+    uint32_t locked = 0;
+    while ((*table = catalog_view_index(d->view, rv->schema, rv->name, at)) &&
+           (*table)->oid != locked) {
+        locked = (*table)->oid;
+        if (ddl_need(d, *table, DDL_NEEDS_OWNER, err) || ddl_lock_object(d, locked, mode, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_refuse_index(struct ddl *d, const struct ast_range_var *rv, struct err *err)
+{
+    if (catalog_view_relation(d->view, rv->schema, rv->name))
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not an index", rv->name);
+    return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s\" does not exist", rv->name);
+}
+
+static bool has_part(const struct cat_object *obj, uint32_t part)
+{
+    const struct cat_relation *r = obj->relation;
+    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
+        if (obj->type->constraints[i].oid == part)
+            return true;
+    if (!r)
+        return false;
+    const struct cat_column *c = part < CATALOG_OID_FIRST ? cat_column_at(r, (int32_t)part) : NULL;
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (r->indexes[i].oid == part)
+            return true;
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        if (r->constraints[i].oid == part)
+            return true;
+    return c && !c->dropped;
+}
+
+void ddl_put_part_comment(struct cat_object *table, uint32_t part, const char *text)
+{
+    const char **list = arena_array(table->arena, const char *, table->n_column_comments + 1);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < table->n_column_comments; i++) {
+        uint32_t other = (uint32_t)strtoul(table->column_comments[i], NULL, 10);
+        if (other != part && has_part(table, other)) /* parts may have gone since */
+            list[kept++] = table->column_comments[i];
+    }
+    if (text && *text)
+        list[kept++] = arena_printf(table->arena, "%u=%s", part, text);
+    table->column_comments = list;
+    table->n_column_comments = kept;
+}
+
+int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
+                   struct err *err)
+{
+    if (!rc)
+        return ddl_put(d, old, take_new, err);
+    cat_object_unref(take_new);
+    return rc;
+}
+
+int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err)
+{
+    const struct type_info *t = type_info(type);
+    if (type_is_recent(type))
+        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
+                              "make a column of this type", err);
+    if (t && !(t->flags & TYPE_PSEUDO))
+        return 0;
+    return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s", column,
+                   type_name(type, d->arena));
+}
+
+int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type, uint32_t *oid,
+                  struct err *err)
+{
+    const struct type_info *t = type_info(type);
+    uint32_t n = ast_count(collation);
+    if (!t || !t->collation)
+        return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
+                       type_name(type, d->arena));
+    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
+                          ast_string_at(collation, n - 1), oid, err);
 }

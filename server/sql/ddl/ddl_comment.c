@@ -4,39 +4,6 @@
 
 #include "server/sql/ddl/ddl_type.h"
 
-static bool has_part(const struct cat_object *obj, uint32_t part)
-{
-    const struct cat_relation *r = obj->relation;
-    for (uint32_t i = 0; obj->type && i < obj->type->n_constraints; i++)
-        if (obj->type->constraints[i].oid == part)
-            return true;
-    if (!r)
-        return false;
-    const struct cat_column *c = part < CATALOG_OID_FIRST ? cat_column_at(r, (int32_t)part) : NULL;
-    for (uint32_t i = 0; i < r->n_indexes; i++)
-        if (r->indexes[i].oid == part)
-            return true;
-    for (uint32_t i = 0; i < r->n_constraints; i++)
-        if (r->constraints[i].oid == part)
-            return true;
-    return c && !c->dropped;
-}
-
-void ddl_put_part_comment(struct cat_object *table, uint32_t part, const char *text)
-{
-    const char **list = arena_array(table->arena, const char *, table->n_column_comments + 1);
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < table->n_column_comments; i++) {
-        uint32_t other = (uint32_t)strtoul(table->column_comments[i], NULL, 10);
-        if (other != part && has_part(table, other)) /* parts may have gone since */
-            list[kept++] = table->column_comments[i];
-    }
-    if (text && *text)
-        list[kept++] = arena_printf(table->arena, "%u=%s", part, text);
-    table->column_comments = list;
-    table->n_column_comments = kept;
-}
-
 static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t part,
                         const char *text, struct err *err)
 {

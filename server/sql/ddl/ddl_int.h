@@ -16,7 +16,7 @@
  *     ddl_rename.c      RENAME, SET SCHEMA, OWNER; ddl_comment.c: COMMENT ON
  *     ddl_drop.c        DROP, TRUNCATE
  *     ddl_class.c       these for objects that are no relations
- *     ddl_object.c      schemas, databases, views; ddl_setting.c: their SET
+ *     ddl_view.c, ddl_schema.c, ddl_database.c; ddl_setting.c: ALTER DATABASE SET
  *     ddl_access.h      who may; roles, GRANT, policies
  *     ddl_sequence.c    CREATE and ALTER SEQUENCE
  *     ddl_restore.c     objects and rows out of a backup
@@ -151,6 +151,9 @@ bool ddl_int_of(const struct ast_node *arg, int64_t *value);
 void ddl_tag(struct ddl *d, const char *tag);
 struct cat_object *ddl_new_relation(struct ddl *d, char kind, uint32_t oid, uint32_t namespace_oid,
                                     const char *name);
+/* Calls ddl_put if `rc` is 0. Otherwise releases `take_new` and returns `rc`. */
+int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
+                   struct err *err) MUST_CHECK;
 
 /* ---- commands -------------------------------------------------------------------------------- */
 

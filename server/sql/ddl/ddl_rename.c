@@ -7,39 +7,6 @@
 #include "server/sql/ddl/ddl_rule.h"
 #include "server/sql/ddl/ddl_type.h"
 
-const char *ddl_last_name(const struct ast_node *object, const char **schema)
-{
-    *schema = NULL;
-    if (ast_is(string, object))
-        return ast_to(string, object)->text;
-    if (!ast_is(node_list, object))
-        return "";
-    const struct ast_list *names = ast_to(node_list, object)->items;
-    uint32_t n = ast_count(names);
-    *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
-    return n ? ast_string_at(names, n - 1) : "";
-}
-
-int ddl_find_index(struct ddl *d, const struct ast_range_var *rv, enum kv_table_lock mode,
-                   const struct cat_object **table, uint32_t *at, struct err *err)
-{
-    uint32_t locked = 0;
-    while ((*table = catalog_view_index(d->view, rv->schema, rv->name, at)) &&
-           (*table)->oid != locked) {
-        locked = (*table)->oid;
-        if (ddl_need(d, *table, DDL_NEEDS_OWNER, err) || ddl_lock_object(d, locked, mode, err))
-            return err->code;
-    }
-    return 0;
-}
-
-int ddl_refuse_index(struct ddl *d, const struct ast_range_var *rv, struct err *err)
-{
-    if (catalog_view_relation(d->view, rv->schema, rv->name))
-        return err_set(err, ERR_WRONG_OBJECT_TYPE, "\"%s\" is not an index", rv->name);
-    return err_set(err, ERR_UNDEFINED_TABLE, "relation \"%s\" does not exist", rv->name);
-}
-
 static void rename_index_at(struct cat_object *table, uint32_t at, const char *name)
 {
     struct cat_relation *r = table->relation;

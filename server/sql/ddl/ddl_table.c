@@ -52,18 +52,6 @@ static struct cat_column *append_column(struct ddl *d, struct cat_object *table)
     return c;
 }
 
-int ddl_collation(struct ddl *d, const struct ast_list *collation, uint32_t type, uint32_t *oid,
-                  struct err *err)
-{
-    const struct type_info *t = type_info(type);
-    uint32_t n = ast_count(collation);
-    if (!t || !t->collation)
-        return err_set(err, ERR_DATATYPE_MISMATCH, "collations are not supported by type %s",
-                       type_name(type, d->arena));
-    return collation_find(d->view, n > 1 ? ast_string_at(collation, n - 2) : NULL,
-                          ast_string_at(collation, n - 1), oid, err);
-}
-
 static int column_collation(struct ddl *d, const struct ast_column_def *def, struct cat_column *c,
                             struct err *err)
 {
@@ -92,18 +80,6 @@ static int check_column(struct ddl *d, const struct cat_object *table,
         return err_set(err, ERR_TOO_MANY_COLUMNS, "tables can have at most %d columns",
                        COLUMNS_MAX);
     return 0;
-}
-
-int ddl_check_type(struct ddl *d, const char *column, uint32_t type, struct err *err)
-{
-    const struct type_info *t = type_info(type);
-    if (type_is_recent(type))
-        return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_OBJECTS,
-                              "make a column of this type", err);
-    if (t && !(t->flags & TYPE_PSEUDO))
-        return 0;
-    return err_set(err, ERR_INVALID_TABLE_DEFINITION, "column \"%s\" has pseudo-type %s", column,
-                   type_name(type, d->arena));
 }
 
 static int column_type(struct ddl *d, const struct ast_column_def *def, struct cat_column *c,

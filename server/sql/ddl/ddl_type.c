@@ -20,15 +20,6 @@ const char *ddl_type_name(struct ddl *d, uint32_t type)
     return name;
 }
 
-int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
-                   struct err *err)
-{
-    if (!rc)
-        return ddl_put(d, old, take_new, err);
-    cat_object_unref(take_new);
-    return rc;
-}
-
 /* ---- new ones ---- */
 
 static bool is_taken(struct ddl *d, uint32_t namespace_oid, const char *name)

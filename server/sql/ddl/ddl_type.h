@@ -21,9 +21,6 @@ int ddl_place_type(struct ddl *d, const struct ast_list *name, uint32_t *namespa
 /* An enum ('e') or domain ('d') without a body yet. */
 int ddl_new_type(struct ddl *d, const struct ast_list *name, char kind, struct cat_object **out,
                  struct err *err) MUST_CHECK;
-/* ddl_put if rc is 0; else lets `take_new` go and returns rc. */
-int ddl_put_unless(int rc, struct ddl *d, const struct cat_object *old, struct cat_object *take_new,
-                   struct err *err) MUST_CHECK;
 /* A name as ddl_find_object takes it. */
 const struct ast_node *ddl_name_node(struct ddl *d, const struct ast_list *name);
 /* "s.mood", as the session would write it. */

@@ -1,0 +1,158 @@
+/* ddl_database.c: CREATE DATABASE and DROP DATABASE. */
+#include <string.h>
+
+#include "planner/catalog/database.h"
+#include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/ddl_database_option.h"
+#include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/ddl_template.h"
+#include "server/sql/host/sequence.h"
+#include "server/sql/session/activity.h"
+#include "storage/kv_gates.h"
+
+static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    uint32_t oid;
+    int rc = ddl_oid(d, &oid, err);
+    if (rc)
+        return rc;
+    struct cat_object *ns = cat_object_create(CLASS_NAMESPACE, oid, db_oid, "public");
+    ns->owner = OID_ROLE_CAIRN;
+    acl_init_public(ns);
+    ns->comment = arena_strdup(ns->arena, "standard public schema");
+    return ddl_put(d, NULL, ns, err);
+}
+
+int ddl_create_database(struct ddl *d, const struct ast_create_database_stmt *stmt, struct err *err)
+{
+    uint32_t oid;
+    ddl_tag(d, "CREATE DATABASE");
+    int rc = session_forbid_block(d->s, "CREATE DATABASE", err);
+    if (rc)
+        return rc;
+    if (catalog_view_named(d->view, CLASS_DATABASE, 0, stmt->name))
+        return err_set(err, ERR_DUPLICATE_DATABASE, "database \"%s\" already exists", stmt->name);
+    rc = ddl_oid(d, &oid, err);
+    if (rc)
+        return rc;
+    struct cat_object *obj = cat_object_create(CLASS_DATABASE, oid, 0, stmt->name);
+    obj->owner = d->s->role_oid;
+    struct unused_options unused = {0};
+    if (ddl_database_apply_options(d, obj, stmt->options, &unused, err)) {
+        cat_object_unref(obj);
+        return err->code;
+    }
+    const struct cat_object *template = NULL;
+    rc = ddl_put(d, NULL, obj, err);
+    if (!rc)
+        rc = ddl_find_template(d, stmt->options, &template, err);
+    if (!rc)
+        rc = template ? ddl_copy_database(d, template->oid, oid, err) : create_public(d, oid, err);
+    if (!rc)
+        unused_options_warn(&unused, d->s);
+    return rc;
+}
+
+static int lock_contents(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    struct catalog_view inside = *d->view;
+    struct buf schemas = {0};
+    const struct cat_object *obj;
+    uint32_t n = 0;
+    inside.db_oid = db_oid;
+    for (uint64_t at = 0; (obj = catalog_view_next(&inside, 0, &at));) {
+        if (obj->db_oid != db_oid || !obj->relation || obj->relation->kind != 'r' ||
+            !obj->relation->schema)
+            continue;
+        buf_put(&schemas, &obj->relation->schema, sizeof obj->relation->schema);
+        n++;
+    }
+    int rc = kv_gates_close(d->task, d->txn, (const struct kv_schema *const *)schemas.data, n,
+                            KV_ACCESS_EXCLUSIVE, err);
+    buf_done(&schemas);
+    return rc;
+}
+
+/* Everything of a database, seen as from inside it. */
+static int drop_contents(struct ddl *d, uint32_t db_oid, struct err *err)
+{
+    uint64_t at = 0;
+    if (lock_contents(d, db_oid, err))
+        return err->code;
+    for (;;) {
+        struct catalog_view inside = *d->view; /* each step changes it */
+        inside.db_oid = db_oid;
+        const struct cat_object *obj = catalog_view_next(&inside, 0, &at);
+        if (!obj)
+            return 0;
+        if (obj->db_oid != db_oid)
+            continue;
+        char kind = obj->relation ? obj->relation->kind : 0;
+        int rc = kind == 'r'   ? ddl_drop_storages(d, obj, err)
+                 : kind == 'S' ? sequence_remove(d->task, d->s, obj, err)
+                               : 0;
+        if (!rc)
+            rc = ddl_put(d, obj, NULL, err);
+        if (rc)
+            return rc;
+    }
+}
+
+/* As in PostgreSQL, sessions that are about to end have five seconds; `force` ends them. The nodes'
+ * own, which have no client, are cancelled in any case. */
+static int wait_unused(struct ddl *d, const struct cat_object *database, bool force,
+                       struct err *err)
+{
+    uint32_t used = 1;
+    for (int tries = 0; used && tries < 50; tries++) {
+        struct session_info *infos;
+        uint32_t n;
+        int rc = tries ? task_sleep(d->task, UINT64_C(100000000), err) : 0;
+        if (!rc)
+            rc = activity_list(d->task, d->s->node, true, d->arena, &infos, &n, err);
+        if (rc)
+            return rc;
+        used = 0;
+        for (uint32_t i = 0; i < n; i++) {
+            if (infos[i].db_oid != database->oid)
+                continue;
+            used++;
+            if (force || !*infos[i].client_address)
+                activity_cancel(d->task, d->s->node,
+                                &(struct activity_end){.pid = infos[i].pid, .terminate = force});
+        }
+    }
+    if (!used)
+        return 0;
+    err_set(err, ERR_OBJECT_IN_USE, "database \"%s\" is being accessed by other users",
+            database->name);
+    return used == 1 ? err_detail(err, "There is 1 other session using the database.")
+                     : err_detail(err, "There are %u other sessions using the database.", used);
+}
+
+int ddl_drop_database(struct ddl *d, const struct ast_drop_database_stmt *stmt, struct err *err)
+{
+    ddl_tag(d, "DROP DATABASE");
+    int rc = session_forbid_block(d->s, "DROP DATABASE", err);
+    if (rc)
+        return rc;
+    const struct cat_object *obj = catalog_view_named(d->view, CLASS_DATABASE, 0, stmt->name);
+    if (!obj && stmt->missing_ok) {
+        session_notice(d->s, "NOTICE", ERR_OK, "database \"%s\" does not exist, skipping",
+                       stmt->name);
+        return 0;
+    }
+    if (!obj)
+        return err_set(err, ERR_INVALID_CATALOG_NAME, "database \"%s\" does not exist", stmt->name);
+    if (ddl_need(d, obj, DDL_NEEDS_OWNER, err))
+        return err->code;
+    if (obj->oid == d->s->db_oid)
+        return err_set(err, ERR_OBJECT_IN_USE, "cannot drop the currently open database");
+    if (database_attributes_get(obj).is_template)
+        return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot drop a template database");
+    rc = wait_unused(d, obj, ast_count(stmt->options) > 0, err);
+    if (!rc)
+        rc = drop_contents(d, obj->oid, err);
+    return rc ? rc : ddl_put(d, obj, NULL, err);
+}
