@@ -1,5 +1,5 @@
 # The SQL shell: libpq, libedit, and base/ only.
-CAIRNSQL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnsql*.c)))
+CAIRNSQL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnsql/*.c)))
 # libpq's include path is Debian's; pg_config itself belongs to a package the build does not need.
 $(CAIRNSQL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(CAIRNSQL_OBJ): | $(GEN_HDR_base)
@@ -13,8 +13,8 @@ all: $(B)/cairnsql
 $(B)/tests/unit/client/%: $(B)/obj/tests/unit/client/%.o $(filter-out %_main.o,$(CAIRNSQL_OBJ)) $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(patsubst tests/unit/client/test_%.c,$(B)/obj/client/%.o,\
-		$(@:$(B)/%=%.c)) $(B)/obj/client/cairnsql_var.o $(B)/obj/client/cairnsql_markup.o $(B)/lib/libbase.a -lcmocka -lpq $(LIBS_SYS)
+	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $< $(patsubst tests/unit/client/test_%.c,$(B)/obj/client/cairnsql/%.o,\
+		$(@:$(B)/%=%.c)) $(B)/obj/client/cairnsql/cairnsql_var.o $(B)/obj/client/cairnsql/cairnsql_markup.o $(B)/lib/libbase.a -lcmocka -lpq $(LIBS_SYS)
 $(B)/obj/tests/unit/client/%.o: CFLAGS_ALL += -I/usr/include/postgresql
 
 # Backups, and the tests of their files.
@@ -34,18 +34,18 @@ $(B)/tests/cluster/bucket: $(B)/obj/tests/cluster/bucket.o $(B)/lib/libbase.a
 test-programs: $(B)/tests/cluster/bucket
 
 # The administrator's tool: base/, and the SQL shell's way of printing tables.
-CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl*.c)))
+CAIRNCTL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard client/cairnctl/*.c)))
 $(CAIRNCTL_OBJ): CFLAGS_ALL += -I/usr/include/postgresql
 $(CAIRNCTL_OBJ): | $(GEN_HDR_base)
-$(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql_print.o \
-		$(B)/obj/client/cairnsql_split.o $(B)/obj/client/cairnsql_var.o \
-		$(B)/obj/client/cairnsql_markup.o $(B)/lib/libbase.a
+$(B)/cairnctl: $(CAIRNCTL_OBJ) $(BACKUP_OBJ) $(B)/obj/client/cairnsql/cairnsql_print.o \
+		$(B)/obj/client/cairnsql/cairnsql_split.o $(B)/obj/client/cairnsql/cairnsql_var.o \
+		$(B)/obj/client/cairnsql/cairnsql_markup.o $(B)/lib/libbase.a
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lpq -lcurl $(LIBS_SYS)
 all: $(B)/cairnctl
 $(B)/tests/unit/client/test_cairnctl_cluster: $(B)/obj/tests/unit/client/test_cairnctl_cluster.o \
-		$(B)/obj/client/cairnctl_cluster.o $(B)/obj/client/cairnctl_json.o
+		$(B)/obj/client/cairnctl/cairnctl_cluster.o $(B)/obj/client/cairnctl/cairnctl_json.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	@$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ -lcmocka $(LIBS_SYS)

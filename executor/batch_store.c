@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/admit_queue.h"
-#include "base/compute.h"
-#include "base/env.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "executor/batch_codec.h"
-#include "executor/exec_int.h"
+#include "base/runtime/admit_queue.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/env.h"
+#include "executor/rows/batch_codec.h"
+#include "executor/rows/vector.h"
 
 enum { HEADER_BYTES = 8, LIMIT_SHARE = 8, SMALL_BYTES = 256 * 1024 };
 

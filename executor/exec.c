@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/env.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/env.h"
+#include "base/runtime/stack.h"
 #include "executor/batch_store.h"
-#include "executor/lanes.h"
+#include "executor/parallel.h"
 #include "executor/trigger_host.h"
 
 /* ---- plans ---- */
@@ -501,18 +501,4 @@ void exec_close(struct exec *x)
     exec_plan_unref(x->plan);
     struct arena last = x->arena;
     arena_done(&last);
-}
-
-int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err)
-{
-    for (;;) {
-        struct batch *b;
-        int rc = op_next(child, BATCH_ROWS, &b, err);
-        if (rc || !b)
-            return rc;
-        rc = batch_list_add(child->x, s, b, what, err);
-        batch_destroy(b);
-        if (rc)
-            return rc;
-    }
 }

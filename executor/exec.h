@@ -62,7 +62,7 @@ struct exec_foreign {
     bool rechecks;
 };
 
-/* When a pipeline runs on several cores (executor/lanes.h). All zero: never. */
+/* When a pipeline runs on several cores (executor/parallel.h). All zero: never. */
 struct exec_lanes {
     uint32_t count_max;
     uint32_t cost_min; /* microseconds it is expected to take on one */

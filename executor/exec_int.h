@@ -11,10 +11,11 @@
 #ifndef CAIRN_EXECUTOR_EXEC_INT_H
 #define CAIRN_EXECUTOR_EXEC_INT_H
 
-#include "base/cpu_clock.h"
 #include "base/hash.h"
-#include "base/task.h"
+#include "base/os/cpu_clock.h"
+#include "base/runtime/task.h"
 #include "executor/exec.h"
+#include "executor/rows/vector.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"
@@ -32,7 +33,7 @@ struct op_vtable {
     /* Joins: takes in the right side. *shared: all of it is in memory for lanes to read, and the
      * left side is still to be read. */
     int (*build)(struct op *op, bool *shared, struct err *err);
-    /* SCAN: opens it and cuts it (storage/kv_cut.h); *n_parts 0: it is read whole. */
+    /* SCAN: opens it and cuts it (storage/kv_scan_split.h); *n_parts 0: it is read whole. */
     int (*cut)(struct op *op, uint32_t n_wanted, uint32_t *n_parts, struct err *err);
     /* A lane's SCAN: the part of its original that it gives until the next rewind. */
     void (*set_part)(struct op *op, uint32_t part);
@@ -196,41 +197,19 @@ int key_put(struct buf *out, const struct plan_key_part *part, const struct datu
 int key_put_null(struct buf *out, const struct plan_key_part *part);
 
 /* ---- vectors ---- */
-/* dst: FLAT of n rows; takes src's (FLAT) rows idx[i]; UINT32_MAX = null. copy: long bytes into the
- * arena. */
-void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
-                struct arena *arena);
-/* to[i] = from[sel[i]] (sel NULL: from[i]) for n values of `width` bytes. */
-void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
 /* A batch of storage's as an operator may give it out. Programs make their values in a batch's
  * arena, and that of storage's is charged to nobody. */
 struct batch *batch_charged(struct exec *x, struct batch *take_batch);
-/* Some rows of b, in its memory, with vectors of their own: flattening them for these rows leaves
- * b's as they are. */
-struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel);
 /* A batch without rows, columns as the operator declares. */
 struct batch *batch_for(struct exec *x, uint32_t n_cols);
 /* Live rows [from, from + n) as a batch of its own. */
 struct batch *batch_slice(struct exec *x, const struct batch *b, uint32_t from, uint32_t n);
-/* Drops rows from n on. */
-void batch_cut(struct batch *b, uint32_t n);
 /* Dense copy with long bytes copied; numeric forms kept. NULL and err set when memory is out. */
 struct batch *batch_keep(struct exec *x, const struct batch *b, const char *what, struct err *err);
 int exec_no_memory(struct exec *x, const char *what, struct err *err);
-/* Long texts piece by piece, giving way. Only nodes of one build compare such hashes. */
-uint64_t hash_text(const uint8_t *p, size_t len);
-/* Hash of rows' key columns (canonical form) and their equality. */
-void keys_hash(const struct vec *keys, uint32_t n_keys, uint32_t n_rows, uint64_t *hashes);
-bool keys_equal(const struct vec *a, uint32_t i, const struct vec *b, uint32_t j, uint32_t n_keys,
-                bool nulls_equal);
 /* Canonical vectors of columns cols[] of a batch (all live rows), dense. types: per key. */
 void keys_canon(struct exec *x, struct batch *b, const uint32_t *cols, const uint32_t *types,
                 uint32_t n_keys, struct vec *out, struct arena *arena);
-
-/* Puts a value into row `row` of a FLAT vector whatever numeric form either has: the vector is
- * turned to `num` when they differ. */
-void vec_put_value(struct vec *v, uint32_t row, uint32_t type, const struct datum *value,
-                   struct arena *arena);
 
 /* ---- a list of batches ---- */
 struct batch_list {
@@ -243,28 +222,6 @@ int batch_list_add(struct exec *x, struct batch_list *s, const struct batch *b, 
 void batch_list_clear(struct batch_list *s);
 /* Everything a child gives. */
 int batch_list_fill(struct batch_list *s, struct op *child, const char *what, struct err *err);
-
-/* ---- hash table from key rows to numbers, asked row by row (batches: key_table.h) ---- */
-struct row_table {
-    uint32_t *slots; /* entry + 1 */
-    uint32_t mask;
-    uint32_t n, cap;
-    uint64_t *hashes;   /* by entry */
-    struct datum *keys; /* n_keys a entry */
-    uint32_t n_keys;
-    struct arena *arena;
-    uint64_t charged_bytes; /* to the arena's account, for what lies outside the arena */
-};
-/* `used` bytes of `old` in a new array of `bytes`; old is freed. */
-void *grow_array(void *old, size_t used, size_t bytes);
-/* To be given back by free(); every byte is `fill`. Gives way. */
-void *alloc_filled(size_t bytes, uint8_t fill);
-void row_table_init(struct row_table *t, uint32_t n_keys, struct arena *arena);
-void row_table_done(struct row_table *t);
-/* Entry of a row's key (nulls equal), made when absent and `add`; UINT32_MAX when absent. *added
- * tells. */
-uint32_t row_table_find(struct row_table *t, const struct vec *keys, uint32_t row, uint64_t hash,
-                        bool add, bool *added);
 
 /* ---- spools (CTEs) ---- */
 struct spool {

@@ -1,6 +1,6 @@
 #include "executor/item_key.h"
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "types/index/item.h"
 
 void item_key_put(struct buf *out, uint8_t key_number, const struct bytes_view *item)

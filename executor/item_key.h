@@ -1,7 +1,7 @@
 /* item_key.h: the keys of an inverted index, for who writes them and who searches.
  *
  *     +-----------------------------------+------------------+
- *     | BYTES part: key's number, item    | the table's key  |     parts as in base/key.h
+ *     | BYTES part: key's number, item    | the table's key  |     parts as in base/encoding/key.h
  *     +-----------------------------------+------------------+
  *
  * So the rows of one item follow each other in the order of the table.

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
-#include "executor/key_table.h"
+#include "executor/rows/key_table.h"
 #include "types/type/type.h"
 
 #define INLINED static inline __attribute__((always_inline))

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/item_key.h"
 

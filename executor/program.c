@@ -2,7 +2,7 @@
  * values. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "types/type/collator.h"
 #include "types/type/type.h"

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "base/env.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/env.h"
 #include "executor/spill.h"
 
 enum { READ_BYTES = 64 * 1024, PATH_BYTES = 560 };

@@ -2,8 +2,8 @@
  *
  * A record is a length (u32, little endian) followed by that many bytes. It is identified by its
  * offset in the log. The newest records are in memory. When they exceed after_event_bytes
- * (base/optimization.def), they move to a file in the spill directory. Unlike a spill (spill.h),
- * a log can be read while it grows, read more than once, and truncated.
+ * (base/config/optimization.def), they move to a file in the spill directory. Unlike a spill
+ * (spill.h), a log can be read while it grows, read more than once, and truncated.
  *
  * Invariant: a record is either completely in the file or completely in memory.
  */

@@ -11,14 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
+#include "base/encoding/row.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/row.h"
-#include "base/rpc.h"
-#include "executor/batch_codec.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
+#include "executor/rows/batch_codec.h"
 
 enum {
     METHOD_FRAGMENT = 128,

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/admit_queue.h"
-#include "base/env.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "executor/batch_codec.h"
+#include "base/runtime/admit_queue.h"
+#include "base/runtime/env.h"
 #include "executor/exec_int.h"
+#include "executor/rows/batch_codec.h"
 
 enum { BLOCK = 64 * 1024 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "types/type/array.h"
 #include "types/type/type.h"

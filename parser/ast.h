@@ -17,7 +17,7 @@
  *    points an error about it at (the operator of an expression, the :: of a cast); parse_position
  *    turns a byte into characters.
  * 3. No path from a root is longer than AST_DEPTH_MAX nodes: a consumer may recurse if it can
- *    afford that many frames (base/task.h's stack_call), else parse_sql has answered 54001.
+ *    afford that many frames (base/runtime/task.h's stack_call), else parse_sql has answered 54001.
  * 4. A list has no NULL items except where ast.def says so.
  *
  * Node tables (ast_info) drive the walker, equality, dump and copy: consumers that must see "every

@@ -24,7 +24,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "base/mem.h"
 #include "parser/build_int.h"
 #include "parser/build_xml_int.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "parser/pl_int.h"
 
 /* ---- errors ---- */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/stack.h"
+#include "base/runtime/stack.h"
 #include "planner/plan/plan_op.h"
 #include "planner/planner.h"
 #include "types/type/json.h"

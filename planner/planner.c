@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_current.h"
 #include "planner/bind/bind_dml.h"
@@ -12,9 +12,9 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/relkind.h"
 #include "planner/cost/choice.h"
-#include "planner/opt/advice.h"
-#include "planner/opt/opt.h"
-#include "planner/opt/unread.h"
+#include "planner/opt/index_advisor.h"
+#include "planner/opt/join_removal.h"
+#include "planner/opt/node/opt.h"
 #include "planner/rule_plan.h"
 
 static int check_params(struct binder *b, struct err *err)

@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/bind_rule.h"
 #include "planner/bind/write_view.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/node/opt.h"
 
 enum { STEPS_MAX = 1000, TURNS_MAX = 32 };
 

@@ -14,12 +14,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/env_uv.h"
-#include "base/env_uv_key.h"
-#include "base/flag.h"
-#include "base/keyring.h"
+#include "base/config/flag.h"
+#include "base/config/optimization.h"
+#include "base/crypto/keyring.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/os/env_uv.h"
+#include "base/os/env_uv_key.h"
 #include "server/node/node.h"
 
 /* jemalloc's own: buffers of large values are given back to the system like all others, some

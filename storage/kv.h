@@ -11,9 +11,9 @@
  * them, n_shards tablets (rows are spread by a hash of the first n_hash_parts key parts; 1 shard =
  * one span). A table and its indexes are storages; an index names its table's storage as home, so
  * that shard i of both lies in the same group and one commit entry covers them. Key bytes are
- * base/key.h's encoding of the key parts in order. A unique index is keyed by its columns, plus the
- * primary key's columns only where one of them is null (those parts are null otherwise), so equal
- * keys collide.
+ * base/encoding/key.h's encoding of the key parts in order. A unique index is keyed by its columns,
+ * plus the primary key's columns only where one of them is null (those parts are null otherwise),
+ * so equal keys collide.
  *
  * Life of a statement: kv_txn_begin once a transaction; kv_stmt_begin once a statement (READ
  * COMMITTED picks a new read timestamp there; the schemas named are the groups it opens) fills a
@@ -29,9 +29,9 @@
  * 1. A scan at (read_ts, read_seq) gives the same rows however often it is repeated.
  * 2. kv_commit returns 0 only when the commit is durable on a quorum of every participating group.
  * 3. An error with code ERR_STATEMENT_COMPLETION_UNKNOWN (40003) from kv_commit is the only unknown
- * outcome; every other error means surely not committed.
+ *    outcome; every other error means surely not committed.
  * 4. Whatever returns an error leaves the statement's effects to be rolled back by the caller
- * (kv_rollback_to or kv_abort).
+ *    (kv_rollback_to or kv_abort).
  *
  * Retry. Some failures mean "do the same again": kv_txn_retry() after an error says which (see enum
  * kv_retry); the caller may retry if it sent nothing to its client and wrote nothing outside.
@@ -43,11 +43,11 @@
 #include <stdint.h>
 
 #include "base/column.h"
+#include "base/encoding/key.h"
 #include "base/err.h"
-#include "base/hlc.h"
-#include "base/key.h"
-#include "storage/kv_cut.h"
+#include "base/runtime/hlc.h"
 #include "storage/kv_lock.h"
+#include "storage/kv_scan_split.h"
 
 struct task;
 struct buf;
@@ -125,7 +125,7 @@ struct kv_txn_options {
     uint64_t lock_timeout_ns; /* 0 = none */
     uint64_t deadlock_ns;     /* who has waited so long looks for a deadlock; 0 = 1 s */
     struct kv_client *client; /* outlives the transaction; NULL: it is alone */
-    uint8_t class_;           /* scheduling class, base/task.h */
+    uint8_t class_;           /* scheduling class, base/runtime/task.h */
 };
 
 /* Never waits, never fails: nothing is sent before the first statement. Freed by kv_commit /

@@ -3,12 +3,12 @@
  * A page is a reading like any other (transactions.md, R2, R3, R5): nothing commits in its
  * group at or below its timestamp afterwards. It leaves no state at the leader, so the next page
  * may be another leader's, and it passes table locks: it neither waits for DDL nor makes DDL wait,
- * but says what DDL has taken away (base/history.h).
+ * but says what DDL has taken away (base/encoding/history.h).
  */
 #ifndef CAIRN_STORAGE_KV_HISTORY_H
 #define CAIRN_STORAGE_KV_HISTORY_H
 
-#include "base/history.h"
+#include "base/encoding/history.h"
 #include "storage/kv.h"
 
 /* The collection threshold stays at or below `floor`, if it is there yet, until txn ends or this is

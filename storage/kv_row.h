@@ -2,7 +2,7 @@
 #ifndef CAIRN_STORAGE_KV_ROW_H
 #define CAIRN_STORAGE_KV_ROW_H
 
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "storage/kv.h"
 
 /* What row_encode makes each of them from. columns: as a write has them, or NULL for no values. */

@@ -3,8 +3,8 @@
  *
  * The encoding and the hash are formats: they are stored in catalog rows, tablet descriptors and
  * log entries, and every node must choose the same shard for a key for ever. The hash of the
- * leading key parts is taken over their key bytes (base/key.h), which are the same for equal
- * values.
+ * leading key parts is taken over their key bytes (base/encoding/key.h), which are the same for
+ * equal values.
  *
  *   schema := format(1 byte, =1) id home (fixed64 each) version (fixed32)
  *             n_columns n_key n_shards n_hash_parts (fixed16 each)
@@ -20,7 +20,7 @@
 
 #include "storage/kv.h"
 
-/* base/key.h's description of key part i. */
+/* base/encoding/key.h's description of key part i. */
 struct key_part kv_schema_key_part(const struct kv_schema *schema, uint32_t i);
 /* Column index by stable id, or -1. */
 int kv_schema_column(const struct kv_schema *schema, uint32_t column_id);

@@ -186,8 +186,8 @@ $(B)/tests/sim/kv_stack_sim: $(B)/obj/tests/sim/kv_stack_sim.o $(OBJ_kv_work) $(
 		$(B)/lib/libbase.a -Wl,--end-group $(LIBS_SYS)
 
 # The whole cluster, from SQL clients to disks, in the simulator: build/tests/sim/cluster_sim --seeds 1..50.
-OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster_*.c)) tests/sim/sql_client.c \
-	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c restore.c sealed.c store.c text.c dir.c))
+OBJ_cluster_sim := $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard tests/sim/cluster/*.c)) \
+	$(addprefix client/backup/backup_,chain.c create.c file.c link.c merge.c restore.c encrypted.c store.c text.c dir.c))
 $(OBJ_cluster_sim): | $(foreach n,server $(NEEDS_server),$(GEN_HDR_$(n)))
 $(B)/tests/sim/cluster_sim: $(OBJ_cluster_sim) $(B)/lib/libsim.a $(foreach n,server $(NEEDS_server),$(B)/lib/lib$(n).a)
 	@mkdir -p $(@D)

@@ -26,7 +26,8 @@ $(B)/gen/libxml:
 	@ln -sfn $(LIBXML2_INCLUDE)/libxml $@
 
 # Kernels are loops over vectors: the vectorizer pays.
-$(B)/obj/types/func/kern_%.o: CFLAGS_ALL += $(if $(filter asan tsan,$(VARIANT)),,-O3)
+KERNEL_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(wildcard types/func/kern_*.c types/func/*/kern_*.c))
+$(KERNEL_OBJ): CFLAGS_ALL += $(if $(filter asan tsan,$(VARIANT)),,-O3)
 
 # The fuzzers of types/, mutated without libFuzzer: make VARIANT=asan build/asan/tests/fuzz/fuzz_expr, then run it.
 FUZZ_TYPES := form numeric datetime expr value json regex

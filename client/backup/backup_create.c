@@ -11,11 +11,11 @@
  */
 #include <stdio.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "client/backup/backup.h"
+#include "client/backup/backup_env.h"
 #include "client/backup/backup_merge.h"
 #include "client/backup/backup_text.h"
-#include "client/backup/backup_world.h"
 
 enum { ROUNDS_MAX = 20, PAUSE_US = 200000, REST_US_MAX = 500000, PATIENCE_US = 60000000 };
 /* Less than the cluster keeps versions for a silent node (storage/txn/recovery/txn_upkeep.c). */

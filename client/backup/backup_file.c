@@ -3,8 +3,8 @@
 #include <openssl/sha.h>
 #include <zstd.h>
 
-#include "base/backup_wire.h"
-#include "base/seal.h"
+#include "base/crypto/aead.h"
+#include "base/encoding/backup_wire.h"
 
 enum {
     FORMAT = 1,

@@ -1,12 +1,13 @@
 /* backup_file.h: one file of a backup: what the cluster's tablets got since the file before.
  *
  *      0  "CAIRNBAK"      8  u32 format (1)
- *     12  block x n       zstd frames of versions (base/history.h), in the order of the index
+ *     12  block x n       zstd frames of versions (base/encoding/history.h), in the order of
+ *         the index
  *         index
  *    -40  u64 bytes of the index          -32  SHA-256 of the index and that number: the file's sum
  *
  *     index   0  cluster (32 hex digits)   32  sum of the file before; zeros in the first
- *            64  u64 ts     72  u64 from   80  u32 level (base/rpc.h)     84  run x n
+ *            64  u64 ts     72  u64 from   80  u32 level (base/rpc/rpc.h)     84  run x n
  *     run     0  u64 storage    8  u16 shard    10  u8 enum backup_run_kind    11  u64 versions
  *            19  u32 n         23  (u32 stored bytes, u32 bytes, SHA-256 of the stored ones) x n
  *
@@ -23,7 +24,7 @@
 #ifndef CAIRN_CLIENT_BACKUP_FILE_H
 #define CAIRN_CLIENT_BACKUP_FILE_H
 
-#include "base/history.h"
+#include "base/encoding/history.h"
 #include "client/backup/backup_store.h"
 
 enum { BACKUP_SUM_BYTES = 32, BACKUP_CLUSTER_BYTES = 32 };

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "client/backup/backup_world.h"
+#include "client/backup/backup_env.h"
 
 int backup_link_fail_answer(struct err *err)
 {

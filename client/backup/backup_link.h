@@ -1,4 +1,4 @@
-/* backup_link.h: cairnctl's side of base/backup_wire.h: a conversation with any one node.
+/* backup_link.h: cairnctl's side of base/encoding/backup_wire.h: a conversation with any one node.
  *
  * Errors are the node's, with its SQLSTATE, or 08006 where it is not heard. After one the link is
  * to be connected again.
@@ -6,9 +6,9 @@
 #ifndef CAIRN_CLIENT_BACKUP_LINK_H
 #define CAIRN_CLIENT_BACKUP_LINK_H
 
-#include "base/backup_wire.h"
 #include "base/buf.h"
-#include "base/hlc.h"
+#include "base/encoding/backup_wire.h"
+#include "base/runtime/hlc.h"
 
 struct backup_link {
     /* Whom to call. Nodes are taken in turn; one of another cluster is passed over. */

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/mem.h"
-#include "client/backup/backup_sealed.h"
+#include "client/backup/backup_encrypted.h"
 
 struct backup_merge {
     hlc_time moment;

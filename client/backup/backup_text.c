@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/backup/backup_world.h"
+#include "client/backup/backup_env.h"
 
 enum { SECOND_US = 1000000 };
 

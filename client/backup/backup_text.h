@@ -3,7 +3,7 @@
 #define CAIRN_CLIENT_BACKUP_TEXT_H
 
 #include "base/err.h"
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 
 /* Returned by value: good until the end of the expression. */
 struct backup_text {

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
-#include "executor/row_key.h"
+#include "executor/rows/row_key.h"
 #include "types/type/type.h"
 
 struct held_row {

@@ -9,7 +9,7 @@
 #define CAIRN_EXECUTOR_OP_AGG_ORDER_H
 
 #include "executor/exec_int.h"
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 
 struct agg_order {
     struct held_row *rows;

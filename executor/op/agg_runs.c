@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "executor/row_key.h"
+#include "executor/rows/row_key.h"
 
 static void put_key(const struct agg_runs *r, struct batch *b, uint32_t live_row, struct buf *out)
 {

@@ -7,7 +7,7 @@
  * states. Where groups are few the rows are sorted by group instead, and a call steps over those
  * of one group with its state in registers.
  *
- * Where the input runs in lanes (../lanes.h) each aggregates what it reads, and their groups are
+ * Where the input runs in lanes (../parallel.h) each aggregates what it reads, and their groups are
  * merged at the end, or when memory runs short: the rest is gathered then.
  *
  * Input that is sorted by group columns is taken in portions (agg_runs.h), whose groups leave
@@ -22,17 +22,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
-#include "executor/key_table.h"
-#include "executor/lanes.h"
 #include "executor/op/agg_order.h"
 #include "executor/op/agg_runs.h"
-#include "executor/row_store.h"
+#include "executor/parallel.h"
+#include "executor/rows/key_table.h"
+#include "executor/rows/row_store.h"
 #include "executor/spill.h"
-#include "types/func/agg_combine.h"
+#include "types/func/aggregate/agg_combine.h"
 #include "types/type/type.h"
 
 struct agg_one {

@@ -2,9 +2,9 @@
  * programs. */
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/optimization.h"
-#include "executor/op/apply_first.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "executor/op/apply_batch.h"
 #include "executor/op/apply_memo.h"
 
 struct apply_op {

@@ -1,7 +1,7 @@
 #include "executor/op/apply_memo.h"
 
-#include "base/compute.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 
 enum { TRIAL_ROWS = 8192, KNOWN_LEAST_PERCENT = 5, LIMIT_SHARE = 16 };
 

@@ -7,7 +7,7 @@
 #define CAIRN_EXECUTOR_OP_APPLY_MEMO_H
 
 #include "executor/exec_int.h"
-#include "executor/row_store.h"
+#include "executor/rows/row_store.h"
 
 struct memo_rows {
     uint32_t first, n;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "executor/exec_int.h"
-#include "executor/key_table.h"
+#include "executor/rows/key_table.h"
 #include "executor/spill.h"
 
 struct distinct_op {

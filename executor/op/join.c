@@ -17,13 +17,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
-#include "executor/lanes.h"
 #include "executor/op/join_table.h"
 #include "executor/op/scan.h"
+#include "executor/parallel.h"
 #include "executor/runs.h"
 #include "executor/spill.h"
 

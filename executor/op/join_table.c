@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 
 enum { FETCH_AHEAD = 16 };

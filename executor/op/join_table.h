@@ -14,8 +14,8 @@
 #include <stdatomic.h>
 
 #include "executor/key_filter.h"
-#include "executor/key_table.h"
-#include "executor/row_store.h"
+#include "executor/rows/key_table.h"
+#include "executor/rows/row_store.h"
 
 struct join_table {
     struct key_codec codec;

@@ -1,8 +1,8 @@
 /* key_scan.c: KEY_SCAN: a table's rows by the keys that indexes give (executor/key_stream.h). */
-#include "base/compute.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "executor/key_ranges.h"
 #include "executor/key_stream.h"
-#include "executor/near_keys.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
 

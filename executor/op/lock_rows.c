@@ -1,7 +1,7 @@
 /* lock_rows.c: SELECT ... FOR UPDATE, and the part of MERGE that says what becomes of each row. */
 #include <string.h>
 
-#include "executor/relock.h"
+#include "executor/write/lock_recheck.h"
 
 struct lock_op {
     struct op op;

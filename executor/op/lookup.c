@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
-#include "executor/near_keys.h"
-#include "executor/row_store.h"
+#include "executor/key_ranges.h"
+#include "executor/rows/row_store.h"
 #include "types/type/type.h"
 
 enum {

@@ -12,16 +12,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/optimization.h"
-#include "executor/after_queue.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 #include "executor/batch_queue.h"
-#include "executor/exclusion.h"
-#include "executor/relock.h"
-#include "executor/removals.h"
-#include "executor/trigger.h"
-#include "executor/write_int.h"
-#include "executor/writers.h"
+#include "executor/write/after_queue.h"
+#include "executor/write/exclusion.h"
+#include "executor/write/index_delete_batch.h"
+#include "executor/write/lock_recheck.h"
+#include "executor/write/trigger.h"
+#include "executor/write/write_int.h"
+#include "executor/write/writers.h"
 #include "types/type/type.h"
 
 struct modify_op {

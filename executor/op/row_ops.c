@@ -1,10 +1,10 @@
 /* row_ops.c: operators that work row by row: FILTER, PROJECT, LIMIT, APPEND. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 
 #include "executor/exec_int.h"
-#include "executor/row_key.h"
+#include "executor/rows/row_key.h"
 
 /* ---- FILTER ---- */
 

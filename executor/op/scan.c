@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "executor/exec_int.h"
 #include "types/type/array.h"

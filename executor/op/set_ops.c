@@ -6,7 +6,7 @@
 #include "executor/batch_queue.h"
 #include "executor/batch_store.h"
 #include "executor/exec_int.h"
-#include "executor/key_table.h"
+#include "executor/rows/key_table.h"
 
 /* ---- INTERSECT, EXCEPT ---- */
 

@@ -5,22 +5,22 @@
  * Rows with equal keys stay in the order in which they came, but for a few under a window
  * (sort_peers.h).
  *
- * Top-N turns rows down by their first key (sort_bar.h), and by the whole key of the last row that
- * mattered when the best were last picked out.
+ * Top-N turns rows down by their first key (topn_threshold.h), and by the whole key of the last row
+ * that mattered when the best were last picked out.
  */
 #include "executor/op/sort.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
-#include "executor/key_sort.h"
-#include "executor/op/sort_bar.h"
 #include "executor/op/sort_peers.h"
-#include "executor/row_store.h"
+#include "executor/op/topn_threshold.h"
+#include "executor/rows/key_sort.h"
+#include "executor/rows/row_store.h"
 #include "executor/runs.h"
 #include "types/type/type.h"
 

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 
 enum {
     PARTITION_MIN = 7, /* fewer are sorted by insertion; more have a median of three as pivot */

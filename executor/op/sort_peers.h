@@ -10,7 +10,7 @@
 #ifndef CAIRN_EXECUTOR_OP_SORT_PEERS_H
 #define CAIRN_EXECUTOR_OP_SORT_PEERS_H
 
-#include "executor/key_sort.h"
+#include "executor/rows/key_sort.h"
 
 enum { SORT_PEERS_MAX = 128 };
 

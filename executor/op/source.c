@@ -2,8 +2,8 @@
  */
 #include <string.h>
 
-#include "executor/after_queue.h"
 #include "executor/exec_int.h"
+#include "executor/write/after_queue.h"
 
 /* ---- VALUES ---- */
 

@@ -6,13 +6,13 @@
  */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "types/func/func_rows.h"
-#include "types/func/json_rows.h"
-#include "types/func/regex_matches.h"
+#include "types/func/json/json_rows.h"
+#include "types/func/string/regex_matches.h"
 #include "types/type/array.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
 #include "types/type/type.h"
 

@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/key.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/encoding/key.h"
+#include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/op/sort.h"
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 #include "types/type/type.h"
 
 /* pg_proc OIDs of the window functions. */

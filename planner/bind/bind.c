@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "base/stack.h"
+#include "base/runtime/stack.h"
 #include "parser/parser.h"
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"

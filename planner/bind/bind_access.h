@@ -12,7 +12,7 @@
 #define CAIRN_PLANNER_BIND_BIND_ACCESS_H
 
 #include "planner/bind/binder.h"
-#include "planner/catalog/acl.h"
+#include "planner/catalog/privilege/acl.h"
 
 struct column_set {
     uint32_t n, capacity;

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "planner/bind/bind_extension.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/bind_type.h"

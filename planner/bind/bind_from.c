@@ -12,11 +12,11 @@
 #include "planner/bind/collate.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/inherit.h"
-#include "planner/catalog/join_alias.h"
+#include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/deparse/join_alias.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/array.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
 
 /* ---- tables ---- */

@@ -2,11 +2,11 @@
  * PostgreSQL: it runs on whole batches and on any node, and indexes serve what it compares. */
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/variable.h"
 
 enum { SOURCE_BYTES_MAX = 4000 };
 

@@ -6,7 +6,7 @@
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 #include "types/type/user_type.h"
 
 struct member {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "planner/bind/binder.h"
-#include "planner/catalog/inherit.h"
+#include "planner/catalog/deparse/inherit.h"
 
 static bool is_alike(const struct rel_column *a, const struct cat_column *c)
 {

@@ -1,10 +1,11 @@
-/* bind_partition.h: keys and bounds of partitioned tables (catalog/partition.h) as expressions. */
+/* bind_partition.h: keys and bounds of partitioned tables (catalog/deparse/partition.h) as
+ * expressions. */
 #ifndef CAIRN_PLANNER_BIND_BIND_PARTITION_H
 #define CAIRN_PLANNER_BIND_BIND_PARTITION_H
 
+#include "planner/bind/planner_options.h"
 #include "planner/bind/query.h"
-#include "planner/catalog/partition.h"
-#include "planner/planner.h"
+#include "planner/catalog/deparse/partition.h"
 
 struct binder;
 

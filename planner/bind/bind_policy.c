@@ -5,9 +5,9 @@
 
 #include "parser/parser.h"
 #include "planner/bind/bind_access.h"
-#include "planner/bind/leak.h"
+#include "planner/bind/leakproof.h"
 #include "planner/bind/write_view.h"
-#include "planner/catalog/policy.h"
+#include "planner/catalog/privilege/policy.h"
 #include "planner/plan/plan_write.h"
 
 enum { FUNC_POLICY_CHECK = 12969 };

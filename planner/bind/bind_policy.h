@@ -1,5 +1,5 @@
-/* bind_policy.h: row security: policies become guards of the rows a statement reads (leak.h) and
- * checks of those it writes.
+/* bind_policy.h: row security: policies become guards of the rows a statement reads (leakproof.h)
+ * and checks of those it writes.
  *
  * The policies are those for the role that the table is used as (bind_access.h). For one command
  * the permissive ones are joined by OR and the restrictive ones by AND; without a permissive one

@@ -8,7 +8,7 @@
 #include "planner/bind/bind_type.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/resolve_int.h"
-#include "planner/catalog/routine_def.h"
+#include "planner/catalog/deparse/routine_def.h"
 
 /* ---- which there are ---- */
 

@@ -4,7 +4,7 @@
 #define CAIRN_PLANNER_BIND_BIND_ROUTINE_H
 
 #include "planner/bind/binder.h"
-#include "planner/variable.h"
+#include "planner/bind/variable.h"
 
 /* ---- variables ---- */
 
@@ -68,7 +68,7 @@ int resolve_implied_oper(struct binder *b, const char *name, enum users_oper use
 bool resolve_has_users_oper(struct binder *b, const char *name, struct expr *left,
                             struct expr *right);
 
-/* ---- aggregates (bind_defined.c) ---- */
+/* ---- aggregates (bind_user_aggregate.c) ---- */
 
 /* The aggregate that gathers the arguments for one that a user has defined; *row: what it takes. */
 const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,

@@ -1,4 +1,4 @@
-/* bind_rule.h: what rules (catalog/rule.h) make of a statement that is bound.
+/* bind_rule.h: what rules (catalog/deparse/rule.h) make of a statement that is bound.
  *
  * The rows that the statement would write become a subquery: its FROM and WHERE, with each row's
  * old values and its new ones. A rule's action is bound with that subquery joined to its own FROM,

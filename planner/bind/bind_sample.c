@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 
 static int check_form(struct binder *b, const struct ast_range_table_sample *sample, bool is_cte,
                       struct err *err)

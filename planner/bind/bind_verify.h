@@ -6,7 +6,7 @@
 #ifndef CAIRN_PLANNER_BIND_BIND_VERIFY_H
 #define CAIRN_PLANNER_BIND_BIND_VERIFY_H
 
-#include "planner/planner.h"
+#include "planner/bind/planner_options.h"
 
 /* Its query, defaults, checks and index expressions; a view's columns must keep their types. */
 int bind_verify(const struct planner_options *options, const struct cat_object *obj,

@@ -1,7 +1,7 @@
 /* bind_with.c: common table expressions. */
 #include <string.h>
 
-#include "planner/bind/bind_search.h"
+#include "planner/bind/bind_search_cycle.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
 

@@ -10,9 +10,9 @@
 
 #include "base/buf.h"
 #include "parser/ast.h"
+#include "planner/bind/planner_options.h"
 #include "planner/bind/query.h"
-#include "planner/planner.h"
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 
 struct scope;
 
@@ -40,7 +40,7 @@ struct binder {
     bool is_refresh;           /* of a materialized view: all of the statement is bound text */
     uint32_t as_role;          /* whose privileges count: a view's owner; 0: the current user's */
     const struct err *refusal; /* the first privilege found missing (bind_access.h) */
-    bool has_guards;           /* leak.h */
+    bool has_guards;           /* leakproof.h */
     /* Binds what writes within the statement's WITH (bind_statement); NULL: nothing may. */
     int (*bind_writer)(struct binder *b, struct scope *parent, const struct ast_node *stmt,
                        struct query **out, struct err *err);
@@ -189,8 +189,8 @@ struct ast_list *scope_star_columns(struct binder *b, struct scope *s,
                                     const struct ast_column_ref *ref);
 int scope_expand_star(struct binder *b, struct scope *s, const struct ast_column_ref *ref,
                       struct target **targets, uint32_t *n, uint32_t *cap, struct err *err);
-/* missing.c: reports a name that is not in scope, with what was perhaps meant. table: NULL, or what
- * the column was qualified with. */
+/* name_hints.c: reports a name that is not in scope, with what was perhaps meant. table: NULL, or
+ * what the column was qualified with. */
 int scope_no_column(struct binder *b, const struct scope *s, const char *table, const char *column,
                     const struct ast_node *at, struct err *err);
 int scope_no_table(struct binder *b, struct scope *s, const char *schema, const char *table,
@@ -291,8 +291,8 @@ int bind_call(struct binder *b, struct scope *s, const struct ast_func_call *cal
               struct expr **out, struct err *err);
 int bind_grouping(struct binder *b, struct scope *s, const struct ast_grouping_func *g,
                   struct expr **out, struct err *err);
-/* bind_ordered.c: percentile_cont(0.5) WITHIN GROUP (ORDER BY x) and its kin. What one is ordered
- * by (NULL: it is another call); then, that being of a type, what to bind instead. */
+/* bind_ordered_set.c: percentile_cont(0.5) WITHIN GROUP (ORDER BY x) and its kin. What one is
+ * ordered by (NULL: it is another call); then, that being of a type, what to bind instead. */
 int ordered_argument(struct binder *b, const struct ast_func_call *call,
                      const struct ast_node **out, struct err *err);
 int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t type,

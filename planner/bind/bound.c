@@ -14,9 +14,9 @@
 #include "planner/bind/binder.h"
 #include "planner/bind/coerce_user.h"
 #include "planner/bind/collate.h"
-#include "planner/catalog/bound_again.h"
-#include "planner/catalog/bound_sql.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/deparse/rebind.h"
 #include "planner/catalog/text_search.h"
 #include "types/type/extension.h"
 

@@ -1,4 +1,4 @@
-/* bound_policy.c: a policy's condition as it is stored (planner/catalog/policy.h). */
+/* bound_policy.c: a policy's condition as it is stored (planner/catalog/privilege/policy.h). */
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_policy.h"
 

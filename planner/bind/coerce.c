@@ -6,7 +6,7 @@
 #include "planner/bind/coerce_user.h"
 #include "planner/catalog/catalog_cast.h"
 #include "types/type/array.h"
-#include "types/type/range.h"
+#include "types/type/module/range.h"
 
 static bool is_array_like(uint32_t type)
 {

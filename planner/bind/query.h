@@ -210,7 +210,7 @@ struct query {
      * for. NULL: WHERE has no subqueries, which rewriting could turn into joins */
     struct expr *recheck;
     bool rewritten;
-    bool is_barrier;    /* its conditions hide rows from those of the query around it (leak.h) */
+    bool is_barrier; /* its conditions hide rows from those of the query around it (leakproof.h) */
     bool reads_varying; /* a WITH outside of it that changes with an enclosing query's row */
 
     /* DML */

@@ -10,7 +10,7 @@
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_type.h"
 #include "types/type/array.h"
-#include "types/type/range.h"
+#include "types/type/module/range.h"
 
 static bool is_preferred(uint32_t type, char category)
 {

@@ -12,7 +12,7 @@
 #include "planner/catalog/routine.h"
 #include "planner/catalog/search_path.h"
 #include "types/type/array.h"
-#include "types/type/range.h"
+#include "types/type/module/range.h"
 #include "types/type/user_type.h"
 
 static uint32_t inputs_of(const struct func_info *f, const struct func_in **in)
@@ -499,7 +499,7 @@ static bool has_exact(const struct binder *b, const struct stored_func *all,
 }
 
 /* As for functions (choose_as_stored); and the server's own statements compare keys, some of them
- * as another role, and read bound text again (bound_again.h). */
+ * as another role, and read bound text again (rebind.h). */
 static bool means_compiled(const struct binder *b, const struct ast_list *name,
                            const struct ast_node *at)
 {

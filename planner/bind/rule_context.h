@@ -3,7 +3,7 @@
 #define CAIRN_PLANNER_BIND_RULE_CONTEXT_H
 
 #include "planner/bind/binder.h"
-#include "planner/catalog/rule.h"
+#include "planner/catalog/deparse/rule.h"
 
 /* Views whose rules have been seen to: the statement goes on to what they read. */
 struct rule_passed {

@@ -5,7 +5,7 @@
 #include "planner/bind/bind_access.h"
 #include "planner/bind/binder.h"
 #include "planner/bind/collate.h"
-#include "types/type/tid.h"
+#include "types/type/module/tid.h"
 
 int scope_add_rel(struct binder *b, struct scope *s, struct rel *rel, bool columns, struct err *err)
 {
@@ -177,8 +177,8 @@ static struct expr *tableoid_of(struct binder *b, struct scope *s, struct scope 
     return expr_const(b->arena, TYPE_OID, -1, &oid);
 }
 
-/* A row's key (types/type/tid.h). Only scans give it: not what a statement makes of a row, which
- * stored expressions and views may come to be asked about. */
+/* A row's key (types/type/module/tid.h). Only scans give it: not what a statement makes of a row,
+ * which stored expressions and views may come to be asked about. */
 static int find_ctid(struct binder *b, struct scope *s, struct scope *owner, struct rel *rel,
                      const struct ast_node *at, struct expr **out, struct err *err)
 {

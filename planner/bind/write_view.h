@@ -14,8 +14,8 @@
 #ifndef CAIRN_PLANNER_BIND_WRITE_VIEW_H
 #define CAIRN_PLANNER_BIND_WRITE_VIEW_H
 
+#include "planner/bind/planner_options.h"
 #include "planner/bind/query.h"
-#include "planner/planner.h"
 
 struct binder;
 

@@ -226,7 +226,7 @@ struct cat_object {
     uint32_t n_settings;
     struct cat_setting *settings;
     uint32_t n_uses;
-    uint32_t *uses; /* objects and types that it cannot be without (catalog_use.h) */
+    uint32_t *uses; /* objects and types that it cannot be without (dependency.h) */
     const char *comment; /* NULL = none */
     uint32_t n_column_comments;
     /* "number=text": of the column with that attnum, from CATALOG_OID_FIRST on of the index or

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "planner/catalog/catalog_use.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/dependency.h"
 
 enum { NAME_BYTES = 24 };
 

@@ -5,7 +5,7 @@
  * they are in that schema of that database, and in other databases they are not.
  *
  * Bound text has them as "\x01<oid>" like stored objects, and what uses one of them depends on the
- * extension's number (catalog_use.h).
+ * extension's number (dependency.h).
  *
  * Operators are found whatever the search path is. In PostgreSQL a session without citext's schema
  * on its path compares citext as text, in silence; here a check or an index means the same to all.

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "planner/catalog/catalog_use.h"
+#include "planner/catalog/dependency.h"
 
 /* ---- keys ---- */
 

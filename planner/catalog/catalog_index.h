@@ -11,7 +11,7 @@
  *     CATALOG_BY_PART    OID of an index or a constraint, its table's
  *     CATALOG_BY_NAME    database, class, schema, name with its end, OID; highest OID first
  *     CATALOG_BY_CLASS   class, OID
- *     CATALOG_BY_USED    OID of an object, that of one that lies in it or uses it (catalog_use.h)
+ *     CATALOG_BY_USED    OID of an object, that of one that lies in it or uses it (dependency.h)
  *     CATALOG_BY_IDENT   name with its end, OID
  *     CATALOG_BY_PARENT  OID of an object, that of one attached to it (catalog_lookup.h)
  *     CATALOG_CHANGED    OID, in a transaction's changes only: the object, NULL when dropped

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/hashmap.h"
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "types/func/func.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 struct builtin {
     uint32_t oid;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "planner/catalog/collation.h"
 #include "types/type/type.h"
 

@@ -1,6 +1,6 @@
 #include "planner/catalog/role.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 
 static const struct cat_role plain = {0};
 

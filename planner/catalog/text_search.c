@@ -5,10 +5,10 @@
 #include <strings.h>
 
 #include "planner/catalog/catalog_extension.h"
-#include "planner/catalog/catalog_use.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/dependency.h"
 #include "types/search/dictionary.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* ---- names ---- */
 

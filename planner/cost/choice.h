@@ -43,7 +43,7 @@ struct cost_judge {
     const struct stat_keyed *(*keyed)(void *ctx, const struct stat_keys *keys);
     const struct cost_model *(*model)(struct cost_judge *j); /* NULL = none; stays while planning */
     bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
-    const struct given_rows *given; /* opt/given_rows.h; NULL: all rows are estimated */
+    const struct given_rows *given; /* opt/node/row_hints.h; NULL: all rows are estimated */
     struct cost_choice choice;      /* the planner's answer */
 };
 

@@ -94,7 +94,8 @@ void recheck_terms(struct planner *p, const struct query *q, struct expr ***term
     uint32_t cap = 0;
     *terms = NULL;
     *n = 0;
-    /* Guards first (leak.h): a written table's stands in WHERE, those of locked ones in FROM. */
+    /* Guards first (leakproof.h): a written table's stands in WHERE, those of locked ones in FROM.
+     */
     if (q->command == PLAN_SELECT)
         join_terms_of(p, q->from, terms, n, &cap);
     split_terms(p->arena, q->recheck ? q->recheck : q->where, terms, n, &cap);

@@ -5,7 +5,7 @@
  * pairs that an equality keeps is the same wherever in a plan it stands. */
 #include <math.h>
 
-#include "planner/opt/estimate.h"
+#include "planner/opt/node/estimate.h"
 
 /* An anti-join that is expected to keep nothing would make everything above it look free. */
 #define ANTI_SHARE_LEAST 0.02

@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "planner/opt/opt.h"
+#include "planner/opt/node/opt.h"
 
 enum { ARMS_MAX = 64 };
 

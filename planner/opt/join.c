@@ -8,8 +8,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/optimization.h"
-#include "planner/opt/given_rows.h"
+#include "base/config/optimization.h"
+#include "planner/opt/node/row_hints.h"
 #include "planner/opt/partitioned.h"
 
 static int plan_tree(struct planner *p, struct join_node *from, struct expr **terms,

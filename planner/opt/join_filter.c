@@ -6,9 +6,9 @@
  * search has other uses for the side as it was. */
 #include <math.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
-#include "planner/opt/work.h"
+#include "planner/opt/node/cost_inputs.h"
 
 enum { DEPTH_MAX = 12 };
 

@@ -5,7 +5,7 @@
  * product of its units' rows and its edges' shares, so they do not depend on the order of joins. */
 #include <math.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "planner/opt/join_int.h"
 #include "types/expr/imply.h"
 

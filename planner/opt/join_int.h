@@ -10,7 +10,7 @@
 #ifndef CAIRN_PLANNER_OPT_JOIN_INT_H
 #define CAIRN_PLANNER_OPT_JOIN_INT_H
 
-#include "planner/opt/estimate.h"
+#include "planner/opt/node/estimate.h"
 
 /* Units of a group that are ordered by dynamic programming, and by any search. */
 enum { DP_MAX = 10, SEARCH_MAX = 60 };
@@ -29,9 +29,9 @@ struct unit {
     struct pnode *node;
     struct relset rels;
     uint64_t members;    /* the units of its group that it is made of */
-    uint64_t set;        /* given_rows.h */
+    uint64_t set;        /* row_hints.h */
     struct rel *rel;     /* a base table that look-ups may reach; NULL otherwise */
-    struct rel *again;   /* or one that may be planned for an outer row (again.h) */
+    struct rel *again;   /* or one that may be planned for an outer row (parameterized_path.h) */
     struct expr **terms; /* that rel's own terms */
     uint32_t n_terms;
     struct query_param *params; /* lateral: must come after what they read */

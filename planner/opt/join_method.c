@@ -6,14 +6,14 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/system_table.h"
-#include "planner/opt/again.h"
-#include "planner/opt/given_rows.h"
 #include "planner/opt/join_int.h"
+#include "planner/opt/node/row_hints.h"
+#include "planner/opt/parameterized_path.h"
 #include "types/expr/imply.h"
 
 enum { KEYS_MAX = 16, EXCESS_MAX = 10000 };

@@ -6,7 +6,7 @@
  * connects yet. No search takes more than some milliseconds. */
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
 
 /* PAIRS_MAX: ways to join two sets that a search may look at; one by more than TERMS_CHEAP terms

@@ -1,4 +1,4 @@
-/* partitioned.h: reading and writing a partitioned table (catalog/partition.h).
+/* partitioned.h: reading and writing a partitioned table (catalog/deparse/partition.h).
  *
  * To the rest of the planner it is one relation with two more hidden columns: a row id, and the OID
  * of the partition that a row is in. Each partition is planned as a table by itself, while it
@@ -7,8 +7,8 @@
  *     reading   Append( Project( [Filter once] ( any way into partition 1 )), ... )
  *     writing   Route( rows with their partition's OID ) -> Insert | Modify of each partition
  *
- * A table with heirs (catalog/inherit.h) is planned so too: it is the first of them itself, none is
- * left out, and an UPDATE or DELETE carries the columns that only they have (REL_OF_HEIRS).
+ * A table with heirs (catalog/deparse/inherit.h) is planned so too: it is the first of them itself,
+ * none is left out, and an UPDATE or DELETE carries the columns that only they have (REL_OF_HEIRS).
  *
  * The statement's own triggers fire in a Fire above all Routes.
  *
@@ -18,8 +18,8 @@
 #ifndef CAIRN_PLANNER_OPT_PARTITIONED_H
 #define CAIRN_PLANNER_OPT_PARTITIONED_H
 
-#include "planner/opt/opt.h"
-#include "planner/opt/prune.h"
+#include "planner/opt/access/partition_pruning.h"
+#include "planner/opt/node/opt.h"
 #include "planner/plan/plan_route.h"
 
 struct stand_in {

@@ -1,5 +1,5 @@
 /* partitioned_scan.c: the partitions that are left, one after another. */
-#include "planner/bind/leak.h"
+#include "planner/bind/leakproof.h"
 #include "planner/opt/partitioned.h"
 
 struct scan {

@@ -3,7 +3,7 @@
 
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_lookup.h"
-#include "planner/catalog/inherit.h"
+#include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/routine.h"
 #include "planner/opt/partitioned.h"
 

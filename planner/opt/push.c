@@ -5,9 +5,9 @@
  * for all rows it could tell apart (a group's keys, a window's partition, what DISTINCT ON goes
  * by), and nothing counts the rows behind it (LIMIT, EXCEPT).
  */
-#include "base/optimization.h"
-#include "planner/bind/leak.h"
-#include "planner/opt/opt.h"
+#include "base/config/optimization.h"
+#include "planner/bind/leakproof.h"
+#include "planner/opt/node/opt.h"
 
 static bool is_listed(struct expr *const *list, uint32_t n, const struct expr *e)
 {

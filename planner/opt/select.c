@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "planner/catalog/index_kind.h"
-#include "planner/opt/limited.h"
+#include "planner/opt/limit_pushdown.h"
 #include "planner/opt/window_order.h"
 
 /* ---- collecting sub-expressions ---- */

@@ -1,6 +1,6 @@
 #include "planner/opt/window_order.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 
 struct named_keys {

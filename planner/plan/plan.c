@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/hash.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "planner/plan/plan_op.h"
 #include "planner/plan/plan_route.h"
 #include "planner/plan/plan_write.h"

@@ -146,7 +146,7 @@ enum plan_subplan_kind {
     PLAN_SUB_IN, /* x IN (subquery) that reads nothing outside: the inner plan gives its columns,
                     run once; x is the arguments, of the same types */
     /* Another subplan's or an APPLY's answers for a batch of outer rows, which it reads from a
-     * spool: a row for each, or fewer where it gives up (planner/opt/many.h). */
+     * spool: a row for each, or fewer where it gives up (planner/opt/emit/subquery_batch.h). */
     PLAN_SUB_MANY,
 };
 /* Its columns: whether the answer is known, and if it is a row; then that row's, else nulls. */

@@ -34,8 +34,8 @@ struct plan_key_scan {
     plan_off recheck;         /* filter for the rows, unless the search was exact */
 };
 
-/* What conflicts under an exclusion constraint or a deferrable key (executor/exclusion.h). The
- * index's exprs and expr_texts have every key. */
+/* What conflicts under an exclusion constraint or a deferrable key (executor/write/exclusion.h).
+ * The index's exprs and expr_texts have every key. */
 struct plan_exclusion {
     uint32_t deferrable;   /* the constraint's OID if it is; else 0 */
     bool is_key;           /* UNIQUE or PRIMARY KEY, in errors */

@@ -129,7 +129,7 @@ struct plan_target {
 struct plan_role {
     bool returns; /* it gives the rows it has written */
     bool counts;  /* they count for the command tag */
-    bool shares;  /* other operators write too (executor/writers.h) */
+    bool shares;  /* other operators write too (executor/write/writers.h) */
     bool leaves;  /* the rows that it deletes go to another partition */
 };
 

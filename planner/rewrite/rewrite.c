@@ -6,12 +6,12 @@
  */
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "planner/bind/write_view.h"
-#include "planner/opt/opt.h"
-#include "planner/rewrite/carry.h"
-#include "planner/rewrite/left_last.h"
-#include "planner/rewrite/one_row.h"
+#include "planner/opt/node/opt.h"
+#include "planner/rewrite/constant_propagation.h"
+#include "planner/rewrite/outer_join_reorder.h"
+#include "planner/rewrite/single_row_pullup.h"
 
 /* ---- terms ---- */
 

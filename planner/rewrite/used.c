@@ -1,6 +1,6 @@
 /* used.c: which columns of which relations a statement reads: what scans must fetch. */
 #include "planner/bind/write_view.h"
-#include "planner/opt/opt.h"
+#include "planner/opt/node/opt.h"
 
 struct used_ctx {
     struct planner *p;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "planner/stat/stat_missing.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/type.h"
 
 static const struct stat_column no_columns[1]; /* tells a stand-in */

@@ -3,13 +3,14 @@
  *     u8 version = 1   u64 rows   u64 rows sampled   u32 columns, then per column
  *     u32 attnum   u32 type   f64 share of nulls, width, distinct
  *     u32 n common values   u32 n bounds   u32 bytes of the row that follows
- *     row (base/row.h): value i under id i, the common ones first   f32 share of each common one
+ *     row (base/encoding/row.h): value i under id i, the common ones first   f32 share of each
+ *         common one
  *     then, for each column again: u32 n classes, their bytes. This part may be missing or lost.
  */
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "planner/stat/stat.h"
 
 enum { STAT_FORMAT = 1, HEAD_BYTES = 21, COLUMN_BYTES = 44 };

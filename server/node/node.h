@@ -31,8 +31,8 @@
 #ifndef CAIRN_SERVER_NODE_NODE_H
 #define CAIRN_SERVER_NODE_NODE_H
 
-#include "base/env_local.h"
-#include "base/token.h"
+#include "base/crypto/token.h"
+#include "base/runtime/env_local.h"
 #include "server/sql/statement/sql.h"
 #include "server/sql/status/encryption.h"
 #include "storage/placement/placement.h"
@@ -46,7 +46,7 @@ struct node_config {
     uint64_t spill_bytes; /* struct kv_node_config; the simulator's alone */
     struct encryption_config store_key;
     bool accept_loss; /* store_config */
-    const char *recover; /* the node does not serve, but does this and ends: survivor.h */
+    const char *recover; /* the node does not serve, but does this and ends: quorum_recovery.h */
     uint64_t build;   /* struct rpc_version */
     uint32_t level;   /* likewise; 0 = the program's. The simulator plays older ones */
     uint32_t txn_faults; /* planted bugs, storage/txn/entry/txn_fault.h; the simulator's alone */
@@ -76,7 +76,7 @@ struct node {
     struct store_port *port;
     struct placement *placement;
     struct store *store;
-    struct task *grower; /* grow_tables.h; on the main fiber's core */
+    struct task *grower; /* auto_reshard.h; on the main fiber's core */
     bool is_growing;     /* it has not ended yet */
     struct task *task; /* main fiber, while it sleeps */
     struct core_msg stop_msg;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/rpc_guard.h"
+#include "base/rpc/rpc_guard.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 #include "server/sql/login/revocation.h"

@@ -2,7 +2,7 @@
  * their types are known: in rows.c on the way out, by the session on the way in. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "server/pgwire/pgwire_int.h"
 #include "types/charset/charset.h"
 

@@ -2,7 +2,7 @@
  * statement SELECT f($1, ...), whose one value becomes the FunctionCallResponse. */
 #include <string.h>
 
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/pgwire/pgwire_int.h"
 #include "types/func/func.h"
 

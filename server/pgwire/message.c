@@ -8,7 +8,7 @@
 #include "server/sql/notify/notify.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/transaction_timeout.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* ---- out ---- */
 

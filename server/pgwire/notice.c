@@ -8,7 +8,7 @@
  */
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "server/pgwire/pgwire_int.h"
 
 static size_t message_size(const struct pg_conn *c, size_t at)

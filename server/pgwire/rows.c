@@ -1,7 +1,7 @@
 /* rows.c: RowDescription and DataRow: a batch's columns to the client's formats. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "server/pgwire/pgwire_int.h"
 
 void rows_describe(struct session_client *client, const struct result_shape *shape)

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/keyring.h"
+#include "base/crypto/keyring.h"
 #include "base/lock.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "base/rpc_guard.h"
-#include "base/sync.h"
+#include "base/rpc/rpc_guard.h"
+#include "base/runtime/log.h"
+#include "base/runtime/sync.h"
 
 static const char sealed_mark[] = "CAIRNKEY";
 enum { PATH_BYTES = 600, MARK_LEN = sizeof sealed_mark - 1 };

@@ -25,8 +25,8 @@
 #ifndef CAIRN_SERVER_SECURE_CREDENTIALS_H
 #define CAIRN_SERVER_SECURE_CREDENTIALS_H
 
-#include "base/env_local.h"
-#include "base/tls.h"
+#include "base/crypto/tls.h"
+#include "base/runtime/env_local.h"
 
 struct credentials;
 

@@ -44,7 +44,7 @@
 
 #include "base/column.h"
 #include "base/err.h"
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 #include "storage/kv.h"
 #include "storage/lsm/manifest.h"
 
@@ -57,7 +57,7 @@ struct lsm_scan;
 
 /* ---- the node ------------------------------------------------------------------------------- */
 
-enum { LSM_LEVEL_COMPRESSED = 8 }; /* base/rpc.h */
+enum { LSM_LEVEL_COMPRESSED = 8 }; /* base/rpc/rpc.h */
 
 struct lsm_node_config {
     uint64_t block_cache_bytes; /* 0 = 64 MiB; grows on demand */

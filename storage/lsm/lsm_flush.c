@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/lsm/lsm_int.h"
 
 /* Frozen memtables become one run. The job works on memtables nobody changes; the edit and the
@@ -123,7 +123,7 @@ bool lsm_lies_behind(const struct lsm_version *v, const void *key, uint32_t key_
 
 /* Rows whose keys come after all that is in files hide nothing. Many of them join the last run at
  * once: what is loaded in key order is written one time. A compaction that begins meanwhile writes
- * no key behind those it read; a mending needs what is flushed above it (lsm_mend.c). */
+ * no key behind those it read; a mending needs what is flushed above it (lsm_repair.c). */
 static void begin_output(struct lsm *lsm, struct flush_job *job)
 {
     uint64_t bytes = 0, rows = 0, entries = 0;

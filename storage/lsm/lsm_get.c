@@ -1,7 +1,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_read.h"
 #include "storage/sst/sst_bloom.h"

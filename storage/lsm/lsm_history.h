@@ -6,7 +6,7 @@
 #ifndef CAIRN_STORAGE_LSM_LSM_HISTORY_H
 #define CAIRN_STORAGE_LSM_LSM_HISTORY_H
 
-#include "base/history.h"
+#include "base/encoding/history.h"
 #include "storage/lsm/lsm.h"
 
 /* Appends versions until `out` has bytes_max or, *last, there are no more. range->floor is at or

@@ -8,7 +8,7 @@
  *                                                                    files
  *     lsm_get.c      points                                          lsm_scan*.c  scans
  *     lsm_files.c    files out and in
- *     lsm_history.c  all versions, for backups                       lsm_adopt.c  files of another
+ *     lsm_history.c  all versions, for backups                       lsm_ingest.c  files of another
  *                                                                    tablet
  *
  * Counted objects: memtable, lsm_version (the set of runs), lsm_file (one sst and its
@@ -18,10 +18,10 @@
 #ifndef CAIRN_STORAGE_LSM_LSM_INT_H
 #define CAIRN_STORAGE_LSM_LSM_INT_H
 
-#include "base/core.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
-#include "base/sync.h"
+#include "base/runtime/core.h"
+#include "base/runtime/sync.h"
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/manifest_int.h"
 #include "storage/lsm/memtable.h"
@@ -90,7 +90,7 @@ struct lsm {
     struct lsm_version *version;
     uint64_t flushed;
     uint64_t run_floor; /* runs to come are numbered above it */
-    uint64_t mend_run, flushed_mending; /* lsm_mend.c: newest run that will go, what is in it */
+    uint64_t mend_run, flushed_mending; /* lsm_repair.c: newest run that will go, what is in it */
     bool schema_stored; /* the manifest has tablet and schema as they are now */
     _Atomic hlc_time horizon;
     _Atomic bool dropped;

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/kv_schema.h"
 
 enum { STEP_KEYS = 64 }; /* merged between two looks at the clock */

@@ -1,8 +1,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/encoding/row.h"
 #include "base/mem.h"
-#include "base/row.h"
 #include "storage/lsm/lsm_scan_int.h"
 
 /* ---- pins ---- */

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/core.h"
 #include "base/crc32c.h"
+#include "base/crypto/encrypted_file.h"
 #include "base/mem.h"
-#include "base/sealed_file.h"
+#include "base/runtime/core.h"
 #include "storage/lsm/lsm_temp.h"
 #include "storage/lsm/manifest_int.h"
 

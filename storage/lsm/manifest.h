@@ -43,7 +43,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 
 struct task;
 struct manifest;
@@ -74,7 +74,7 @@ struct manifest_file {
     uint64_t run; /* files of one run do not overlap; greater = newer; 0 = the last run */
     const uint8_t *min_key, *max_key;
     uint32_t min_key_len, max_key_len;
-    bool stamped; /* every row has the timestamp max_ts, whatever the file says (lsm_adopt.h) */
+    bool stamped; /* every row has the timestamp max_ts, whatever the file says (lsm_ingest.h) */
 };
 static inline void manifest_file_stamp(struct manifest_file *file, hlc_time ts)
 {

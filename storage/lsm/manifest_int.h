@@ -1,5 +1,5 @@
 /* manifest_int.h: the manifest's inside: state in memory (manifest_state.c), log and lane
- * (manifest.c), questions (manifest_ask.c).
+ * (manifest.c), questions (manifest_query.c).
  *
  * Log file manifest/<16 hex digits of generation>.a and .b, the same bytes in both:
  *
@@ -23,14 +23,14 @@
  *      8 drop group  group                                  9 next number   number
  *     11 file        as 3; all its rows have the timestamp max_ts (level 9)
  *
- * In an encrypted store a body is the byte 10 and a sealed record (base/keyring.h) of such a list,
- * for generation and number (u64). The checksum covers the sealed bytes.
+ * In an encrypted store a body is the byte 10 and a sealed record (base/crypto/keyring.h) of such a
+ * list, for generation and number (u64). The checksum covers the sealed bytes.
  */
 #ifndef CAIRN_STORAGE_LSM_MANIFEST_INT_H
 #define CAIRN_STORAGE_LSM_MANIFEST_INT_H
 
+#include "base/crypto/keyring.h"
 #include "base/hashmap.h"
-#include "base/keyring.h"
 #include "base/list.h"
 #include "base/lock.h"
 #include "storage/lsm/manifest.h"

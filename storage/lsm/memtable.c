@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/mem.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 
 static struct mem_node *create_node(struct memtable *m, uint8_t height, uint32_t key_len,
                                     uint32_t row_len)

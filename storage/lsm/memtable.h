@@ -17,8 +17,8 @@
 #include <stdatomic.h>
 
 #include "base/arena.h"
-#include "base/hlc.h"
 #include "base/prng.h"
+#include "base/runtime/hlc.h"
 
 enum { MEMTABLE_HEIGHT_MAX = 12 };
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/log.h"
 #include "base/mem.h"
-#include "base/rpc.h"
-#include "storage/placement/survey.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/log.h"
+#include "storage/placement/node_stats.h"
 
 enum {
     SURVEY_MS = 500,  /* for an answer */

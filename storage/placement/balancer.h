@@ -5,7 +5,7 @@
  * same nodes have been up for d. A group whose copy has moved stays for 20 d, as far as bytes go.
  * One that is advised again and again waits twice as long each time. A disk is slow when its syncs
  * take over 20 ms and 8 times the median of the others', three surveys in a row, and stays so for
- * 10 d; only a minority of the nodes can be. A table is hot (heat.h) after d.
+ * 10 d; only a minority of the nodes can be. A table is hot (table_load.h) after d.
  *
  * It keeps nothing beyond a leadership. On core 0, but for the settings.
  */
@@ -13,8 +13,8 @@
 #define CAIRN_STORAGE_PLACEMENT_BALANCER_H
 
 #include "storage/placement/balance.h"
-#include "storage/placement/heat.h"
-#include "storage/placement/roster_plan.h"
+#include "storage/placement/membership_plan.h"
+#include "storage/placement/table_load.h"
 
 struct balancer;
 struct rpc;

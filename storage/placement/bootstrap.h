@@ -14,7 +14,7 @@
  * 2. A node that has an identity never takes another.
  * 3. No Raft group exists before all nodes hold identities: so a store that was lost before that
  *    never voted, and none of these identities is given to an empty store afterwards (its votes and
- *    log would be forgotten). Such a store joins as a new node (steward.h).
+ *    log would be forgotten). Such a store joins as a new node (controller.h).
  * 4. Lists that differ form nothing.
  *
  * What ends the attempt with an error: a listed node that belongs to another cluster; a

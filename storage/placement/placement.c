@@ -7,15 +7,15 @@
 #include <strings.h>
 
 #include "base/arena.h"
-#include "base/core.h"
-#include "base/env.h"
-#include "base/log.h"
+#include "base/crypto/tls.h"
 #include "base/mem.h"
-#include "base/rpc_guard.h"
-#include "base/tls.h"
+#include "base/rpc/rpc_guard.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
+#include "base/runtime/log.h"
+#include "storage/placement/admin_msg.h"
 #include "storage/placement/bootstrap.h"
 #include "storage/placement/join_check.h"
-#include "storage/placement/roster_msg.h"
 #include "storage/tablet/place.h"
 
 enum {

@@ -7,16 +7,16 @@
  * groups of placement_groups.
  *
  * An empty store forms a cluster with those of its list (bootstrap.h), or joins the one that one of
- * them belongs to (steward.h). Once it has an identity the roster says who the others are. A node's
- * rpc address stays for ever; sql and http addresses may change with a restart: each start
+ * them belongs to (controller.h). Once it has an identity the roster says who the others are. A
+ * node's rpc address stays for ever; sql and http addresses may change with a restart: each start
  * announces them to all other nodes.
  *
  * Everything here happens on core 0; other cores ask through core_call. It answers others until
  * rpc_stop; then placement_stop, before the store closes.
  *
  * Fails with a clear error when: the list of addresses is malformed or does not name this node; the
- * directory belongs to another cluster than a listed node; the cluster refuses a newcomer; the
- * node has another rpc address than the cluster knows.
+ * directory belongs to another cluster than a listed node; the cluster refuses a newcomer; the node
+ * has another rpc address than the cluster knows.
  */
 #ifndef CAIRN_STORAGE_PLACEMENT_PLACEMENT_H
 #define CAIRN_STORAGE_PLACEMENT_PLACEMENT_H

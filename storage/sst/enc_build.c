@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/encoding/key.h"
 #include "base/hash.h"
-#include "base/key.h"
 #include "base/mem.h"
 #include "base/sort.h"
 #include "storage/sst/bitpack.h"

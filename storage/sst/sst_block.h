@@ -13,8 +13,8 @@
 #ifndef CAIRN_STORAGE_SST_SST_BLOCK_H
 #define CAIRN_STORAGE_SST_SST_BLOCK_H
 
-#include "base/hlc.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
+#include "base/runtime/hlc.h"
 #include "storage/kv.h"
 #include "storage/sst/enc.h"
 #include "storage/sst/sst_cache.h"

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "base/crc32c.h"
+#include "base/crypto/encrypted_file.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
 #include "base/hash.h"
-#include "base/key.h"
 #include "base/mem.h"
-#include "base/row.h"
-#include "base/sealed_file.h"
 #include "base/sort.h"
 #include "storage/kv_schema.h"
 #include "storage/sst/enc_build.h"

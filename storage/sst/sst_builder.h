@@ -11,8 +11,8 @@
 #ifndef CAIRN_STORAGE_SST_SST_BUILDER_H
 #define CAIRN_STORAGE_SST_SST_BUILDER_H
 
-#include "base/env.h"
-#include "base/hlc.h"
+#include "base/runtime/env.h"
+#include "base/runtime/hlc.h"
 #include "storage/kv.h"
 #include "storage/sst/sst_compress.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <zstd.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 
 enum {
     PIECE_HEADER_BYTES = 9,

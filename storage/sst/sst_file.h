@@ -10,7 +10,7 @@
 #ifndef CAIRN_STORAGE_SST_SST_FILE_H
 #define CAIRN_STORAGE_SST_SST_FILE_H
 
-#include "base/env.h"
+#include "base/runtime/env.h"
 #include "storage/sst/enc_test.h"
 #include "storage/sst/sst_block.h"
 #include "storage/sst/sst_builder.h"

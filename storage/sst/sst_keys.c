@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/key_vec.h"
+#include "base/encoding/key_vec.h"
 #include "base/mem.h"
 
 enum { WINDOW_ROWS = 256, GAP_ROWS = 4 /* passed over by who still goes forward */ };

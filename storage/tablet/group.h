@@ -50,7 +50,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 #include "raft/raft_entry.h"
 
 struct buf;
@@ -131,8 +131,8 @@ void group_tablet_alter(struct group_apply *apply, const struct kv_schema *schem
 void group_tablet_drop(struct group_apply *apply, uint64_t storage, uint16_t shard);
 /* Writes one version. A write to an absent tablet (dropped meanwhile) does nothing and answers
  * false; a replica that replays may answer otherwise than the others, so it must not matter. `row`
- * is base/row.h; bytes are copied. At most one write of the same (key, ts) per command: the later
- * wins. */
+ * is base/encoding/row.h; bytes are copied. At most one write of the same (key, ts) per command:
+ * the later wins. */
 bool group_tablet_put(struct group_apply *apply, uint64_t storage, uint16_t shard, const void *key,
                       size_t key_len, hlc_time ts, const void *row, size_t row_len);
 /* A tombstone; moved_to (may be NULL) is the new key of a key-changing UPDATE, kept in the
@@ -141,7 +141,7 @@ bool group_tablet_delete(struct group_apply *apply, uint64_t storage, uint16_t s
                          const void *key, size_t key_len, hlc_time ts, const void *moved_to,
                          size_t moved_to_len);
 /* All rows of the tablet `from` are written to the tablet `to` at ts, by making its files that
- * one's (lsm_adopt.h says what they must be like). Does nothing where one of the two is absent. It
+ * one's (lsm_ingest.h says what they must be like). Does nothing where one of the two is absent. It
  * is the command's only write to `to`. Waits until both are flushed, and later commands with it; on
  * a full disk until there is room. False: the store stops; apply must return without another
  * change, and the command is applied again after the next start. */

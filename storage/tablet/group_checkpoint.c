@@ -600,7 +600,7 @@ static int judge_loss(struct task *task, struct group *group, struct recovered *
 }
 
 /* All others are gone and the group has not heard of it: an operator has given them up
- * (storage/placement/survivor.h). One more entry makes this replica the only voter. */
+ * (storage/placement/quorum_recovery.h). One more entry makes this replica the only voter. */
 static int go_on_alone(struct task *task, struct group *group, struct recovered *rec,
                        struct err *err)
 {

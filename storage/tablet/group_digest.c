@@ -1,7 +1,7 @@
 #include "storage/tablet/group_digest.h"
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
-#include "base/optimization.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_history.h"
 #include "storage/tablet/group_int.h"

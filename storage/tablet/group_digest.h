@@ -16,7 +16,7 @@
 #ifndef CAIRN_STORAGE_TABLET_GROUP_DIGEST_H
 #define CAIRN_STORAGE_TABLET_GROUP_DIGEST_H
 
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/tablet/store.h"
 
 struct replica_address {

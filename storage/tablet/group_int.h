@@ -4,11 +4,11 @@
  *     group_log.c         what goes to the log and comes back: writes in order, loads
  *     group_apply.c       chunks, the machine, state store, completions of proposals
  *     group_propose.c     proposing
- *     group_mend.c        tablets whose files cannot be read
+ *     group_repair.c        tablets whose files cannot be read
  *     group_checkpoint.c  checkpoints, log truncation, recovery
  *     group_snapshot.c    snapshots out and in
- *     group_steer.c       replicas and the lead move to other nodes
- *     group_shed.c        what is left of a replica that has moved
+ *     group_reconfigure.c       replicas and the lead move to other nodes
+ *     group_remove.c        what is left of a replica that has moved
  *     group_space.c       room on the disk for a snapshot or for ingested files
  *
  * How a turn goes. Whatever happens (a message, a completed write, a timer, a proposal) is stepped
@@ -217,7 +217,7 @@ node_set group_others(const struct group *group);
 /* False: refused. Nobody is told what becomes of it. */
 bool group_propose_roster(struct group *group, const void *bytes, size_t size_bytes);
 
-/* ---- group_steer.c ---- */
+/* ---- group_reconfigure.c ---- */
 
 /* One step, if this replica leads and one is due. */
 void group_steer(struct group *group);
@@ -228,7 +228,7 @@ bool group_hand_over(struct task *task, struct group *group, uint32_t to_node, u
 void group_follow_advice(struct task *task, struct group *group, uint32_t heir, uint32_t lull_ms,
                          bool anyway);
 
-/* ---- group_shed.c ---- */
+/* ---- group_remove.c ---- */
 
 /* Gives up log, state and tablets, if there are any and nothing is at work on them. Not while the
  * store closes. */
@@ -321,7 +321,7 @@ int group_restart_raft(struct group *group, const struct raft_hard_state *hard_s
                        raft_index end_index, raft_term end_term,
                        struct err *err) MUST_CHECK;
 
-/* ---- group_mend.c ---- */
+/* ---- group_repair.c ---- */
 
 /* Looks for tablets with files that cannot be read; sees to it that they are made whole. */
 void group_mend_start(struct group *group);

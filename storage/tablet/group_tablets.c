@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "storage/lsm/lsm_adopt.h"
+#include "storage/lsm/lsm_ingest.h"
 #include "storage/tablet/group_int.h"
 
 enum { WRITE_UNITS = 12 }; /* of task_tick: about a microsecond */

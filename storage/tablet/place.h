@@ -4,8 +4,8 @@
  * store's identity, and rises with the nodes). Each group has min(nodes, 3) replicas; leaders-to-be
  * (the first named) are spread.
  *
- * A storage's schema names the group of each shard (kv_spread.h). Where it names none, shard i lies
- * in data group 2 + i mod D.
+ * A storage's schema names the group of each shard (kv_reshard.h). Where it names none, shard i
+ * lies in data group 2 + i mod D.
  *
  * Storages below PLACE_SYSTEM_STORAGES belong to the catalog: group 1.
  */

@@ -2,7 +2,7 @@
 
 #include <stdbool.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 
 enum { WINDOW_US = 500000, PATIENCE_PER_WAIT = 8 };
 

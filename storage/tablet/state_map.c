@@ -4,10 +4,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 
 /* A value outlives its key while state_map_encode_slowly still has to copy it. */
 struct state_value {

@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 #include "storage/tablet/group.h"
 #include "storage/tablet/node_set.h"
 
@@ -44,7 +44,7 @@ struct task;
 
 enum { STORE_REPLICAS_MAX = 16 };
 
-/* RPC methods of storage (1..127; base/rpc.h). */
+/* RPC methods of storage (1..127; base/rpc/rpc.h). */
 enum {
     STORE_METHOD_RAFT = 1,      /* one-way, consensus class */
     STORE_METHOD_LIVENESS = 2,  /* one-way, liveness class */
@@ -179,7 +179,7 @@ void store_give_lead(struct task *task, struct store *store, uint32_t group_id, 
 /* ---- the roster (membership.md) ---- */
 
 uint32_t store_roster_version(const struct store *store);
-/* The cluster's (kv_level.h): no program below it is in, or ever will be again. */
+/* The cluster's (kv_cluster_version.h): no program below it is in, or ever will be again. */
 uint32_t store_level(const struct store *store);
 /* Raises it to this program's, durably, if this node is the only one. */
 int store_level_raise_alone(struct task *task, struct store *store, struct err *err) MUST_CHECK;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/crc32c.h"
-#include "base/env.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/env.h"
 #include "storage/tablet/store.h"
 
 static const char magic[8] = {'C', 'A', 'I', 'R', 'N', 'S', 'T', 'O'};

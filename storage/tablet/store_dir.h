@@ -3,7 +3,7 @@
  *     LOCK       held by the running server
  *     IDENTITY   the file below, replaced as a whole
  *     RESERVE    room for the next IDENTITY: on a full disk it is given up for it
- *     KEYS, KEYS.copy   of an encrypted store (base/keyring.h)
+ *     KEYS, KEYS.copy   of an encrypted store (base/crypto/keyring.h)
  *     log/       segments of the write-ahead log (storage/wal)
  *     manifest/ sst/ state/   files of tablets, checkpoints of groups (storage/lsm)
  *     temp/      what statements have no memory for; emptied at every start (executor/spill.h)
@@ -18,9 +18,9 @@
  *         per node: varint id, sized rpc address, sized sql address, sized http address;
  *                   with a roster: u64 nonce, u32 drained epoch
  *
- * The nodes and who holds which group are the roster (membership.md). As long as it is the one
- * the cluster was formed with, version 0, none is written. The file has the lowest format that
- * can say what it holds, so that older programs open it until the level is raised (kv_level.h).
+ * The nodes and who holds which group are the roster (membership.md). As long as it is the one the
+ * cluster was formed with, version 0, none is written. The file has the lowest format that can say
+ * what it holds, so that older programs open it until the level is raised (kv_cluster_version.h).
  * Rosters travel and are logged in the same bytes; node id and boot epoch mean nothing there.
  *
  * The boot epoch counts the starts of this store. It is raised durably before the store says a word
@@ -43,7 +43,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/sync.h"
+#include "base/runtime/sync.h"
 #include "storage/tablet/node_set.h"
 #include "storage/tablet/place.h"
 

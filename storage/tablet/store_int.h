@@ -1,5 +1,5 @@
 /* store_int.h: what the files of a store share: the node's part (store.c, store_live.c,
- * store_net.c, store_roster.c) and each core's part of it.
+ * store_net.c, store_membership.c) and each core's part of it.
  *
  * struct store is written by core 0 while it opens and closes; between the two the fields without a
  * comment do not change. struct store_core belongs to its core: its groups, its outgoing messages
@@ -10,12 +10,12 @@
 
 #include <stdatomic.h>
 
-#include "base/core.h"
-#include "base/env.h"
-#include "base/hlc.h"
-#include "base/log.h"
-#include "base/rpc.h"
-#include "base/sync.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
+#include "base/runtime/hlc.h"
+#include "base/runtime/log.h"
+#include "base/runtime/sync.h"
 #include "raft/raft.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/starvation.h"
@@ -231,7 +231,7 @@ void store_groups_start(struct task *task, struct store *store, uint32_t first);
 /* The same for those that the identity has and the store has not. */
 int store_groups_add(struct task *task, struct store *store, struct err *err) MUST_CHECK;
 
-/* store_roster.c: from now on everything goes by the identity's roster; the keeper's fiber. */
+/* store_membership.c: from now on everything goes by the identity's roster; the keeper's fiber. */
 void store_roster_publish(struct store *store);
 void store_roster_keep(struct task *task, void *arg);
 

@@ -4,7 +4,7 @@
  * A week has WEEK_MINUTES minutes, and each file one of them, drawn from its uid. So nothing has to
  * be remembered over restarts, the work is spread, and copies of the same rows are not read at the
  * same time. What is found damaged is counted by its reader, and mended from there on like any
- * other damage (group_mend.c).
+ * other damage (group_repair.c).
  */
 #include <stdlib.h>
 

@@ -1,10 +1,10 @@
 /* tablet_stream.h: whole tablets from one node to another, as elements of a stream. Snapshots of
- * groups (group_snapshot.c) and copies of single tablets (group_mend.c) are made of them.
+ * groups (group_snapshot.c) and copies of single tablets (group_repair.c) are made of them.
  *
  *     elements  u8 kind, then:
  *       STATE  -                     payload: checkpoint bytes, in pieces (snapshots alone)
  *       TABLET u64 storage | u16 shard | u64 flushed | u32 files | sized schema (kv_schema_encode)
- *       FILE   u64 run [| u64 stamp] a file of the last tablet begins; stamp: lsm_adopt.h, level 9
+ *       FILE   u64 run [| u64 stamp] a file of the last tablet begins; stamp: lsm_ingest.h, level 9
  *       DATA   -                     payload: its next bytes
  *       CLOSE  -                     it is complete
  *       END    -
@@ -18,7 +18,7 @@
 #include <stdatomic.h>
 
 #include "base/arena.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/lsm/lsm.h"
 
 struct store;

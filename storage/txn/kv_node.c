@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/group/kv_size.h"
 #include "storage/txn/group/txn_group.h"

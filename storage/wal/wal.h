@@ -40,8 +40,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/core.h"
 #include "base/err.h"
+#include "base/runtime/core.h"
 #include "raft/raft.h"
 #include "raft/raft_entry.h"
 

@@ -28,7 +28,8 @@
  *     48  u64 previous   position of the same group's record before this one; 0 = none
  *     56  body, zero-padded to 8
  *
- *     ENTRY, COPIED        body: the entry's bytes, or a sealed record of them (base/keyring.h)
+ *     ENTRY, COPIED        body: the entry's bytes, or a sealed record of them
+ *         (base/crypto/keyring.h)
  *                          for group, index, term (u64) and kind (u8)
  *     STATE, RESET         body: u64 flags (1 = has hard state), term, vote, commit, quarantine,
  *                          truncated index,

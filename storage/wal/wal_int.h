@@ -11,8 +11,8 @@
 #ifndef CAIRN_STORAGE_WAL_WAL_INT_H
 #define CAIRN_STORAGE_WAL_WAL_INT_H
 
+#include "base/crypto/keyring.h"
 #include "base/hashmap.h"
-#include "base/keyring.h"
 #include "base/list.h"
 #include "base/lock.h"
 #include "storage/wal/wal.h"

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
 #include "base/prng.h"
-#include "base/row.h"
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/memtable.h"
 #include "storage/wal/wal.h"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # modes.sh BUILD_DIR MODE: runs the SQL tests on nodes whose debug_optimizations is MODE
-# (base/optimization.h). The expected answers are the same as without a mode.
+# (base/config/optimization.h). The expected answers are the same as without a mode.
 #
 # One node is the default, because the eager mode writes a log entry for every few rows.
 # NODES=3 runs the same tests on a cluster, which takes about three times as long.

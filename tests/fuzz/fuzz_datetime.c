@@ -5,7 +5,8 @@
 #include <stdlib.h>
 
 #include "tests/fuzz/fuzz_main.h"
-#include "types/type/datetime.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/type.h"
 
 static const uint32_t types[] = {TYPE_DATE,        TYPE_TIME,     TYPE_TIMETZ,     TYPE_TIMESTAMP,
                                  TYPE_TIMESTAMPTZ, TYPE_INTERVAL, TYPE_INT4_ARRAY, TYPE_TEXT_ARRAY,

@@ -1,6 +1,6 @@
-/* Fuzzes the types that are modules (types/type/form.h), and the functions that read their values.
- * The first byte picks a sample; the rest is read as text and as binary of its type. What is
- * accepted prints and is sent as what reads the same, and goes through the sample's function. */
+/* Fuzzes the types that are modules (types/type/type_module.h), and the functions that read their
+ * values. The first byte picks a sample; the rest is read as text and as binary of its type. What
+ * is accepted prints and is sent as what reads the same, and goes through the sample's function. */
 #include <assert.h>
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include "tests/fuzz/fuzz_main.h"
 #include "types/type/jsonb.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* Each member and item is found again by its key or place. */
 static void check_parts(struct jsonb v)

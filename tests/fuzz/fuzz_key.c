@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static struct key_part shape(uint8_t b)

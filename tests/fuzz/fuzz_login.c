@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/token.h"
-#include "server/secure/rules.h"
+#include "base/crypto/token.h"
+#include "server/secure/hba.h"
 #include "server/secure/scram.h"
 #include "tests/fuzz/fuzz_main.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "tests/fuzz/fuzz_main.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 #include "types/type/type.h"
 
 static void check_form(const struct datum *d, struct arena *arena)

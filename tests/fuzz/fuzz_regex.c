@@ -6,7 +6,7 @@
 
 #include "tests/fuzz/fuzz_main.h"
 #include "types/regex/regex.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 enum { TEXT_MAX = 20, PATTERN_MAX = 200, SPANS = 8 };
 

@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "storage/placement/roster_msg.h"
+#include "storage/placement/admin_msg.h"
 #include "tests/fuzz/fuzz_main.h"
 
 enum { ORDER_BYTES = 24, CRC_AT = 12, BODY_AT = 16 };

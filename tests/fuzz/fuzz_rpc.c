@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rpc_int.h"
+#include "base/rpc/rpc_int.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static void check_header(const uint8_t *data, size_t size)

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/crypto/aead.h"
 #include "base/mem.h"
-#include "base/seal.h"
 #include "tests/fuzz/fuzz_main.h"
 
 static const struct seal_key key = {{1}};

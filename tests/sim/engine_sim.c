@@ -18,9 +18,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
 #include "base/hash.h"
-#include "base/key.h"
-#include "base/row.h"
 #include "storage/lsm/lsm.h"
 #include "storage/wal/wal.h"
 #include "tests/sim/env_sim.h"

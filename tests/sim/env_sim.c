@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/core_int.h"
 #include "base/crc32c.h"
 #include "base/hash.h"
-#include "base/stack_int.h"
-#include "base/task_int.h"
+#include "base/runtime/core_int.h"
+#include "base/runtime/stack_int.h"
+#include "base/runtime/task_int.h"
 #include "tests/sim/env_sim_int.h"
 
 /* Read by jemalloc when it starts: a simulation frees and takes the same pages all the time, giving

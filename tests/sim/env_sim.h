@@ -1,8 +1,8 @@
 /* env_sim.h: the world as a seeded program: nodes, cores, time, network and disks in one thread.
  *
  * A `struct sim` holds N nodes. Each runs the real code of every floor on the real scheduler
- * (base/core.c), over an env whose clock, sockets, files and workers are simulated. The driver (a
- * test's main function) starts nodes, lets time pass, injures things, and looks.
+ * (base/runtime/core.c), over an env whose clock, sockets, files and workers are simulated. The
+ * driver (a test's main function) starts nodes, lets time pass, injures things, and looks.
  *
  *     struct sim *sim = sim_create(&(struct sim_config){.seed = seed, .node_count = 3});
  *     sim_node_start(sim, 0, node_main, &args);       main fiber on core 0 of node 0
@@ -43,10 +43,10 @@
 
 #include <stdio.h>
 
-#include "base/core.h"
-#include "base/env.h"
 #include "base/fault.h"
 #include "base/prng.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
 
 #define SIM_US UINT64_C(1000)
 #define SIM_MS UINT64_C(1000000)
@@ -130,7 +130,7 @@ void sim_net_reset(struct sim *sim, uint32_t a, uint32_t b);
 /* Chance that a piece, instead of arriving, resets its connection. */
 void sim_net_loss(struct sim *sim, double reset_chance);
 /* From now on nodes serve late and duplicate copies of the RPC messages they receive, of every
- * method (base/rpc_replay.c). `chance` is that of a duplicate request, and 0 ends all this. */
+ * method (base/rpc/rpc_replay.c). `chance` is that of a duplicate request, and 0 ends all this. */
 #define SIM_REPLAY_CHANCE 0.15
 void sim_net_replay(struct sim *sim, double chance);
 

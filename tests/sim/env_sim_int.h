@@ -5,7 +5,7 @@
 #include "base/hashmap.h"
 #include "base/heap.h"
 #include "base/list.h"
-#include "base/log.h"
+#include "base/runtime/log.h"
 #include "tests/sim/env_sim.h"
 
 struct sim_event;

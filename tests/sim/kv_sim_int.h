@@ -2,13 +2,13 @@
 #ifndef CAIRN_TESTS_SIM_KV_SIM_INT_H
 #define CAIRN_TESTS_SIM_KV_SIM_INT_H
 
-#include "base/core.h"
-#include "base/env.h"
 #include "base/heap.h"
-#include "base/hlc.h"
-#include "base/log.h"
 #include "base/prng.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
+#include "base/runtime/hlc.h"
+#include "base/runtime/log.h"
 #include "storage/kv.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/group.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/prng.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_history.h"
 

@@ -1,4 +1,4 @@
-/* Messages of the simulated world: base/rpc.h between nodes that are delayed, cut off and
+/* Messages of the simulated world: base/rpc/rpc.h between nodes that are delayed, cut off and
  * restarted. */
 #include <assert.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "storage/kv_serial.h"
 
 #define PAUSE_NS UINT64_C(20000000)

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"

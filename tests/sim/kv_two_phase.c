@@ -1,8 +1,8 @@
 #include "tests/sim/kv_two_phase.h"
 
 #include "base/arena.h"
-#include "base/env.h"
-#include "storage/kv_park.h"
+#include "base/runtime/env.h"
+#include "storage/kv_prepared.h"
 
 #define MS UINT64_C(1000000)
 

@@ -1,4 +1,4 @@
-/* kv_two_phase.h: transactions of a simulator end by way of storage/kv_park.h.
+/* kv_two_phase.h: transactions of a simulator end by way of storage/kv_prepared.h.
  *
  * Each says in its note how it is to end, and whoever finds it parked does that: its own client,
  * others at the same time, or others after its node has died.

@@ -2,8 +2,8 @@
 #ifndef CAIRN_TESTS_SIM_KV_WORK_INT_H
 #define CAIRN_TESTS_SIM_KV_WORK_INT_H
 
-#include "base/core.h"
-#include "base/env.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
 #include "tests/sim/kv_skew.h"
 #include "tests/sim/kv_work.h"
 

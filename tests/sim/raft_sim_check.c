@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/conf_text.h"
 #include "tests/sim/raft_sim_int.h"
-#include "tests/unit/raft/conf_text.h"
 
 void sim_fail(struct raft_sim *s, const char *fmt, ...)
 {

@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/encoding/row.h"
 #include "base/hash.h"
-#include "base/row.h"
 #include "storage/kv.h"
 
 static struct kv_column columns[2] = {

@@ -3,7 +3,7 @@
  * Three nodes under load. What is asked: somebody else leads and acknowledges within the bound for
  * gray failures, the injured node does not lead meanwhile, and afterwards the usual final look.
  */
-#include "base/rpc_int.h"
+#include "base/rpc/rpc_int.h"
 #include "storage/tablet/group_int.h"
 #include "tests/sim/store_sim_int.h"
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/placement/placement.h"
 #include "storage/tablet/place.h"
 #include "tests/sim/store_sim_int.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "raft/raft.h"
 #include "storage/lsm/lsm.h"
 #include "tests/sim/store_sim_int.h"

@@ -4,9 +4,9 @@
 
 #include "base/buf.h"
 #include "storage/kv_bulk.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_export.h"
-#include "storage/kv_level.h"
-#include "storage/kv_park.h"
+#include "storage/kv_prepared.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local_int.h"

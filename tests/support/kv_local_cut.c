@@ -1,5 +1,5 @@
 /* Rows in memory are one core's: no scan of them is cut. */
-#include "storage/kv_cut.h"
+#include "storage/kv_scan_split.h"
 
 int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
                 const struct kv_cut **out, uint32_t *n_parts, struct err *err)

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "base/row.h"
+#include "base/encoding/row.h"
 #include "storage/kv_row.h"
 #include "storage/txn/entry/kv_read.h"
 #include "tests/support/kv_local.h"

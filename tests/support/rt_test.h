@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/core.h"
-#include "base/env_uv.h"
+#include "base/os/env_uv.h"
+#include "base/runtime/core.h"
 
 #define rt_check(cond)                                                                             \
     do {                                                                                           \

@@ -26,7 +26,7 @@ expect() {
 # ---- warnings ----
 
 compile() {
-    LC_ALL=C make B="$DIR/build" OPT=-O1 CFLAGS="-include $DIR/extra.h" "$@" "$DIR/build/obj/base/mem_wrap.o"
+    LC_ALL=C make B="$DIR/build" OPT=-O1 CFLAGS="-include $DIR/extra.h" "$@" "$DIR/build/obj/base/os/mem_wrap.o"
 }
 echo '#warning planted' >"$DIR/extra.h"
 expect "a user's build prints a warning and succeeds" 0 'planted' compile

@@ -84,4 +84,7 @@ struct names *names_create(void);
 void names_add(struct names *n, const struct source *s);
 void check_names(struct tidy *t, const struct names *n, const struct circles *c);
 
+/* Reads the name and the opening bracket of an #include line. Returns false for other lines. */
+bool parse_include(const char *line, char *name, char *bracket);
+
 #endif

@@ -36,11 +36,17 @@ struct definition {
     int name, file;
 };
 
+struct inclusion {
+    int file, header;
+};
+
 struct circles {
     struct name *names;             /* NAMES slots by hash */
     struct definition *definitions; /* [n_functions] */
     struct unit *files;
     int n_files;
+    struct inclusion *inclusions;
+    int n_inclusions;
     int *lengths, n_functions; /* lines of each */
     int n_many;                /* with PARAMETERS_MANY or more */
 };
@@ -179,6 +185,18 @@ static void add_uses(struct circles *c, const struct source *s, int file)
     }
 }
 
+static void add_inclusions(struct circles *c, const struct source *s, int file)
+{
+    char name[PATH_SIZE], bracket;
+    for (int i = 0; i < s->lines; i++) {
+        if (!parse_include(s->line[i], name, &bracket) || bracket != '"' || !strchr(name, '/') ||
+            !strchr(name, '.'))
+            continue;
+        c->inclusions = tidy_append(c->inclusions, c->n_inclusions, sizeof *c->inclusions);
+        c->inclusions[c->n_inclusions++] = (struct inclusion){file, find_file(c, name)};
+    }
+}
+
 void circles_add(struct circles *c, const struct source *s)
 {
     if (s->is_table || !strchr(s->path, '/') || text_starts(s->path, "tests/") ||
@@ -187,6 +205,7 @@ void circles_add(struct circles *c, const struct source *s)
     int file = find_file(c, s->path);
     add_definitions(c, s, file);
     add_uses(c, s, file);
+    add_inclusions(c, s, file);
 }
 
 bool circles_define(const struct circles *c, const char *file, const char *function)
@@ -257,7 +276,7 @@ static void resolve(struct circles *c)
     }
 }
 
-/* The same graph between folders. */
+/* Builds the graph between folders. Here an #include is an edge too. */
 static struct unit *fold(const struct circles *c, int *count)
 {
     struct unit *folders = NULL;
@@ -281,6 +300,11 @@ static struct unit *fold(const struct circles *c, int *count)
             u->uses = tidy_append(u->uses, u->n_uses, sizeof *u->uses);
             u->uses[u->n_uses++] = folder_of[c->files[i].uses[k]];
         }
+    for (int i = 0; i < c->n_inclusions; i++) {
+        struct unit *u = &folders[folder_of[c->inclusions[i].file]];
+        u->uses = tidy_append(u->uses, u->n_uses, sizeof *u->uses);
+        u->uses[u->n_uses++] = folder_of[c->inclusions[i].header];
+    }
     free(folder_of);
     *count = n;
     return folders;

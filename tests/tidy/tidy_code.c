@@ -20,7 +20,7 @@ static bool is_outside(const char *path)
 
 static bool may_use_system(const char *path)
 {
-    return is_outside(path) || text_starts(path, "client/") || text_starts(path, "base/env_uv");
+    return is_outside(path) || text_starts(path, "client/") || text_starts(path, "base/os/");
 }
 
 static void check_typedef(struct tidy *t, const struct source *s, int i)
@@ -152,7 +152,7 @@ static bool is_call(const char *line, const char *at, const char *name)
     return *after == '(' && !member && !declared;
 }
 
-/* What only base/env_uv* and the clients may ask the system for. */
+/* What only base/os/ and the clients may ask the system for. */
 static void check_system(struct tidy *t, const struct source *s, int i)
 {
     static const char *const calls[] = {
@@ -172,11 +172,12 @@ static void check_system(struct tidy *t, const struct source *s, int i)
     const char *line = s->code_line[i];
     for (unsigned k = 0; k < sizeof headers / sizeof headers[0]; k++)
         if (strstr(line, "#include") && strstr(s->line[i], headers[k]))
-            tidy_report(t, s->path, i + 1, "system", "%s belongs behind base/env.h", headers[k]);
+            tidy_report(t, s->path, i + 1, "system", "%s belongs behind base/runtime/env.h",
+                        headers[k]);
     for (unsigned k = 0; k < sizeof calls / sizeof calls[0]; k++)
         for (const char *at = line; (at = find_word(at, calls[k])); at++)
             if (is_call(line, at, calls[k]))
-                tidy_report(t, s->path, i + 1, "system", "%s() belongs behind base/env.h",
+                tidy_report(t, s->path, i + 1, "system", "%s() belongs behind base/runtime/env.h",
                             calls[k]);
 }
 

@@ -77,6 +77,16 @@ static const struct floor *find_floor(const char *path)
     return NULL;
 }
 
+/* Folders whose internal headers serve a whole component, which has other folders too. */
+static const struct {
+    const char *folder, *component;
+} shared_folders[] = {
+    {"base/runtime/", "base/os/"},
+    {"executor/write/", "executor/op/"},
+    {"planner/opt/access/", "planner/opt/"},
+    {"server/sql/ddl/common/", "server/sql/ddl/"},
+};
+
 /* NAME_int.h is for its folder and the folders in it. Tests may open a floor: tests/unit/raft sees
  * raft/raft_int.h, fuzzers and the simulator see all. */
 static bool may_see_int(const char *path, const char *included)
@@ -86,6 +96,10 @@ static bool may_see_int(const char *path, const char *included)
     copy_folder(included, to);
     if (text_starts(from, to))
         return true;
+    for (unsigned i = 0; i < sizeof shared_folders / sizeof shared_folders[0]; i++)
+        if (strcmp(to, shared_folders[i].folder) == 0 &&
+            text_starts(from, shared_folders[i].component))
+            return true;
     snprintf(unit, sizeof unit, "tests/unit/%.*s/", (int)strcspn(included, "/"), included);
     return text_starts(path, unit) || text_starts(path, "tests/fuzz/") ||
            text_starts(path, "tests/sim/");
@@ -113,7 +127,7 @@ static void check_floor(struct tidy *t, const struct source *s, int line, const 
 }
 
 /* "base/x.h" from `#include "base/x.h"`; the brackets tell which kind. */
-static bool parse_include(const char *line, char *name, char *bracket)
+bool parse_include(const char *line, char *name, char *bracket)
 {
     const char *p = line;
     while (*p == ' ' || *p == '\t')

@@ -20,7 +20,7 @@ cp -R "$HERE/bad" "$W/bad"
     echo "}"
     awk 'BEGIN { for (i = 0; i < 927; i++) print "" }'
 } >"$W/bad/raft/long.c"
-{ echo "/* long.h: too long */"; awk 'BEGIN { for (i = 0; i < 400; i++) print "" }'; } >"$W/bad/raft/long.h"
+{ echo "/* long.h: too long */"; awk 'BEGIN { for (i = 0; i < 401; i++) print "" }'; } >"$W/bad/raft/long.h"
 # eleven files that need each other
 for i in 0 1 2 3 4 5 6 7 8 9 10; do
     { echo "int ring_$i(int x)"; echo "{"; echo "    return ring_$(((i + 1) % 11))(x);"; echo "}"; } >"$W/bad/raft/ring_$i.c"
@@ -38,7 +38,8 @@ for check in include include-order system thread-local typedef macro global blan
 done
 
 mkdir -p "$W/good/base"
-cp "$HERE/bad/base/clean.c" "$HERE/bad/base/clean.h" "$HERE/bad/base/env_uv_clock.c" "$HERE/bad/base/README.md" \
+cp -R "$HERE/bad/base/os" "$W/good/base"
+cp "$HERE/bad/base/clean.c" "$HERE/bad/base/clean.h" "$HERE/bad/base/README.md" \
     "$W/good/base"
 "$TIDY" "$W/good" >"$W/out" 2>/dev/null
 result "a good tree must pass: $(cat "$W/out")" $?

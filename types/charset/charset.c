@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "types/charset/charset_int.h"
 

@@ -1,4 +1,4 @@
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "types/expr/expr.h"
 #include "types/expr/program_int.h"
 #include "types/type/array.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 
 enum { DIGITS_MAX = NUMERIC_DEC128_DIGITS, NUM_HEAD_BYTES = 3 };
 

@@ -1,7 +1,7 @@
 #include "types/expr/exec_int.h"
 
-#include "base/compute.h"
-#include "types/type/numeric_vec.h"
+#include "base/runtime/compute.h"
+#include "types/type/numeric/numeric_vec.h"
 #include "types/type/user_type.h"
 
 /* ---- registers ----------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 #include "types/expr/exec_int.h"
 
-#include "base/compute.h"
-#include "types/type/numeric_vec.h"
+#include "base/runtime/compute.h"
+#include "types/type/numeric/numeric_vec.h"
 
 /* Making, binding and destroying an execution; the interpreter itself is exec.c. */
 

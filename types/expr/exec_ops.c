@@ -1,7 +1,7 @@
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/expr/exec_int.h"
 #include "types/type/array.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 #include "types/type/record.h"
 
 /* Operations that work a value at a time over datums: rare enough, or dominated by what they call.

@@ -1,7 +1,7 @@
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/expr/exec_int.h"
 #include "types/type/array.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 
 /* x IN (constants), x = ANY (array), x <> ALL (array). The list is turned into a hash set of
  * canonical values (type_canon): a list once an execution, an array that is one for a batch as

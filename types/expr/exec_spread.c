@@ -1,7 +1,7 @@
 #include "types/expr/exec_int.h"
 
 #include "types/type/array.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 
 /* f(a, VARIADIC array) where f takes any types: each row has a number of arguments of its own. */
 

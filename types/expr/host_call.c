@@ -1,5 +1,5 @@
-#include "base/compute.h"
-#include "base/task.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/task.h"
 #include "types/expr/host.h"
 #include "types/func/kernels.h"
 

@@ -1,7 +1,7 @@
 /* Clocks and randomness: kernels that ask the environment or the host. */
 #include "types/expr/host.h"
 #include "types/func/kern.h"
-#include "types/type/datetime.h"
+#include "types/type/datetime/datetime.h"
 
 static int no_host(const struct func_call *call, struct err *err)
 {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/array.h"
 
 /* Beyond them a proof is given up. */

@@ -1,7 +1,7 @@
 #include "types/expr/plain.h"
 
 #include "types/expr/program_int.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 
 struct expr_plain expr_program_plain(const void *program, size_t len)
 {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "types/expr/scalar_int.h"
 #include "types/expr/word.h"
 #include "types/type/user_type.h"

@@ -1,10 +1,10 @@
 /* scalar_run.c: a step for each kind of node of a bound tree. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/expr/scalar_int.h"
 #include "types/expr/word.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 
 static inline int compute(struct expr_scalar *x, struct scalar_node *node)
 {

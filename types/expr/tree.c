@@ -3,7 +3,7 @@
 #include "types/expr/tree_int.h"
 #include "types/type/array.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/extension.h"
 #include "types/type/user_type.h"
 

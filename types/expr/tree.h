@@ -2,7 +2,7 @@
  *
  * Nodes live in an arena and are treated as immutable once shared: a rewrite copies the path it
  * changes. AND and OR are n-ary. Trees may be very deep (1+1+... 20,000 long): everything here
- * walks with an explicit stack, and so should its users (expr_walk, or base/stack.h).
+ * walks with an explicit stack, and so should its users (expr_walk, or base/runtime/stack.h).
  *
  * Types are resolved: function OIDs are chosen, coercions are explicit nodes, `unknown` does not
  * occur (a NULL literal has the type its context gave it).

@@ -1,9 +1,9 @@
 /* citext's own functions of strings: those of text, told to ignore case. */
 #include "types/func/hash.h"
 #include "types/func/kern_row.h"
-#include "types/func/regex_matches.h"
-#include "types/type/form.h"
-#include "types/type/text.h"
+#include "types/func/string/regex_matches.h"
+#include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 
 enum { /* of text */
        STRPOS = 868,

@@ -3,9 +3,9 @@
 #include <openssl/evp.h>
 #include <strings.h>
 
-#include "base/env.h"
+#include "base/runtime/env.h"
 #include "types/func/kern_row.h"
-#include "types/type/form.h"
+#include "types/type/type_module.h"
 
 enum { PIECE_BYTES = 65536 }; /* between two of them others run */
 

@@ -1,6 +1,6 @@
 /* fuzzystrmatch: Levenshtein's distance and Soundex. */
 #include "types/func/kern_row.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 enum { CHARS_MAX = 255, SOUNDEX_LEN = 4 };
 

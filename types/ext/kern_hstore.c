@@ -1,6 +1,6 @@
-/* Those functions of hstore that are not jsonb's (type/hstore.h). */
+/* Those functions of hstore that are not jsonb's (type/module/hstore.h). */
 #include "types/func/kern_row.h"
-#include "types/type/hstore.h"
+#include "types/type/module/hstore.h"
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 

@@ -1,7 +1,7 @@
 /* Functions and operators of ltree and lquery. */
 #include "types/func/kern_row.h"
-#include "types/type/ltree.h"
-#include "types/type/text.h"
+#include "types/type/module/ltree.h"
+#include "types/type/scalar/text.h"
 
 /* Label i is the text from starts[i] to the dot before starts[i + 1]. */
 struct path {

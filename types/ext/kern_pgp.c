@@ -10,9 +10,9 @@
 
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
-#include "types/type/form.h"
-#include "types/type/scalar_io.h"
-#include "types/type/text.h"
+#include "types/type/scalar/scalar_io.h"
+#include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 
 enum { TAG_KEY = 3, TAG_COMPRESSED = 8, TAG_DATA = 11, TAG_SEALED = 18, TAG_SUM = 19 };
 enum { PIECE_BYTES = 65536, SALT_BYTES = 8, SUM_BYTES = 20, KEY_BYTES_MAX = 32 };

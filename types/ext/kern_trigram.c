@@ -1,9 +1,9 @@
 /* pg_trgm: how alike two texts are, by the share of trigrams that both have. */
 #include "types/ext/trigram.h"
 #include "types/func/kern_row.h"
-#include "types/type/form.h"
-#include "types/type/scalar_io.h"
+#include "types/type/scalar/scalar_io.h"
 #include "types/type/sort.h"
+#include "types/type/type_module.h"
 
 enum measure { WHOLE_TEXTS, ANY_STRETCH, WHOLE_WORDS };
 

@@ -1,9 +1,9 @@
 /* unaccent: Latin and Greek letters without their marks, and signs as ASCII has them. */
 #include "types/func/kern_row.h"
 #include "types/type/extension.h"
-#include "types/type/form.h"
-#include "types/type/text.h"
-#include "types/type/text_normal.h"
+#include "types/type/scalar/text.h"
+#include "types/type/scalar/text_normal.h"
+#include "types/type/type_module.h"
 
 static const struct {
     const char *each, *becomes;

@@ -1,5 +1,5 @@
 /* uuid-ossp: UUIDs of RFC 4122 from a time or a name. Those of version 4 are gen_random_uuid's. */
-#include "base/env.h"
+#include "base/runtime/env.h"
 #include "types/func/kern_row.h"
 
 static int give_uuid(struct kern_row *r, uint8_t *uuid, uint8_t version)

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "types/type/module/tsquery.h"
+#include "types/type/scalar/text.h"
 #include "types/type/sort.h"
-#include "types/type/text.h"
-#include "types/type/tsquery.h"
 
 /* The last characters of a word, blanks included. */
 struct window {

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "types/func/func_index.h" /* generated */
 #include "types/func/kern.h"
 #include "types/type/user_type.h"

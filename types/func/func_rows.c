@@ -1,6 +1,6 @@
 #include "types/func/func_rows.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/record.h"
 
 bool func_rows_is(uint32_t func)

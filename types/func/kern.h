@@ -8,7 +8,7 @@
 #ifndef CAIRN_TYPES_FUNC_KERN_H
 #define CAIRN_TYPES_FUNC_KERN_H
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/func/kernels.h"
 
 #define KERNEL_PASTE(x)                                                                            \

@@ -1,6 +1,6 @@
 /* Comparison kernels of fixed-width types: integers, floats, booleans, OIDs, dates and times. */
 #include "types/func/kern.h"
-#include "types/type/datetime.h"
+#include "types/type/datetime/datetime.h"
 
 /* NaN equals NaN and is greater than every number; no branch, so that loops vectorize. */
 static inline int compare_f64(double x, double y)

@@ -1,7 +1,7 @@
 /* Comparison kernels of byte strings: text, name, char(n), bytea, "char", uuid, interval. */
 #include "types/func/kern.h"
-#include "types/type/datetime.h"
-#include "types/type/text.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/scalar/text.h"
 
 static inline int compare_views(const struct bytes_view *x, const struct bytes_view *y)
 {

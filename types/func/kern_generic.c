@@ -1,7 +1,7 @@
 /* Functions that one kernel serves for every type: the binary form, the larger and the smaller of
  * two. */
 #include "types/func/kern.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 
 KERNEL(send)
 {

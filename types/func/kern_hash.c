@@ -4,9 +4,9 @@
 #include "types/func/hash.h"
 #include "types/func/kern.h"
 #include "types/type/array.h"
-#include "types/type/datetime.h"
-#include "types/type/numeric.h"
-#include "types/type/text.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/numeric/numeric.h"
+#include "types/type/scalar/text.h"
 
 /* Bob Jenkins' lookup3, as PostgreSQL begins and ends it. */
 struct words {

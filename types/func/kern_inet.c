@@ -1,8 +1,8 @@
 /* Functions and operators of inet, cidr, macaddr and macaddr8. */
 #include "types/func/hash.h"
 #include "types/func/kern_row.h"
-#include "types/type/inet.h"
-#include "types/type/macaddr.h"
+#include "types/type/module/inet.h"
+#include "types/type/module/macaddr.h"
 
 static int give_inet(struct kern_row *r, struct inet ip)
 {

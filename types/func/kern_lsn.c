@@ -1,6 +1,6 @@
 /* Places in a log: arithmetic of pg_lsn, whose values have 64 bits without a sign. */
 #include "types/func/kern.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 
 static struct numeric lsn_number(uint64_t lsn, struct arena *arena)
 {

@@ -1,8 +1,8 @@
 /* Kernels of no larger family: sizes for people, OVERLAPS, type lists. */
 #include "types/func/kern.h"
 #include "types/type/array.h"
-#include "types/type/datetime.h"
-#include "types/type/numeric.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/numeric/numeric.h"
 
 /* ---- pg_size_pretty -------------------------------------------------------------------- */
 

@@ -1,11 +1,11 @@
 #include "types/func/kern_row.h"
 
-#include "base/env.h"
+#include "base/runtime/env.h"
 #include "base/utf8.h"
 #include "types/func/kern.h"
-#include "types/type/form.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
+#include "types/type/type_module.h"
 
 static int put_result(struct kern_row *r, uint32_t row, struct err *err)
 {

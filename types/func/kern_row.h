@@ -13,7 +13,7 @@
 #ifndef CAIRN_TYPES_FUNC_KERN_ROW_H
 #define CAIRN_TYPES_FUNC_KERN_ROW_H
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/func/func.h"
 #include "types/type/array.h"
 

@@ -1,11 +1,11 @@
-/* kern_shape_int.h: the plane geometry that kern_shape.c and kern_meet.c share. */
+/* kern_shape_int.h: the plane geometry that kern_geometry.c and kern_geometry_distance.c share. */
 #ifndef CAIRN_TYPES_FUNC_KERN_SHAPE_INT_H
 #define CAIRN_TYPES_FUNC_KERN_SHAPE_INT_H
 
 #include <math.h>
 
 #include "types/func/kern_row.h"
-#include "types/type/shape.h"
+#include "types/type/module/geometry.h"
 
 static inline struct shape shape_at(const struct kern_row *r, uint32_t arg)
 {

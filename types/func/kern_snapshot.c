@@ -1,6 +1,6 @@
 /* What a pg_snapshot or txid_snapshot says. */
 #include "types/func/kern_row.h"
-#include "types/type/snapshot.h"
+#include "types/type/module/snapshot.h"
 
 ROW_KERNEL(pg_snapshot_xmin)
 {

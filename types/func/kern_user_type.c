@@ -1,7 +1,7 @@
 /* Functions of enums, and what a conversion to a domain calls. */
 #include <stdio.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/func/kern.h"
 #include "types/type/array.h"
 #include "types/type/user_type.h"

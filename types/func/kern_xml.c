@@ -4,7 +4,7 @@
 
 #include "types/func/kern.h"
 #include "types/func/kern_row.h"
-#include "types/type/xml.h"
+#include "types/type/module/xml.h"
 
 enum { FUNC_ENCODE = 1946 };
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/stack.h"
+#include "base/runtime/stack.h"
 #include "types/func/kern_row.h"
-#include "types/type/xml.h"
-#include "types/type/xml_library.h"
+#include "types/type/module/xml.h"
+#include "types/type/module/xml_library.h"
 
 /* The library cannot give way within one expression: it may take so many steps, and its recursion
  * needs so much stack at the depth where it stops by itself. */

@@ -4,7 +4,7 @@
 
 #include "types/func/kern.h"
 #include "types/func/zone.h"
-#include "types/type/datetime.h"
+#include "types/type/datetime/datetime.h"
 
 int zone_find(struct func_call *call, const struct bytes_view *v, struct zone_ref *out,
               struct err *err)

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/func/func.h"
 #include "types/type/type.h"
 

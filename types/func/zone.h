@@ -4,7 +4,7 @@
 #define CAIRN_TYPES_FUNC_ZONE_H
 
 #include "types/func/func.h"
-#include "types/type/tz.h"
+#include "types/type/datetime/tz.h"
 
 struct zone_ref {
     const struct tz *zone;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "types/type/array.h"
-#include "types/type/range.h"
+#include "types/type/module/range.h"
 
 static const struct index_method_info methods[] = {
     /*                          unique order several include exclude */

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/hash.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 
 static struct bytes_view make_head(struct arena *arena, uint8_t tag, const void *bytes, size_t len,

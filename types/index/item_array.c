@@ -1,7 +1,7 @@
 /* item_array.c: items of arrays and of plain values: key bytes of each element, of the value. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
 

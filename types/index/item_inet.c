@@ -1,7 +1,7 @@
 /* item_inet.c: the item of a network: the whole hexadecimal digits of its address. Networks that
  * overlap lie one within the other, so the item of one begins with the other's. */
 #include "types/index/index_class.h"
-#include "types/type/inet.h"
+#include "types/type/module/inet.h"
 
 enum { DIGITS_MAX = 32 };
 

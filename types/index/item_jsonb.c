@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/hash.h"
+#include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 #include "types/type/array.h"
 #include "types/type/jsonb.h"

@@ -1,6 +1,6 @@
 /* item_ltree.c: the item of a path: itself, with a dot behind each label, so that the items of a
  * subtree are those that begin with its root's. */
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/index/index_class.h"
 
 enum { TAG_PATH = 'l', LEVELS_MAX = 256 };

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "types/index/index_class.h"
-#include "types/type/range.h"
+#include "types/type/module/range.h"
 
 enum { TAG_CELL = 'c', TAG_EMPTY = 'z', DIGITS = 16 };
 

@@ -5,9 +5,9 @@
  */
 #include <math.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/index/index_class.h"
-#include "types/type/shape.h"
+#include "types/type/module/geometry.h"
 
 enum { TAG_CELL = 'q', LEVELS = 32, CELLS_MAX = 16 /* of one level that a search asks for */ };
 

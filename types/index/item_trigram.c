@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "types/expr/host.h"
 #include "types/ext/trigram.h"

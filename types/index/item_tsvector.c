@@ -1,8 +1,8 @@
 /* item_tsvector.c: items of documents for text search: their lexemes. Positions and weights are not
  * kept, so a phrase or a weight is asked of the rows that have the words. */
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/index/index_class.h"
-#include "types/type/tsquery.h"
+#include "types/type/module/tsquery.h"
 
 enum { TAG_LEXEME = 'w' };
 

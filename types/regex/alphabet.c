@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/regex/chars.h"
 
 uint32_t alphabet_span(const struct alphabet *a, uint32_t c)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 struct stride_range {
     uint32_t first, last, stride;
@@ -41,7 +41,7 @@ static const struct char_range graph_chars[] = {
 static const struct char_range alpha_chars[] = {
     {'A', 'Z'},
     {'a', 'z'},
-#include "types/type/text_case.def"
+#include "types/type/scalar/text_case.def"
 };
 static const struct char_range blank_chars[] = {{'\t', '\t'}, {' ', ' '}};
 static const struct char_range cntrl_chars[] = {{0, 31}, {127, 159}};

@@ -1,7 +1,7 @@
 /* chars.h: sets of characters, and the alphabet they leave of Unicode.
  *
  * A set is ranges of code points. Classes and cases are those of C.UTF-8 (char_class.def and
- * type/text_case.def), whatever the process's locale.
+ * type/scalar/text_case.def), whatever the process's locale.
  *
  * An alphabet divides all characters by the sets of one pattern: two characters that are in the
  * same sets are one symbol. Automata run over symbols, of which there are few. Symbol 0 is no

@@ -8,8 +8,8 @@
  * which is cut in the same way. Which parts are whole decides where groups land, so the division
  * here is PostgreSQL's to the letter.
  */
-#include "base/compute.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "types/regex/program.h"
 
 enum {

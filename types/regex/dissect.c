@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "base/hashmap.h"
-#include "base/stack.h"
+#include "base/runtime/stack.h"
 #include "types/regex/lex.h"
 #include "types/regex/run.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 static struct automaton *automaton_of(struct run *run, const struct cut *cut)
 {

@@ -1,11 +1,11 @@
 /* parse.c: tokens become a tree. */
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/hashmap.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "types/regex/lex.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 enum {
     PATTERN_CHARS_MAX = 1 << 19,

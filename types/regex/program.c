@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/stack.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "types/regex/lex.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 enum { INSTS_MAX = 1 << 19, DEPTH_LOOKED = 32 };
 

@@ -1,7 +1,7 @@
 /* regex.c: expressions opened and closed, and the search for the leftmost match. */
 #include "types/regex/regex.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/regex/run.h"
 
 /* A step is about 1.5 ns; others are let in every 50 us or so. */

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/hash.h"
-#include "base/optimization.h"
 
 enum {
     STRETCH = 1 << 14,    /* characters between two counts */

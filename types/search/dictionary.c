@@ -3,7 +3,7 @@
 #include <libstemmer.h>
 
 #include "types/search/stop_words.h" /* generated */
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 enum { STEMMED_BYTES_MAX = 1000 }; /* what is longer is no word of any language */
 

@@ -7,8 +7,8 @@
 #define CAIRN_TYPES_SEARCH_DICTIONARY_H
 
 #include "types/search/chain.h"
-#include "types/type/language.h"
-#include "types/type/tsvector.h"
+#include "types/type/module/language.h"
+#include "types/type/module/tsvector.h"
 
 struct dictionary; /* the stemmers of one call site; lives as long as it */
 

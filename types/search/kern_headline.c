@@ -7,7 +7,7 @@
 #include "types/search/dictionary.h"
 #include "types/search/match.h"
 #include "types/type/jsonb.h"
-#include "types/type/scalar_io.h"
+#include "types/type/scalar/scalar_io.h"
 
 struct options {
     const char *start, *stop, *delimiter;

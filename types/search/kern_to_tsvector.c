@@ -5,7 +5,7 @@
 #include "types/search/dictionary.h"
 #include "types/search/match.h"
 #include "types/type/jsonb.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* ---- vectors --------------------------------------------------------------------------------- */
 

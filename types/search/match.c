@@ -1,6 +1,6 @@
 #include "types/search/match.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/sort.h"
 
 /* Its places lie in the matcher's, from `first` on; those of an operator replace its operands'. */

@@ -7,7 +7,7 @@
 #ifndef CAIRN_TYPES_SEARCH_MATCH_H
 #define CAIRN_TYPES_SEARCH_MATCH_H
 
-#include "types/type/tsquery.h"
+#include "types/type/module/tsquery.h"
 
 enum ts_answer { TS_NO, TS_YES, TS_NO_POSITIONS }; /* the last: it is there, but who knows where */
 

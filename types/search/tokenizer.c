@@ -2,10 +2,10 @@
 
 #include <strings.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/func/kern.h"
-#include "types/type/form.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 
 const struct token_info token_infos[TOKEN_COUNT] = {
     {0},

@@ -50,7 +50,8 @@ struct tokenizer {
 };
 
 struct tokenizer tokenizer_open(const uint8_t *text, size_t len);
-/* False at the end. It gives way, and ends early when the statement is over (base/compute.h). */
+/* False at the end. It gives way, and ends early when the statement is over
+ * (base/runtime/compute.h). */
 bool tokenizer_next(struct tokenizer *t, struct token *out);
 
 #endif

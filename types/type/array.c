@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
-#include "base/key.h"
-#include "types/type/form.h"
-#include "types/type/numeric.h"
-#include "types/type/scalar_io.h"
+#include "base/encoding/key.h"
+#include "base/runtime/compute.h"
+#include "types/type/numeric/numeric.h"
+#include "types/type/scalar/scalar_io.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 /* Passes the first n of an array's elements by: at once where all are of one width. */

@@ -1,7 +1,7 @@
 #include "types/type/array_assign.h"
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 
 /* Makes room for the subscript; *before: nulls to put in front of what there is. */
 static int extend(struct array *a, int32_t at, const struct arena *arena, uint32_t *before,

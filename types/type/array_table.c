@@ -1,7 +1,7 @@
 #include "types/type/array_table.h"
 
-#include "base/compute.h"
-#include "types/type/numeric.h"
+#include "base/runtime/compute.h"
+#include "types/type/numeric/numeric.h"
 
 enum {
     WALKED_MAX = 4, /* so many elements are passed by sooner than a table is made */

@@ -1,7 +1,7 @@
 #include "types/type/bit.h"
 
-#include "base/compute.h"
-#include "types/type/text.h"
+#include "base/runtime/compute.h"
+#include "types/type/scalar/text.h"
 
 struct bits bits_of(const struct bytes_view *v)
 {

@@ -7,7 +7,7 @@
 #ifndef CAIRN_TYPES_TYPE_BIT_H
 #define CAIRN_TYPES_TYPE_BIT_H
 
-#include "types/type/form.h"
+#include "types/type/type_module.h"
 
 enum { BITS_MAX = INT32_MAX - 7, BITS_TYPMOD_MAX = 83886080 };
 

@@ -7,9 +7,9 @@
 #include <unicode/ustring.h>
 #include <unicode/utf16.h>
 
-#include "base/compute.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 
 enum { UNITS_FEW = 256, GROWTH_MAX = 3 /* of a text whose case changes, in UTF-16 units */ };
 

@@ -17,7 +17,7 @@
 #ifndef CAIRN_TYPES_TYPE_COLLATOR_H
 #define CAIRN_TYPES_TYPE_COLLATOR_H
 
-#include "types/type/form.h"
+#include "types/type/type_module.h"
 
 /* The library cannot be interrupted within one text: longer ones are 54000. */
 enum { COLLATOR_TEXT_MAX = 4 << 20, COLLATOR_RULES_MAX = 256 };

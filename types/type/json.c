@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "base/compute.h"
-#include "types/type/text.h"
+#include "base/runtime/compute.h"
+#include "types/type/scalar/text.h"
 
 /* What may come next. */
 enum state {

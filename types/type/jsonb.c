@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "base/sort.h"
-#include "base/stack.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 
 /* ---- looking into a node ------------------------------------------------------------------- */
 

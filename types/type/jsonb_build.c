@@ -2,11 +2,11 @@
  * known. */
 #include <stdlib.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
+#include "base/runtime/compute.h"
 #include "base/sort.h"
 #include "types/type/jsonb.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 
 /* ---- values -------------------------------------------------------------------------------- */
 

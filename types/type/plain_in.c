@@ -1,8 +1,8 @@
 #include "types/type/plain_in.h"
 
 #include "base/buf.h"
-#include "types/type/datetime.h"
-#include "types/type/numeric.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/type.h"
 
 enum { DIGITS_MAX = 18, TEXT_BYTES_MAX = 4096, DATE_BYTES = 10, TIMESTAMP_BYTES = 19 };

@@ -1,8 +1,8 @@
 #include "types/type/record.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/array.h"
-#include "types/type/scalar_io.h"
+#include "types/type/scalar/scalar_io.h"
 #include "types/type/user_type.h"
 
 /* Each level doubles the quotes of what lies within: 28 levels have more than the text may have. */

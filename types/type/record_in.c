@@ -1,11 +1,11 @@
 /* record_in.c: the text and binary forms of rows of a named type (user_type.h). */
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/stack.h"
-#include "types/type/form.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
 #include "types/type/record.h"
-#include "types/type/scalar_io.h"
+#include "types/type/scalar/scalar_io.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 struct row_reader {

@@ -1,6 +1,6 @@
 #include "types/type/sort.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 
 enum { AT_ONCE = 1024 }; /* items, or comparisons */
 

@@ -2,15 +2,15 @@
 
 #include <math.h>
 
-#include "base/compute.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
+#include "base/runtime/compute.h"
 #include "types/type/array.h"
-#include "types/type/datetime.h"
-#include "types/type/form.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/numeric/numeric_vec.h"
 #include "types/type/record.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 #define TYPE(NAME, oid_, name_, len_, byval_, kind_, category_, preferred_, delim_, relid_, elem_, \
@@ -41,7 +41,7 @@
      .phys = phys_,                                                                                \
      .flags = flags_},
 static const struct type_info types[] = {
-#include "types/type/type.def"
+#include "types/type/scalar/type.def"
 };
 #undef TYPE
 
@@ -50,12 +50,12 @@ enum { N_TYPES = sizeof types / sizeof *types };
 /* By OID, one more than the place in `types`: asked for each element of each array. */
 enum {
 #define TYPE(NAME, ...) PLACE_OF_##NAME,
-#include "types/type/type.def"
+#include "types/type/scalar/type.def"
 #undef TYPE
 };
 static const uint16_t places[] = {
 #define TYPE(NAME, oid, ...) [oid] = PLACE_OF_##NAME + 1,
-#include "types/type/type.def"
+#include "types/type/scalar/type.def"
 #undef TYPE
 };
 

@@ -28,18 +28,18 @@
  * everything else passes through untouched); reading back needs nothing: a stored dec vector is a
  * legal vector in memory.
  *
- * Keys. TYPE_KEY_PLAIN: base/key.h over the stored value is the SQL order. TYPE_KEY_OPAQUE (floats,
- * num, interval, bpchar, timetz, arrays): type_key_bytes gives bytes whose memcmp order is the SQL
- * order and whose equality is SQL equality; they are stored as a BYTES column beside the value.
- * A TYPE_UNSIGNED type is PLAIN too, but its stored keys are in signed order: the values from 2^63
- * on come first. Its sort keys (type_key_append) are in SQL order.
+ * Keys. TYPE_KEY_PLAIN: base/encoding/key.h over the stored value is the SQL order. TYPE_KEY_OPAQUE
+ * (floats, num, interval, bpchar, timetz, arrays): type_key_bytes gives bytes whose memcmp order is
+ * the SQL order and whose equality is SQL equality; they are stored as a BYTES column beside the
+ * value. A TYPE_UNSIGNED type is PLAIN too, but its stored keys are in signed order: the values
+ * from 2^63 on come first. Its sort keys (type_key_append) are in SQL order.
  *
  * Invariants
  * 1. type_in(type_out(v)) = v for every value of every type; type_recv(type_send(v)) = v.
  * 2. type_key_bytes(a) == type_key_bytes(b) iff a = b; memcmp of them orders as SQL does.
  * 3. type_canon of two vectors of one (oid, typmod) gives vectors of one physical kind whose
- * physical equality (and, with base/key.h, order) is SQL's: what hash joins, grouping and sorting
- * work on.
+ *    physical equality (and, with base/encoding/key.h, order) is SQL's: what hash joins, grouping
+ *    and sorting work on.
  *
  * Everything here is pure: no globals, no waiting, results in the arena passed. Errors carry
  * PostgreSQL's SQLSTATE and wording.
@@ -50,13 +50,7 @@
 #include "base/buf.h"
 #include "base/column.h"
 #include "base/err.h"
-
-enum type_oid {
-    TYPE_NONE = 0,
-#define TYPE(NAME, oid, ...) TYPE_##NAME = oid,
-#include "types/type/type.def"
-#undef TYPE
-};
+#include "types/type/scalar/type_env.h"
 
 enum type_flags {
     TYPE_PHYS_EQUAL = 1, /* SQL equality is physical equality */
@@ -104,46 +98,6 @@ const char *type_name(uint32_t oid, struct arena *arena);
 enum { TYPE_BYTES_MAX = 1 << 30 };
 int type_check_size(size_t bytes, struct err *err) MUST_CHECK;
 
-/* ---- what text forms depend on ------------------------------------------------------------- */
-
-struct tz; /* tz.h */
-struct user_type_names;
-
-/* reg* types: names to OIDs and back, from the catalog in memory. */
-struct type_names {
-    /* text is what the user wrote; reg is the type (TYPE_REGCLASS...). Error: undefined object. */
-    int (*oid_of)(void *ctx, uint32_t reg, const char *text, size_t len, uint32_t *oid,
-                  struct err *err);
-    /* Appends the name (qualified and quoted where needed); false = no such object (the number is
-     * printed). */
-    bool (*name_of)(void *ctx, uint32_t reg, uint32_t oid, struct buf *out);
-    /* A zone by name, NULL = no such zone. */
-    const struct tz *(*zone_of)(void *ctx, const char *name, size_t len);
-    const struct user_type_names *user; /* user_type.h; NULL = none are known */
-};
-
-enum type_bytea_output { TYPE_BYTEA_HEX, TYPE_BYTEA_ESCAPE };
-enum type_date_order { TYPE_ORDER_MDY, TYPE_ORDER_DMY, TYPE_ORDER_YMD };
-enum type_date_style { TYPE_STYLE_ISO, TYPE_STYLE_SQL, TYPE_STYLE_POSTGRES, TYPE_STYLE_GERMAN };
-enum type_interval_style {
-    TYPE_INTERVAL_POSTGRES,
-    TYPE_INTERVAL_POSTGRES_VERBOSE,
-    TYPE_INTERVAL_SQL_STANDARD,
-    TYPE_INTERVAL_ISO_8601
-};
-
-/* A zeroed one is: UTC, ISO/MDY, hex, shortest floats, names unknown. Borrowed everywhere; constant
- * for a statement. */
-struct type_env {
-    const struct tz *zone; /* NULL = UTC */
-    uint8_t date_style, date_order, interval_style, bytea_output;
-    int8_t float_digits_less; /* extra_float_digits = 1 - this; 0 (default) = shortest round trip */
-    uint8_t client_charset;   /* of text in binary forms (types/charset); 0 = as it is */
-    int64_t now_us;           /* transaction start, for 'now', 'today', ... */
-    bool *read_now;           /* set when a value read hangs on now_us; may be NULL */
-    const struct type_names *names; /* NULL = no catalog: reg* print and read as numbers */
-    void *names_ctx;
-};
 extern const struct type_env type_env_default;
 
 /* ---- text and binary wire forms ------------------------------------------------------------ */
@@ -206,8 +160,8 @@ int type_store_vec(uint32_t oid, int32_t typmod, struct vec *in, const uint16_t 
                    uint32_t n_sel, struct arena *arena, struct vec *out,
                    struct err *err) MUST_CHECK;
 
-/* Key bytes of a non-null value of any orderable type (PLAIN ones too: base/key.h's bytes without
- * marker). */
+/* Key bytes of a non-null value of any orderable type (PLAIN ones too: base/encoding/key.h's bytes
+ * without marker). */
 struct datum type_key_bytes(uint32_t oid, const struct datum *value, struct arena *arena);
 /* Appends marker and bytes, DESC and nulls included: sort keys of any orderable type. value may be
  * null. */

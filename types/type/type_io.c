@@ -1,16 +1,16 @@
 #include <stdlib.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/type/array.h"
 #include "types/type/bit.h"
-#include "types/type/datetime.h"
-#include "types/type/form.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
-#include "types/type/scalar_io.h"
-#include "types/type/text.h"
+#include "types/type/scalar/scalar_io.h"
+#include "types/type/scalar/text.h"
 #include "types/type/type.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 enum { NAME_BYTES_MAX = 63, CHAR_LENGTH_MAX = 10 * 1024 * 1024 };

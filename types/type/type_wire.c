@@ -1,13 +1,13 @@
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "types/charset/charset.h"
 #include "types/type/array.h"
-#include "types/type/datetime.h"
-#include "types/type/form.h"
+#include "types/type/datetime/datetime.h"
 #include "types/type/jsonb.h"
-#include "types/type/numeric.h"
+#include "types/type/numeric/numeric.h"
 #include "types/type/record.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 #include "types/type/type.h"
+#include "types/type/type_module.h"
 #include "types/type/user_type.h"
 
 /* PostgreSQL's binary forms: big-endian fixed-width words for numbers and times, plain bytes for

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 
 static const struct type_info enum_info = {.oid = TYPE_ANYENUM,
                                            .name = "anyenum",

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/backup_wire.h"
+#include "base/encoding/backup_wire.h"
 #include "server/sql/backup/backup_view.h"
 #include "server/sql/ddl/ddl_restore.h"
 #include "server/sql/session/audit.h"

@@ -1,7 +1,6 @@
-/* backup_call.h: CALL cairn_backup(), the node's side of base/backup_wire.h. For superusers,
- * outside blocks. A restore is the statement's transaction: it commits when the statement ends
- * well, which only COMMIT makes it do.
- */
+/* backup_call.h: CALL cairn_backup(), the node's side of base/encoding/backup_wire.h. For
+ * superusers, outside blocks. A restore is the statement's transaction: it commits when the
+ * statement ends well, which only COMMIT makes it do. */
 #ifndef CAIRN_SERVER_SQL_BACKUP_CALL_H
 #define CAIRN_SERVER_SQL_BACKUP_CALL_H
 

@@ -1,9 +1,9 @@
 #include "server/sql/backup/backup_view.h"
 
-#include "base/row.h"
-#include "base/task.h"
+#include "base/encoding/row.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
 #include "storage/kv_history.h"
 #include "storage/kv_schema.h"

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/encoding/key.h"
 #include "base/hashmap.h"
-#include "base/key.h"
 #include "base/mem.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/cluster_setting.h"
 
 /* ---- one row --------------------------------------------------------------------------------- */

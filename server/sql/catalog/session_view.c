@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_lease.h"
-#include "server/sql/catalog/own_catalog.h"
+#include "server/sql/catalog/session_catalog.h"
 #include "server/sql/session/advisory.h"
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"

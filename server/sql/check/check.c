@@ -1,11 +1,11 @@
 #include "server/sql/check/check.h"
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
 #include "server/sql/check/check_int.h"
-#include "server/sql/ddl/ddl_type_repair.h"
+#include "server/sql/ddl/type/ddl_type_repair.h"
 #include "storage/kv_replica.h"
 #include "storage/kv_temp.h"
 

@@ -3,9 +3,9 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
 #include "server/sql/check/check_int.h"
-#include "server/sql/ddl/ddl_type.h"
-#include "server/sql/ddl/ddl_type_repair.h"
-#include "types/type/range.h"
+#include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/ddl/type/ddl_type_repair.h"
+#include "types/type/module/range.h"
 
 static const char repair_types[] = "SELECT cairn_repair_types();";
 

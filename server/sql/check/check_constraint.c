@@ -1,10 +1,10 @@
 /* check_constraint.c: CHECK constraints, foreign keys and partition bounds. Each is one query that
  * counts the violating rows. The repair command has the same condition. */
-#include "planner/catalog/partition.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
 #include "server/sql/run/run.h"
-#include "server/sql/session/session_loan.h"
+#include "server/sql/session/run_as_owner.h"
 
 int check_put_expression(struct check *c, const char *stored, uint32_t table_oid, struct buf *out,
                          struct err *err)

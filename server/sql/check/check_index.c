@@ -3,11 +3,12 @@
  * Equal keys of a unique index are one entry. So an index that matches its table proves that its
  * constraint holds, and the rows are searched for conflicts only if it does not.
  */
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/index_kind.h"
 #include "planner/catalog/physical.h"
-#include "planner/catalog/system_def.h"
 #include "server/sql/check/check_int.h"
-#include "server/sql/ddl/ddl_collation.h"
+#include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/type/ddl_collation.h"
 #include "types/func/func.h"
 
 static const char *reindex_command(struct check *c, const struct cat_index *x)

@@ -3,7 +3,7 @@
 #define CAIRN_SERVER_SQL_CHECK_CHECK_INT_H
 
 #include "planner/catalog/role.h"
-#include "server/sql/ddl/ddl_verify.h"
+#include "server/sql/ddl/rows/ddl_verify.h"
 
 /* One call of a check function. */
 struct check {

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/check/check_int.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/compute.h"
-#include "types/type/text.h"
+#include "base/runtime/compute.h"
+#include "types/type/scalar/text.h"
 
 /* ---- eight bytes at a time ---- */
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "base/utf8.h"
 #include "planner/bind/write_view.h"
 #include "planner/catalog/catalog_temp.h"
@@ -19,7 +19,7 @@
 #include "storage/kv_bulk.h"
 #include "types/charset/charset.h"
 #include "types/type/plain_in.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* Where a row came from; its text stays in the reader until the next batch. */
 struct copy_origin {

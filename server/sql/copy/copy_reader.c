@@ -1,6 +1,6 @@
 #include "server/sql/copy/copy_reader.h"
 
-#include "base/admit_queue.h"
+#include "base/runtime/admit_queue.h"
 #include "types/charset/charset.h"
 
 void copy_reader_done(struct copy_reader *r)

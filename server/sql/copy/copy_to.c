@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "planner/catalog/acl.h"
-#include "planner/catalog/partition.h"
+#include "base/runtime/compute.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/privilege/acl.h"
 #include "server/sql/copy/copy_int.h"
 #include "server/sql/run/portal_access.h"
 #include "types/charset/charset.h"

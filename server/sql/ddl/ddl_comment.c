@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_type.h"
+#include "server/sql/ddl/type/ddl_type.h"
 
 static int comment_part(struct ddl *d, const struct cat_object *table, uint32_t part,
                         const char *text, struct err *err)

@@ -10,8 +10,8 @@
  * Whatever ends it before leaves the index invalid: writers keep it, nobody reads it. Between its
  * transactions the table has no lock. Who changes the table meanwhile changes the index too.
  */
-#include "base/key.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "base/encoding/key.h"
+#include "server/sql/ddl/common/ddl_int.h"
 
 enum { FILL_ROWS = BATCH_ROWS };
 

@@ -2,14 +2,14 @@
 #include <string.h>
 
 #include "planner/catalog/database.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_class.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_database_option.h"
-#include "server/sql/ddl/ddl_temp.h"
 #include "server/sql/ddl/ddl_template.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/session/activity.h"
-#include "storage/kv_gates.h"
+#include "storage/kv_table_lock.h"
 
 static int create_public(struct ddl *d, uint32_t db_oid, struct err *err)
 {

@@ -4,8 +4,8 @@
 #include <strings.h>
 
 #include "planner/catalog/database.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "storage/kv_level.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "storage/kv_cluster_version.h"
 #include "types/charset/charset.h"
 
 /* The options that concern PostgreSQL's files and locales. Every database here has the same. */

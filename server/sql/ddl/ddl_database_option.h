@@ -2,7 +2,7 @@
 #ifndef CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
 #define CAIRN_SERVER_SQL_DDL_DDL_DATABASE_OPTION_H
 
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/session/option.h"
 
 /* Checks the options, and gives the new database its owner and attributes. TEMPLATE is left to the

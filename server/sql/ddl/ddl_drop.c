@@ -1,16 +1,16 @@
 /* ddl_drop.c: DROP and TRUNCATE. Dependants: views of a relation, foreign keys to a table, defaults
- * of a sequence, everything of a schema, what uses a type or function (catalog_use.h). */
+ * of a sequence, everything of a schema, what uses a type or function (dependency.h). */
 #include <stdio.h>
 #include <string.h>
 
 #include "parser/ast_print.h"
 #include "planner/catalog/catalog_extension.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/relkind.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_class.h"
-#include "server/sql/ddl/ddl_routine.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/routine/ddl_routine.h"
 #include "server/sql/host/sequence.h"
 
 struct oid_list {

@@ -1,5 +1,5 @@
 /* ddl_drop_part.c: CASCADE takes a column, default, constraint or index as ALTER or DROP would. */
-#include "server/sql/ddl/ddl_type.h"
+#include "server/sql/ddl/type/ddl_type.h"
 
 static int drop_index_named(struct ddl *d, struct ast_range_var *index, struct err *err)
 {

@@ -3,9 +3,9 @@
  * Nothing indexes objects by the roles they name: these commands are rare, and look at all. */
 #include <string.h>
 
-#include "planner/catalog/policy.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_class.h"
+#include "planner/catalog/privilege/policy.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_class.h"
 
 enum { REASONS_MAX = 100 };
 

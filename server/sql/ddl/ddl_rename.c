@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_rule.h"
-#include "server/sql/ddl/ddl_type.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/table/ddl_rule.h"
+#include "server/sql/ddl/type/ddl_type.h"
 
 static void rename_index_at(struct cat_object *table, uint32_t at, const char *name)
 {

@@ -5,10 +5,10 @@
 
 #include "parser/ast_print.h"
 #include "planner/bind/bind_verify.h"
+#include "planner/catalog/deparse/partition.h"
 #include "planner/catalog/index_kind.h"
-#include "planner/catalog/partition.h"
-#include "server/sql/ddl/ddl_type.h"
-#include "server/sql/session/session_loan.h"
+#include "server/sql/ddl/type/ddl_type.h"
+#include "server/sql/session/run_as_owner.h"
 
 static int verify(struct ddl *d, const struct cat_object *changed, const struct cat_object *user,
                   struct err *err)

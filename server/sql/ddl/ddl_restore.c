@@ -2,20 +2,20 @@
 
 #include <stdlib.h>
 
-#include "base/history.h"
+#include "base/encoding/history.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/catalog_use.h"
 #include "planner/catalog/cluster_setting.h"
 #include "planner/catalog/collation.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/dependency.h"
 #include "planner/catalog/physical.h"
 #include "planner/catalog/role.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_fill.h"
-#include "server/sql/ddl/ddl_index.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/ddl/ddl_restore_uses.h"
+#include "server/sql/ddl/index/ddl_index.h"
+#include "server/sql/ddl/rows/ddl_backfill.h"
 #include "server/sql/host/sequence.h"
 #include "storage/kv_schema.h"
 

@@ -2,7 +2,7 @@
 
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/catalog_use.h"
+#include "planner/catalog/dependency.h"
 
 /* Labels may have been added since. Both are in the order of their places. */
 static bool has_labels(const struct user_labels *here, const struct user_labels *then)

@@ -7,7 +7,7 @@
 #ifndef CAIRN_SERVER_SQL_DDL_RESTORE_USES_H
 #define CAIRN_SERVER_SQL_DDL_RESTORE_USES_H
 
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/common/ddl_int.h"
 
 /* 55000 unless all that the table uses is here as it is in `backup` (OID -> object). */
 int ddl_restore_check_uses(struct ddl *d, const struct intmap *backup,

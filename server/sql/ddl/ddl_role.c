@@ -1,7 +1,7 @@
 /* ddl_role.c: CREATE, ALTER and DROP ROLE; GRANT and REVOKE of roles. */
 #include <string.h>
 
-#include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/login/login.h"
 
 /* ---- membership ---- */

@@ -1,21 +1,21 @@
 /* ddl_run.c: one statement from the first look at it to its answer. */
 #include <string.h>
 
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_collation.h"
-#include "server/sql/ddl/ddl_column_group.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/ddl/ddl_database_option.h"
-#include "server/sql/ddl/ddl_int.h"
-#include "server/sql/ddl/ddl_large.h"
-#include "server/sql/ddl/ddl_matview.h"
-#include "server/sql/ddl/ddl_partition.h"
-#include "server/sql/ddl/ddl_policy.h"
-#include "server/sql/ddl/ddl_routine.h"
-#include "server/sql/ddl/ddl_rule.h"
-#include "server/sql/ddl/ddl_search.h"
-#include "server/sql/ddl/ddl_table_option.h"
-#include "server/sql/ddl/ddl_temp.h"
-#include "server/sql/ddl/ddl_type.h"
+#include "server/sql/ddl/partition/ddl_partition.h"
+#include "server/sql/ddl/privilege/ddl_large_object.h"
+#include "server/sql/ddl/routine/ddl_routine.h"
+#include "server/sql/ddl/table/ddl_column_group.h"
+#include "server/sql/ddl/table/ddl_matview.h"
+#include "server/sql/ddl/table/ddl_policy.h"
+#include "server/sql/ddl/table/ddl_rule.h"
+#include "server/sql/ddl/table/ddl_table_option.h"
+#include "server/sql/ddl/type/ddl_collation.h"
+#include "server/sql/ddl/type/ddl_text_search.h"
+#include "server/sql/ddl/type/ddl_type.h"
 
 bool ddl_handles(const struct ast_node *stmt)
 {

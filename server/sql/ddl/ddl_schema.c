@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_class.h"
-#include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_class.h"
+#include "server/sql/ddl/common/ddl_temp.h"
 
 /* The relation that an element is about, and when its turn is: tables before the views of them. */
 static struct ast_range_var *place_element(struct ast_node *e, int *turn)

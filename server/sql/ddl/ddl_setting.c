@@ -5,11 +5,11 @@
 #include <strings.h>
 
 #include "planner/catalog/role.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_int.h"
 #include "server/sql/session/session_above.h"
 #include "server/sql/session/session_setting.h"
-#include "storage/kv_level.h"
+#include "storage/kv_cluster_version.h"
 
 /* As in PostgreSQL, the role is checked at each login. Here a doubt is only a notice. */
 static int read_role(struct ddl *d, const struct ast_variable_set_stmt *set, const char **name,

@@ -3,11 +3,11 @@
 #include <strings.h>
 
 #include "planner/catalog/cluster_setting.h"
-#include "server/sql/ddl/ddl_access.h"
+#include "server/sql/ddl/common/ddl_access.h"
 #include "server/sql/login/login.h"
 #include "server/sql/login/revocation.h"
 #include "server/sql/session/audit.h"
-#include "storage/kv_level.h"
+#include "storage/kv_cluster_version.h"
 
 static int refuse_value(const char *name, const char *value, const char *hint, struct err *err)
 {

@@ -1,7 +1,7 @@
 /* ddl_temp_end.c: temporary objects that end, or lose their rows, before their session does. */
-#include "server/sql/catalog/own_catalog.h"
-#include "server/sql/ddl/ddl_int.h"
-#include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/catalog/session_catalog.h"
+#include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/ddl/common/ddl_temp.h"
 #include "storage/kv_temp.h"
 
 int ddl_temp_run(struct task *task, struct session *s,

@@ -1,16 +1,16 @@
 #include "server/sql/ddl/ddl_template.h"
 
-#include "planner/catalog/acl.h"
-#include "planner/catalog/catalog_renumber.h"
 #include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/codec/catalog_renumber.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/database.h"
+#include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/role.h"
-#include "server/sql/catalog/own_catalog.h"
-#include "server/sql/ddl/ddl_fill.h"
-#include "server/sql/ddl/ddl_type.h"
+#include "server/sql/catalog/session_catalog.h"
+#include "server/sql/ddl/rows/ddl_backfill.h"
+#include "server/sql/ddl/type/ddl_type.h"
 #include "server/sql/host/sequence.h"
-#include "storage/kv_whole.h"
+#include "storage/kv_statement_snapshot.h"
 #include "types/type/user_type.h"
 
 enum { OID_TEMPLATE1 = 1, TICK_OBJECT = 400 };

@@ -6,7 +6,7 @@
 #ifndef CAIRN_SERVER_SQL_DDL_TEMPLATE_H
 #define CAIRN_SERVER_SQL_DDL_TEMPLATE_H
 
-#include "server/sql/ddl/ddl_int.h"
+#include "server/sql/ddl/common/ddl_int.h"
 
 /* The database that the options name, else template1, locked. *out NULL: there is nothing to copy
  * but a schema "public" as every database begins with. */

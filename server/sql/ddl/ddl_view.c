@@ -4,9 +4,9 @@
 #include "parser/ast_print.h"
 #include "parser/parser.h"
 #include "planner/bind/bind_dml.h"
-#include "server/sql/ddl/ddl_access.h"
-#include "server/sql/ddl/ddl_temp.h"
-#include "server/sql/ddl/ddl_view_option.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_temp.h"
+#include "server/sql/ddl/table/ddl_view_option.h"
 #include "types/type/type.h"
 
 static int take_view_columns(struct ddl *d, struct cat_object *obj,

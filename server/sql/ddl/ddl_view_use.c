@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "parser/parser.h"
-#include "planner/catalog/join_alias.h"
-#include "server/sql/ddl/ddl_class.h"
+#include "planner/catalog/deparse/join_alias.h"
+#include "server/sql/ddl/common/ddl_class.h"
 
 enum { PRIMARY_KEY = 0 }; /* in place of a column's number */
 

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "planner/bind/write_view.h"
-#include "planner/catalog/acl.h"
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
-#include "planner/catalog/column_group.h"
-#include "planner/catalog/rule.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/extended_statistics.h"
+#include "planner/catalog/deparse/rule.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_partition.h"

@@ -1,8 +1,8 @@
 /* host_describe.c: functions' definitions and pg_describe_object. */
 #include <string.h>
 
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/relkind.h"
-#include "planner/catalog/system_def.h"
 #include "server/sql/host/host_describe_member.h"
 #include "server/sql/host/host_int.h"
 

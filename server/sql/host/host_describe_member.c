@@ -2,7 +2,7 @@
 
 #include "planner/catalog/catalog_cast.h"
 #include "planner/catalog/catalog_extension.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/text_search.h"
 #include "types/index/index_class.h"
 

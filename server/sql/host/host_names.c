@@ -5,11 +5,11 @@
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/collation.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/system_def.h"
 #include "planner/catalog/text_search.h"
 #include "server/sql/host/host_int.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* ---- names to OIDs ---- */
 

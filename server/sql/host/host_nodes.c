@@ -8,7 +8,7 @@
 #include "server/sql/session/audit.h"
 #include "server/sql/status/encryption.h"
 #include "server/sql/status/status.h"
-#include "storage/placement/steward.h"
+#include "storage/placement/controller.h"
 #include "storage/tablet/store.h"
 
 enum { SPREAD_TRIES = 100, SPREAD_TRY_NS = 50000000 };

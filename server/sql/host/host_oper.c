@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/system_def.h"
 #include "server/sql/host/host_int.h"
 
 enum { SIGNATURE_ARGS_MAX = 100 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "planner/catalog/acl.h"
+#include "planner/catalog/privilege/acl.h"
 #include "server/sql/host/host_int.h"
 
 static bool is_space(char c)

@@ -1,8 +1,8 @@
 /* host_partition.c: functions that describe partitioned tables. */
 #include "server/sql/host/host_partition.h"
 
-#include "planner/catalog/partition.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "types/type/array.h"
 #include "types/type/record.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "planner/catalog/acl.h"
-#include "planner/catalog/policy.h"
+#include "planner/catalog/privilege/acl.h"
+#include "planner/catalog/privilege/policy.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"

@@ -1,6 +1,6 @@
 /* host_routine.c: what expressions ask about the routines and triggers of the catalog. */
-#include "planner/catalog/routine_def.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/host/host_int.h"
 
 /* False: the answer is null. */

@@ -4,7 +4,7 @@
 
 #include "executor/remote.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/catalog/policy.h"
+#include "planner/catalog/privilege/policy.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "types/type/array.h"

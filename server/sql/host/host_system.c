@@ -5,14 +5,14 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "server/sql/host/host_access.h"
 #include "server/sql/host/host_int.h"
 #include "server/sql/host/host_login.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/activity.h"
 #include "server/sql/session/pg_setting.h"
-#include "server/sql/session/session_park.h"
+#include "server/sql/session/prepared_txn.h"
 #include "types/type/array.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* host_type.c: what the text and binary forms of users' types ask of the catalog. */
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/catalog_type.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/host/host_int.h"

@@ -2,10 +2,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "server/sql/host/host_int.h"
-#include "types/type/datetime.h"
-#include "types/type/tz.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/datetime/tz.h"
 
 static void add_zone(struct system_rows *rows, const char *name, const char *abbrev,
                      const struct tz_offset *offset)

@@ -1,9 +1,9 @@
 #include "server/sql/host/row_update.h"
 
-#include "base/key.h"
-#include "base/task.h"
+#include "base/encoding/key.h"
+#include "base/runtime/task.h"
 #include "server/sql/catalog/catalog_store.h"
-#include "server/sql/catalog/own_catalog.h"
+#include "server/sql/catalog/session_catalog.h"
 
 static void make_key(const struct row_update *u, struct buf *out)
 {

@@ -9,7 +9,7 @@
 struct own_values;
 
 struct row_update {
-    struct own_values *memory; /* the row lies there instead (catalog/own_catalog.h) */
+    struct own_values *memory; /* the row lies there instead (catalog/session_catalog.h) */
     struct sql_node *node;
     storage_id storage;
     const struct datum *key;

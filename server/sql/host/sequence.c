@@ -2,14 +2,14 @@
 
 #include <stdlib.h>
 
-#include "base/env.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/task.h"
+#include "base/runtime/env.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/catalog_store.h"
-#include "server/sql/catalog/own_catalog.h"
-#include "server/sql/host/sequence_loan.h"
+#include "server/sql/catalog/session_catalog.h"
+#include "server/sql/host/sequence_lease.h"
 #include "server/sql/lock/object_lock.h"
 
 /* ---- what a session remembers ---- */

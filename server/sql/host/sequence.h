@@ -8,7 +8,7 @@
  * the statement that took them.
  *
  * A client's statement that draws again and again (a loop, a trigger) borrows the row for some
- * milliseconds at a time (sequence_loan.h). Nobody can tell that from a transaction a value.
+ * milliseconds at a time (sequence_lease.h). Nobody can tell that from a transaction a value.
  *
  * Per session: what currval and lastval answer.
  */

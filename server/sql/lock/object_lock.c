@@ -16,7 +16,7 @@
 
 #include "base/mem.h"
 #include "server/sql/catalog/catalog_lease.h"
-#include "server/sql/catalog/own_catalog.h"
+#include "server/sql/catalog/session_catalog.h"
 #include "server/sql/lock/object_mark.h"
 #include "storage/tablet/store.h"
 

@@ -19,7 +19,7 @@
 #include "base/hashmap.h"
 #include "base/list.h"
 #include "base/lock.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "storage/kv.h"
 
 struct object_mark {

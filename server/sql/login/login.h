@@ -16,11 +16,12 @@
 #ifndef CAIRN_SERVER_SQL_LOGIN_LOGIN_H
 #define CAIRN_SERVER_SQL_LOGIN_LOGIN_H
 
-#include "base/sync.h"
-#include "server/secure/admission.h"
-#include "server/secure/guesses.h"
-#include "server/secure/rules.h"
+#include "base/runtime/sync.h"
+#include "server/secure/hba.h"
+#include "server/secure/join_auth.h"
+#include "server/secure/login_throttle.h"
 #include "server/secure/scram.h"
+#include "server/sql/session/login_facts.h"
 #include "server/sql/session/session.h"
 
 /* sql_node.login: of a node that runs without --insecure. */
@@ -31,17 +32,6 @@ struct login_node {
     struct guesses *guesses;
     struct mutex hashing; /* core 0's: who tries a password that came in the clear */
     struct mutex signing; /* core 0's: who changes the authority for all nodes */
-};
-
-/* session.login: how its client is connected. */
-struct login_facts {
-    struct local_peer peer;
-    bool is_local; /* through the Unix socket */
-    uint8_t address[16];
-    char host[RULE_ADDRESS_BYTES];
-    bool has_tls;
-    struct tls_facts tls;
-    const char *method; /* static; by which it came in, or was asked to */
 };
 
 struct login {

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "server/sql/notify/relay.h"
-#include "storage/kv_level.h"
+#include "storage/kv_cluster_version.h"
 
 enum step_kind { STEP_LISTEN, STEP_UNLISTEN, STEP_NOTIFY };
 

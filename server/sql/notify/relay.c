@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "server/sql/catalog/catalog_lease.h"
-#include "server/sql/notify/held.h"
+#include "server/sql/notify/pending.h"
 
 enum { METHOD_LISTENS = 180, METHOD_INTENT, METHOD_OUTCOME, METHOD_IS_OPEN };
 enum intent_answer { INTENT_NOBODY, INTENT_HELD, INTENT_NO_ROOM };

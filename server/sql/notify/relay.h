@@ -2,7 +2,7 @@
  *
  *     LISTENS  node                somebody listens there. Answered once the transactions have
  *                                  ended that were committing, and may have passed it over
- *     INTENT   notes (notes.h)     -> enum intent_answer
+ *     INTENT   notes (notify_codec.h)     -> enum intent_answer
  *     OUTCOME  transaction, u8     enum notify_outcome
  *     IS_OPEN  transaction         -> u8: its gateway is still going to tell
  *

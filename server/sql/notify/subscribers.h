@@ -5,8 +5,8 @@
 #ifndef CAIRN_SERVER_SQL_NOTIFY_SUBSCRIBERS_H
 #define CAIRN_SERVER_SQL_NOTIFY_SUBSCRIBERS_H
 
-#include "server/sql/notify/notes.h"
 #include "server/sql/notify/notify.h"
+#include "server/sql/notify/notify_codec.h"
 
 struct subscribers {
     struct hashmap channels; /* by database and name */

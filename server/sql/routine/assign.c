@@ -1,9 +1,9 @@
 /* assign.c: a value of any type into a variable, a field or an element of one. */
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/stack.h"
-#include "server/sql/routine/extra.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "server/sql/routine/extra_checks.h"
 #include "server/sql/routine/routine_int.h"
 #include "types/type/array_assign.h"
 

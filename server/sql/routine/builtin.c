@@ -1,7 +1,7 @@
 /* builtin.c: the trigger functions that PostgreSQL comes with, written in PL/pgSQL for the
  * arguments of one trigger, and the step of an aggregate. */
-#include "planner/catalog/routine_def.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/routine_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/routine/routine_int.h"
 
 static void put_demand(struct buf *body, const char *name, const char *holds, const char *what)

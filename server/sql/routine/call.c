@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "planner/catalog/routine_def.h"
-#include "server/sql/routine/extra.h"
-#include "server/sql/routine/site.h"
+#include "base/runtime/compute.h"
+#include "planner/catalog/deparse/routine_def.h"
+#include "server/sql/routine/embedded_sql.h"
+#include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/session_role.h"
 #include "types/type/array.h"
 #include "types/type/record.h"

@@ -4,8 +4,8 @@
  * grow at their end. What changes the dimensions in another way makes the whole array anew. */
 #include <string.h>
 
-#include "base/compute.h"
-#include "server/sql/routine/site.h"
+#include "base/runtime/compute.h"
+#include "server/sql/routine/embedded_sql.h"
 #include "types/type/array_assign.h"
 
 enum { LENGTH_AT = ARRAY_HEAD_BYTES, LOWER_AT = LENGTH_AT + 4 }; /* of the first dimension */

@@ -4,11 +4,11 @@
  * stays where an error happened, for its context. */
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
-#include "base/stack.h"
-#include "server/sql/routine/extra.h"
-#include "server/sql/routine/site.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "server/sql/routine/embedded_sql.h"
+#include "server/sql/routine/extra_checks.h"
 #include "server/sql/session/audit.h"
 
 /* A statement of words is a step; any other counts as QUICK_STEPS, a unit of task.h. */

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
 #include "base/mem.h"
-#include "base/stack.h"
-#include "planner/catalog/routine_def.h"
-#include "server/sql/routine/site.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "planner/catalog/deparse/routine_def.h"
+#include "server/sql/routine/embedded_sql.h"
 #include "server/sql/session/session_role.h"
 
 enum {
@@ -144,7 +144,8 @@ int routine_read(struct session *s, const struct cat_object *function,
     return rc;
 }
 
-/* With a reference; NULL: it is gone. The one column of a trigger's call is its OID (fire.c). */
+/* With a reference; NULL: it is gone. The one column of a trigger's call is its OID
+ * (trigger_call.c). */
 static const struct cat_object *function_called(struct session *s, const struct bytes_view *bytes)
 {
     struct arena arena;

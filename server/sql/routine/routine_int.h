@@ -11,8 +11,8 @@
 #define CAIRN_SERVER_SQL_ROUTINE_INT_H
 
 #include "parser/pl.h"
+#include "planner/bind/variable.h"
 #include "planner/catalog/catalog_type.h"
-#include "planner/variable.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/plpgsql_setting.h"
 #include "types/expr/scalar.h"
@@ -223,7 +223,7 @@ bool slot_is_list(const struct slot *slot);
 int slot_add_element(struct frame *f, struct slot *slot, const struct datum *value,
                      struct err *err) MUST_CHECK;
 
-/* ---- outdated.c: needed only while frame.typed_key is 0 ---- */
+/* ---- stale_row_type.c: needed only while frame.typed_key is 0 ---- */
 
 /* 0A000 if a variable's value is, or holds, a row with other fields than its type has now. */
 int outdated_refuse(struct frame *f, uint32_t type, const struct datum *value,
@@ -258,7 +258,7 @@ static inline void frame_set_found(struct frame *f, bool found)
         (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = found};
 }
 
-/* ---- formula.c: expressions without a plan ---- */
+/* ---- simple_expr.c: expressions without a plan ---- */
 
 struct formula {
     struct expr_scalar *scalar;

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "server/sql/routine/extra.h"
-#include "server/sql/routine/site.h"
+#include "base/runtime/compute.h"
+#include "server/sql/routine/embedded_sql.h"
+#include "server/sql/routine/extra_checks.h"
 
 /* ---- rows ---- */
 

@@ -5,9 +5,9 @@
  * changes its type, goes by assign.c. */
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/optimization.h"
-#include "server/sql/routine/site.h"
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "server/sql/routine/embedded_sql.h"
 
 enum way { UNCHOSEN, GENERAL, PUT, PUT_ELEMENT, ADD_TEXT, ADD_ELEMENT };
 

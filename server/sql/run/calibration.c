@@ -3,8 +3,8 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/cpu_clock.h"
 #include "base/mem.h"
+#include "base/os/cpu_clock.h"
 #include "server/sql/run/cost_models.h"
 
 enum {

@@ -1,9 +1,9 @@
 #include "server/sql/run/cascade_order.h"
 
 #include "base/hashmap.h"
-#include "planner/catalog/partition.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/rule.h"
 #include "server/sql/run/run.h"
 #include "types/type/array.h"
 #include "types/type/user_type.h"

@@ -4,9 +4,9 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/cpu_clock.h"
-#include "base/env.h"
 #include "base/mem.h"
+#include "base/os/cpu_clock.h"
+#include "base/runtime/env.h"
 #include "server/sql/run/statistics_keyed.h"
 
 enum { SETTING_ANALYTIC, SETTING_DEFAULT, SETTING_LOCAL }; /* of cost_model */

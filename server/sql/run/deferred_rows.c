@@ -1,7 +1,7 @@
 #include "server/sql/run/deferred_rows.h"
 
 #include "executor/exec_run.h"
-#include "planner/fill.h"
+#include "planner/backfill_plan.h"
 #include "server/sql/host/host.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/run/run.h"

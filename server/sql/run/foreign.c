@@ -11,10 +11,10 @@
 #include <string.h>
 
 #include "base/hashmap.h"
-#include "base/stack.h"
-#include "planner/catalog/partition.h"
+#include "base/runtime/stack.h"
+#include "planner/catalog/deparse/partition.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/routine.h"
-#include "planner/catalog/system_def.h"
 #include "server/sql/run/deferred_events.h"
 #include "server/sql/run/deferred_rows.h"
 #include "server/sql/run/portal_access.h"

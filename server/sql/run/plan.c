@@ -1,7 +1,7 @@
 /* A loaded plan: counted, with what the session must know of it. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/run/run.h"
 

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
 #include "base/metric.h"
-#include "base/optimization.h"
 #include "server/sql/run/cost_models.h"
 #include "storage/kv_unflushed.h"
 

@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "planner/catalog/catalog_temp.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/ddl/ddl.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
@@ -15,7 +14,7 @@
 #include "server/sql/run/row_current.h"
 #include "server/sql/run/run.h"
 #include "storage/kv_bulk.h"
-#include "storage/kv_whole.h"
+#include "storage/kv_statement_snapshot.h"
 
 /* ---- making and dropping ---- */
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "planner/catalog/policy.h"
+#include "planner/catalog/privilege/policy.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session_role.h"
 

@@ -1,12 +1,12 @@
 /* Prepared statements: a text, its tree when that is needed, its parameters. */
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
+#include "base/runtime/compute.h"
 #include "server/sql/run/run.h"
 #include "server/sql/session/session_admission.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 bool statement_is_plannable(const struct ast_node *node)
 {

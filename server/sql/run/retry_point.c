@@ -1,6 +1,6 @@
 #include "server/sql/run/retry_point.h"
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "server/sql/host/sequence.h"
 #include "server/sql/lock/object_lock.h"
 #include "server/sql/session/advisory.h"

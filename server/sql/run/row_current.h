@@ -2,7 +2,7 @@
 #ifndef CAIRN_SERVER_SQL_ROW_CURRENT_H
 #define CAIRN_SERVER_SQL_ROW_CURRENT_H
 
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "planner/catalog/catalog.h"
 
 /* False if the value is, or holds, a row with other fields than its type has in the view. */

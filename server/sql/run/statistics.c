@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
-#include "base/core.h"
+#include "base/config/optimization.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/sync.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/core.h"
+#include "base/runtime/sync.h"
 #include "planner/catalog/physical.h"
 #include "planner/stat/stat_missing.h"
 #include "server/sql/run/run.h"

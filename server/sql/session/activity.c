@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/utf8.h"
-#include "server/sql/lock/object_lock.h"
-#include "server/sql/login/login.h"
 #include "server/sql/session/advisory.h"
+#include "server/sql/session/login_facts.h"
+#include "server/sql/session/session_locks.h"
 #include "storage/tablet/store.h"
 
 enum { METHOD_LIST = 170, METHOD_END = 171, NODE_SPAN = 10000000, MESSAGE_VERSION = 1 };

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/mem.h"
-#include "base/task.h"
+#include "base/runtime/task.h"
 
 struct advisory_lock {
     struct advisory_lock *next;

@@ -6,9 +6,9 @@
 #include "base/hash.h"
 #include "base/metric.h"
 #include "base/utf8.h"
-#include "parser/blank.h"
-#include "planner/catalog/acl.h"
+#include "parser/redact.h"
 #include "planner/catalog/cluster_setting.h"
+#include "planner/catalog/privilege/acl.h"
 
 enum { TEXT_BYTES_MAX = 2000, OBJECTS_MAX = 32, LET_PASS_EVERY_US = 1000000 };
 

@@ -2,7 +2,7 @@
  *
  * The cluster's setting `audit` names the classes that are written. A line is written by the node
  * that the client asked, before the client is answered. It holds names and SQLSTATEs, never a
- * value: constants are taken out of a statement's text (parser/blank.h), and of errors only those
+ * value: constants are taken out of a statement's text (parser/redact.h), and of errors only those
  * of refusals are told in words.
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_AUDIT_H

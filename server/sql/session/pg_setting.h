@@ -9,7 +9,7 @@
 #define CAIRN_SERVER_SQL_PG_SETTING_H
 
 #include "base/arena.h"
-#include "base/setting.h"
+#include "base/config/setting.h"
 
 /* A category of pg_settings, and the reason why its settings have no effect here. */
 struct pg_group {
@@ -26,7 +26,7 @@ struct pg_setting {
 /* Sorted by name, upper and lower case alike. */
 const struct pg_setting *pg_settings_all(uint32_t *n);
 const struct pg_setting *pg_setting_find(const char *name); /* NULL = none */
-/* A few settings that base/setting.def lacks are read by name where they matter. Returns the
+/* A few settings that base/config/setting.def lacks are read by name where they matter. Returns the
  * description of such a setting, or NULL. */
 const char *pg_setting_effect(const struct pg_setting *p);
 /* The value in its plain form. 22023 invalid, 0A000 for a value with a meaning that is missing. */

@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "parser/pl.h"
-#include "types/type/scalar_io.h"
+#include "types/type/scalar/scalar_io.h"
 
 static const char prefix[] = "plpgsql.";
 

@@ -1,6 +1,6 @@
 #include "server/sql/session/row_id.h"
 
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 
 uint64_t row_id_next(struct hlc *clock, _Atomic uint64_t *last, uint32_t life, uint32_t node)
 {

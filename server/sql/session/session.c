@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/metric.h"
-#include "base/stack.h"
+#include "base/runtime/stack.h"
 #include "base/utf8.h"
-#include "parser/blank.h"
+#include "parser/redact.h"
 #include "server/sql/session/row_id.h"
 #include "server/sql/session/session_admission.h"
 #include "server/sql/session/transaction_timeout.h"

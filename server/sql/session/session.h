@@ -29,14 +29,14 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_H
 #define CAIRN_SERVER_SQL_SESSION_H
 
-#include "base/admit_queue.h"
-#include "base/core.h"
 #include "base/hashmap.h"
 #include "base/list.h"
 #include "base/lock.h"
-#include "base/log.h"
 #include "base/prng.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/admit_queue.h"
+#include "base/runtime/core.h"
+#include "base/runtime/log.h"
 #include "executor/exec.h"
 #include "executor/spill.h"
 #include "executor/trigger_host.h"
@@ -80,9 +80,9 @@ struct sql_node {
     struct log *log;
     struct node_catalog *catalog;
     struct object_node *locks; /* server/sql/lock */
-    struct ddl_node *ddl;      /* server/sql/ddl/ddl_node.c */
+    struct ddl_node *ddl;      /* server/sql/ddl/common/ddl_node.c */
     struct task *sweeper;      /* statement/temp_sweep.h; core 0's */
-    _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/own_catalog.h) */
+    _Atomic uint64_t own_catalogs, own_oids; /* given out so far (catalog/session_catalog.h) */
     struct notify_node *notify; /* server/sql/notify */
     struct login_node *login;   /* server/sql/login; NULL: --insecure */
     struct zone_cache *zones;
@@ -302,7 +302,7 @@ struct session {
     bool begin_again; /* a command's plan was void before it ran: the command runs again */
     char statement_text[1024];
     const char *query; /* all of it, as the client sent it, while it runs; else NULL */
-    bool is_background; /* the node's own (own_session.h): gives way to clients */
+    bool is_background; /* the node's own (internal_session.h): gives way to clients */
     bool started;   /* create succeeded: settings are reported */
     bool terminate; /* pg_terminate_backend, shutdown: the connection ends after the statement */
 };

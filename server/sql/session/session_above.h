@@ -39,7 +39,7 @@ struct session_above {
     int (*check_call)(struct task *task, struct session *s, enum host_func func,
                       const struct datum *args, struct arena *arena, struct datum *out,
                       struct err *err);
-    /* ddl/ddl_temp.h */
+    /* ddl/common/ddl_temp.h */
     int (*follow_shared)(struct task *task, struct session *s, struct err *err);
     /* The value of a SET as one text. */
     int (*setting_text)(struct session *s, const struct ast_variable_set_stmt *stmt,

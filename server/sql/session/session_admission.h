@@ -1,4 +1,5 @@
-/* session_admission.h: a session's statements under admission control (base/admit_queue.h). */
+/* session_admission.h: a session's statements under admission control (base/runtime/admit_queue.h).
+ */
 #ifndef CAIRN_SERVER_SQL_SESSION_ADMISSION_H
 #define CAIRN_SERVER_SQL_SESSION_ADMISSION_H
 

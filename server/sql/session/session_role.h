@@ -13,7 +13,7 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_ROLE_H
 #define CAIRN_SERVER_SQL_SESSION_ROLE_H
 
-#include "planner/catalog/acl.h"
+#include "planner/catalog/privilege/acl.h"
 #include "server/sql/session/session.h"
 
 /* By the settings and the catalog of s->view. False: the role that logged in is gone. */

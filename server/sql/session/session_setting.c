@@ -14,7 +14,7 @@
 #include "server/sql/session/session.h"
 #include "server/sql/session/session_role.h"
 #include "types/charset/charset.h"
-#include "types/type/tz.h"
+#include "types/type/datetime/tz.h"
 
 /* ---- snapshots ---- */
 

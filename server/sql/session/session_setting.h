@@ -1,6 +1,6 @@
 /* session_setting.h: a session's settings as immutable counted snapshots.
  *
- * The settings themselves are lines of base/setting.def. A snapshot adds what belongs to
+ * The settings themselves are lines of base/config/setting.def. A snapshot adds what belongs to
  * PostgreSQL's surface: settings without an effect here (pg_setting.h), parameters of the user's
  * own
  * ("app.user"), canonical spellings (DateStyle, TimeZone, search_path lists) and the type_env that
@@ -15,7 +15,7 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_SETTING_H
 #define CAIRN_SERVER_SQL_SESSION_SETTING_H
 
-#include "base/setting.h"
+#include "base/config/setting.h"
 #include "server/sql/session/zone_cache.h"
 #include "types/type/type.h"
 

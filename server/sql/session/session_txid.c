@@ -1,6 +1,6 @@
 #include "server/sql/session/session_txid.h"
 
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/tablet/store.h"
 
 #define EPOCH_US UINT64_C(1577836800000000)

@@ -5,13 +5,13 @@
  * A node gives no tick twice, so no two transactions of a cluster have one number, and numbers rise
  * with the time of asking as far as clocks agree. They stay below 2^53, which JSON readers hold
  * exactly, for a hundred years. Nothing is stored: what became of one is asked of the node that
- * gave it, which remembers for a while (txid_book.h).
+ * gave it, which remembers for a while (txid_status.h).
  */
 #ifndef CAIRN_SERVER_SQL_SESSION_SESSION_TXID_H
 #define CAIRN_SERVER_SQL_SESSION_SESSION_TXID_H
 
 #include "server/sql/session/session.h"
-#include "server/sql/session/txid_book.h"
+#include "server/sql/session/txid_status.h"
 
 /* The transaction's, from the first question on. */
 int64_t session_txid(struct session *s);

@@ -2,7 +2,7 @@
 #ifndef CAIRN_SERVER_SQL_SESSION_SETTINGS_FILE_H
 #define CAIRN_SERVER_SQL_SESSION_SETTINGS_FILE_H
 
-#include "base/log.h"
+#include "base/runtime/log.h"
 
 /* Logs the event setting_has_no_effect once for each setting that Cairn does not use, and for each
  * that a later line replaces. Fails as settings_read_file does if a line is malformed. */

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/env.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
 #include "base/mem.h"
-#include "base/task.h"
-#include "types/type/tz.h"
+#include "base/runtime/env.h"
+#include "base/runtime/task.h"
+#include "types/type/datetime/tz.h"
 
 enum { NAME_BYTES = 64 };
 

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "planner/explain_model.h"
-#include "planner/opt/given_rows.h"
+#include "planner/opt/node/row_hints.h"
 #include "server/sql/run/cost_models.h"
 #include "server/sql/run/portal_access.h"
 #include "server/sql/session/session_role.h"

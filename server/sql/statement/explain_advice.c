@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/control_character.h"
-#include "planner/catalog/system_def.h"
-#include "planner/opt/advice.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/opt/index_advisor.h"
 #include "server/sql/run/run.h"
 
 enum { SHOWN_MAX = 3 };

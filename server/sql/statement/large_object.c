@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/stack.h"
-#include "planner/catalog/acl.h"
-#include "server/sql/ddl/ddl.h"
+#include "base/runtime/stack.h"
+#include "planner/catalog/privilege/acl.h"
+#include "server/sql/ddl/common/ddl.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/session/session_role.h"
 #include "server/sql/statement/large_store.h"
@@ -92,7 +92,7 @@ static int change_object(const struct large_object *o, uint32_t needs, struct er
     return use_object_of(o, true, needs, &(uint32_t){0}, err);
 }
 
-/* Its privileges and its comment, if it has any (ddl/ddl_large.h). */
+/* Its privileges and its comment, if it has any (ddl/privilege/ddl_large_object.h). */
 static int drop_holder(struct call *c)
 {
     struct acl_subject subject;

@@ -1,7 +1,7 @@
 /* large_object.h: lo_open, loread and their kin, over large_store.h.
  *
  * A descriptor is an object's OID and a position, and ends with its transaction. An object is its
- * owner's alone until he grants (ddl/ddl_large.h).
+ * owner's alone until he grants (ddl/privilege/ddl_large_object.h).
  */
 #ifndef CAIRN_SERVER_SQL_STATEMENT_LARGE_OBJECT_H
 #define CAIRN_SERVER_SQL_STATEMENT_LARGE_OBJECT_H

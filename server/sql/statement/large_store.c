@@ -5,8 +5,8 @@
 
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/run/run.h"
-#include "server/sql/statement/own_session.h"
-#include "storage/kv_level.h"
+#include "server/sql/statement/internal_session.h"
+#include "storage/kv_cluster_version.h"
 #include "types/type/array.h"
 
 /* These statements are trusted: no operator of the user's search path may come into them. */

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "base/utf8.h"
 #include "server/sql/backup/backup_call.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/session/audit.h"
 #include "server/sql/statement/statement.h"
 #include "types/charset/charset.h"
-#include "types/type/text.h"
+#include "types/type/scalar/text.h"
 
 /* ---- running one portal ---- */
 

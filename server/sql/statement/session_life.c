@@ -5,11 +5,11 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "base/mem_trim.h"
+#include "base/os/mem_trim.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/catalog/own_catalog.h"
+#include "server/sql/catalog/session_catalog.h"
 #include "server/sql/check/check.h"
-#include "server/sql/ddl/ddl_temp.h"
+#include "server/sql/ddl/common/ddl_temp.h"
 #include "server/sql/notify/notify.h"
 #include "server/sql/routine/routine.h"
 #include "server/sql/run/portal_key.h"

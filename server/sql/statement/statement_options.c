@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/sql/ddl/ddl.h"
+#include "server/sql/ddl/common/ddl.h"
 
 struct option_check {
     struct arena arena;

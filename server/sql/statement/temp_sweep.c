@@ -1,9 +1,9 @@
 #include "server/sql/statement/temp_sweep.h"
 
 #include "planner/catalog/catalog_temp.h"
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "server/sql/catalog/node_catalog.h"
-#include "server/sql/statement/own_session.h"
+#include "server/sql/statement/internal_session.h"
 #include "storage/tablet/store.h"
 
 #define LOOK_NS UINT64_C(1000000000)

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/keyring.h"
+#include "base/crypto/keyring.h"
 #include "base/mem.h"
-#include "storage/kv_level.h"
-#include "storage/tablet/store_renew.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store_reencrypt.h"
 
 enum { METHOD_ENCRYPTION = 190 };
 enum { IS_ON = 1, IS_RENEWED = 2, IS_REWRITING = 4, HAS_CHANGED = 8 };

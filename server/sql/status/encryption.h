@@ -8,8 +8,8 @@
 #ifndef CAIRN_SERVER_SQL_STATUS_ENCRYPTION_H
 #define CAIRN_SERVER_SQL_STATUS_ENCRYPTION_H
 
-#include "base/seal.h"
-#include "server/sql/statement/sql.h"
+#include "base/crypto/aead.h"
+#include "server/sql/session/session.h"
 #include "storage/tablet/store_dir.h"
 
 struct encryption;

@@ -5,7 +5,7 @@
 #ifndef CAIRN_SERVER_SQL_STATUS_STATUS_H
 #define CAIRN_SERVER_SQL_STATUS_STATUS_H
 
-#include "server/sql/statement/sql.h"
+#include "server/sql/session/session.h"
 
 /* On core 0. */
 void status_put(struct task *task, struct sql_node *node, struct buf *out);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hlc.h"
+#include "base/runtime/hlc.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/login/login.h"
 #include "storage/lsm/lsm.h"

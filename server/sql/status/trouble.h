@@ -24,7 +24,7 @@
 #ifndef CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 #define CAIRN_SERVER_SQL_STATUS_TROUBLE_H
 
-#include "server/sql/statement/sql.h"
+#include "server/sql/session/session.h"
 
 enum trouble_kind {
     TROUBLE_WAITING,

@@ -3,8 +3,8 @@
 #include <assert.h>
 
 #include "base/buf.h"
-#include "base/core.h"
-#include "base/env.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
 
 enum { READ_FORMAT = 1, READ_HAS_WRITES = 1 };
 

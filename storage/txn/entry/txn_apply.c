@@ -5,8 +5,8 @@
 #include "base/arena.h"
 #include "storage/tablet/place.h"
 #include "storage/txn/entry/kv_read.h"
-#include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
 
 struct applying {

@@ -45,7 +45,7 @@
  *     KEPT     number (u64) x n of transactions of the same gateway.  Answer: u8 held x n
  *     SCAN     txn_scan.h
  *     ENROLL, CERTIFY, DEFER, END   txn_serial.h
- *     PARK, ADOPT, PARKED           txn_park.h
+ *     PARK, ADOPT, PARKED           txn_prepared.h
  *     HISTORY  storage (u64) shard (u16) range, column id (u32) x n. Answer: a page (history.h)
  *
  * A body of hundreds of kilobytes may travel as the payload of its message instead.

@@ -75,8 +75,8 @@ enum lock_op {
     LOCK_OP_DROP,
     LOCK_OP_SPILL, /* in entries only: the rest of the transaction's rows is in its side tablet */
     LOCK_OP_GATES, /* in entries only: the number of its table locks */
-    LOCK_OP_PARKED, /* in entries only, as their first item: txn_parked.h */
-    LOCK_OP_ANNEX,  /* in SPILL and SETTLE entries only: txn_annex.h */
+    LOCK_OP_PARKED, /* in entries only, as their first item: txn_prepared_set.h */
+    LOCK_OP_ANNEX,  /* in SPILL and SETTLE entries only: txn_ingest.h */
 };
 
 enum txn_flag {
@@ -220,7 +220,7 @@ struct txn_held {
     uint16_t n_void;       /* once committed: sequence ranges that were rolled back */
     const uint8_t *voided; /* little endian u32 from, to */
     uint16_t n_annexes;    /* stored only where there are some */
-    const uint8_t *annexes; /* txn_annex.h */
+    const uint8_t *annexes; /* txn_ingest.h */
 };
 enum { TXN_ANNEX_BYTES = 18, TXN_ANNEXES_MAX = 64 };
 void txn_held_put(struct buf *out, const struct txn_held *held);

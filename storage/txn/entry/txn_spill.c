@@ -3,11 +3,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
 #include "base/mem.h"
-#include "base/row.h"
 #include "storage/txn/entry/kv_read.h"
-#include "storage/txn/entry/txn_annex.h"
+#include "storage/txn/entry/txn_ingest.h"
 
 enum { SIDE_STORAGE = 1, SIDE_SHARD, SIDE_KEY, SIDE_WHAT, SIDE_DATA, SIDE_SINCE };
 enum { SCAN_COLUMNS = SIDE_DATA };

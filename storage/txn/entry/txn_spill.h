@@ -7,7 +7,7 @@
  * ranges that were rolled back, and is refused where one is missing. From the commit on the rows
  * are read out of the side tablet and written home, again in entries of bounded size, while locks
  * stay and readers read them where they are (txn_settle.c). An abort drops the tablet. Rows that
- * are written only once lie in annexes instead, whose files go home as they are (txn_annex.h).
+ * are written only once lie in annexes instead, whose files go home as they are (txn_ingest.h).
  *
  *     active ── spill ──> 'H' open ── COMMIT, resolve ──> 'H' with ts ── settle, last ──> gone
  *                            └── resolve (aborted), SPILL_DROP ──> gone

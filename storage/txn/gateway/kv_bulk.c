@@ -1,7 +1,7 @@
 /* Bulk rows of a private storage, and the storage ids. */
 #include <assert.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/kv_bulk.h"
 #include "storage/kv_row.h"
 #include "storage/txn/gateway/kv_txn.h"

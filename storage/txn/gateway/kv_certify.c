@@ -1,6 +1,6 @@
 #include "storage/txn/gateway/kv_certify.h"
 
-#include "storage/kv_level.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_serial.h"
 #include "storage/txn/leader/txn_serial.h"
 

@@ -2,8 +2,8 @@
 
 #include <assert.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/txn/gateway/kv_certify.h"
 
 /* ---- outcome slots --------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 #include "storage/kv_replica.h"
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/kv_history.h"
 #include "storage/tablet/group_digest.h"
 #include "storage/txn/gateway/kv_txn.h"

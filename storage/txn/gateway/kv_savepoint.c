@@ -2,8 +2,8 @@
  * leaders have removed all writes of that range. */
 #include <assert.h>
 
-#include "base/log.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/log.h"
 #include "storage/kv_savepoint.h"
 #include "storage/txn/gateway/kv_txn.h"
 

@@ -1,6 +1,6 @@
 #include <assert.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/gateway/kv_scan.h"
 #include "storage/txn/leader/txn_leader.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "storage/kv_whole.h"
+#include "storage/kv_statement_snapshot.h"
 #include "storage/txn/gateway/kv_certify.h"
 
 struct kv_txn *kv_txn_begin(struct kv *kv, const struct kv_txn_options *options)

@@ -2,8 +2,8 @@
 #include <assert.h>
 
 #include "base/buf.h"
-#include "base/optimization.h"
-#include "storage/kv_level.h"
+#include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
 #include "storage/kv_row.h"
 #include "storage/kv_unflushed.h"
 #include "storage/txn/gateway/kv_txn.h"

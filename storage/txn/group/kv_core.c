@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "storage/kv_level.h"
+#include "storage/kv_cluster_version.h"
 
 struct txn_group *txn_local_group(struct kv *kv, uint32_t id)
 {

@@ -11,13 +11,13 @@
 
 #include <stdatomic.h>
 
-#include "base/core.h"
-#include "base/env.h"
 #include "base/hashmap.h"
 #include "base/lock.h"
-#include "base/log.h"
-#include "base/rpc.h"
-#include "base/sync.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/core.h"
+#include "base/runtime/env.h"
+#include "base/runtime/log.h"
+#include "base/runtime/sync.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm.h"
 #include "storage/tablet/place.h"
@@ -25,7 +25,7 @@
 #include "storage/txn/entry/kv_read.h"
 #include "storage/txn/entry/txn_call.h"
 #include "storage/txn/entry/txn_fault.h"
-#include "storage/txn/group/lent_snapshots.h"
+#include "storage/txn/group/exported_snapshots.h"
 #include "storage/txn/group/temp_storage.h"
 
 enum txn_method {

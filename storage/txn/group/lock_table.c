@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/txn/entry/kv_read.h"
 
 void lock_table_init(struct lock_table *table)

@@ -155,7 +155,7 @@ struct lock_txn {
     bool dropping;       /* the entry that ends them was asked for */
     bool in_the_way;     /* the driver's: somebody has waited for it for long */
     uint64_t heard_ns;   /* the driver's: when its gateway was last known to live */
-    bool parked;          /* kept with its values, and no gateway knows it: txn_parked.h */
+    bool parked;          /* kept with its values, and no gateway knows it: txn_prepared_set.h */
     bool discards;        /* an heir that rolls back */
     uint32_t parked_anchor;
     size_t parked_bytes; /* its part of table->parked_bytes */

@@ -2,8 +2,8 @@
 
 #include <assert.h>
 
-#include "base/core.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
+#include "base/runtime/core.h"
 #include "storage/kv_row.h"
 #include "storage/kv_schema.h"
 #include "storage/lsm/lsm_history.h"

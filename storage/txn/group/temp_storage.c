@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "base/core.h"
 #include "base/mem.h"
+#include "base/runtime/core.h"
 
 void temp_map_init(struct temp_map *map)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/group/txn_parked.h"
+#include "storage/txn/group/txn_prepared_set.h"
 
 static void end_txn(struct txn_group *g, const struct kv_txn_id *id, hlc_time outcome_ts,
                     bool unprepared_only)

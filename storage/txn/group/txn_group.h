@@ -24,7 +24,7 @@
 
 #include <stdatomic.h>
 
-#include "base/task.h"
+#include "base/runtime/task.h"
 #include "storage/tablet/group.h"
 #include "storage/txn/entry/txn_apply.h"
 #include "storage/txn/entry/txn_call.h"

@@ -11,13 +11,13 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/kv_schema.h"
-#include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_fault.h"
+#include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/group/txn_side.h"
+#include "storage/txn/group/txn_spill_tablet.h"
 
 /* An entry of this size is applied in one turn of the core. */
 enum { SETTLE_AT_ONCE = 4, SETTLE_ROUND_BYTES = 1 << 20 };

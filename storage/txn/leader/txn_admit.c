@@ -1,7 +1,7 @@
 /* May a request be served? Leadership, lease, clock, and the locks its transaction had here. */
 #include <assert.h>
 
-#include "storage/txn/group/txn_parked.h"
+#include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/leader/txn_leader.h"
 
 void txn_result_elsewhere(const struct txn_group *g, struct txn_result *result)

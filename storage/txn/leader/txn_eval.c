@@ -1,10 +1,10 @@
 /* The leader's answers, by the kind of the request; here those that need no rows. */
 #include <assert.h>
 
-#include "base/optimization.h"
-#include "storage/txn/leader/txn_claim.h"
-#include "storage/txn/leader/txn_park.h"
+#include "base/config/optimization.h"
+#include "storage/txn/leader/txn_prepared.h"
 #include "storage/txn/leader/txn_serial.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 
 /* A late request to keep or park their locks must not get its entry behind the one that ends them:
  * it would stay without the locks, and the next leader would find a row held twice. */

@@ -1,7 +1,7 @@
 /* Rows of private storages: filling them past the lock table, and taking a filling back. */
 #include <assert.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/txn/leader/txn_leader.h"
 
 struct bulk_serving {

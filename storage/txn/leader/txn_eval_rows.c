@@ -1,9 +1,9 @@
 /* The leader's answers about rows: writing, locking, storage changes, bulk rows. */
 #include <assert.h>
 
-#include "base/optimization.h"
-#include "storage/txn/leader/txn_claim.h"
+#include "base/config/optimization.h"
 #include "storage/txn/leader/txn_serial.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 
 /* A request for rows of one storage, being served. */
 struct serving {

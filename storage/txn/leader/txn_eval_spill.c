@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
+#include "base/encoding/row.h"
 #include "base/mem.h"
-#include "base/optimization.h"
-#include "base/row.h"
 #include "storage/txn/entry/txn_spill.h"
-#include "storage/txn/group/txn_side.h"
-#include "storage/txn/leader/txn_claim.h"
+#include "storage/txn/group/txn_spill_tablet.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 
 /* ---- filling -------------------------------------------------------------------------------- */
 

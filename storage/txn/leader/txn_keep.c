@@ -9,7 +9,7 @@
  */
 #include <assert.h>
 
-#include "storage/txn/group/txn_parked.h"
+#include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/leader/txn_leader.h"
 
 static void build_entry(const struct lock_txn *txn, struct buf *out)

@@ -35,7 +35,7 @@ int txn_eval_commit(struct task *task, struct txn_group *g, const struct txn_cal
 /* A leader that took over writes nothing at or below what its predecessor may have served. */
 int txn_wait_for_floor(struct task *task, struct txn_group *g, struct err *err) MUST_CHECK;
 
-/* txn_gate.c. Its answer is the number of the transaction's table locks here. */
+/* txn_table_lock.c. Its answer is the number of the transaction's table locks here. */
 int txn_eval_gate(struct task *task, struct txn_group *g, const struct txn_call *call,
                   struct txn_result *result, struct err *err) MUST_CHECK;
 int txn_eval_gate_wait(struct task *task, struct txn_group *g, const struct txn_call *call,

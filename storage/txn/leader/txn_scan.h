@@ -58,7 +58,7 @@ bool txn_scan_is_partial(const struct txn_scan *scan);
 void txn_scan_stats_add(const struct txn_scan *scan, struct kv_scan_stats *to);
 void txn_scan_close(struct txn_scan *scan);
 
-/* ---- in parts (storage/kv_cut.h) ---- */
+/* ---- in parts (storage/kv_scan_split.h) ---- */
 
 /* Its rows are the tablet's alone. */
 bool txn_scan_may_split(const struct txn_scan *scan);

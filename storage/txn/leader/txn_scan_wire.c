@@ -1,8 +1,8 @@
 /* Scans between nodes: requests without state at the server, answers of whole batches. */
 #include <assert.h>
 
-#include "base/optimization.h"
-#include "base/row.h"
+#include "base/config/optimization.h"
+#include "base/encoding/row.h"
 #include "storage/txn/entry/txn_batch.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/leader/txn_scan.h"

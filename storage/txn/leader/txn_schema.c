@@ -1,7 +1,7 @@
 /* Do table locks let this transaction pass, and is the storage there at the schema it goes by? */
 #include <assert.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/txn/leader/txn_leader.h"
 
 int txn_fail_schema(uint64_t storage, struct txn_result *result, struct err *err)

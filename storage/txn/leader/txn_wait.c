@@ -2,7 +2,7 @@
  * an open outcome is found out, a running transaction is told to the waiter's gateway. */
 #include <assert.h>
 
-#include "storage/txn/group/txn_side.h"
+#include "storage/txn/group/txn_spill_tablet.h"
 #include "storage/txn/leader/txn_leader.h"
 #include "storage/txn/recovery/txn_recovery.h"
 

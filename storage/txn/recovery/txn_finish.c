@@ -10,8 +10,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/config/optimization.h"
 #include "base/mem.h"
-#include "base/optimization.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 

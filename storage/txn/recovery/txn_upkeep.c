@@ -16,7 +16,7 @@
 #include <assert.h>
 
 #include "storage/txn/group/kv_size.h"
-#include "storage/txn/group/txn_parked.h"
+#include "storage/txn/group/txn_prepared_set.h"
 #include "storage/txn/recovery/txn_recovery.h"
 #include "storage/txn/route/txn_route.h"
 

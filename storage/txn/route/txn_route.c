@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "storage/txn/group/txn_group.h"
 
 struct core_eval {

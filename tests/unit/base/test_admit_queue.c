@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "base/admit_queue.h"
 #include "base/mem.h"
+#include "base/runtime/admit_queue.h"
 #include "tests/support/rt_test.h"
 
 #define MB (UINT64_C(1) << 20)

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/compute.h"
+#include "base/runtime/compute.h"
 #include "tests/support/rt_test.h"
 
 /* Somebody who wants the core all the time, and counts how often he gets it. */

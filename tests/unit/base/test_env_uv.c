@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "base/env_uv_int.h"
-#include "base/sync.h"
+#include "base/os/env_uv_int.h"
+#include "base/runtime/sync.h"
 #include "tests/support/rt_test.h"
 
 static struct err err;

@@ -9,7 +9,7 @@
 #include <netdb.h>
 #include <unistd.h>
 
-#include "base/env_uv_int.h"
+#include "base/os/env_uv_int.h"
 #include "tests/support/rt_test.h"
 
 #define MS UINT64_C(1000000)

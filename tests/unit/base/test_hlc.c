@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "base/env.h"
-#include "base/hlc.h"
+#include "base/runtime/env.h"
+#include "base/runtime/hlc.h"
 
 /* Clocks the test turns by hand. */
 static uint64_t wall_us = UINT64_C(1700000000000000), boot_us = 5000000000;

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/idle_poll.h"
+#include "base/runtime/idle_poll.h"
 
 #define US UINT64_C(1000)
 #define SECOND (1000 * 1000 * US)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/prng.h"
 
 static struct datum draw(struct prng *p, uint8_t kind, struct arena *a)

@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "base/env.h"
 #include "base/fault.h"
-#include "base/log.h"
 #include "base/metric.h"
+#include "base/runtime/env.h"
+#include "base/runtime/log.h"
 
 static char lines[10000];
 static uint64_t read_wall(struct env *env)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 
 static void configure(const char *text)
 {

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
+#include "base/encoding/row.h"
 #include "base/prng.h"
-#include "base/row.h"
 
 static struct datum draw(struct prng *p, struct arena *a)
 {

@@ -6,9 +6,9 @@
 #include <cmocka.h>
 
 #include "base/fault.h"
-#include "base/rpc.h"
-#include "base/rpc_int.h"
-#include "base/sync.h"
+#include "base/rpc/rpc.h"
+#include "base/rpc/rpc_int.h"
+#include "base/runtime/sync.h"
 #include "tests/support/rt_test.h"
 
 static struct err err;

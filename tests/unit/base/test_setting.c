@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/setting.h"
+#include "base/config/setting.h"
 
 static struct err err;
 

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/sync.h"
+#include "base/runtime/sync.h"
 #include "tests/support/rt_test.h"
 
 static struct err err;

@@ -8,8 +8,8 @@
 #include <openssl/kdf.h>
 #include <openssl/ssl.h>
 
-#include "base/rpc_guard.h"
-#include "base/rpc_int.h"
+#include "base/rpc/rpc_guard.h"
+#include "base/rpc/rpc_int.h"
 #include "tests/support/rt_test.h"
 
 static struct err err;

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "client/cairnctl_cluster.h"
-#include "client/cairnctl_json.h"
+#include "client/cairnctl/cairnctl_cluster.h"
+#include "client/cairnctl/cairnctl_json.h"
 
 /* One node's answer: who it is, which nodes it believes alive, its replica of group 2. */
 static char *answer_of(int node, const char *alive, int leader, int term, int applied,

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "client/cairnsql_print.h"
+#include "client/cairnsql/cairnsql_print.h"
 
 static const char *const headers[] = {"id", "name\nlong", "x"};
 static const char *const cells[] = {"1", "one", "a\nb", "22", NULL, "\xe6\x97\xa5\xe6\x9c\xac"};

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "client/cairnsql_split.h"
+#include "client/cairnsql/cairnsql_split.h"
 
 /* Runs lines (ended by \n) through the splitter; statements come out each in <>, backslash commands
  * as {rest of line}. */

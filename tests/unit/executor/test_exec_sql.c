@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "base/optimization.h"
+#include "base/config/optimization.h"
 #include "executor/exec.h"
 #include "executor/spill.h"
 #include "parser/parser.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "planner/catalog/system_def.h"
+#include "planner/catalog/deparse/system_def.h"
 #include "planner/catalog/system_table.h"
 #include "types/type/type.h"
 

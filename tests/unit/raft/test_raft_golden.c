@@ -37,7 +37,7 @@
 #include <cmocka.h>
 
 #include "raft/raft.h"
-#include "tests/unit/raft/conf_text.h"
+#include "tests/sim/conf_text.h"
 
 #define NODES_MAX 6
 #define QUEUE_MAX 512

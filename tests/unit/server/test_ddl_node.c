@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "base/rpc.h"
-#include "server/sql/ddl/ddl.h"
+#include "base/rpc/rpc.h"
+#include "server/sql/ddl/common/ddl.h"
 #include "server/sql/session/session.h"
 #include "tests/support/rt_test.h"
 

@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "base/env.h"
-#include "base/hlc.h"
+#include "base/runtime/env.h"
+#include "base/runtime/hlc.h"
 #include "server/sql/session/row_id.h"
 
 static uint64_t wall_us = UINT64_C(1700000000000000);

@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "server/secure/credentials.h"
-#include "server/secure/guesses.h"
-#include "server/secure/rules.h"
+#include "server/secure/hba.h"
+#include "server/secure/login_throttle.h"
 #include "server/secure/scram.h"
 #include "tests/support/rt_test.h"
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/env_uv.h"
+#include "base/os/env_uv.h"
 #include "server/sql/session/session.h"
 
 static struct env *env;

@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "base/env_uv.h"
+#include "base/os/env_uv.h"
 #include "server/node/node.h"
 #include "tests/support/wire.h"
 

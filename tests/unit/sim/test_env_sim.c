@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "tests/sim/env_sim.h"
 #include "tests/support/rt_test.h"
 

@@ -4,7 +4,7 @@
 #define CAIRN_TESTS_UNIT_STORAGE_KV_CLUSTER_H
 
 #include "base/arena.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"
 #include "storage/tablet/store_dir.h"

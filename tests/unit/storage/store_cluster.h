@@ -4,7 +4,7 @@
 #define CAIRN_TESTS_UNIT_STORAGE_STORE_CLUSTER_H
 
 #include "base/arena.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "raft/raft.h"
 #include "storage/tablet/place.h"
 #include "storage/tablet/store.h"

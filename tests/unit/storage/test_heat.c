@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage/placement/heat.h"
+#include "storage/placement/table_load.h"
 
 #define SECOND UINT64_C(1000000000)
 enum { TABLE = 7, IDLE = 8, LIMIT = 1000, HOT_S = 30, COLD_S = 600 };

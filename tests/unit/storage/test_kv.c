@@ -6,13 +6,13 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "storage/kv_savepoint.h"
 #include "storage/kv_schema.h"
 #include "storage/txn/gateway/kv_txn.h"
-#include "storage/txn/group/txn_parked.h"
-#include "storage/txn/group/txn_side.h"
-#include "storage/txn/leader/txn_claim.h"
+#include "storage/txn/group/txn_prepared_set.h"
+#include "storage/txn/group/txn_spill_tablet.h"
+#include "storage/txn/leader/txn_spill_direct.h"
 #include "tests/unit/storage/kv_cluster.h"
 
 struct fixture {

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "storage/kv_lock.h"
 #include "storage/txn/gateway/kv_txn.h"
 #include "storage/txn/leader/txn_leader.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage/txn/group/lent_snapshots.h"
+#include "storage/txn/group/exported_snapshots.h"
 
 enum { STEPS_A_PERIOD = 7, STEPS = 100 };
 static const uint64_t step_ns = LENT_PERIOD_NS / STEPS_A_PERIOD;

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
 #include "base/prng.h"
-#include "base/row.h"
 #include "storage/lsm/lsm.h"
 #include "storage/lsm/lsm_history.h"
 #include "tests/support/rt_test.h"

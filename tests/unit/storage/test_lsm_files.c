@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
-#include "base/row.h"
-#include "storage/lsm/lsm_adopt.h"
+#include "base/encoding/key.h"
+#include "base/encoding/row.h"
+#include "storage/lsm/lsm_ingest.h"
 #include "storage/lsm/lsm_int.h"
 #include "storage/lsm/manifest_int.h"
 #include "tests/support/rt_test.h"

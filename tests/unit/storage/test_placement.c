@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/arena.h"
-#include "base/rpc.h"
+#include "base/rpc/rpc.h"
 #include "storage/placement/placement.h"
 #include "tests/support/rt_test.h"
 

@@ -1,5 +1,5 @@
-/* The steward's decisions over drawn clusters: the invariants of roster_plan.h after each, and rest
- * in the end. */
+/* The steward's decisions over drawn clusters: the invariants of membership_plan.h after each, and
+ * rest in the end. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/prng.h"
-#include "storage/placement/roster_plan.h"
+#include "storage/placement/membership_plan.h"
 
 enum { GROUPS = 4 };
 

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "base/keyring.h"
-#include "base/sealed_file.h"
+#include "base/crypto/encrypted_file.h"
+#include "base/crypto/keyring.h"
 #include "storage/lsm/manifest_int.h"
 #include "storage/wal/wal.h"
 #include "tests/support/rt_test.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "base/prng.h"
 #include "storage/sst/sst_bloom.h"
 #include "storage/sst/sst_builder.h"

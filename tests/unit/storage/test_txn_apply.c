@@ -9,8 +9,8 @@
 
 #include "base/prng.h"
 #include "storage/tablet/state_map.h"
-#include "storage/txn/entry/txn_annex.h"
 #include "storage/txn/entry/txn_apply.h"
+#include "storage/txn/entry/txn_ingest.h"
 #include "storage/txn/entry/txn_spill.h"
 #include "storage/txn/group/lock_table.h"
 

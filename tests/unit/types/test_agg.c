@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 #include "types/type/type.h"
 
 enum { OID_MAX_TEXT = 2129, ROWS = 4000 };

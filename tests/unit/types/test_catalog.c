@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 #include "types/func/func.h"
 #include "types/type/extension.h"
 

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "types/expr/expr.h"
-#include "types/func/agg.h"
+#include "types/func/aggregate/agg.h"
 #include "types/type/array.h"
 
 enum { FIELDS_MAX = 64, ROWS = 7 };

@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "base/key.h"
+#include "base/encoding/key.h"
 #include "types/type/array.h"
-#include "types/type/datetime.h"
-#include "types/type/numeric_vec.h"
+#include "types/type/datetime/datetime.h"
+#include "types/type/numeric/numeric_vec.h"
 
 struct sample {
     uint32_t type;

@@ -1,0 +1,120 @@
+#include "base/config/optimization.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum mode { MODE_NORMAL, MODE_EAGER, MODE_OFF, MODE_RETRY, MODE_COUNT };
+
+static const struct optimization_info table[OPTIMIZATION_COUNT] = {
+#define OPTIMIZATION_DEF(name, kind, normal, minimum, doc)                                         \
+    {#name, OPTIMIZATION_KIND_##kind, normal, minimum, doc},
+#include "base/config/optimization.def"
+#undef OPTIMIZATION_DEF
+};
+
+int64_t optimization_values[OPTIMIZATION_COUNT] = {
+#define OPTIMIZATION_DEF(name, kind, normal, minimum, doc) normal,
+#include "base/config/optimization.def"
+#undef OPTIMIZATION_DEF
+};
+
+const struct optimization_info *optimization_info(enum optimization which)
+{
+    return &table[which];
+}
+
+const char *optimization_kind_name(enum optimization_kind kind)
+{
+    static const char *const names[] = {"threshold", "capacity", "path", "retry"};
+    return names[kind];
+}
+
+static bool is_word(const char *text, size_t len, const char *word)
+{
+    return strlen(word) == len && memcmp(text, word, len) == 0;
+}
+
+/* Returns MODE_COUNT if the text names no mode. */
+static enum mode find_mode(const char *text, size_t len)
+{
+    static const char *const names[MODE_COUNT] = {"normal", "eager", "off", "retry"};
+    int mode = 0;
+    while (mode < MODE_COUNT && !is_word(text, len, names[mode]))
+        mode++;
+    return (enum mode)mode;
+}
+
+/* A mode leaves the kinds that it does not concern as they are, so that modes can be combined. */
+static void apply_mode(const struct optimization_info *info, enum mode mode, int64_t *value)
+{
+    bool is_retry = info->kind == OPTIMIZATION_KIND_RETRY;
+    if (mode == MODE_NORMAL)
+        *value = info->normal;
+    else if (mode == MODE_EAGER && !is_retry)
+        *value = info->minimum;
+    else if (mode == MODE_OFF && info->kind == OPTIMIZATION_KIND_THRESHOLD)
+        *value = OPTIMIZATION_NEVER;
+    else if (mode == MODE_OFF && info->kind != OPTIMIZATION_KIND_CAPACITY)
+        *value = 0;
+    else if (mode == MODE_RETRY && is_retry)
+        *value = 1;
+}
+
+/* Only sizes take a number, and none above the default: buffers may be sized for the default. */
+static int apply_value(const struct optimization_info *info, const char *text, size_t len,
+                       int64_t *value, struct err *err)
+{
+    enum mode mode = find_mode(text, len);
+    if (mode != MODE_COUNT) {
+        apply_mode(info, mode, value);
+        return 0;
+    }
+    bool is_size =
+        info->kind == OPTIMIZATION_KIND_THRESHOLD || info->kind == OPTIMIZATION_KIND_CAPACITY;
+    char *end;
+    long long number = strtoll(text, &end, 10);
+    if (is_size && len && end == text + len && number >= info->minimum && number <= info->normal) {
+        *value = number;
+        return 0;
+    }
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid value \"%.*s\" for optimization \"%s\"",
+            (int)len, text, info->name);
+    if (is_size)
+        return err_hint(err, "Use normal, eager, off, or a number from %lld to %lld.",
+                        (long long)info->minimum, (long long)info->normal);
+    return err_hint(err, "Use normal, eager, off or retry.");
+}
+
+static int apply_item(const char *text, size_t len, int64_t *values, struct err *err)
+{
+    enum mode mode = find_mode(text, len);
+    if (mode != MODE_COUNT) {
+        for (int i = 0; i < OPTIMIZATION_COUNT; i++)
+            apply_mode(&table[i], mode, &values[i]);
+        return 0;
+    }
+    const char *equals = memchr(text, '=', len);
+    size_t name_len = equals ? (size_t)(equals - text) : len;
+    for (int i = 0; equals && i < OPTIMIZATION_COUNT; i++)
+        if (is_word(text, name_len, table[i].name))
+            return apply_value(&table[i], equals + 1, len - name_len - 1, &values[i], err);
+    err_set(err, ERR_INVALID_PARAMETER_VALUE, "invalid item \"%.*s\" in debug_optimizations",
+            (int)len, text);
+    return err_hint(err, "An item is normal, eager, off, retry, or NAME=VALUE with a name from "
+                         "cairn_optimizations().");
+}
+
+int optimization_configure(const char *text, struct err *err)
+{
+    int64_t values[OPTIMIZATION_COUNT];
+    for (int i = 0; i < OPTIMIZATION_COUNT; i++)
+        values[i] = table[i].normal;
+    for (text += strspn(text, ", "); *text; text += strspn(text, ", ")) {
+        size_t len = strcspn(text, ", ");
+        if (apply_item(text, len, values, err))
+            return err->code;
+        text += len;
+    }
+    memcpy(optimization_values, values, sizeof values);
+    return 0;
+}

@@ -1,0 +1,306 @@
+#include "base/crypto/encrypted_file.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+enum { PIECE_BYTES = 1 << 20, PATH_BYTES = 640 };
+
+struct writing {
+    struct seal_writer writer;
+    uint8_t head[SEAL_HEAD_BYTES];
+    bool has_head; /* on the disk */
+    bool has_tail;
+    struct err failure;
+};
+
+struct sealed_file {
+    struct file base;
+    struct env env; /* only leads the calls of `base` here */
+    struct file *below;
+    char *path;
+    struct seal_key key;
+    uint32_t key_number;
+    struct writing *writing; /* NULL: it is read */
+};
+
+static struct sealed_file *sealed_of(struct file *file)
+{
+    return (struct sealed_file *)file;
+}
+
+static size_t least(uint64_t a, uint64_t b)
+{
+    return (size_t)(a < b ? a : b);
+}
+
+static int fail_damaged(const char *path, uint64_t offset, struct err *err)
+{
+    return err_set(err, ERR_IO_ERROR, "encrypted file \"%s\" is damaged at offset %llu", path,
+                   (unsigned long long)offset);
+}
+
+int sealed_fail_key(const char *what, struct err *err)
+{
+    err_set(err, ERR_CONFIG_FILE_ERROR, "%s is encrypted with a key that this store's KEYS lacks",
+            what);
+    return err_hint(err, "KEYS and KEYS.copy were lost, or replaced by older ones or another "
+                         "store's. Put them back, and give --store-key.");
+}
+
+/* ---- reading ---- */
+
+static int read_frames(struct task *task, struct sealed_file *f, uint8_t *out, size_t len,
+                       uint64_t at, size_t *got, struct err *err)
+{
+    size_t span_len = seal_span_bytes(at, len);
+    uint8_t *span = mem_alloc(span_len);
+    int rc = file_pread(task, f->below, span, span_len, seal_frame_offset(at), &span_len, err);
+    if (!rc && !seal_span_open(&f->key, span, span_len, at, out, len, got))
+        rc = fail_damaged(f->path, seal_frame_offset(at + *got), err);
+    free(span);
+    return rc;
+}
+
+static int read_text(struct task *task, struct file *file, void *out, size_t len, uint64_t at,
+                     size_t *got, struct err *err)
+{
+    struct sealed_file *f = sealed_of(file);
+    const struct seal_writer *w = f->writing ? &f->writing->writer : NULL;
+    uint64_t framed = w ? w->size_bytes - w->size_bytes % SEAL_FRAME_BYTES : UINT64_MAX;
+    size_t done = 0;
+    while (done < len && at + done < framed) {
+        size_t want = least(least(len - done, PIECE_BYTES), framed - at - done), some = 0;
+        int rc = read_frames(task, f, (uint8_t *)out + done, want, at + done, &some, err);
+        if (rc)
+            return rc;
+        done += some;
+        if (some < want)
+            break;
+    }
+    if (w && at + done >= framed && at + done < w->size_bytes) {
+        size_t some = least(len - done, w->size_bytes - at - done);
+        memcpy((uint8_t *)out + done, w->tail + (at + done - framed), some);
+        done += some;
+    }
+    *got = done;
+    return 0;
+}
+
+static int measure(struct task *task, struct file *file, uint64_t *out, struct err *err)
+{
+    struct sealed_file *f = sealed_of(file);
+    uint64_t bytes = 0;
+    if (!f->writing && file_size(task, f->below, &bytes, err))
+        return err->code;
+    *out = f->writing ? f->writing->writer.size_bytes : seal_text_bytes(bytes);
+    return 0;
+}
+
+/* ---- writing ---- */
+
+/* The frames that this text fills; without text the tail. */
+static void write_frames(struct task *task, struct sealed_file *f, const void *text, size_t len)
+{
+    struct writing *w = f->writing;
+    struct buf frames = {0};
+    uint64_t offset = w->has_head ? seal_frame_offset(w->writer.size_bytes) : 0;
+    buf_reserve(&frames, SEAL_HEAD_BYTES + seal_span_bytes(w->writer.size_bytes, len + 1));
+    if (!w->has_head)
+        buf_put(&frames, w->head, sizeof w->head);
+    if (len)
+        seal_writer_put(&w->writer, text, len, &frames);
+    else
+        seal_writer_flush(&w->writer, &frames);
+    w->has_head = true;
+    w->has_tail = !len;
+    if (frames.len) /* a failure stays in `failure` */
+        (void)!file_pwrite(task, f->below, frames.data, frames.len, offset, &w->failure);
+    buf_done(&frames);
+}
+
+static int tell_failure(const struct writing *w, struct err *err)
+{
+    if (w->failure.code)
+        *err = w->failure;
+    return w->failure.code;
+}
+
+static int write_text(struct task *task, struct file *file, const struct file_iov *iov,
+                      int iov_count, uint64_t at, struct err *err)
+{
+    struct sealed_file *f = sealed_of(file);
+    struct writing *w = f->writing;
+    assert(w && (w->failure.code || at == w->writer.size_bytes)); /* else a nonce served twice */
+    for (int i = 0; i < iov_count; i++)
+        for (size_t done = 0; done < iov[i].len && !w->failure.code; done += PIECE_BYTES)
+            write_frames(task, f, (const uint8_t *)iov[i].data + done,
+                         least(iov[i].len - done, PIECE_BYTES));
+    return tell_failure(w, err);
+}
+
+static void write_tail(struct task *task, struct sealed_file *f)
+{
+    if (f->writing && !f->writing->failure.code && !f->writing->has_tail)
+        write_frames(task, f, NULL, 0);
+}
+
+static int finish_text(struct task *task, struct sealed_file *f, struct err *err)
+{
+    write_tail(task, f);
+    return f->writing ? tell_failure(f->writing, err) : 0;
+}
+
+static int sync_text(struct task *task, struct file *file, struct err *err)
+{
+    struct sealed_file *f = sealed_of(file);
+    int rc = finish_text(task, f, err);
+    return rc ? rc : file_sync(task, f->below, err);
+}
+
+static int refuse_size(struct task *task, struct file *file, uint64_t size, struct err *err)
+{
+    return err_set(err, ERR_INTERNAL_ERROR, "encrypted file \"%s\" grows only by writing",
+                   sealed_of(file)->path);
+}
+
+/* ---- opening ---- */
+
+static void close_file(struct task *task, struct file *file)
+{
+    struct sealed_file *f = sealed_of(file);
+    write_tail(task, f);
+    file_close(task, f->below);
+    if (f->writing)
+        sealer_destroy(f->writing->writer.sealer);
+    seal_wipe(&f->key, sizeof f->key);
+    free(f->writing);
+    free(f->path);
+    free(f);
+}
+
+static const struct env_ops sealed_ops = {.file_close = close_file,
+                                          .file_pread = read_text,
+                                          .file_pwritev = write_text,
+                                          .file_sync = sync_text,
+                                          .file_truncate = refuse_size,
+                                          .file_allocate = refuse_size,
+                                          .file_size = measure};
+
+int sealed_file_finish(struct task *task, struct file *file, struct err *err)
+{
+    return file->env->ops == &sealed_ops ? finish_text(task, sealed_of(file), err) : 0;
+}
+
+static struct sealed_file *wrap(struct file *take_file, const char *path, uint32_t key_number)
+{
+    struct sealed_file *f = mem_zalloc(1, sizeof *f);
+    f->env.ops = &sealed_ops;
+    f->base.env = &f->env;
+    f->below = take_file;
+    f->path = mem_strdup(path);
+    f->key_number = key_number;
+    return f;
+}
+
+struct file *sealed_file_create(struct file *take_file, const char *path,
+                                const struct seal_key *key, uint32_t key_number)
+{
+    struct sealed_file *f = wrap(take_file, path, key_number);
+    uint8_t salt[SEAL_SALT_BYTES];
+    env_random(take_file->env, salt, sizeof salt);
+    f->writing = mem_zalloc(1, sizeof *f->writing);
+    f->key = seal_head_write(key, key_number, salt, f->writing->head);
+    f->writing->writer.sealer = sealer_create(&f->key);
+    return &f->base;
+}
+
+int sealed_file_open(struct task *task, struct file *take_file, const char *path,
+                     const struct seal_key *keys, uint32_t n_keys, struct file **out,
+                     struct err *err)
+{
+    uint8_t head[SEAL_HEAD_BYTES];
+    uint32_t number = 0;
+    size_t got = 0;
+    int rc = file_pread(task, take_file, head, sizeof head, 0, &got, err);
+    enum seal_head found = rc ? SEAL_HEAD_DAMAGED : seal_head_read(head, got, &number);
+    if (found == SEAL_HEAD_NONE) {
+        *out = take_file;
+        return 0;
+    }
+    struct sealed_file *f = wrap(take_file, path, number);
+    if (found == SEAL_HEAD_DAMAGED)
+        rc = rc ? rc : fail_damaged(path, 0, err);
+    else if (number >= n_keys || !seal_head_open(head, &keys[number], &f->key))
+        rc = sealed_fail_key(path, err);
+    if (rc)
+        close_file(task, &f->base);
+    else
+        *out = &f->base;
+    return rc;
+}
+
+/* ---- under another key ---- */
+
+static uint32_t key_of(struct file *file)
+{
+    return file->env->ops == &sealed_ops ? sealed_of(file)->key_number : 0;
+}
+
+int sealed_file_key(struct task *task, const char *path, enum fs_result *result,
+                    uint32_t *key_number, struct err *err)
+{
+    struct file *file = NULL;
+    if (file_open(task, path, FILE_READ, result, &file, err))
+        return err->code;
+    *key_number = *result == FS_OK ? key_of(file) : 0;
+    if (*result == FS_OK)
+        file_close(task, file);
+    return 0;
+}
+
+static int copy_text(struct task *task, struct file *from, const char *path, struct err *err)
+{
+    struct file *to = NULL;
+    enum fs_result result;
+    int rc = file_open(task, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &result, &to, err);
+    if (rc || result != FS_OK)
+        return rc ? rc : err_set(err, ERR_IO_ERROR, "could not create \"%s\"", path);
+    uint8_t *piece = mem_alloc(PIECE_BYTES);
+    size_t got = PIECE_BYTES;
+    for (uint64_t at = 0; !rc && got == PIECE_BYTES; at += got) {
+        rc = task_check(task, err);
+        if (!rc)
+            rc = file_pread(task, from, piece, PIECE_BYTES, at, &got, err);
+        if (!rc)
+            rc = file_pwrite(task, to, piece, got, at, err);
+    }
+    free(piece);
+    if (!rc)
+        rc = file_sync(task, to, err);
+    file_close(task, to);
+    return rc;
+}
+
+int sealed_file_renew(struct task *task, const char *path, uint32_t current, struct err *err)
+{
+    char beside[PATH_BYTES];
+    struct file *file = NULL;
+    enum fs_result result;
+    int rc = file_open(task, path, FILE_READ, &result, &file, err);
+    if (rc || result != FS_OK)
+        return rc;
+    bool is_older = key_of(file) < current;
+    snprintf(beside, sizeof beside, "%s.new", path);
+    rc = is_older ? copy_text(task, file, beside, err) : 0;
+    file_close(task, file);
+    if (is_older && !rc)
+        rc = fs_rename(task, beside, path, err);
+    if (rc) {
+        struct err second; /* what stays is an orphan, removed at the next start */
+        (void)!fs_unlink(task, beside, &result, &second);
+    }
+    return rc;
+}

@@ -1,0 +1,60 @@
+/* mem_wrap.c: the allocator's calls as a program linked with --wrap sees them. */
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/mman.h>
+
+#include "base/mem.h"
+#include "base/os/mem_trim.h"
+
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+
+void *__real_malloc(size_t n);
+void *__real_calloc(size_t count, size_t n);
+void *__real_realloc(void *p, size_t n);
+void *__wrap_malloc(size_t n);
+void *__wrap_calloc(size_t count, size_t n);
+void *__wrap_realloc(void *p, size_t n);
+
+/* More than one thread may fail at once: who comes late tries again as well. */
+static bool may_try_again(size_t n)
+{
+    return n <= RESERVE_BYTES / 2 && (mem_reserve_spend() || n <= RESERVE_BYTES / 64);
+}
+
+/* What is this large comes fresh from the system, where the first touch of each small page costs
+ * more than what is then done with it. */
+static void *prefer_huge_pages(void *p, size_t n)
+{
+    uintptr_t mask = HUGE_PAGE_BYTES - 1, start = ((uintptr_t)p + mask) & ~mask;
+    uintptr_t end = ((uintptr_t)p + n) & ~mask;
+    if (p && n >= 2 * HUGE_PAGE_BYTES)
+        (void)!madvise((void *)start, end - start, MADV_HUGEPAGE); /* advice: may be refused */
+    return p;
+}
+
+void *__wrap_malloc(size_t n)
+{
+    if (n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(n);
+    void *p = __real_malloc(n);
+    if (!p && may_try_again(n))
+        p = __real_malloc(n);
+    return __builtin_expect(n < 2 * HUGE_PAGE_BYTES, 1) ? p : prefer_huge_pages(p, n);
+}
+
+void *__wrap_calloc(size_t count, size_t n)
+{
+    if (count * n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(count * n);
+    void *p = __real_calloc(count, n);
+    bool fits = !n || count <= RESERVE_BYTES / n;
+    return p || !fits || !may_try_again(count * n) ? p : __real_calloc(count, n);
+}
+
+void *__wrap_realloc(void *p, size_t n)
+{
+    if (n >= MEM_TRIM_BYTES_MIN)
+        mem_trim_before(n);
+    void *q = __real_realloc(p, n);
+    return q || !n || !may_try_again(n) ? q : __real_realloc(p, n);
+}

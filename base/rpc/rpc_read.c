@@ -1,0 +1,181 @@
+/* Frames out of a connection's byte stream: small ones where they were read, long ones in memory of
+ * their own, those that came in parts once they are whole. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "base/rpc/rpc_int.h"
+
+static int wire_read(struct task *task, struct rpc_conn *conn, void *out, size_t len, size_t *got,
+                     struct err *err)
+{
+    int rc = sock_read(task, conn->sock, out, len, got, err);
+    if (!rc)
+        metric_add(task->core->metrics, METRIC_rpc_bytes_received, (int64_t)*got);
+    return rc;
+}
+
+/* Until at least `want` bytes lie at in_start. *ended when the stream did before. */
+static int fill(struct task *task, struct rpc_conn *conn, size_t want, bool *ended, struct err *err)
+{
+    while (conn->in_end - conn->in_start < want) {
+        if (conn->in_start &&
+            (conn->in_start == conn->in_end || conn->in_start + want > RPC_READ_BYTES)) {
+            memmove(conn->in, conn->in + conn->in_start, conn->in_end - conn->in_start);
+            conn->in_end -= conn->in_start;
+            conn->in_start = 0;
+        }
+        size_t got;
+        int rc = wire_read(task, conn, conn->in + conn->in_end, RPC_READ_BYTES - conn->in_end, &got,
+                           err);
+        if (rc)
+            return rc;
+        if (got == 0) {
+            *ended = true;
+            return 0;
+        }
+        conn->in_end += got;
+    }
+    return 0;
+}
+
+static int refuse_frame(struct rpc_conn *conn, const char *what, struct err *err)
+{
+    metric_add(conn->rc->core->metrics, METRIC_rpc_frames_bad, 1);
+    log_event(conn->rc->rpc->env->log, LOG_WARN, "rpc_bad_frame", LOG_TEXT("what", what),
+              LOG_U64("node", conn->remote), LOG_TEXT("peer", sock_peer(conn->sock)));
+    return err_set(err, ERR_PROTOCOL_VIOLATION, "bad frame from node %u: %s", conn->remote, what);
+}
+
+/* The next `len` bytes to where they belong; goes on with their checksum. */
+static int take_body(struct task *task, struct rpc_conn *conn, uint8_t *to, size_t len,
+                     uint32_t *crc, bool *ended, struct err *err)
+{
+    size_t got = conn->in_end - conn->in_start;
+    if (got > len)
+        got = len;
+    memcpy(to, conn->in + conn->in_start, got);
+    conn->in_start += got;
+    for (size_t have = 0;;) {
+        *crc = crc32c(*crc, to + have, got);
+        task_tick(task, TASK_BYTES(got));
+        have += got;
+        if (have == len)
+            return 0;
+        int rc = wire_read(task, conn, to + have, len - have, &got, err);
+        *ended = !rc && got == 0;
+        if (rc || *ended)
+            return rc;
+    }
+}
+
+/* A frame that does not fit the read buffer: its body is read straight into memory of its own. */
+static int read_large(struct task *task, struct rpc_conn *conn, const struct rpc_header *h,
+                      struct rpc_frame **out, bool *ended, struct err *err)
+{
+    uint32_t crc = rpc_frame_crc(conn->in + conn->in_start, NULL, 0);
+    conn->in_start += RPC_HEADER_BYTES;
+    size_t total = (size_t)h->msg_len + h->payload_len;
+    struct rpc_frame *f = rpc_frame_make(h, NULL, NULL);
+    int rc = take_body(task, conn, f->bytes, total, &crc, ended, err);
+    if (!rc && !*ended && crc != h->crc)
+        rc = refuse_frame(conn, "checksum", err);
+    if (rc || *ended) {
+        free(f);
+        return rc;
+    }
+    *out = f;
+    return 0;
+}
+
+/* The first part brings the header of the whole. NULL: it does not fit what came before. */
+static struct rpc_parts *find_parts(struct rpc_conn *conn, const struct rpc_header *h,
+                                    const uint8_t *msg)
+{
+    struct rpc_parts *p = intmap_get(&conn->parts, h->corr);
+    struct rpc_header whole;
+    uint32_t at = h->msg_len >= 4 ? load_le32(msg) : UINT32_MAX;
+    if (at == 0 && h->msg_len == 4 + RPC_HEADER_BYTES && rpc_header_load(msg + 4, &whole) &&
+        whole.corr == h->corr && whole.cls == h->cls && whole.kind != RPC_PART) {
+        rpc_parts_drop(conn, h->corr); /* of a caller that gave up */
+        p = mem_alloc(sizeof *p);
+        *p = (struct rpc_parts){.frame = rpc_frame_make(&whole, NULL, NULL)};
+        intmap_put(&conn->parts, h->corr, p);
+    }
+    if (!p || p->have != at ||
+        h->payload_len > (size_t)p->frame->header.msg_len + p->frame->header.payload_len - at)
+        return NULL;
+    return p;
+}
+
+/* One part, to its place in the whole. *whole: it was the last. */
+static int read_part(struct task *task, struct rpc_conn *conn, const struct rpc_header *h,
+                     struct rpc_frame **whole, bool *ended, struct err *err)
+{
+    if (conn->state != RPC_UP || h->msg_len > 4 + RPC_HEADER_BYTES)
+        return refuse_frame(conn, "part", err);
+    int rc = fill(task, conn, RPC_HEADER_BYTES + h->msg_len, ended, err);
+    if (rc || *ended)
+        return rc;
+    const uint8_t *head = conn->in + conn->in_start;
+    uint32_t crc = rpc_frame_crc(head, head + RPC_HEADER_BYTES, h->msg_len);
+    struct rpc_parts *p = find_parts(conn, h, head + RPC_HEADER_BYTES);
+    if (!p)
+        return refuse_frame(conn, "part", err);
+    conn->in_start += RPC_HEADER_BYTES + h->msg_len;
+    rc = take_body(task, conn, p->frame->bytes + p->have, h->payload_len, &crc, ended, err);
+    if (rc || *ended)
+        return rc;
+    if (crc != h->crc)
+        return refuse_frame(conn, "checksum", err);
+    p->have += h->payload_len;
+    if (p->have < (size_t)p->frame->header.msg_len + p->frame->header.payload_len)
+        return 0;
+    *whole = p->frame;
+    p->frame = NULL;
+    rpc_parts_drop(conn, h->corr);
+    return 0;
+}
+
+void rpc_parts_drop(struct rpc_conn *conn, uint64_t corr)
+{
+    struct rpc_parts *p = intmap_remove(&conn->parts, corr);
+    if (!p)
+        return;
+    free(p->frame);
+    free(p);
+}
+
+int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *h,
+                   const uint8_t **body, struct rpc_frame **owned, bool *ended, struct err *err)
+{
+    *owned = NULL;
+    int rc = fill(task, conn, RPC_HEADER_BYTES, ended, err);
+    if (rc || *ended)
+        return rc;
+    if (!rpc_header_load(conn->in + conn->in_start, h))
+        return refuse_frame(conn, "header", err);
+    size_t total = (size_t)h->msg_len + h->payload_len;
+    bool large = RPC_HEADER_BYTES + total > RPC_READ_BYTES;
+    if (large && conn->state != RPC_UP) /* a stranger's: memory is for those who said hello */
+        return refuse_frame(conn, "too large before the hello", err);
+    if (large || h->kind == RPC_PART) {
+        rc = h->kind == RPC_PART ? read_part(task, conn, h, owned, ended, err)
+                                 : read_large(task, conn, h, owned, ended, err);
+        if (*owned) {
+            *h = (*owned)->header;
+            *body = (*owned)->bytes;
+        }
+        return rc;
+    }
+    rc = fill(task, conn, RPC_HEADER_BYTES + total, ended, err);
+    if (rc || *ended)
+        return rc;
+    const uint8_t *at = conn->in + conn->in_start;
+    if (rpc_frame_crc(at, at + RPC_HEADER_BYTES, total) != h->crc)
+        return refuse_frame(conn, "checksum", err);
+    *body = at + RPC_HEADER_BYTES;
+    conn->in_start += RPC_HEADER_BYTES + total;
+    return 0;
+}

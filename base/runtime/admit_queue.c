@@ -1,0 +1,453 @@
+#include "base/runtime/admit_queue.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/lock.h"
+#include "base/mem.h"
+#include "base/metric.h"
+
+#define MS UINT64_C(1000000)
+
+/* A statement that has entered the queue is examined at this interval. */
+#define TICK_NS (50 * MS)
+/* A waiter is placed behind those that arrive up to DELAY_FACTOR times its cost later. */
+#define DELAY_FACTOR 10
+#define DELAY_NS_MAX (10000 * MS)
+/* The primary is replaced when it has been blocked for this long. It gets more time when memory is
+ * short, because its successor might then fail. */
+#define BLOCKED_NS (1000 * MS)
+#define BLOCKED_NS_WHEN_SHORT (10000 * MS)
+/* The primary is also replaced when it runs but has not grown for this long. */
+#define STEADY_NS (60000 * MS)
+
+enum {
+    /* What a scan holds without charging it: decoded blocks, prefetched batches and output. */
+    UNCHARGED_BYTES = 1024 * 1024,
+    STEP_BYTES_MIN = 64 * 1024,
+    /* The statements beside the primary get at least this fraction of the pool. */
+    SHARED_DIVISOR = 4,
+};
+
+struct admit_queue {
+    struct mem_pool *pool;
+    uint64_t allowance_bytes; /* A statement may hold this much without entering. */
+    struct lock lock;
+    struct list waiters; /* Ordered by admit_ticket.due. */
+    struct admit_ticket *primary;
+    uint64_t granted_bytes; /* To all tickets, including the primary. */
+    uint64_t exempt_bytes;  /* Subtracted from the pool's used bytes. */
+    uint32_t free_slots;
+};
+
+struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count)
+{
+    struct admit_queue *queue = mem_zalloc_apart(sizeof *queue);
+    uint64_t share = pool->limit_bytes / 1024;
+    uint64_t most = (uint64_t)OPTIMIZATION(admission_memory_bytes);
+    share = share > STEP_BYTES_MIN ? share : STEP_BYTES_MIN;
+    queue->pool = pool;
+    queue->allowance_bytes = share < most ? share : most;
+    queue->free_slots = slot_count;
+    lock_init(&queue->lock);
+    list_init(&queue->waiters);
+    return queue;
+}
+
+void admit_queue_destroy(struct admit_queue *queue)
+{
+    if (!queue)
+        return;
+    assert(list_is_empty(&queue->waiters) && !queue->primary && !queue->granted_bytes);
+    lock_done(&queue->lock);
+    free(queue);
+}
+
+/* ---- decisions, all made under the lock ---- */
+
+static uint64_t subtract(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static uint64_t free_bytes(const struct admit_queue *queue)
+{
+    uint64_t limit = queue->pool->limit_bytes;
+    return subtract(limit - limit / 8, mem_pool_used(queue->pool));
+}
+
+/* The most that a ticket other than the primary may be granted. */
+static uint64_t share_bytes(const struct admit_queue *queue, const struct admit_ticket *ticket)
+{
+    const struct admit_ticket *primary = queue->primary;
+    uint64_t limit = queue->pool->limit_bytes;
+    uint64_t budget = subtract(limit, primary ? primary->limit_bytes : ticket->limit_bytes);
+    uint64_t others =
+        queue->granted_bytes - ticket->granted_bytes - (primary ? primary->granted_bytes : 0);
+    budget = budget > limit / SHARED_DIVISOR ? budget : limit / SHARED_DIVISOR;
+    if (ticket->needs_slot)
+        budget /= 2; /* The rest is for short statements and for the growth of running ones. */
+    uint64_t share = subtract(budget, others) / 2;
+    uint64_t available = ticket->granted_bytes + free_bytes(queue);
+    return share < available ? share : available;
+}
+
+static void set_granted(struct admit_queue *queue, struct admit_ticket *ticket, uint64_t bytes)
+{
+    queue->granted_bytes += bytes - ticket->granted_bytes;
+    ticket->granted_bytes = bytes;
+}
+
+/* Ends every section that holds the lock and may have changed a grant or the primary. */
+static void unlock(struct admit_queue *queue)
+{
+    uint64_t most = queue->pool->limit_bytes / SHARED_DIVISOR;
+    uint64_t exempt = queue->primary ? queue->granted_bytes - queue->primary->granted_bytes : 0;
+    exempt = exempt < most ? exempt : most;
+    if (exempt != queue->exempt_bytes)
+        atomic_fetch_add(&queue->pool->used_bytes, queue->exempt_bytes - exempt);
+    queue->exempt_bytes = exempt;
+    lock_give(&queue->lock);
+}
+
+static void give_slot(struct admit_queue *queue, struct admit_ticket *ticket)
+{
+    queue->free_slots += ticket->has_slot;
+    ticket->has_slot = false;
+}
+
+/* Grants what the ticket wants, or returns what it must wait for. */
+static enum admit_wait try_grant(struct admit_queue *queue, struct admit_ticket *ticket)
+{
+    if (queue->primary != ticket && ticket->wanted_bytes > ticket->granted_bytes &&
+        ticket->wanted_bytes > share_bytes(queue, ticket)) {
+        if (queue->primary)
+            return ADMIT_WAIT_MEMORY;
+        queue->primary = ticket;
+    }
+    if (ticket->needs_slot && queue->free_slots) {
+        queue->free_slots--;
+        ticket->has_slot = true;
+    } else if (ticket->needs_slot && queue->primary != ticket) {
+        return ADMIT_WAIT_CPU;
+    }
+    ticket->needs_slot = false;
+    set_granted(queue, ticket, ticket->wanted_bytes);
+    return ADMIT_WAIT_NONE;
+}
+
+static void deliver_grant(struct core *core, struct core_msg *msg)
+{
+    struct admit_ticket *ticket = container_of(msg, struct admit_ticket, wake_msg);
+    ticket->is_woken = true;
+    task_wake(ticket->task);
+}
+
+static void serve_waiters(struct admit_queue *queue)
+{
+    list_each_safe(struct admit_ticket, ticket, &queue->waiters, link)
+    {
+        ticket->wait = (uint8_t)try_grant(queue, ticket);
+        if (ticket->wait != ADMIT_WAIT_NONE)
+            continue;
+        list_remove(&ticket->link);
+        core_post(ticket->core, &ticket->wake_msg, deliver_grant);
+    }
+}
+
+static void add_waiter(struct admit_queue *queue, struct admit_ticket *ticket)
+{
+    list_each(struct admit_ticket, other, &queue->waiters, link)
+    {
+        if (other->due > ticket->due) {
+            list_insert_before(&other->link, &ticket->link);
+            return;
+        }
+    }
+    list_push_back(&queue->waiters, &ticket->link);
+}
+
+/* Returns the waiter that should replace the primary, or NULL. A primary that does not grow yields
+ * at once to a much larger waiter, because the exchange frees shared budget. A blocked primary
+ * yields to an open transaction first, which may hold the lock that it waits for. */
+static struct admit_ticket *find_successor(const struct admit_queue *queue, mono_ns now)
+{
+    const struct admit_ticket *primary = queue->primary;
+    bool is_short = queue->granted_bytes > queue->pool->limit_bytes / 2;
+    bool must_yield =
+        now - primary->progressed_at >= (is_short ? BLOCKED_NS_WHEN_SHORT : BLOCKED_NS) ||
+        now - primary->grown_at >= STEADY_NS;
+    struct admit_ticket *first = NULL;
+    if (now - primary->grown_at < 2 * TICK_NS)
+        return NULL;
+    list_each(struct admit_ticket, waiter, &queue->waiters, link)
+    {
+        if (waiter->wait != ADMIT_WAIT_MEMORY)
+            continue;
+        if (must_yield ? waiter->in_transaction
+                       : waiter->granted_bytes > 2 * primary->granted_bytes)
+            return waiter;
+        first = first ? first : waiter;
+    }
+    return must_yield ? first : NULL;
+}
+
+/* ---- the ticket's own core ---- */
+
+static uint64_t held_bytes(const struct admit_ticket *ticket)
+{
+    return subtract(ticket->account->used_bytes, ticket->base_bytes);
+}
+
+static uint64_t with_uncharged(const struct admit_ticket *ticket, uint64_t bytes)
+{
+    return bytes + (ticket->is_expensive || bytes > UNCHARGED_BYTES ? UNCHARGED_BYTES : bytes);
+}
+
+static void set_next_check(struct admit_ticket *ticket, uint64_t bytes)
+{
+    uint64_t step = bytes / 16, least = ticket->queue->allowance_bytes;
+    ticket->check_bytes = ticket->base_bytes + bytes + (step > least ? step : least);
+}
+
+static void tick(struct core *core, struct core_timer *timer)
+{
+    struct admit_ticket *ticket = container_of(timer, struct admit_ticket, timer);
+    struct admit_queue *queue = ticket->queue;
+    bool is_parked = ticket->task->state == TASK_PARKED;
+    uint64_t held = held_bytes(ticket);
+    if (ticket->made_progress || ticket->is_delegating || !is_parked)
+        ticket->progressed_at = core->now;
+    ticket->made_progress = false;
+    lock_take(&queue->lock);
+    if (is_parked)
+        give_slot(queue, ticket);
+    if (with_uncharged(ticket, held) < ticket->granted_bytes && ticket->is_woken) {
+        set_granted(queue, ticket, with_uncharged(ticket, held));
+        set_next_check(ticket, held);
+    }
+    if (queue->primary == ticket && ticket->is_woken) {
+        struct admit_ticket *successor = find_successor(queue, core->now);
+        queue->primary = successor ? successor : ticket;
+    }
+    serve_waiters(queue);
+    unlock(queue);
+    core_timer_start(core, timer, core->now + TICK_NS);
+}
+
+/* Returns false if the wait was canceled before the grant. */
+static bool await_grant(struct task *task, struct admit_ticket *ticket)
+{
+    struct admit_queue *queue = ticket->queue;
+    while (!ticket->is_woken && task_park(task, TASK_FOREVER) != PARK_CANCELED)
+        continue;
+    lock_take(&queue->lock);
+    bool is_granted = ticket->wait == ADMIT_WAIT_NONE;
+    if (!is_granted) {
+        list_remove(&ticket->link);
+        ticket->wait = ADMIT_WAIT_NONE;
+        ticket->is_woken = true;
+    }
+    lock_give(&queue->lock);
+    while (!ticket->is_woken) /* The message with the grant is on its way. */
+        task_park_always(task);
+    return is_granted;
+}
+
+static int wait_in_queue(struct task *task, struct admit_ticket *ticket, struct err *err)
+{
+    struct core *core = task->core;
+    mono_ns start = env_mono_ns(task->env);
+    ticket->is_woken = false;
+    metric_add(core->metrics, METRIC_sql_statements_queued, 1);
+    bool is_granted = await_grant(task, ticket);
+    metric_add(core->metrics, METRIC_sql_statements_queued, -1);
+    metric_observe(core->metrics, METRIC_sql_queue_wait_us,
+                   (env_mono_ns(task->env) - start) / 1000);
+    ticket->grown_at = ticket->progressed_at = core->now;
+    return is_granted ? 0 : task_cancel_error(task, err);
+}
+
+static void enter(struct admit_ticket *ticket)
+{
+    struct core *core = ticket->task->core;
+    if (ticket->has_entered)
+        return;
+    ticket->has_entered = ticket->is_woken = true;
+    ticket->core = core;
+    ticket->peak_bytes = 0;
+    ticket->due = ticket->grown_at = ticket->progressed_at = core->now;
+    core_timer_init(&ticket->timer, tick);
+    core_timer_start(core, &ticket->timer, core->now + TICK_NS);
+}
+
+/* Asks for `bytes` in all. A cost other than 0 marks the statement as expensive. */
+static int request(struct task *task, uint64_t bytes, uint64_t cost_ns, struct err *err)
+{
+    struct admit_ticket *ticket = task->ticket;
+    struct admit_queue *queue = ticket->queue;
+    enter(ticket);
+    if (bytes > ticket->peak_bytes) {
+        ticket->peak_bytes = bytes;
+        ticket->grown_at = task->core->now;
+    }
+    lock_take(&queue->lock);
+    if (cost_ns) {
+        uint64_t delay =
+            cost_ns < DELAY_NS_MAX / DELAY_FACTOR ? cost_ns * DELAY_FACTOR : DELAY_NS_MAX;
+        ticket->due += ticket->in_transaction ? 0 : delay;
+        ticket->is_expensive = ticket->needs_slot = true;
+        ticket->check_ran_ns = task->ran_ns + (uint64_t)OPTIMIZATION(admission_quantum_us) * 1000;
+    }
+    ticket->wanted_bytes = with_uncharged(ticket, bytes);
+    enum admit_wait wait = try_grant(queue, ticket);
+    ticket->wait = (uint8_t)wait;
+    if (wait != ADMIT_WAIT_NONE) {
+        if (held_bytes(ticket) > ticket->granted_bytes) /* It has been taken already. */
+            set_granted(queue, ticket, held_bytes(ticket));
+        give_slot(queue, ticket);
+        add_waiter(queue, ticket);
+        serve_waiters(queue);
+    }
+    unlock(queue);
+    set_next_check(ticket, bytes);
+    return wait == ADMIT_WAIT_NONE ? 0 : wait_in_queue(task, ticket, err);
+}
+
+static void end_quantum(struct task *task)
+{
+    struct admit_ticket *ticket = task->ticket;
+    ticket->check_ran_ns = UINT64_MAX;
+    if (task->cls < TASK_ANALYTICS)
+        task->cls = TASK_ANALYTICS;
+    lock_take(&ticket->queue->lock);
+    give_slot(ticket->queue, ticket);
+    serve_waiters(ticket->queue);
+    unlock(ticket->queue);
+}
+
+void admit_begin(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket,
+                 const struct admit_statement *statement)
+{
+    if (ticket->task || task->ticket)
+        return;
+    task->ticket = ticket;
+    ticket->task = task;
+    ticket->queue = queue;
+    ticket->account = statement->account;
+    ticket->limit_bytes = statement->limit_bytes;
+    ticket->in_transaction = statement->in_transaction;
+    ticket->base_class = task->cls;
+    ticket->base_bytes = statement->account->used_bytes;
+    ticket->check_bytes = ticket->base_bytes + queue->allowance_bytes;
+    ticket->base_ran_ns = task->ran_ns;
+    ticket->check_ran_ns = task->ran_ns + (uint64_t)OPTIMIZATION(admission_cpu_us) * 1000;
+}
+
+void admit_end(struct admit_ticket *ticket)
+{
+    struct admit_queue *queue = ticket->queue;
+    if (!ticket->task)
+        return;
+    ticket->task->ticket = NULL;
+    ticket->task->cls = ticket->base_class;
+    ticket->task = NULL;
+    if (!ticket->has_entered)
+        return;
+    core_timer_stop(ticket->core, &ticket->timer);
+    lock_take(&queue->lock);
+    assert(ticket->wait == ADMIT_WAIT_NONE);
+    give_slot(queue, ticket);
+    set_granted(queue, ticket, 0);
+    if (queue->primary == ticket)
+        queue->primary = NULL;
+    ticket->has_entered = ticket->is_expensive = ticket->needs_slot = false;
+    serve_waiters(queue);
+    unlock(queue);
+}
+
+int admit_expect(struct task *task, double cost_us, struct err *err)
+{
+    struct admit_ticket *ticket = task->ticket;
+    if (cost_us < (double)OPTIMIZATION(admission_cpu_us) || !ticket || ticket->is_expensive ||
+        task->mask_depth)
+        return 0;
+    double cost_ns = cost_us * 1000;
+    return request(task, held_bytes(ticket),
+                   cost_ns < (double)DELAY_NS_MAX ? (uint64_t)cost_ns : DELAY_NS_MAX, err);
+}
+
+/* Copies of values are charged without being asked for, and one operator can make many of them. */
+static bool is_runaway(const struct admit_ticket *ticket)
+{
+    const struct mem_pool *pool = ticket->queue->pool;
+    return held_bytes(ticket) > pool->limit_bytes / 8 &&
+           mem_pool_used(pool) > pool->limit_bytes + pool->limit_bytes / 4;
+}
+
+int admit_check(struct task *task, uint64_t more_bytes, struct err *err)
+{
+    struct admit_ticket *ticket = task->ticket;
+    if (!ticket || task->mask_depth)
+        return 0;
+    ticket->made_progress = true;
+    bool ran_long = task->ran_ns > ticket->check_ran_ns;
+    if (!ran_long && ticket->account->used_bytes + more_bytes <= ticket->check_bytes)
+        return 0;
+    if (is_runaway(ticket)) {
+        task_cancel(task, ERR_OUT_OF_MEMORY,
+                    "out of memory: the statement needs more than node_mem_limit allows");
+        return task_cancel_error(task, err);
+    }
+    if (ran_long && ticket->is_expensive)
+        end_quantum(task);
+    if (more_bytes > ticket->limit_bytes)
+        more_bytes = 0; /* The allocation will be refused, so there is nothing to wait for. */
+    uint64_t cost_ns = ran_long && !ticket->is_expensive ? task->ran_ns - ticket->base_ran_ns : 0;
+    return request(task, held_bytes(ticket) + more_bytes, cost_ns, err);
+}
+
+int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err *err)
+{
+    if (!task || !task->ticket)
+        return 0;
+    const struct mem_pool *pool = task->ticket->queue->pool;
+    if (admit_check(task, bytes, err))
+        return err->code;
+    if (mem_pool_used(pool) + bytes <= pool->limit_bytes + pool->limit_bytes / 4)
+        return 0;
+    err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    err_detail(err, "The buffers for %s need %llu MB, which the node does not have.", what,
+               (unsigned long long)(bytes >> 20));
+    return err_hint(err, "Transfer less at once, or raise node_mem_limit.");
+}
+
+void admit_set_delegating(struct task *task, bool is_delegating)
+{
+    if (task->ticket)
+        task->ticket->is_delegating = is_delegating;
+}
+
+uint64_t admit_room_bytes(struct task *task)
+{
+    struct admit_ticket *ticket = task->ticket;
+    if (!ticket)
+        return UINT64_MAX;
+    struct admit_queue *queue = ticket->queue;
+    uint64_t room = UINT64_MAX;
+    lock_take(&queue->lock);
+    if (queue->primary && queue->primary != ticket)
+        room = subtract(share_bytes(queue, ticket), with_uncharged(ticket, held_bytes(ticket)));
+    lock_give(&queue->lock);
+    return room;
+}
+
+bool admit_should_spill(struct task *task, uint64_t more_bytes)
+{
+    if (!task->ticket)
+        return false;
+    /* The statement must notice the bound before its next check would make it wait. */
+    uint64_t wanted = more_bytes + held_bytes(task->ticket) / 8;
+    return wanted > free_bytes(task->ticket->queue) || wanted > admit_room_bytes(task);
+}

@@ -1,0 +1,113 @@
+/* admit_queue.h: admission control. Statements wait for CPU and memory instead of failing.
+ *
+ * A node has one queue, and each session has one ticket, which all nested statements, routines and
+ * cursors of the session share. A statement starts without any contact with the queue. It enters
+ * the queue when its plan is expected to be expensive, when it has used some CPU time, or when its
+ * memory has grown beyond a small allowance. compute_check (compute.h) makes these tests, so a
+ * statement waits only where it could also be descheduled or canceled.
+ *
+ * CPU. An expensive statement needs one of a few slots to start. It gives the slot back when it
+ * ends, when it waits for something else, or after a quantum of CPU time. After the quantum it
+ * continues in a lower scheduling class.
+ *
+ * Memory. The need of a statement is not known in advance, so memory is granted as it grows. One
+ * statement, the primary, may grow to its limit. All others share a budget, and each of them may
+ * hold at most as much as is left of that budget. A small statement therefore finds room beside
+ * large ones. A statement that outgrows its share spills to disk if it can (admit_should_spill).
+ * Otherwise it waits until it fits or becomes the primary. While there is a primary, what the
+ * others hold is exempt from the pool's limit, up to a quarter of that limit. What blocked
+ * statements hold beyond that, and what plan fragments hold, is not available to the primary.
+ *
+ * Order. Waiters are served by their arrival time plus a bounded delay that grows with their cost.
+ * Short statements go first, and no statement is overtaken for longer than that bound.
+ *
+ * Invariants
+ * 1. If a statement waits for memory, there is a primary. The primary never waits for memory.
+ * 2. A slot or the role of the primary is not kept by a statement that is blocked, for whatever
+ *    reason: a lock, a slow client, another node. The queue therefore causes no deadlock, and it
+ *    needs to know nothing of locks.
+ * 3. A ticket belongs to the core of its fiber. The fields marked as shared are protected by the
+ *    queue's lock.
+ */
+#ifndef CAIRN_BASE_RUNTIME_ADMIT_QUEUE_H
+#define CAIRN_BASE_RUNTIME_ADMIT_QUEUE_H
+
+#include "base/arena.h"
+#include "base/runtime/core.h"
+
+struct admit_queue;
+
+/* Smaller buffers need not be announced with admit_buffer. */
+enum { ADMIT_BUFFER_BYTES_MIN = 256 * 1024 };
+
+enum admit_wait { ADMIT_WAIT_NONE, ADMIT_WAIT_CPU, ADMIT_WAIT_MEMORY };
+
+/* A ticket that is all zero is not in use. */
+struct admit_ticket {
+    struct admit_queue *queue;
+    struct task *task; /* NULL between statements. */
+    const struct mem_account *account;
+    uint64_t base_bytes;  /* What the account held before the statement. */
+    uint64_t check_bytes; /* The queue is asked when the account holds more than this. */
+    uint64_t base_ran_ns;
+    uint64_t check_ran_ns; /* The queue is asked when the fiber has run for longer than this. */
+    uint8_t base_class;
+    bool has_entered;
+    bool is_woken;
+    bool made_progress; /* It has passed a check since the last tick. */
+    bool is_delegating; /* Its fiber waits for its own parallel workers. */
+    uint64_t peak_bytes;
+    mono_ns grown_at, progressed_at;
+    struct core_timer timer;
+    struct core_msg wake_msg;
+    struct core *core;
+
+    /* Shared. */
+    struct list_node link; /* Among the waiters. */
+    mono_ns due;           /* Its place among the waiters. */
+    uint64_t granted_bytes, wanted_bytes, limit_bytes;
+    bool in_transaction; /* Earlier statements of its transaction may hold locks. */
+    bool is_expensive;
+    bool needs_slot, has_slot;
+    _Atomic uint8_t wait; /* enum admit_wait */
+};
+
+/* The pool must outlive the queue. slot_count is at least 1. */
+struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count);
+/* No ticket may be in use. NULL is allowed. */
+void admit_queue_destroy(struct admit_queue *queue);
+
+struct admit_statement {
+    const struct mem_account *account; /* Its growth from now on counts as the statement's. */
+    uint64_t limit_bytes;              /* The most that the statement may take. */
+    bool in_transaction;
+};
+
+/* Attaches the ticket to the running fiber until admit_end. It does nothing if the ticket is
+ * already in use. It does not touch the queue. */
+void admit_begin(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket,
+                 const struct admit_statement *statement);
+/* Gives back all that the ticket holds. It does nothing if the ticket is not in use. */
+void admit_end(struct admit_ticket *ticket);
+
+/* The following functions do nothing for a task without a ticket, such as a parallel worker. Those
+ * that wait fail when the task is canceled or passes its deadline. */
+
+/* Announces a plan that is expected to take cost_us of CPU time, and waits if it is expensive. */
+MUST_CHECK int admit_expect(struct task *task, double cost_us, struct err *err);
+/* Waits until the statement may hold what it has and more_bytes in addition. It cancels the
+ * statement with out_of_memory (53200) if charges that could not be refused have taken the node
+ * far beyond its limit. */
+MUST_CHECK int admit_check(struct task *task, uint64_t more_bytes, struct err *err);
+/* Asks for a buffer that is charged to no account, such as the text of a row. It waits like
+ * admit_check, and it fails with out_of_memory (53200) if the process has no room for the buffer.
+ * `what` names the contents for the error. */
+MUST_CHECK int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err *err);
+/* Tells whether the fiber now waits for its parallel workers, which does not count as blocked. */
+void admit_set_delegating(struct task *task, bool is_delegating);
+/* Returns true if an operator that can spill should do so rather than take more_bytes. */
+bool admit_should_spill(struct task *task, uint64_t more_bytes);
+/* Returns by how much the statement can grow without waiting, or UINT64_MAX for no bound. */
+uint64_t admit_room_bytes(struct task *task);
+
+#endif

@@ -1,0 +1,124 @@
+#include "client/backup/backup_env.h"
+
+#include <libpq-fe.h>
+#include <poll.h>
+#include <stdio.h>
+#include <time.h>
+
+enum { SECOND_US = 1000000 };
+
+static volatile sig_atomic_t *stop_flag;
+
+static int fail_connection(const struct backup_link *l, struct err *err)
+{
+    const char *why = PQerrorMessage(l->conn);
+    /* libpq keeps no SQLSTATE of a refusal to connect. */
+    int code = strstr(why, "\" does not exist") ? ERR_UNDEFINED_OBJECT : ERR_CONNECTION_FAILURE;
+    return err_set(err, code, "%.*s", (int)strcspn(why, "\n"), why);
+}
+
+static int await_bytes(struct backup_link *l, struct err *err)
+{
+    struct pollfd socket = {.fd = PQsocket(l->conn), .events = POLLIN};
+    int ms = l->silence_ms_max;
+    if (socket.fd < 0 || poll(&socket, 1, ms ? ms : -1) != 0)
+        return PQconsumeInput(l->conn) ? 0 : fail_connection(l, err);
+    l->silence_ms_max = ms < INT32_MAX / 2 ? 2 * ms : ms;
+    return err_set(err, ERR_CONNECTION_FAILURE, "%s:%s has said nothing for %d s", PQhost(l->conn),
+                   PQport(l->conn), ms / 1000);
+}
+
+static int expect(struct backup_link *l, ExecStatusType status, struct err *err)
+{
+    while (PQisBusy(l->conn))
+        if (await_bytes(l, err))
+            return err->code;
+    PGresult *result = PQgetResult(l->conn);
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+    int rc = 0;
+    if (state)
+        rc = err_set(err, err_code_of_sqlstate(state), "%s",
+                     PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
+    else if (PQresultStatus(result) != status)
+        rc = fail_connection(l, err);
+    if (rc && hint)
+        err_hint(err, "%s", hint);
+    PQclear(result);
+    return rc;
+}
+
+int backup_world_call(struct backup_link *l, struct err *err)
+{
+    if (PQstatus(l->conn) != CONNECTION_OK || !PQsendQuery(l->conn, "CALL cairn_backup()"))
+        return fail_connection(l, err);
+    return 0;
+}
+
+int backup_world_send(struct backup_link *l, struct err *err)
+{
+    if (expect(l, PGRES_COPY_IN, err))
+        return err->code;
+    for (size_t at = 0, n; at < l->request.len; at += n) {
+        n = l->request.len - at < BUF_LONG ? l->request.len - at : BUF_LONG;
+        if (PQputCopyData(l->conn, (const char *)l->request.data + at, (int)n) != 1)
+            return fail_connection(l, err);
+    }
+    return PQputCopyEnd(l->conn, NULL) == 1 ? 0 : fail_connection(l, err);
+}
+
+int backup_world_receive(struct backup_link *l, struct err *err)
+{
+    char *data;
+    int n;
+    if (expect(l, PGRES_COPY_OUT, err))
+        return err->code;
+    while ((n = PQgetCopyData(l->conn, &data, true)) >= 0) {
+        if (!n && await_bytes(l, err))
+            return err->code;
+        buf_put(&l->answer, data, (size_t)n);
+        PQfreemem(data);
+    }
+    return n == -1 ? 0 : fail_connection(l, err);
+}
+
+int backup_world_finish(struct backup_link *l, struct err *err)
+{
+    return expect(l, PGRES_COMMAND_OK, err);
+}
+
+void backup_world_hang_up(struct backup_link *l)
+{
+    PQfinish(l->conn);
+    l->conn = NULL;
+}
+
+void backup_world_peer(const struct backup_link *l, char *out, size_t size)
+{
+    snprintf(out, size, "%s:%s", PQhost(l->conn), PQport(l->conn));
+}
+
+uint64_t backup_clock_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * SECOND_US + (uint64_t)now.tv_nsec / 1000;
+}
+
+void backup_sleep_us(uint64_t us)
+{
+    nanosleep(&(struct timespec){(time_t)(us / SECOND_US), (long)(us % SECOND_US) * 1000}, NULL);
+}
+
+static void note_signal(int number)
+{
+    *stop_flag = true;
+}
+
+void backup_catch_stop(volatile sig_atomic_t *flag)
+{
+    struct sigaction stop = {.sa_handler = note_signal, .sa_flags = SA_RESETHAND | SA_RESTART};
+    stop_flag = flag;
+    sigaction(SIGINT, &stop, NULL);
+    sigaction(SIGTERM, &stop, NULL);
+}

@@ -1,0 +1,208 @@
+#include "client/cairnctl/admin_command.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/backup/backup_env.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/cairnctl_json.h"
+#include "client/cairnctl/cairnctl_rebalance.h"
+#include "client/cairnctl/cairnctl_sql.h"
+
+enum { ANSWER_MAX = 40000, ASK_AGAIN_MS = 250, MISSES_MAX = 8 };
+
+/* The function's, or why there is none. */
+struct answer {
+    char text[ANSWER_MAX], hint[300], sqlstate[6];
+};
+
+uint64_t ctl_clock_ms(void)
+{
+    return backup_clock_us() / 1000;
+}
+
+void ctl_sleep_ms(uint32_t ms)
+{
+    nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000L}, NULL);
+}
+
+void ctl_print_error(const char *message, const char *hint, const char *sqlstate, bool json)
+{
+    fprintf(stderr, "cairnctl: %s\n%s%s", message, hint, *hint ? "\n" : "");
+    if (!json)
+        return;
+    printf("{\"error\":");
+    backup_text_print_json(message);
+    printf(",\"hint\":");
+    backup_text_print_json(hint);
+    printf(",\"sqlstate\":\"%s\"}\n", sqlstate);
+}
+
+static enum ctl_exit fail(struct answer *a, const char *sqlstate, const char *message)
+{
+    snprintf(a->text, sizeof a->text, "%.*s", (int)strcspn(message, "\n"), message);
+    snprintf(a->sqlstate, sizeof a->sqlstate, "%s", sqlstate);
+    a->hint[0] = 0;
+    bool is_refusal = strcmp(sqlstate, "55000") == 0 || strncmp(sqlstate, "42", 2) == 0;
+    return is_refusal ? CTL_REFUSED : CTL_UNAVAILABLE;
+}
+
+static enum ctl_exit call(PGconn *conn, const struct ctl_order *order, bool dry_run,
+                          struct answer *a)
+{
+    char sql[120], node[16] = "";
+    const char *last = order->only_looks ? "" : dry_run ? "true" : "false";
+    if (order->has_node)
+        snprintf(node, sizeof node, "%u, ", order->node);
+    snprintf(sql, sizeof sql, "SELECT pg_catalog.cairn_%s_%s(%s%s)", order->noun, order->verb, node,
+             last);
+    PGresult *result = PQstatus(conn) == CONNECTION_OK ? PQexec(conn, sql) : NULL;
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+    enum ctl_exit status;
+    if (PQresultStatus(result) == PGRES_TUPLES_OK) {
+        snprintf(a->text, sizeof a->text, "%s", PQgetvalue(result, 0, 0));
+        status = json_true(a->text, "done") ? CTL_DONE : CTL_NOT_YET;
+    } else if (state && strcmp(state, "42883") == 0) {
+        status = fail(a, state, "a node runs an older version of Cairn: upgrade it first");
+    } else if (state) {
+        status = fail(a, state, PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
+        snprintf(a->hint, sizeof a->hint, "%s", hint ? hint : "");
+    } else {
+        status = fail(a, "08006", PQerrorMessage(conn));
+    }
+    PQclear(result);
+    return status;
+}
+
+static bool is_answer(enum ctl_exit status)
+{
+    return status == CTL_DONE || status == CTL_NOT_YET;
+}
+
+/* A dry run first: from here an address like 127.0.0.1 may be that of another cluster. */
+static enum ctl_exit ask_node(const struct ctl_cluster *c, const struct ctl_node *node,
+                              const struct ctl_order *order, bool dry_run, struct answer *a)
+{
+    char id[sizeof c->id], why[200];
+    PGconn *conn = ctl_sql_connect(c, node, NULL);
+    enum ctl_exit status = call(conn, order, true, a);
+    if (is_answer(status) && strcmp(json_text(a->text, "cluster", id, sizeof id), c->id) != 0) {
+        snprintf(why, sizeof why, "%s is a node of another cluster from here", node->sql);
+        status = fail(a, "08006", why);
+    }
+    if (is_answer(status) && !dry_run && !order->only_looks)
+        status = call(conn, order, false, a);
+    PQfinish(conn);
+    return status;
+}
+
+static bool lacks_function(enum ctl_exit status, const struct answer *a)
+{
+    return status == CTL_REFUSED && strcmp(a->sqlstate, "42883") == 0;
+}
+
+/* The node it is about last: that one may be going. */
+static enum ctl_exit ask_any(const struct ctl_cluster *c, const struct ctl_order *order,
+                             bool dry_run, struct answer *a)
+{
+    enum ctl_exit status = fail(a, "08006", "no node is up");
+    for (int i = 0; i < 2 * c->n_nodes && (status == CTL_UNAVAILABLE || lacks_function(status, a));
+         i++) {
+        const struct ctl_node *node = &c->nodes[i % c->n_nodes];
+        if (node->alive && *node->sql && (node->id == order->node) == (i >= c->n_nodes))
+            status = ask_node(c, node, order, dry_run, a);
+    }
+    return status;
+}
+
+static void print_levels(const char *answer)
+{
+    const char *nodes = json_member(answer, "nodes");
+    printf("the cluster has level %u", (unsigned)json_number(answer, "level"));
+    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n)) {
+        printf("; node %u ", (unsigned)json_number(n, "id"));
+        if (json_true(n, "alive"))
+            printf("knows %u", (unsigned)json_number(n, "level"));
+        else
+            printf("is down");
+    }
+    printf("\n");
+}
+
+static void print_keys(const char *nodes)
+{
+    printf("node  key   files   plain   older  log\n");
+    for (const char *n = json_next(nodes, NULL); n; n = json_next(nodes, n)) {
+        printf("%4u  ", (unsigned)json_number(n, "id"));
+        if (!json_true(n, "on")) {
+            puts(json_true(n, "answered") ? "off" : "did not answer");
+            continue;
+        }
+        printf("%3u  %6u  %6u  %6u  %s%s%s\n", (unsigned)json_number(n, "key"),
+               (unsigned)json_number(n, "files"), (unsigned)json_number(n, "plain"),
+               (unsigned)json_number(n, "older"), json_true(n, "log_renewed") ? "renewed" : "older",
+               json_true(n, "rewriting") ? "  rewriting" : "",
+               json_number(n, "unread") ? "  has files that cannot be read" : "");
+    }
+}
+
+/* Each state once. */
+static void print_text(const struct ctl_order *order, const char *answer, char last[ANSWER_MAX])
+{
+    char text[ANSWER_MAX];
+    if (order->json || strcmp(json_text(answer, "text", text, sizeof text), last) == 0)
+        return;
+    if (order->only_looks && json_member(answer, "level"))
+        print_levels(answer);
+    if (order->only_looks && json_member(answer, "encryption"))
+        print_keys(json_member(answer, "encryption"));
+    if (json_member(answer, "data_groups"))
+        ctl_rebalance_print(answer);
+    printf("%s%s\n", order->dry_run && json_true(answer, "changed") ? "dry run: " : "", text);
+    fflush(stdout);
+    memcpy(last, text, ANSWER_MAX);
+}
+
+/* By dry runs, so that it does not order again what somebody has taken back. */
+static enum ctl_exit wait_until_done(const struct ctl_cluster *c, const struct ctl_order *order,
+                                     struct answer *a, char last[ANSWER_MAX])
+{
+    enum ctl_exit status = CTL_NOT_YET;
+    for (int misses = 0; misses < MISSES_MAX && ctl_clock_ms() < order->until_ms;) {
+        ctl_sleep_ms(ASK_AGAIN_MS);
+        status = ask_any(c, order, true, a);
+        if (is_answer(status) && json_true(a->text, "changed")) {
+            char why[80];
+            snprintf(why, sizeof why, "node %u was recommissioned or restarted meanwhile",
+                     order->node);
+            return fail(a, "55000", order->has_node ? why : "the order was taken back meanwhile");
+        }
+        if (is_answer(status))
+            print_text(order, a->text, last);
+        if (status == CTL_DONE || status == CTL_REFUSED)
+            return status;
+        misses = status == CTL_UNAVAILABLE ? misses + 1 : 0;
+    }
+    return status;
+}
+
+enum ctl_exit ctl_order_give(const struct ctl_cluster *c, const struct ctl_order *order)
+{
+    struct answer a;
+    char last[ANSWER_MAX] = "";
+    enum ctl_exit status = ask_any(c, order, order->dry_run, &a);
+    if (is_answer(status))
+        print_text(order, a.text, last);
+    if (status == CTL_NOT_YET && order->dry_run && !order->only_looks)
+        status = CTL_DONE;
+    if (status == CTL_NOT_YET && order->wait)
+        status = wait_until_done(c, order, &a, last);
+    if (!is_answer(status))
+        ctl_print_error(a.text, a.hint, a.sqlstate, order->json);
+    else if (order->json)
+        puts(a.text);
+    return status;
+}

@@ -1,0 +1,186 @@
+#include "client/cairnctl/cairnctl_advise.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/cairnctl_cost.h"
+#include "client/cairnsql/cairnsql_split.h"
+
+enum { RUNS = 3 };
+
+struct helped {
+    struct helped *next;
+    const char *sql;
+};
+
+struct advised {
+    struct advised *next;
+    const char *create;
+    struct helped *statements;
+    unsigned n_statements;
+    double predicted_ms[2], measured_ms[2]; /* without it, with it */
+};
+
+struct advisor {
+    PGconn *conn;
+    bool json;
+    enum ctl_exit status;
+    struct arena arena;
+    struct advised *indexes;
+};
+
+/* One statement, whatever the text holds. NULL: this or an earlier one has failed. */
+static PGresult *ask(struct advisor *a, const char *head, const char *sql)
+{
+    if (a->status != CTL_DONE)
+        return NULL;
+    PGresult *r = PQexecParams(a->conn, arena_printf(&a->arena, "%s%s", head, sql), 0, NULL, NULL,
+                               NULL, NULL, 0);
+    if (PQresultStatus(r) == PGRES_TUPLES_OK || PQresultStatus(r) == PGRES_COMMAND_OK)
+        return r;
+    a->status = ctl_report_failure(a->conn, r, a->json);
+    PQclear(r);
+    return NULL;
+}
+
+static void note_advice(struct advisor *a, const char *sql, const char *line)
+{
+    const char *create = strstr(line, "CREATE INDEX"), *arrow = strstr(line, "-> ");
+    struct advised **at = &a->indexes;
+    if (strncmp(line, "Advice: ", 8) != 0 || !create || !arrow)
+        return;
+    while (*at && strcmp((*at)->create, create) != 0)
+        at = &(*at)->next;
+    if (!*at) {
+        *at = arena_new(&a->arena, struct advised);
+        (*at)->create = arena_strdup(&a->arena, create);
+    }
+    struct advised *x = *at;
+    x->predicted_ms[0] += strtod(line + 8, NULL);
+    x->predicted_ms[1] += strtod(arrow + 2, NULL);
+    x->statements =
+        arena_memdup(&a->arena, &(struct helped){x->statements, sql}, sizeof *x->statements);
+    x->n_statements++;
+}
+
+static void advise(struct advisor *a, struct buf *text)
+{
+    const char *sql = arena_strdup(&a->arena, buf_text(text));
+    PGresult *r = *sql && *sql != ';' ? ask(a, "EXPLAIN (ADVISE) ", sql) : NULL;
+    for (int i = 0; i < PQntuples(r); i++)
+        note_advice(a, sql, PQgetvalue(r, i, 0));
+    PQclear(r);
+    buf_reset(text);
+}
+
+/* Statements end where they do in the shell. A backslash is left to the server to refuse. */
+static void read_statements(struct advisor *a)
+{
+    const struct cairnsql_vars no_vars = {0};
+    struct cairnsql_split split = {0};
+    struct buf text = {0};
+    char *line = NULL;
+    size_t room = 0;
+    while (a->status == CTL_DONE && getline(&line, &room, stdin) >= 0) {
+        for (size_t at = 0; line[at];) {
+            enum cairnsql_split_end end = cairnsql_split_line(&split, &no_vars, line, &at, &text);
+            if (end == SPLIT_BACKSLASH)
+                buf_put_u8(&text, '\\');
+            if (end == SPLIT_SEMICOLON) {
+                advise(a, &text);
+                cairnsql_split_reset(&split);
+            }
+        }
+    }
+    advise(a, &text);
+    free(line);
+    buf_done(&text);
+}
+
+/* What a statement writes is taken back after each run. */
+static double measure_ms(struct advisor *a, const struct advised *x)
+{
+    double sum = 0;
+    for (const struct helped *h = x->statements; h; h = h->next) {
+        double least = 0;
+        for (int run = 0; run < RUNS; run++) {
+            PGresult *r = ask(a, "EXPLAIN (ANALYZE) ", h->sql);
+            const char *time = r ? strchr(PQgetvalue(r, PQntuples(r) - 1, 0), ':') : NULL;
+            double ms = time ? strtod(time + 1, NULL) : 0;
+            least = run == 0 || ms < least ? ms : least;
+            PQclear(r);
+            PQclear(ask(a, "ROLLBACK TO trial", ""));
+        }
+        sum += least;
+    }
+    return sum;
+}
+
+static void try_index(struct advisor *a, struct advised *x)
+{
+    for (int with = 0; with < 2; with++) {
+        PQclear(ask(a, with ? x->create : "BEGIN", ""));
+        PQclear(ask(a, "SAVEPOINT trial", ""));
+        x->measured_ms[with] = measure_ms(a, x);
+    }
+    PQclear(ask(a, "ROLLBACK", ""));
+}
+
+static struct advised *take_best(struct advisor *a)
+{
+    struct advised **best = &a->indexes;
+    for (struct advised **at = best; *at; at = &(*at)->next)
+        if ((*at)->predicted_ms[0] - (*at)->predicted_ms[1] >
+            (*best)->predicted_ms[0] - (*best)->predicted_ms[1])
+            best = at;
+    struct advised *x = *best;
+    *best = x->next;
+    return x;
+}
+
+static void print_index(const struct advised *x, bool tried, bool json)
+{
+    if (json) {
+        printf("{\"index\":");
+        backup_text_print_json(x->create);
+    } else {
+        printf("%s;", x->create);
+    }
+    printf(json ? ",\"statements\":%u,\"predicted_ms\":[%.3f,%.3f]"
+                : " -- statements: %u, predicted: %.3f -> %.3f ms",
+           x->n_statements, x->predicted_ms[0], x->predicted_ms[1]);
+    if (tried)
+        printf(json ? ",\"measured_ms\":[%.3f,%.3f]" : ", measured: %.3f -> %.3f ms",
+               x->measured_ms[0], x->measured_ms[1]);
+    printf(json ? "}" : "\n");
+}
+
+enum ctl_exit ctl_index_advise(const struct ctl_cluster *c, const struct ctl_order *order)
+{
+    bool tries = strcmp(order->verb, "try") == 0 && !order->dry_run;
+    struct advisor a = {.json = order->json};
+    uint32_t node = 0;
+    for (int i = c->n_nodes; i-- > 0;)
+        node = c->nodes[i].alive && *c->nodes[i].sql ? c->nodes[i].id : node;
+    a.status = ctl_connect_node(c, node, order->json, &a.conn);
+    arena_init(&a.arena, NULL);
+    read_statements(&a);
+    for (struct advised *x = a.indexes; tries && x; x = x->next)
+        try_index(&a, x);
+    if (a.status == CTL_DONE) {
+        printf("%s", a.json ? "[" : a.indexes ? "" : "-- no new index would help\n");
+        while (a.indexes) {
+            print_index(take_best(&a), tries, a.json);
+            printf("%s", a.json && a.indexes ? "," : "");
+        }
+        printf("%s", a.json ? "]\n" : "");
+    }
+    arena_done(&a.arena);
+    PQfinish(a.conn);
+    return a.status;
+}

@@ -1,0 +1,131 @@
+#include "client/cairnctl/cairnctl_ask.h"
+
+#include <curl/curl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+enum { PATIENCE_S = 3, ORDER_PATIENCE_S = 40, NEEDS_ROLE = 401, NEEDS_TLS = 426 };
+
+const char *ctl_ask_urls(const char *given)
+{
+    const char *env = getenv("CAIRN_URL");
+    return given ? given : env && *env ? env : "http://127.0.0.1:7480";
+}
+
+/* What libpq would take: the variable, or else the file in ~/.postgresql. NULL: neither. */
+static const char *find_file(const char *variable, const char *name, char path[512])
+{
+    const char *given = getenv(variable), *home = getenv("HOME");
+    if (given && *given)
+        return given;
+    snprintf(path, 512, "%s/.postgresql/%s", home ? home : "", name);
+    return access(path, R_OK) == 0 ? path : NULL;
+}
+
+static void set_credentials(CURL *curl)
+{
+    char path[512];
+    const char *user = getenv("PGUSER"), *password = getenv("PGPASSWORD");
+    const char *authority = find_file("PGSSLROOTCERT", "root.crt", path);
+    if (authority) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    }
+    curl_easy_setopt(curl, CURLOPT_SSLCERT, find_file("PGSSLCERT", "postgresql.crt", path));
+    curl_easy_setopt(curl, CURLOPT_SSLKEY, find_file("PGSSLKEY", "postgresql.key", path));
+    if (!password)
+        return;
+    curl_easy_setopt(curl, CURLOPT_USERNAME, user && *user ? user : "cairn");
+    curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
+}
+
+/* Whoever sits in between could play an insecure node, and be given the password at "its" SQL port.
+ */
+static bool must_verify(void)
+{
+    const char *mode = getenv("PGSSLMODE"), *authority = getenv("PGSSLROOTCERT");
+    return (mode && strncmp(mode, "verify-", 7) == 0) ||
+           (authority && *authority && (getenv("PGPASSWORD") || getenv("PGSSLCERT")));
+}
+
+static size_t take_body(char *data, size_t size, size_t n, void *in)
+{
+    buf_put(in, data, size * n);
+    return size * n;
+}
+
+static void explain(CURL *curl, CURLcode code, const char *text, char why[CTL_WHY_BYTES])
+{
+    long system_error = 0;
+    curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &system_error);
+    if (code == CURLE_PEER_FAILED_VERIFICATION)
+        snprintf(why, CTL_WHY_BYTES, "%.120s (PGSSLROOTCERT names the cluster's ca.crt)", text);
+    else
+        snprintf(why, CTL_WHY_BYTES, "%.190s",
+                 code == CURLE_OPERATION_TIMEDOUT                ? "no answer in time"
+                 : code == CURLE_COULDNT_CONNECT && system_error ? strerror((int)system_error)
+                 : code == CURLE_URL_MALFORMAT ? "not an address like http://host:port"
+                 : code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_GOT_NOTHING
+                     ? "the answer is not one of a Cairn node's"
+                     : text);
+}
+
+/* A password goes over TLS alone, and past no proxy. */
+static void send_request(const char *host, struct ctl_question *q, struct buf *in)
+{
+    char url[600], text[CURL_ERROR_SIZE] = "";
+    CURL *curl = curl_easy_init();
+    struct curl_slist *headers = curl_slist_append(NULL, "X-Cairn: cairnctl");
+    snprintf(url, sizeof url, "%s://%.*s%s", q->has_tls ? "https" : "http", (int)strcspn(host, "/"),
+             host, q->path);
+    buf_reset(in);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, in);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)PATIENCE_S);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)(q->is_order ? ORDER_PATIENCE_S : PATIENCE_S));
+    if (q->is_order)
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, "");
+    if (q->has_tls)
+        set_credentials(curl);
+    CURLcode code = curl_easy_perform(curl);
+    q->status = 0;
+    if (code == CURLE_OK)
+        curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &q->status);
+    else
+        explain(curl, code, text, q->why);
+    curl_easy_cleanup(curl);
+    curl_slist_free_all(headers);
+}
+
+const char *ctl_ask(const char *address, struct ctl_question *q, struct buf *in)
+{
+    const char *scheme_end = strstr(address, "://"), *host = scheme_end ? scheme_end + 3 : address;
+    bool is_https = strncasecmp(address, "https://", 8) == 0;
+    q->has_tls = is_https || (!q->stays_plain && (q->has_tls || must_verify()));
+    q->status = 0;
+    snprintf(q->why, sizeof q->why, "not an address like http://host:port");
+    if (!memchr(host, ':', strcspn(host, "/")) || memchr(host, '@', strcspn(host, "/")) ||
+        (scheme_end && !is_https && strncasecmp(address, "http://", 7) != 0))
+        return NULL;
+    send_request(host, q, in);
+    q->is_guarded = q->status == NEEDS_ROLE || q->status == NEEDS_TLS;
+    if (q->is_guarded && !q->has_tls && !q->stays_plain) {
+        q->has_tls = true;
+        send_request(host, q, in);
+    }
+    if (q->status == 200)
+        return buf_text(in);
+    if (q->status == NEEDS_ROLE || q->status == 403 || q->status == 409 || q->status == 503)
+        snprintf(q->why, sizeof q->why, "%.*s%s", (int)strcspn(buf_text(in), "\n"), buf_text(in),
+                 q->status == NEEDS_ROLE ? " (PGUSER, PGPASSWORD)" : "");
+    else if (q->status)
+        snprintf(q->why, sizeof q->why, "the answer is not one of a Cairn node's");
+    return NULL;
+}

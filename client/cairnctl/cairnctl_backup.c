@@ -1,0 +1,395 @@
+#include "client/cairnctl/cairnctl_backup.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/config/flag.h"
+#include "base/os/env_uv_key.h"
+#include "client/backup/backup.h"
+#include "client/backup/backup_encrypted.h"
+#include "client/backup/backup_env.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/admin_command.h"
+#include "client/cairnctl/cairnctl_ask.h"
+#include "client/cairnctl/cairnctl_exit.h"
+#include "client/cairnctl/cairnctl_sql.h"
+#include "client/s3/s3.h"
+
+static const char usage[] =
+    "These commands back up a running cluster through any node, and restore it.\n"
+    "DIR is a directory on this machine, or s3://BUCKET/PREFIX.\n"
+    "\n"
+    "  cairnctl backup create DIR    Back up all databases. Later runs add only the changes.\n"
+    "  cairnctl backup archive DIR   Do the same, then archive all changes until stopped.\n"
+    "      --every SECONDS           The interval between two archive files. Default: 5\n"
+    "      --pace PERCENT            The share of time spent reading whole tables. Default: 10\n"
+    "  cairnctl backup ls DIR        List the points in time that can be restored.\n"
+    "  cairnctl backup verify DIR    Read and check every byte. This needs no cluster.\n"
+    "  cairnctl restore DIR          Restore everything into a new, empty cluster.\n"
+    "      --as-of TIME              Restore this point in time instead of the latest.\n"
+    "      --table [SCHEMA.]NAME     Restore only this table, into any cluster. Spell the name\n"
+    "                                as \\dt shows it.\n"
+    "      --as [SCHEMA.]NAME        Give the restored table another name.\n"
+    "\n"
+    "Options\n"
+    "  --url ADDRESS[,ADDRESS...]    The HTTP addresses of nodes. Default: $CAIRN_URL, or else\n"
+    "                                http://127.0.0.1:7480. The role is $PGUSER, or else cairn.\n"
+    "  --database NAME               The database for the connection and for --table.\n"
+    "                                Default: $PGDATABASE, or else cairn\n"
+    "  --key KEY                     The backup's encryption key: file:PATH or command:LINE.\n"
+    "  --endpoint URL                The object store's address. Default: $AWS_ENDPOINT_URL\n"
+    "  --region NAME                 Its region. Default: $AWS_REGION, or else us-east-1.\n"
+    "                                Credentials come from $AWS_* or ~/.aws/credentials.\n"
+    "  --addressing path|virtual     Name the bucket in the path (the default) or in the host.\n"
+    "  --part-size MB                Upload all parts with this size, 5 to 5120. A file can have\n"
+    "                                10,000 parts. Default: 8 MB, and larger ones beyond 40 GB\n"
+    "  --wait                        Wait for another writer to finish instead of failing.\n"
+    "  --timeout SECONDS             Stop waiting after this time.\n"
+    "  --dry-run                     Report what would be done or refused, and change nothing.\n"
+    "  --json                        Print the result or the error as one line of JSON.\n"
+    "\n"
+    "Exit status\n"
+    "  0 done, 1 no node answered, 2 invalid arguments, 5 refused or corrupt,\n"
+    "  6 not finished: run the command again\n"
+    "\n"
+    "Example: get back rows that were deleted by mistake at 14:31:08\n"
+    "  cairnctl restore DIR --as-of '2026-12-19 14:31:07+01' --table orders --as orders_before\n";
+
+enum { CREATE = 1, ARCHIVE = 2, LOOK = 4, RESTORE = 8, WRITES = CREATE | ARCHIVE, ANY = 15 };
+
+static const struct verb {
+    const char *name;
+    int kind;
+    int (*run)(struct backup_job *job, struct err *err);
+} verbs[] = {
+    {"create", CREATE, backup_create},
+    {"archive", ARCHIVE, backup_archive},
+    {"ls", LOOK, backup_list},
+    {"verify", LOOK, backup_verify},
+    {"restore", RESTORE, backup_restore},
+};
+
+/* Those before JSON take a value. */
+enum option {
+    URL,
+    DATABASE,
+    EVERY,
+    PACE,
+    AS_OF,
+    TABLE,
+    AS,
+    ENDPOINT,
+    REGION,
+    ADDRESSING,
+    PART_SIZE,
+    KEY,
+    TIMEOUT,
+    JSON,
+    DRY_RUN,
+    WAIT,
+    HELP,
+    H,
+    OPTION_COUNT
+};
+static const struct {
+    const char *name;
+    int verbs;
+} options[OPTION_COUNT] = {
+    [URL] = {"--url", ANY},
+    [DATABASE] = {"--database", WRITES | RESTORE},
+    [EVERY] = {"--every", ARCHIVE},
+    [PACE] = {"--pace", WRITES},
+    [AS_OF] = {"--as-of", RESTORE},
+    [TABLE] = {"--table", RESTORE},
+    [AS] = {"--as", RESTORE},
+    [ENDPOINT] = {"--endpoint", ANY},
+    [REGION] = {"--region", ANY},
+    [KEY] = {"--key", ANY},
+    [TIMEOUT] = {"--timeout", ANY},
+    [WAIT] = {"--wait", ANY},
+    [JSON] = {"--json", ANY},
+    [DRY_RUN] = {"--dry-run", ANY},
+    [HELP] = {"--help", ANY},
+    [H] = {"-h", ANY},
+    [ADDRESSING] = {"--addressing", ANY},
+    [PART_SIZE] = {"--part-size", WRITES},
+};
+
+struct line {
+    const char *words[4], *values[OPTION_COUNT];
+    int n_words;
+    bool is_replaced[OPTION_COUNT]; /* The option was given with two different values. */
+    const char *wrong;              /* an option that is unknown or lacks its value */
+};
+
+static struct line read_line(int argc, char **argv)
+{
+    struct line line = {0};
+    for (int i = 1; i < argc; i++) {
+        const char *arg = argv[i];
+        size_t len = strcspn(arg, "="), o = 0;
+        if (*arg != '-') {
+            if (line.n_words < 4)
+                line.words[line.n_words++] = arg;
+            continue;
+        }
+        while (o < OPTION_COUNT &&
+               (strncmp(arg, options[o].name, len) != 0 || options[o].name[len]))
+            o++;
+        if (o == OPTION_COUNT || (o < JSON ? !arg[len] && i + 1 == argc : arg[len] != 0)) {
+            line.wrong = arg;
+            continue;
+        }
+        const char *value = o >= JSON ? arg : arg[len] ? arg + len + 1 : argv[++i];
+        line.is_replaced[o] |= line.values[o] && strcmp(line.values[o], value) != 0;
+        line.values[o] = value;
+    }
+    return line;
+}
+
+bool ctl_backup_is_meant(int argc, char **argv)
+{
+    const char *first = read_line(argc, argv).words[0];
+    return first && (strcmp(first, "backup") == 0 || strcmp(first, "restore") == 0);
+}
+
+static int complain(const char *what, const char *of)
+{
+    fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl backup --help\".\n", what, of);
+    return CTL_WRONG_ARGUMENTS;
+}
+
+static bool read_number(const char *text, double min, double max, double *out)
+{
+    char *end;
+    *out = strtod(text, &end);
+    return !*end && *out >= min && *out <= max;
+}
+
+static bool read_name(const char *text, const char *schema, struct backup_name *out)
+{
+    const char *dot = strchr(text, '.'), *table = dot ? dot + 1 : text;
+    size_t schema_len = dot ? (size_t)(dot - text) : strlen(schema), table_len = strlen(table);
+    if (!schema_len || schema_len >= sizeof out->schema || !table_len ||
+        table_len >= sizeof out->table)
+        return false;
+    memcpy(out->schema, dot ? text : schema, schema_len);
+    memcpy(out->table, table, table_len);
+    return true;
+}
+
+static int read_values(const char *const *values, const struct verb *verb, struct backup_job *job)
+{
+    double pace = 10, every = 5, part_mb = 0, timeout = values[WAIT] ? 1e9 : 0;
+    const char *as = values[AS] ? values[AS] : values[TABLE];
+    for (int o = 0; o < OPTION_COUNT; o++)
+        if (values[o] && !(options[o].verbs & verb->kind))
+            return complain("this command does not take", options[o].name);
+    if (values[PACE] && !read_number(values[PACE], 1, 100, &pace))
+        return complain("--pace takes 1 to 100, not", values[PACE]);
+    if (values[EVERY] && !read_number(values[EVERY], 0.01, 3600, &every))
+        return complain("--every takes 0.01 to 3600 seconds, not", values[EVERY]);
+    if (values[PART_SIZE] && (!read_number(values[PART_SIZE], 5, 5120, &part_mb) ||
+                              values[PART_SIZE][strspn(values[PART_SIZE], "0123456789")]))
+        return complain("--part-size takes 5 to 5120 megabytes, not", values[PART_SIZE]);
+    if (values[ADDRESSING] && strcmp(values[ADDRESSING], "path") != 0 &&
+        strcmp(values[ADDRESSING], "virtual") != 0)
+        return complain("--addressing takes path or virtual, not", values[ADDRESSING]);
+    if (values[AS_OF] && !(job->as_of = backup_text_parse_moment(values[AS_OF])))
+        return complain("--as-of takes date, time and zone, as '2026-12-19 14:31:07.811+01', not",
+                        values[AS_OF]);
+    if (values[TABLE] && !read_name(values[TABLE], "public", &job->table))
+        return complain("--table takes NAME or SCHEMA.NAME, not", values[TABLE]);
+    if (as && (!values[TABLE] || !read_name(as, job->table.schema, &job->as)))
+        return complain("--as goes with --table, and takes NAME or SCHEMA.NAME:", as);
+    if (values[TIMEOUT] && !(values[WAIT] && read_number(values[TIMEOUT], 0, 1e9, &timeout)))
+        return complain("--timeout goes with --wait, and takes seconds:", values[TIMEOUT]);
+    job->lock_wait_us = (uint64_t)(timeout * 1e6);
+    job->pace_percent = (uint32_t)pace;
+    job->every_us = (uint64_t)(every * 1e6);
+    job->json = values[JSON];
+    job->dry_run = values[DRY_RUN];
+    return 0;
+}
+
+/* ---- the cluster ---- */
+
+struct contacts {
+    struct ctl_cluster cluster;
+    const struct ctl_node *nodes[CTL_NODES_MAX]; /* those that have told their SQL address */
+    const char *database;
+};
+
+static struct pg_conn *connect_node(const void *ctx, size_t at)
+{
+    const struct contacts *c = ctx;
+    return ctl_sql_connect(&c->cluster, c->nodes[at], c->database);
+}
+
+/* The node that has answered comes first. */
+static void list_nodes(struct contacts *c, struct backup_link *link)
+{
+    *link = (struct backup_link){.cluster = c->cluster.id, .connect = connect_node, .ctx = c};
+    for (int i = 0; i < c->cluster.n_nodes; i++) {
+        const struct ctl_node *node = &c->cluster.nodes[i];
+        if (node->id == c->cluster.first)
+            link->turn = link->n_nodes;
+        if (*node->sql)
+            c->nodes[link->n_nodes++] = node;
+    }
+}
+
+static int connect_cluster(const char *const *values, struct arena *arena, struct backup_link *link,
+                           struct err *err)
+{
+    struct contacts *c = arena_new(arena, struct contacts);
+    const char *at = ctl_ask_urls(values[URL]);
+    struct ctl_question q = {.path = "/status", .why = "no address"};
+    c->database = values[DATABASE];
+    for (; *at && !link->cluster; at += strcspn(at, ","), at += *at == ',') {
+        struct buf in = {0};
+        snprintf(c->cluster.url, sizeof c->cluster.url, "%.*s", (int)strcspn(at, ","), at);
+        const char *status = ctl_ask(c->cluster.url, &q, &in);
+        c->cluster.has_tls = q.has_tls;
+        if (status && cluster_learn(&c->cluster, status))
+            list_nodes(c, link);
+        else if (status)
+            snprintf(q.why, sizeof q.why, "it has not joined its cluster yet");
+        buf_done(&in);
+    }
+    if (link->cluster)
+        return backup_link_connect(link, err);
+    err_set(err, ERR_CONNECTION_FAILURE, "no node answered (%s: %s)", c->cluster.url, q.why);
+    return err_hint(err, "Name the http address of one that runs with --url http://HOST:PORT.");
+}
+
+/* ---- running ---- */
+
+static bool is_bucket(const char *place)
+{
+    return strncmp(place, "s3://", 5) == 0;
+}
+
+static int open_store(const char *place, const char *const *values, struct backup_store **out,
+                      struct err *err)
+{
+    struct s3_config config = {
+        .endpoint = values[ENDPOINT],
+        .region = values[REGION],
+        .is_virtual_host = values[ADDRESSING] && strcmp(values[ADDRESSING], "virtual") == 0,
+        .part_bytes = values[PART_SIZE] ? (size_t)strtoul(values[PART_SIZE], NULL, 10) << 20 : 0};
+    if (is_bucket(place))
+        return backup_bucket_open(place, &config, out, err);
+    if (strstr(place, "://")) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "places like %.200s are not supported", place);
+        err_hint(err, "Most object stores speak S3 too: s3://BUCKET/PREFIX --endpoint URL.");
+        return ERR_FEATURE_NOT_SUPPORTED;
+    }
+    *out = backup_dir_open(place);
+    return 0;
+}
+
+static int lock_store(struct backup_store *store, uint64_t wait_us, struct err *err)
+{
+    enum { TRY_AGAIN_MS = 500 };
+    uint64_t until_us = backup_clock_us() + wait_us, shown_us = 0;
+    int rc;
+    while ((rc = store->ops->lock(store, err)) == ERR_OBJECT_IN_USE &&
+           backup_clock_us() < until_us) {
+        backup_progress(&shown_us, "waiting: %s", err->message);
+        err_clear(err);
+        ctl_sleep_ms(TRY_AGAIN_MS);
+    }
+    return rc;
+}
+
+static int run(const struct verb *verb, const char *dir, const char *const *values,
+               struct backup_job *job, struct err *err)
+{
+    struct backup_chain *chain = &job->chain;
+    struct backup_store *store;
+    struct operator_keys keys;
+    if ((values[KEY] && key_source_read(values[KEY], &keys, err)) ||
+        open_store(dir, values, &store, err))
+        return err->code;
+    if (values[KEY])
+        store = backup_sealed_open(store, &keys);
+    seal_wipe(&keys, sizeof keys);
+    if (verb->kind & WRITES && !job->dry_run && lock_store(store, job->lock_wait_us, err)) {
+        store->ops->close(store);
+        return err->code;
+    }
+    int rc = backup_chain_open(chain, store, err);
+    if (!rc && !chain->n_files && !(verb->kind & WRITES)) {
+        *err = chain->broken;
+        rc = err->code ? err->code : err_set(err, ERR_IO_ERROR, "there is no backup in %s", dir);
+    }
+    if (!rc && verb->kind != LOOK)
+        rc = connect_cluster(values, &chain->arena, &job->link, err);
+    if (!rc)
+        rc = verb->run(job, err);
+    backup_link_done(&job->link);
+    backup_chain_close(chain);
+    return rc;
+}
+
+static int report_error(struct err *err, bool json)
+{
+    bool may_retry = backup_link_may_retry(err->code) || err->code == ERR_SNAPSHOT_TOO_OLD ||
+                     err->code == ERR_STATEMENT_COMPLETION_UNKNOWN;
+    const char *names[] = {"error", "detail", "hint"};
+    const char *texts[] = {err->message, err->detail, err->hint};
+    int status = err->code == ERR_CONNECTION_FAILURE ? CTL_NO_ANSWER
+                 : may_retry                         ? CTL_NOT_YET
+                                                     : CTL_REFUSED;
+    if (status == CTL_NOT_YET && !*err->hint)
+        err_hint(err, "Run the command again once \"cairnctl status\" says that all is served.");
+    backup_progress_clear();
+    fflush(stdout);
+    for (int i = 0; i < 3; i++)
+        if (*texts[i])
+            fprintf(stderr, "%s%s\n", i ? "" : "cairnctl: ", texts[i]);
+    for (int i = 0; json && i < 3; i++) {
+        printf("%c\"%s\":", i ? ',' : '{', names[i]);
+        backup_text_print_json(texts[i]);
+    }
+    if (json)
+        printf(",\"sqlstate\":\"%s\"}\n", err_sqlstate(err->code));
+    return status;
+}
+
+int ctl_backup_main(int argc, char **argv)
+{
+    struct line line = read_line(argc, argv);
+    const char **words = line.words + (line.words[0] && strcmp(line.words[0], "backup") == 0);
+    const struct verb *verb = NULL;
+    struct backup_job job = {0};
+    struct err err = {0};
+    bool wants_help = line.values[HELP] || line.values[H];
+    if (wants_help || !words[0]) {
+        fputs(usage, wants_help ? stdout : stderr);
+        return wants_help ? 0 : CTL_WRONG_ARGUMENTS;
+    }
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        verb = strcmp(verbs[i].name, words[0]) == 0 ? &verbs[i] : verb;
+    if (!verb)
+        return complain("unknown command", words[0]);
+    if (line.wrong)
+        return complain("unknown option, or one without its value:", line.wrong);
+    if (!words[1] || !*words[1])
+        return complain("a directory is missing after", words[0]);
+    if (words[2])
+        return complain("one argument too many:", words[2]);
+    if ((line.values[ENDPOINT] || line.values[REGION]) && !is_bucket(words[1]))
+        return complain("--endpoint and --region are for s3://BUCKET, not for", words[1]);
+    for (int o = 0; o < OPTION_COUNT; o++)
+        if (line.is_replaced[o])
+            flag_warn_repeated("cairnctl", options[o].name);
+    if ((line.values[ADDRESSING] || line.values[PART_SIZE]) && !is_bucket(words[1]))
+        return complain("--addressing and --part-size are for s3://BUCKET, not for", words[1]);
+    if (read_values(line.values, verb, &job))
+        return CTL_WRONG_ARGUMENTS;
+    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, as on a full disk */
+    return run(verb, words[1], line.values, &job, &err) ? report_error(&err, job.json) : 0;
+}

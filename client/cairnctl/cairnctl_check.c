@@ -1,0 +1,465 @@
+#include "client/cairnctl/cairnctl_check.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/config/flag.h"
+#include "base/mem.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/cairnctl_ask.h"
+#include "client/cairnctl/cairnctl_cost.h"
+#include "client/cairnctl/cairnctl_json.h"
+#include "client/cairnctl/cairnctl_sql.h"
+
+static const char usage[] =
+    "cairnctl check verifies the data of a running cluster. It changes nothing, and writers do\n"
+    "not wait for it. For each finding it prints the SQL that repairs it.\n"
+    "\n"
+    "  cairnctl check                 all tables and types of all databases\n"
+    "  cairnctl check TABLE...        these tables, with their indexes and partitions. Names are\n"
+    "                                 written as in SQL: orders, shop.orders, '\"Orders\"'\n"
+    "\n"
+    "  --database NAME                only this database. With TABLE, the default is $PGDATABASE,\n"
+    "                                 else cairn\n"
+    "  --url ADDRESS[,ADDRESS...]     http address of any node. Default: $CAIRN_URL, else\n"
+    "                                 http://127.0.0.1:7480\n"
+    "  --json                         the result or the error as one line of JSON\n"
+    "  --plain                        one line for each finding, with tabs between its kind,\n"
+    "                                 database, table, object and repair command\n"
+    "  --quiet                        no progress on the standard error\n"
+    "\n"
+    "The role is $PGUSER, else cairn. A superuser checks everything, other roles what they own.\n"
+    "\n"
+    "Kinds of findings\n"
+    "  index                          an index lacks entries of rows, or has entries of no row\n"
+    "  unique, exclusion, check,      rows violate such a constraint. The repair DELETES them, so\n"
+    "  foreign_key, not_null          look at them first: you may prefer to correct them\n"
+    "  partition                      rows are stored in the wrong partition\n"
+    "  collation                      an index or collation is from another version of ICU\n"
+    "  range_type, cast               an earlier version copied it wrongly from a template\n"
+    "  array                          an earlier version stored it with the wrong element type\n"
+    "  replica                        one node's replica of a tablet differs from the others\n"
+    "\n"
+    "Exit status\n"
+    "  0 nothing found   1 no node answered   2 wrong arguments   3 findings\n"
+    "  4 the node is unavailable   5 refused   6 nothing found, but something was skipped\n"
+    "\n"
+    "Examples\n"
+    "  cairnctl check --url http://127.0.0.1:7632       the cluster of `cairnd demo`\n"
+    "  cairnctl check orders --database shop\n"
+    "  psql -c \"SELECT cairn_check('orders')\"           the same in SQL\n";
+
+enum { TABLES, ROWS, INDEXES, CONSTRAINTS, TABLETS, COUNTER_COUNT };
+static const char *const counter_names[] = {"tables", "rows", "indexes", "constraints", "tablets"};
+
+struct checking {
+    const char *url, *database;
+    bool json, plain, quiet, help;
+    const char **tables;
+    int table_count;
+
+    struct ctl_cluster cluster;
+    const struct ctl_node *node;
+    PGconn *conn;
+    uint64_t counters[COUNTER_COUNT];
+    uint64_t finding_count, skipped_count;
+    struct buf findings, skipped; /* for --json: the elements of its arrays */
+    uint64_t shown_us;
+};
+
+/* ---- output ---- */
+
+static size_t control_length(const char *at)
+{
+    const unsigned char *p = (const unsigned char *)at;
+    return *p < 0x20 || *p == 0x7f ? 1 : *p == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0 ? 2 : 0;
+}
+
+/* Names are chosen by the owners of tables, so none may send control characters to a terminal. */
+static void make_printable(char *text)
+{
+    for (; *text; text++)
+        memset(text, '?', control_length(text));
+}
+
+/* Returns the end of the JSON string or flat object that begins at `at`. *has_control tells whether
+ * a control character occurs in it. */
+static const char *find_end(const char *at, bool *has_control)
+{
+    bool is_object = *at == '{', in_string = !is_object;
+    for (at++; *at && (in_string ? is_object || *at != '"' : *at != '}'); at++) {
+        *has_control |= control_length(at) || (*at == '\\' && !strchr("\"\\/", at[1]));
+        in_string ^= *at == '"';
+        at += *at == '\\' && at[1];
+    }
+    return at + (*at != 0);
+}
+
+static void print_member(const char *before, const char *entry, const char *name)
+{
+    bool has_control = false;
+    const char *value = json_member(entry, name);
+    size_t size = value ? (size_t)(find_end(value, &has_control) - value) + 1 : 1;
+    char *text = mem_alloc(size);
+    json_text(entry, name, text, size);
+    make_printable(text);
+    if (has_control && strcmp(name, "repair") == 0) /* altered, it could name another object */
+        printf("%s-- the command contains control characters: take it from --json", before);
+    else
+        printf("%s%s", before, text);
+    free(text);
+}
+
+static void print_entry(const struct checking *c, const char *entry, bool is_finding)
+{
+    if (is_finding)
+        print_member("", entry, "kind");
+    else
+        printf("skipped");
+    print_member(c->plain ? "\t" : ": database ", entry, "database");
+    if (c->plain || strncmp(json_member(entry, "table"), "\"\"", 2) != 0)
+        print_member(c->plain ? "\t" : ", table ", entry, "table");
+    if (c->plain || !is_finding)
+        print_member(c->plain ? "\t" : ", ", entry, "object");
+    if (!c->plain || !is_finding)
+        print_member(c->plain ? "\t" : ": ", entry, "text");
+    if (is_finding)
+        print_member(c->plain ? "\t" : "\n  repair: ", entry, "repair");
+    printf("\n");
+}
+
+static void take_entries(struct checking *c, const char *list, bool are_findings)
+{
+    struct buf *kept = are_findings ? &c->findings : &c->skipped;
+    for (const char *entry = json_next(list, NULL); entry; entry = json_next(list, entry)) {
+        bool has_control = false;
+        ++*(are_findings ? &c->finding_count : &c->skipped_count);
+        if (c->json) {
+            buf_put_text(kept, kept->len ? "," : "");
+            buf_put(kept, entry, (size_t)(find_end(entry, &has_control) - entry));
+        } else {
+            backup_progress_clear();
+            print_entry(c, entry, are_findings);
+        }
+    }
+    (void)fflush(stdout);
+}
+
+static void take_result(struct checking *c, const char *result)
+{
+    for (int i = 0; i < COUNTER_COUNT; i++)
+        c->counters[i] += json_number(result, counter_names[i]);
+    take_entries(c, json_member(result, "findings"), true);
+    take_entries(c, json_member(result, "skipped"), false);
+}
+
+static void print_summary(struct checking *c)
+{
+    bool is_ok = !c->finding_count && !c->skipped_count;
+    if (c->json) {
+        printf("{\"ok\":%s", is_ok ? "true" : "false");
+        for (int i = 0; i < COUNTER_COUNT; i++)
+            printf(",\"%s\":%llu", counter_names[i], (unsigned long long)c->counters[i]);
+        printf(",\"findings\":[%s],", buf_text(&c->findings));
+        printf("\"skipped\":[%s],\"cluster\":\"%s\"}\n", buf_text(&c->skipped), c->cluster.id);
+    } else if (!c->plain) {
+        printf("findings: %llu, skipped: %llu (checked", (unsigned long long)c->finding_count,
+               (unsigned long long)c->skipped_count);
+        for (int i = 0; i < COUNTER_COUNT; i++)
+            printf("%s %s: %llu", i ? "," : "", counter_names[i],
+                   (unsigned long long)c->counters[i]);
+        printf(")\n");
+    }
+}
+
+static void show_progress(struct checking *c, const char *text)
+{
+    char line[300];
+    (void)snprintf(line, sizeof line, "%s", text);
+    make_printable(line);
+    if (!c->quiet)
+        backup_progress(&c->shown_us, "%s", line);
+}
+
+static void take_notice(void *c, const PGresult *notice)
+{
+    const char *text = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+    if (text && strncmp(text, "checking ", strlen("checking ")) == 0)
+        show_progress(c, text);
+}
+
+/* ---- asking ---- */
+
+static enum ctl_exit report_failure(struct checking *c, PGresult *take_result)
+{
+    const char *sqlstate = PQresultErrorField(take_result, PG_DIAG_SQLSTATE);
+    enum ctl_exit status = CTL_REFUSED;
+    backup_progress_clear();
+    if (sqlstate && strcmp(sqlstate, "42883") == 0)
+        ctl_print_error("this node runs a version without cairn_check()",
+                        "Upgrade it, or name an upgraded node with --url.", "0A000", c->json);
+    else
+        status = ctl_report_failure(c->conn, take_result, c->json);
+    PQclear(take_result);
+    return status;
+}
+
+/* Runs a query with at most one parameter. A serialization failure or deadlock is repeated. */
+static enum ctl_exit ask(struct checking *c, const char *sql, const char *value, PGresult **out)
+{
+    enum { ATTEMPTS = 5 };
+    for (int attempt = 1;; attempt++) {
+        PGresult *r = PQexecParams(c->conn, sql, value != NULL, NULL, &value, NULL, NULL, 0);
+        const char *sqlstate = PQresultErrorField(r, PG_DIAG_SQLSTATE);
+        if (PQresultStatus(r) == PGRES_TUPLES_OK) {
+            *out = r;
+            return CTL_DONE;
+        }
+        if (attempt == ATTEMPTS || !sqlstate || strncmp(sqlstate, "40", 2) != 0)
+            return report_failure(c, r);
+        PQclear(r);
+    }
+}
+
+static enum ctl_exit run_check(struct checking *c, const char *sql, const char *value)
+{
+    PGresult *r = NULL;
+    enum ctl_exit status = ask(c, sql, value, &r);
+    const char *result = PQntuples(r) ? PQgetvalue(r, 0, 0) : NULL;
+    char id[sizeof c->cluster.id];
+    if (*json_text(result, "cluster", id, sizeof id) && strcmp(id, c->cluster.id) != 0) {
+        ctl_print_error("from here that node's address is another cluster's", "", "08006", c->json);
+        status = CTL_UNAVAILABLE;
+    } else if (result) {
+        take_result(c, result);
+    }
+    PQclear(r);
+    return status;
+}
+
+static enum ctl_exit connect_database(struct checking *c, const char *database)
+{
+    PQfinish(c->conn);
+    c->conn = ctl_sql_connect(&c->cluster, c->node, database);
+    if (PQstatus(c->conn) != CONNECTION_OK) {
+        (void)report_failure(c, NULL);
+        return strstr(PQerrorMessage(c->conn), "FATAL:") ? CTL_REFUSED : CTL_UNAVAILABLE;
+    }
+    PQsetNoticeReceiver(c->conn, take_notice, c);
+    return CTL_DONE;
+}
+
+/* The owner of a database chooses its default settings, so the queries here rely on none. */
+static enum ctl_exit reset_session(struct checking *c)
+{
+    PGresult *r = PQexec(c->conn, "SET search_path = ''; SET role = none; SET lock_timeout = 0; "
+                                  "SET default_transaction_isolation = 'read committed'");
+    if (PQresultStatus(r) != PGRES_COMMAND_OK)
+        return report_failure(c, r);
+    PQclear(r);
+    return CTL_DONE;
+}
+
+static enum ctl_exit check_database(struct checking *c, const char *database)
+{
+    static const char list[] =
+        "SELECT c.oid, c.oid::regclass::text FROM pg_class c "
+        "WHERE relkind IN ('r', 'm') AND relpersistence <> 't' AND c.oid >= 16384 "
+        "AND pg_has_role(relowner, 'USAGE') ORDER BY 2";
+    /* It gives no row for a table that was dropped after it was listed. */
+    static const char one[] = "SELECT cairn_check(oid::regclass) FROM pg_class WHERE oid = $1";
+    PGresult *tables = NULL;
+    enum ctl_exit status = connect_database(c, database);
+    if (status == CTL_DONE && (status = reset_session(c)) == CTL_DONE)
+        status = run_check(c, "SELECT cairn_check_catalog()", NULL);
+    if (status == CTL_DONE)
+        status = ask(c, list, NULL, &tables);
+    if (status == CTL_DONE && !c->quiet) {
+        char name[80];
+        (void)snprintf(name, sizeof name, "%s", database);
+        make_printable(name);
+        backup_progress_clear();
+        (void)fprintf(stderr, "checking database %s (tables: %d)\n", name, PQntuples(tables));
+    }
+    for (int i = 0; status == CTL_DONE && i < PQntuples(tables); i++) {
+        char text[300];
+        (void)snprintf(text, sizeof text, "database %s, table %d of %d: %s", database, i + 1,
+                       PQntuples(tables), PQgetvalue(tables, i, 1));
+        show_progress(c, text);
+        status = run_check(c, one, PQgetvalue(tables, i, 0));
+    }
+    PQclear(tables);
+    return status;
+}
+
+static enum ctl_exit check_cluster(struct checking *c)
+{
+    static const char list[] = "SELECT datname, datallowconn FROM pg_database "
+                               "WHERE datname <> 'template0' "
+                               "AND has_database_privilege(oid, 'CONNECT') ORDER BY 1";
+    PGresult *databases = NULL;
+    enum ctl_exit status = connect_database(c, NULL);
+    if (status == CTL_DONE && (status = reset_session(c)) == CTL_DONE)
+        status = ask(c, list, NULL, &databases);
+    for (int i = 0; status == CTL_DONE && i < PQntuples(databases); i++) {
+        const char *name = PQgetvalue(databases, i, 0);
+        status = *PQgetvalue(databases, i, 1) == 't'
+                     ? check_database(c, name)
+                     : run_check(c,
+                                 "SELECT json_build_object('skipped', json_build_array("
+                                 "json_build_object('database', $1::text, 'table', '', 'object', "
+                                 "$1::text, 'text', 'the database does not allow connections')))",
+                                 name);
+    }
+    PQclear(databases);
+    return status;
+}
+
+static enum ctl_exit check_named_tables(struct checking *c)
+{
+    char(*oids)[16] = mem_zalloc((size_t)c->table_count, sizeof *oids);
+    enum ctl_exit status = connect_database(c, c->database);
+    for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
+        PGresult *r = NULL;
+        status = ask(c, "SELECT $1::pg_catalog.regclass::pg_catalog.oid", c->tables[i], &r);
+        if (status == CTL_DONE)
+            (void)snprintf(oids[i], sizeof oids[i], "%s", PQgetvalue(r, 0, 0));
+        PQclear(r);
+    }
+    if (status == CTL_DONE)
+        status = reset_session(c);
+    for (int i = 0; status == CTL_DONE && i < c->table_count; i++) {
+        char text[300];
+        (void)snprintf(text, sizeof text, "table %d of %d: %s", i + 1, c->table_count,
+                       c->tables[i]);
+        show_progress(c, text);
+        status = run_check(c, "SELECT cairn_check($1::oid::regclass)", oids[i]);
+    }
+    free(oids);
+    return status;
+}
+
+/* Takes the first node that answers and has joined its cluster. */
+static enum ctl_exit find_node(struct checking *c)
+{
+    struct ctl_cluster *cluster = &c->cluster;
+    struct ctl_question q = {.path = "/status", .why = "no address"};
+    bool has_answered = false;
+    char text[sizeof cluster->url + sizeof q.why + 32];
+    for (const char *at = ctl_ask_urls(c->url); *at && !c->node; at += *at == ',') {
+        struct buf in = {0};
+        (void)snprintf(cluster->url, sizeof cluster->url, "%.*s", (int)strcspn(at, ","), at);
+        const char *status = ctl_ask(cluster->url, &q, &in);
+        cluster->has_tls = q.has_tls;
+        has_answered |= status != NULL;
+        bool has_joined = status && cluster_learn(cluster, status);
+        for (int i = 0; has_joined && i < cluster->n_nodes; i++)
+            if (cluster->nodes[i].id == cluster->first && *cluster->nodes[i].sql)
+                c->node = &cluster->nodes[i];
+        buf_done(&in);
+        at += strcspn(at, ",");
+    }
+    if (c->node)
+        return CTL_DONE;
+    if (has_answered) {
+        ctl_print_error("the node has not joined its cluster yet", "", "57P03", c->json);
+        return CTL_UNAVAILABLE;
+    }
+    (void)snprintf(text, sizeof text, "no node answered (%s: %s)", cluster->url, q.why);
+    ctl_print_error(text, "Name the http address of one that runs with --url http://HOST:PORT.",
+                    "08006", c->json);
+    return CTL_NO_ANSWER;
+}
+
+/* ---- the command line ---- */
+
+static enum ctl_exit complain(const char *what, const char *of)
+{
+    (void)fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl check --help\".\n", what, of);
+    return CTL_WRONG_ARGUMENTS;
+}
+
+static bool is_option(const char *arg, const char *name)
+{
+    return strcspn(arg, "=") == strlen(name) && strncmp(arg, name, strlen(name)) == 0;
+}
+
+static bool takes_value(const char *arg)
+{
+    return is_option(arg, "--url") || is_option(arg, "--database");
+}
+
+bool ctl_check_is_meant(int argc, char **argv)
+{
+    int i = 1;
+    while (i < argc && *argv[i] == '-')
+        i += takes_value(argv[i]) && !strchr(argv[i], '=') ? 2 : 1;
+    return i < argc && strcmp(argv[i], "check") == 0;
+}
+
+static enum ctl_exit read_arguments(int argc, char **argv, struct checking *c)
+{
+    bool has_command = false;
+    for (int i = 1; i < argc; i++) {
+        const char *arg = argv[i], *equals = strchr(arg, '=');
+        if (takes_value(arg)) {
+            const char *value = equals ? equals + 1 : argv[++i];
+            if (!value || !*value)
+                return complain("a value is missing after", arg);
+            if (is_option(arg, "--url"))
+                flag_store("cairnctl", "--url", &c->url, value);
+            else
+                flag_store("cairnctl", "--database", &c->database, value);
+        } else if (strcmp(arg, "--json") == 0) {
+            c->json = true;
+        } else if (strcmp(arg, "--plain") == 0) {
+            c->plain = true;
+        } else if (strcmp(arg, "--quiet") == 0) {
+            c->quiet = true;
+        } else if (strcmp(arg, "--help") == 0 || strcmp(arg, "-h") == 0) {
+            c->help = true;
+        } else if (*arg == '-') {
+            return complain("unknown option", arg);
+        } else if (has_command) {
+            c->tables[c->table_count++] = arg;
+        } else {
+            has_command = true;
+        }
+    }
+    return c->json && c->plain ? complain("--json cannot be combined with", "--plain") : CTL_DONE;
+}
+
+static enum ctl_exit run(struct checking *c)
+{
+    enum ctl_exit status = find_node(c);
+    if (status != CTL_DONE)
+        return status;
+    status = c->table_count ? check_named_tables(c)
+             : c->database  ? check_database(c, c->database)
+                            : check_cluster(c);
+    backup_progress_clear();
+    if (status != CTL_DONE)
+        return status;
+    print_summary(c);
+    return c->finding_count ? CTL_NOT_HEALTHY : c->skipped_count ? CTL_NOT_YET : CTL_DONE;
+}
+
+int ctl_check_main(int argc, char **argv)
+{
+    struct checking *c = mem_zalloc(1, sizeof *c);
+    c->tables = mem_zalloc((size_t)argc, sizeof *c->tables);
+    enum ctl_exit status = read_arguments(argc, argv, c);
+    if (status == CTL_DONE && c->help)
+        (void)fputs(usage, stdout);
+    else if (status == CTL_DONE)
+        status = run(c);
+    PQfinish(c->conn);
+    cluster_done(&c->cluster);
+    buf_done(&c->findings);
+    buf_done(&c->skipped);
+    free(c->tables);
+    free(c);
+    return status;
+}

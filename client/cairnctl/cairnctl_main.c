@@ -1,0 +1,823 @@
+/* cairnctl: the administrator's look at a cluster from the command line.
+ *
+ * Asks GET /status (server/http/http.h) of one node, then of every node that one knows, and prints
+ * the picture cairnctl_cluster.h makes of the answers. It holds no state.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/config/flag.h"
+#include "client/backup/backup_text.h"
+#include "client/cairnctl/admin_command.h"
+#include "client/cairnctl/cairnctl_advise.h"
+#include "client/cairnctl/cairnctl_ask.h"
+#include "client/cairnctl/cairnctl_backup.h"
+#include "client/cairnctl/cairnctl_check.h"
+#include "client/cairnctl/cairnctl_cluster.h"
+#include "client/cairnctl/cairnctl_cost.h"
+#include "client/cairnctl/cairnctl_json.h"
+#include "client/cairnctl/cairnctl_output.h"
+#include "client/cairnctl/cairnctl_security.h"
+#include "client/cairnsql/cairnsql_print.h"
+
+static const char usage[] =
+    "cairnctl administers a Cairn cluster. It needs to reach only one of the nodes.\n"
+    "\n"
+    "  cairnctl status                Show the health, nodes, Raft groups and tables.\n"
+    "  cairnctl tablet ls [TABLE]     Show the replicas and the leader of each tablet.\n"
+    "  cairnctl check [TABLE...]      Verify indexes, constraints and replicas. See its --help.\n"
+    "  cairnctl node drain N          Move all leaderships off node N until it restarts.\n"
+    "  cairnctl node decommission N   Move the replicas of node N elsewhere, and remove it.\n"
+    "  cairnctl node replace N        Rebuild the replicas of the dead node N, and remove it.\n"
+    "  cairnctl node recommission N   Cancel a drain, decommission or replacement of node N.\n"
+    "  cairnctl rebalance status      Show each node's share of the replicas and leaders.\n"
+    "  cairnctl rebalance plan        Also list the moves that would balance the cluster.\n"
+    "  cairnctl encryption status     Show which keys each node's files are encrypted with.\n"
+    "  cairnctl encryption rotate     Reload the store keys, and use new keys for new files.\n"
+    "  cairnctl encryption rewrite    Re-encrypt data that is unencrypted or has an old key.\n"
+    "  cairnctl upgrade check         Show the nodes' versions, and whether you can finalize.\n"
+    "  cairnctl upgrade finalize      Enable the new version's features. This cannot be undone.\n"
+    "  cairnctl cost-model show N     Show node N's cost models. Also: train, promote, rollback.\n"
+    "  cairnctl index advise < FILE   Suggest indexes for the statements in FILE.\n"
+    "  cairnctl index try < FILE      Also build each index temporarily, and measure its effect.\n"
+    "  cairnctl backup, restore       See cairnctl backup --help.\n"
+    "  cairnctl user, token, cert, rules   See cairnctl user --help.\n"
+    "\n"
+    "To add a node, start it with cairnd start --join.\n"
+    "\n"
+    "Options\n"
+    "  --url ADDRESS[,ADDRESS...]     The HTTP addresses of nodes. The first that answers is\n"
+    "                                 used. Default: $CAIRN_URL, or else http://127.0.0.1:7480\n"
+    "  --plain                        Print only rows with tab-separated fields, for scripts.\n"
+    "  --json                         Print the result or the error as one line of JSON.\n"
+    "  --dry-run                      Report what would be done or refused, and change nothing.\n"
+    "  --wait                         Show progress until the work is done. With status, wait\n"
+    "                                 until the cluster is healthy.\n"
+    "  --timeout SECONDS              Stop waiting after this time.\n"
+    "\n"
+    "Exit status\n"
+    "  0  Done. For status, the cluster is healthy.\n"
+    "  1  No node answered. For tablet ls, also: there is no such table.\n"
+    "  2  The arguments are invalid.\n"
+    "  3  For status, the cluster is degraded: it serves all data, but something is missing.\n"
+    "  4  The cluster is unavailable: a Raft group has no quorum, or most nodes cannot serve.\n"
+    "  5  The command was refused.\n"
+    "  6  The work is not finished yet.\n"
+    "  status --json without --wait exits with 0 or 1, and reports the state in \"verdict\".\n"
+    "\n"
+    "Terms\n"
+    "  node     One cairnd process with its data directory.\n"
+    "  tablet   One shard of a table or an index.\n"
+    "  group    A set of tablets that Raft replicates on up to three nodes.\n"
+    "  copy     A node's replica of a group.\n"
+    "  leader   The replica that serves a group. Another takes over if its node fails.\n"
+    "\n"
+    "Examples\n"
+    "  cairnctl status --url 127.0.0.1:7632                   Ask the first node of the demo.\n"
+    "  cairnctl status --wait --timeout 60                    Wait until the cluster is healthy.\n"
+    "  cairnctl tablet ls orders --plain | cut -f5 | sort -u  List the leaders of a table.\n";
+
+struct options {
+    const char *url, *table;
+    bool plain, json, dry_run, wait;
+    const char *timeout;
+    uint64_t until_ms;      /* of --wait */
+    struct ctl_order order; /* of `node` and `upgrade` */
+};
+
+/* ---- asking ---- */
+
+enum { ROUNDS_MAX = 10, ROUND_MS = 100, LOOK_AGAIN_MS = 250 };
+
+/* What nodes answered: kept until the end, since the cluster points into it. */
+struct answers {
+    struct buf *items;
+    int n;
+};
+
+static struct buf *add_answer(struct answers *a)
+{
+    a->items = realloc(a->items, sizeof *a->items * (size_t)(a->n + 1));
+    if (!a->items)
+        abort();
+    a->items[a->n] = (struct buf){0};
+    return &a->items[a->n++];
+}
+
+static void free_answers(struct answers *a)
+{
+    for (int i = 0; i < a->n; i++)
+        buf_done(&a->items[i]);
+    free(a->items);
+}
+
+/* The first of the addresses that answers; NULL: none, and a complaint about each. */
+static const char *ask_first(const char *urls, struct buf *in, struct ctl_cluster *c,
+                             struct buf *complaints)
+{
+    for (const char *at = urls; *at; at += strcspn(at, ","), at += *at == ',') {
+        struct ctl_question q = {.path = "/status"};
+        snprintf(c->url, sizeof c->url, "%.*s", (int)strcspn(at, ","), at);
+        const char *status = ctl_ask(c->url, &q, in);
+        c->has_tls = q.has_tls;
+        if (status)
+            return status;
+        buf_printf(complaints, "%s: %s; ", c->url, q.why);
+    }
+    return NULL;
+}
+
+/* One that does not know us is asked through the first, which does. */
+static void ask_node(struct ctl_cluster *c, const struct ctl_node *node, struct answers *answers)
+{
+    char path[32];
+    struct ctl_question q = {.path = "/status", .stays_plain = true};
+    const char *status = node->http[0] ? ctl_ask(node->http, &q, add_answer(answers)) : NULL;
+    if (q.is_guarded) {
+        snprintf(path, sizeof path, "/status/of?%u", node->id);
+        status = ctl_ask(c->url, &(struct ctl_question){.path = path}, add_answer(answers));
+    }
+    /* An address like 127.0.0.1 may be another node's from here; one that starts has no number. */
+    if (status && cluster_answer_of(status) == 0)
+        cluster_take_starting(c, node->id, status);
+    else if (status && cluster_answer_of(status) == node->id)
+        cluster_take(c, status);
+}
+
+static void look_at(struct ctl_cluster *c, const char *first, struct answers *answers)
+{
+    cluster_take(c, first);
+    for (int i = 0; i < c->n_nodes; i++)
+        if (c->nodes[i].id != cluster_answer_of(first))
+            ask_node(c, &c->nodes[i], answers);
+    c->second_round = true;
+    for (int round = 0; round < ROUNDS_MAX; round++) {
+        bool again = false;
+        for (int i = 0; i < c->n_nodes; i++) {
+            if (!c->nodes[i].answered || !cluster_is_behind(c, c->nodes[i].id))
+                continue;
+            ask_node(c, &c->nodes[i], answers);
+            again = again || cluster_is_behind(c, c->nodes[i].id);
+        }
+        if (!again)
+            break;
+        ctl_sleep_ms(ROUND_MS);
+    }
+    cluster_judge(c);
+}
+
+/* ---- a table on the terminal ---- */
+
+enum { COLUMNS_MAX = 12 };
+
+struct sheet {
+    const char *title;
+    int columns, rows, room;
+    const char *headers[COLUMNS_MAX];
+    bool right[COLUMNS_MAX];
+    char **cells;
+};
+
+/* headers: "name" flushed left, ">name" flushed right; NULL ends them. */
+static struct sheet sheet_of(const char *title, const char *const *headers)
+{
+    struct sheet s = {.title = title};
+    for (; headers[s.columns]; s.columns++) {
+        s.right[s.columns] = headers[s.columns][0] == '>';
+        s.headers[s.columns] = headers[s.columns] + s.right[s.columns];
+    }
+    return s;
+}
+
+static void add_row(struct sheet *s, char *const *cells)
+{
+    if (s->rows == s->room) {
+        s->room = s->room ? s->room * 2 : 64;
+        s->cells = realloc(s->cells, sizeof *s->cells * (size_t)(s->room * s->columns));
+        if (!s->cells)
+            abort();
+    }
+    for (int i = 0; i < s->columns; i++)
+        s->cells[s->rows * s->columns + i] = strdup(cells[i]);
+    s->rows++;
+}
+
+static void print_sheet(struct sheet *s, const struct options *o)
+{
+    struct cairnsql_print_options look = {.format = o->plain ? FORMAT_UNALIGNED : FORMAT_ALIGNED,
+                                          .border = 1,
+                                          .tuples_only = o->plain,
+                                          .field_separator = "\t"};
+    struct cairnsql_table table = {.title = s->title,
+                                   .columns = s->columns,
+                                   .rows = s->rows,
+                                   .headers = s->headers,
+                                   .cells = (const char *const *)s->cells,
+                                   .right = s->right};
+    cairnsql_print_table(stdout, &table, &look);
+    for (int i = 0; i < s->rows * s->columns; i++)
+        free(s->cells[i]);
+    free(s->cells);
+}
+
+enum { CELL = 160 };
+
+static char *size_text(uint64_t bytes, char out[CELL])
+{
+    static const char *const units[] = {"B", "kB", "MB", "GB", "TB"};
+    double v = (double)bytes;
+    int u = 0;
+    for (; v >= 1000 && u < 4; u++)
+        v /= 1024;
+    snprintf(out, CELL, u && v < 9.95 ? "%.1f %s" : "%.0f %s", v, units[u]);
+    return out;
+}
+
+static char *time_text(uint64_t us, char out[CELL])
+{
+    unsigned long long s = us / 1000000;
+    if (s < 60)
+        snprintf(out, CELL, "%llus", s);
+    else if (s < 3600)
+        snprintf(out, CELL, "%llum %llus", s / 60, s % 60);
+    else if (s < 86400)
+        snprintf(out, CELL, "%lluh %llum", s / 3600, s / 60 % 60);
+    else
+        snprintf(out, CELL, "%llud %lluh", s / 86400, s / 3600 % 24);
+    return out;
+}
+
+static char *number_text(uint64_t n, char out[CELL])
+{
+    snprintf(out, CELL, "%llu", (unsigned long long)n);
+    return out;
+}
+
+static char *leader_text(uint32_t leader, char out[CELL])
+{
+    return leader ? number_text(leader, out) : strcpy(out, "none");
+}
+
+static char *replicas_text(const struct ctl_group *g, char out[CELL])
+{
+    uint32_t last = 0;
+    int len = 0;
+    out[0] = 0;
+    for (int n = 0; n < g->n_replicas; n++) { /* in the order of node numbers */
+        uint32_t next = UINT32_MAX;
+        for (int i = 0; i < g->n_replicas; i++)
+            if (g->replicas[i].node > last && g->replicas[i].node < next)
+                next = g->replicas[i].node;
+        len += snprintf(out + len, CELL - (size_t)len, "%s%u", n ? " " : "", next);
+        last = next;
+    }
+    return out;
+}
+
+/* ---- nodes and groups ---- */
+
+static const char *state_of(const struct ctl_node *n)
+{
+    return !n->alive ? "DOWN" : !n->answered ? "silent" : n->ready ? "up" : "starting";
+}
+
+static void print_nodes(const struct ctl_cluster *c, const struct options *o)
+{
+    static const char *const headers[] = {">node",   "state",     "sql",    "http",    "rpc",
+                                          ">uptime", ">sessions", ">leads", ">memory", NULL};
+    struct sheet s = sheet_of("Nodes", headers);
+    for (int i = 0; i < c->n_nodes; i++) {
+        const struct ctl_node *n = &c->nodes[i];
+        char id[CELL], uptime[CELL] = "", sessions[CELL] = "", leads[CELL], memory[CELL] = "";
+        if (n->answered) {
+            time_text(n->uptime_us, uptime);
+            number_text(n->sessions, sessions);
+            size_text(n->memory_bytes, memory);
+        }
+        const char *state = state_of(n);
+        add_row(&s,
+                (char *[]){number_text(n->id, id), (char *)state, (char *)n->sql, (char *)n->http,
+                           (char *)n->rpc, uptime, sessions, number_text(n->leads, leads), memory});
+    }
+    print_sheet(&s, o);
+}
+
+/* What nodes say keeps them from their work, and why the others do not answer. */
+static void print_troubles(const struct ctl_cluster *c)
+{
+    char text[500];
+    bool any = false;
+    for (int i = 0; i < c->n_nodes; i++) {
+        const struct ctl_node *n = &c->nodes[i];
+        if (!n->alive && n->why[0] && printf("node %u is not reached: %s\n", n->id, n->why) > 0)
+            any = true;
+        if (!n->alive)
+            any |= printf(n->leaving ? "node %u leaves; how that goes: cairnctl node replace %u\n"
+                                     : "if node %u is lost for good: cairnctl node replace %u\n",
+                          n->id, n->id) > 0;
+        for (const char *t = json_next(n->troubles, NULL); t; t = json_next(n->troubles, t)) {
+            printf("node %u: %s\n", n->id, json_text(t, "text", text, sizeof text));
+            any = true;
+        }
+        for (const char *w = json_next(n->warnings, NULL); w; w = json_next(n->warnings, w)) {
+            printf("warning: node %u: %s\n", n->id, json_text(w, "text", text, sizeof text));
+            any = true;
+        }
+    }
+    if (any)
+        printf("\n");
+}
+
+struct weight {
+    uint64_t tablets, rows, bytes;
+};
+
+static struct weight weigh_group(const struct ctl_group *g)
+{
+    struct weight w = {0};
+    for (const char *t = json_next(g->tablets, NULL); t; t = json_next(g->tablets, t)) {
+        w.tablets++;
+        w.rows += json_number(t, "rows");
+        w.bytes += json_number(t, "bytes");
+    }
+    return w;
+}
+
+static void print_groups(const struct ctl_cluster *c, const struct options *o)
+{
+    static const char *const headers[] = {">group",   "leader", "replicas", "state",
+                                          ">tablets", ">size",  NULL};
+    struct sheet s = sheet_of("Groups", headers);
+    for (size_t i = 0; i < c->n_groups; i++) {
+        const struct ctl_group *g = &c->groups[i];
+        struct weight w = weigh_group(g);
+        char id[CELL], leader[CELL], replicas[CELL], tablets[CELL], size[CELL];
+        add_row(&s, (char *[]){number_text(g->id, id), leader_text(g->leader, leader),
+                               replicas_text(g, replicas), (char *)g->note,
+                               number_text(w.tablets, tablets), size_text(w.bytes, size)});
+    }
+    print_sheet(&s, o);
+}
+
+/* ---- tables ---- */
+
+struct part { /* one tablet */
+    char database[64], schema[64], table[64], index[64];
+    const struct ctl_group *group;
+    uint64_t shard, rows, bytes;
+};
+
+static int compare_parts(const void *a, const void *b)
+{
+    const struct part *x = a, *y = b;
+    int by = strcmp(x->database, y->database);
+    by = by ? by : strcmp(x->schema, y->schema);
+    by = by ? by : strcmp(x->table, y->table);
+    by = by ? by : strcmp(x->index, y->index);
+    return by ? by : (x->shard > y->shard) - (x->shard < y->shard);
+}
+
+/* Every tablet, by table, index and shard. The caller frees. */
+static struct part *list_parts(const struct ctl_cluster *c, size_t *n)
+{
+    size_t room = 0;
+    *n = 0;
+    for (size_t i = 0; i < c->n_groups; i++)
+        room += weigh_group(&c->groups[i]).tablets;
+    struct part *parts = calloc(room + 1, sizeof *parts);
+    if (!parts)
+        abort();
+    for (size_t i = 0; i < c->n_groups; i++) {
+        const char *list = c->groups[i].tablets;
+        for (const char *t = json_next(list, NULL); t; t = json_next(list, t)) {
+            struct part *p = &parts[(*n)++];
+            p->group = &c->groups[i];
+            json_text(t, "database", p->database, sizeof p->database);
+            json_text(t, "schema", p->schema, sizeof p->schema);
+            json_text(t, "table", p->table, sizeof p->table);
+            json_text(t, "index", p->index, sizeof p->index);
+            p->shard = json_number(t, "shard");
+            p->rows = json_number(t, "rows");
+            p->bytes = json_number(t, "bytes");
+        }
+    }
+    qsort(parts, *n, sizeof *parts, compare_parts);
+    return parts;
+}
+
+static bool is_system(const struct part *p)
+{
+    return !p->database[0];
+}
+
+/* The name as one would write it in the database `cairn`. */
+static const char *table_name(const struct part *p, char out[CELL + 64])
+{
+    bool plain = strcmp(p->schema, "public") == 0 || is_system(p);
+    bool home = strcmp(p->database, "cairn") == 0 || is_system(p);
+    snprintf(out, CELL + 64, "%s%s%s%s%s", home ? "" : p->database, home ? "" : ".",
+             plain && home ? "" : p->schema, plain && home ? "" : ".",
+             p->table[0] ? p->table : "(dropped)");
+    return out;
+}
+
+static bool is_same_table(const struct part *a, const struct part *b)
+{
+    return strcmp(a->table, b->table) == 0 && strcmp(a->schema, b->schema) == 0 &&
+           strcmp(a->database, b->database) == 0;
+}
+
+/* "1 2 3": the nodes whose bit is set. */
+static char *node_set(const struct ctl_cluster *c, const bool *set, char out[CELL])
+{
+    int len = 0;
+    out[0] = 0;
+    for (int i = 0; i < c->n_nodes && len < CELL - 12; i++)
+        if (set[i])
+            len += snprintf(out + len, CELL - (size_t)len, "%s%u", len ? " " : "", c->nodes[i].id);
+    return out;
+}
+
+/* One line for the table the first of the parts belongs to; returns how many parts are its. */
+static size_t add_table(const struct ctl_cluster *c, struct sheet *s, const struct part *p,
+                        size_t n)
+{
+    static const char *const states[] = {"ok", "degraded", "UNAVAILABLE"};
+    bool leads[CTL_NODES_MAX] = {0}, holds[CTL_NODES_MAX] = {0};
+    uint64_t tablets = 0, rows = 0, bytes = 0, indexes = 0;
+    enum ctl_state state = CTL_OK;
+    size_t k = 0;
+    for (; k < n && is_same_table(p, &p[k]); k++) {
+        const struct ctl_group *g = p[k].group;
+        bool is_index = p[k].index[0];
+        tablets += !is_index;
+        rows += is_index ? 0 : p[k].rows;
+        bytes += p[k].bytes;
+        indexes += is_index && (k == 0 || strcmp(p[k].index, p[k - 1].index) != 0);
+        state = g->state > state ? g->state : state;
+        for (int i = 0; i < c->n_nodes; i++) {
+            leads[i] = leads[i] || c->nodes[i].id == g->leader;
+            for (int r = 0; r < g->n_replicas; r++)
+                holds[i] = holds[i] || c->nodes[i].id == g->replicas[r].node;
+        }
+    }
+    char name[CELL + 64], t[CELL], l[CELL], h[CELL], i[CELL], r[CELL], b[CELL];
+    add_row(s, (char *[]){(char *)table_name(p, name), number_text(tablets, t),
+                          node_set(c, leads, l), node_set(c, holds, h), (char *)states[state],
+                          number_text(indexes, i), number_text(rows, r), size_text(bytes, b)});
+    return k;
+}
+
+static void print_tables(const struct ctl_cluster *c, const struct options *o)
+{
+    static const char *const headers[] = {"table",    ">tablets", "leaders", "replicas", "state",
+                                          ">indexes", ">rows",    ">size",   NULL};
+    struct sheet s =
+        sheet_of("Tables (rows are estimates; sizes are of one replica, with indexes)", headers);
+    size_t n;
+    struct part *parts = list_parts(c, &n);
+    for (size_t i = 0; i < n;)
+        i += is_system(&parts[i]) ? 1 : add_table(c, &s, &parts[i], n - i);
+    free(parts);
+    if (s.rows)
+        print_sheet(&s, o);
+}
+
+static enum ctl_exit exit_of(const struct ctl_cluster *c)
+{
+    return c->state == CTL_OK         ? CTL_DONE
+           : c->state == CTL_DEGRADED ? CTL_NOT_HEALTHY
+                                      : CTL_UNAVAILABLE;
+}
+
+static void print_notes_json(const char *name, const char *list)
+{
+    char kind[32], text[500];
+    printf(",\"%s\":[", name);
+    for (const char *first = json_next(list, NULL), *t = first; t; t = json_next(list, t)) {
+        printf("%s{\"kind\":", t == first ? "" : ",");
+        backup_text_print_json(json_text(t, "kind", kind, sizeof kind));
+        printf(",\"text\":");
+        backup_text_print_json(json_text(t, "text", text, sizeof text));
+        printf("}");
+    }
+    printf("]");
+}
+
+/* The first node's answer with the verdict on all of them; the object stays open. */
+static void begin_json(const struct ctl_cluster *c, const char *first)
+{
+    static const char *const states[] = {"healthy", "degraded", "unavailable"};
+    const char *end = strrchr(first, '}');
+    printf("%.*s,\"verdict\":{\"state\":\"%s\",\"text\":", end ? (int)(end - first) : 0, first,
+           states[c->state]);
+    backup_text_print_json(c->summary);
+    printf(",\"nodes\":[");
+    for (const struct ctl_node *n = c->nodes; n < c->nodes + c->n_nodes; n++) {
+        printf("%s{\"id\":%u,\"state\":\"%s\"", n > c->nodes ? "," : "", n->id, state_of(n));
+        print_notes_json("troubles", n->troubles);
+        print_notes_json("warnings", n->warnings);
+        printf("}");
+    }
+    printf("]}");
+}
+
+static int run_status(const struct ctl_cluster *c, const char *first, const struct options *o)
+{
+    if (o->json) {
+        begin_json(c, first);
+        printf("}\n");
+    } else if (o->plain) {
+        printf("%s\n", c->summary);
+    } else {
+        printf("%s\ncluster %s, version %s\n\n", c->summary, c->id, c->version);
+        print_troubles(c);
+        print_nodes(c, o);
+        print_groups(c, o);
+        print_tables(c, o);
+    }
+    return o->json && !o->wait ? CTL_DONE : exit_of(c);
+}
+
+/* ---- tablet ls ---- */
+
+static bool is_meant(const struct part *p, const char *name)
+{
+    char full[CELL + 64];
+    snprintf(full, sizeof full, "%s.%s", p->schema, p->table);
+    return !name || strcmp(name, p->table) == 0 || strcmp(name, p->index) == 0 ||
+           strcmp(name, full) == 0;
+}
+
+static int print_tablets_json(const struct ctl_cluster *c, const char *first, const char *table)
+{
+    size_t n, shown = 0;
+    struct part *parts = list_parts(c, &n);
+    begin_json(c, first);
+    printf(",\"tablets\":[");
+    for (size_t i = 0; i < n; i++) {
+        const struct part *p = &parts[i];
+        char name[CELL + 64];
+        if (!is_meant(p, table))
+            continue;
+        printf("%s{\"table\":", shown++ ? "," : "");
+        backup_text_print_json(table_name(p, name));
+        printf(",\"index\":");
+        backup_text_print_json(p->index);
+        printf(",\"shard\":%llu,\"group\":%u,\"leader\":%u,\"rows\":%llu,\"bytes\":%llu}",
+               (unsigned long long)p->shard, p->group->id, p->group->leader,
+               (unsigned long long)p->rows, (unsigned long long)p->bytes);
+    }
+    printf("]}\n");
+    free(parts);
+    return CTL_DONE;
+}
+
+static int run_tablets(const struct ctl_cluster *c, const struct options *o)
+{
+    static const char *const headers[] = {"table",    "index", ">shard", ">group", "leader",
+                                          "replicas", "state", ">rows",  ">size",  NULL};
+    struct sheet s = sheet_of(NULL, headers);
+    size_t n;
+    struct part *parts = list_parts(c, &n);
+    for (size_t i = 0; i < n; i++) {
+        const struct part *p = &parts[i];
+        char name[CELL + 64], shard[CELL], group[CELL], leader[CELL], replicas[CELL];
+        char rows[CELL], size[CELL];
+        if (!is_meant(p, o->table))
+            continue;
+        add_row(&s, (char *[]){(char *)table_name(p, name), (char *)p->index,
+                               number_text(p->shard, shard), number_text(p->group->id, group),
+                               leader_text(p->group->leader, leader),
+                               replicas_text(p->group, replicas), (char *)p->group->note,
+                               number_text(p->rows, rows), size_text(p->bytes, size)});
+    }
+    bool found = s.rows > 0;
+    free(parts);
+    if (found)
+        print_sheet(&s, o);
+    else
+        fprintf(stderr, "cairnctl: no table or index \"%s\"\n", o->table ? o->table : "");
+    return found ? 0 : 1;
+}
+
+/* ---- the command line ---- */
+
+static int complain(const char *what, const char *of)
+{
+    fprintf(stderr, "cairnctl: %s \"%s\"\nTry \"cairnctl --help\".\n", what, of);
+    return CTL_WRONG_ARGUMENTS;
+}
+
+/* words: what is not an option, at most three. */
+static int read_options(int argc, char **argv, struct options *o, const char *words[3],
+                        int *n_words)
+{
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--json") == 0)
+            o->json = true;
+        else if (strcmp(argv[i], "--plain") == 0)
+            o->plain = true;
+        else if (strcmp(argv[i], "--dry-run") == 0)
+            o->dry_run = true;
+        else if (strcmp(argv[i], "--wait") == 0)
+            o->wait = true;
+        else if (strcmp(argv[i], "--url") == 0 && i + 1 < argc)
+            flag_store("cairnctl", "--url", &o->url, argv[++i]);
+        else if (strncmp(argv[i], "--url=", 6) == 0)
+            flag_store("cairnctl", "--url", &o->url, argv[i] + 6);
+        else if (strcmp(argv[i], "--timeout") == 0)
+            flag_store("cairnctl", "--timeout", &o->timeout, i + 1 < argc ? argv[++i] : "");
+        else if (strncmp(argv[i], "--timeout=", 10) == 0)
+            flag_store("cairnctl", "--timeout", &o->timeout, argv[i] + 10);
+        else if (argv[i][0] == '-')
+            return complain(strcmp(argv[i], "--url") ? "unknown option"
+                                                     : "an address is missing after",
+                            argv[i]);
+        else if (*n_words == 3)
+            return complain("one argument too many:", argv[i]);
+        else
+            words[(*n_words)++] = argv[i];
+    }
+    return 0;
+}
+
+static int read_timeout(struct options *o)
+{
+    char *end;
+    o->until_ms = UINT64_MAX;
+    if (!o->timeout)
+        return 0;
+    double seconds = strtod(o->timeout, &end);
+    if (!o->wait || end == o->timeout || *end || !(seconds >= 0 && seconds < 1e9))
+        return complain("--timeout goes with --wait, and takes seconds:", o->timeout);
+    o->until_ms = ctl_clock_ms() + (uint64_t)(seconds * 1000);
+    return 0;
+}
+
+/* ---- running ---- */
+
+/* One look at the cluster. */
+struct look {
+    struct ctl_cluster cluster;
+    struct answers answers;
+    const char *first; /* NULL: nobody answered */
+    bool has_joined;
+    struct buf complaints;
+};
+
+static void look_done(struct look *l)
+{
+    cluster_done(&l->cluster);
+    free_answers(&l->answers);
+    buf_done(&l->complaints);
+    memset(l, 0, sizeof *l);
+}
+
+/* An order needs a node; `status` and `tablet ls` wait for health. */
+static bool take_look(const struct options *o, struct look *l)
+{
+    l->first =
+        ask_first(ctl_ask_urls(o->url), add_answer(&l->answers), &l->cluster, &l->complaints);
+    l->has_joined = l->first && cluster_learn(&l->cluster, l->first);
+    if (!l->has_joined || o->order.verb)
+        return l->has_joined;
+    look_at(&l->cluster, l->first, &l->answers);
+    return l->cluster.state == CTL_OK;
+}
+
+static int report_no_cluster(const struct options *o, struct look *l)
+{
+    if (!l->first) {
+        buf_put(&l->complaints, "no node answered", sizeof "no node answered");
+        ctl_print_error((const char *)l->complaints.data,
+                        "Name the http address of one that runs with --url http://HOST:PORT.",
+                        "08006", o->json);
+        return CTL_NO_ANSWER;
+    }
+    if (o->json && !o->order.verb) {
+        fputs(l->first, stdout);
+        return o->wait ? CTL_UNAVAILABLE : CTL_DONE;
+    }
+    ctl_print_error("the node is up but has not joined its cluster yet (are enough of the others "
+                    "running?)",
+                    "", "57P03", o->json);
+    char text[500];
+    const char *list = json_member(l->first, "troubles");
+    for (const char *t = json_next(list, NULL); t; t = json_next(list, t))
+        fprintf(stderr, "cairnctl: - %s\n", json_text(t, "text", text, sizeof text));
+    return CTL_UNAVAILABLE;
+}
+
+static int run(const struct options *o, bool tablets)
+{
+    static struct look l;
+    char told[sizeof l.cluster.summary] = "";
+    if (o->plain && (o->json || o->order.verb))
+        flag_warn_unused("cairnctl", "--plain", o->json ? "with --json" : "on this command");
+    while (!take_look(o, &l) && o->wait && !o->order.verb && ctl_clock_ms() < o->until_ms) {
+        const char *now = l.has_joined ? l.cluster.summary
+                          : l.first    ? "the node has not joined its cluster yet"
+                                       : "no node answers";
+        if (strcmp(now, told) != 0)
+            fprintf(stderr, "waiting: %s\n", now);
+        snprintf(told, sizeof told, "%s", now);
+        look_done(&l);
+        ctl_sleep_ms(LOOK_AGAIN_MS);
+    }
+    int rc;
+    if (!l.has_joined)
+        rc = report_no_cluster(o, &l);
+    else if (o->order.verb && strcmp(o->order.noun, "cost-model") == 0)
+        rc = ctl_cost_model(&l.cluster, &o->order);
+    else if (o->order.verb && strcmp(o->order.noun, "index") == 0)
+        rc = ctl_index_advise(&l.cluster, &o->order);
+    else if (o->order.verb)
+        rc = ctl_order_give(&l.cluster, &o->order);
+    else if (!tablets)
+        rc = run_status(&l.cluster, l.first, o);
+    else
+        rc = o->json ? print_tablets_json(&l.cluster, l.first, o->table)
+                     : run_tablets(&l.cluster, o);
+    look_done(&l);
+    return rc;
+}
+
+/* The commands that are SQL functions. */
+static const struct ctl_order orders[] = {
+    {"node", "drain", .has_node = true},      {"node", "decommission", .has_node = true},
+    {"node", "replace", .has_node = true},    {"node", "recommission", .has_node = true},
+    {"upgrade", "check", .only_looks = true}, {"upgrade", "finalize"},
+    {"rebalance", "status", .only_looks = true}, {"rebalance", "plan", .only_looks = true},
+    {"cost-model", "show", .has_node = true},    {"cost-model", "train", .has_node = true},
+    {"cost-model", "promote", .has_node = true}, {"cost-model", "rollback", .has_node = true},
+    {"index", "advise", .only_looks = true},     {"index", "try"},
+    {"encryption", "status", .only_looks = true}, {"encryption", "rotate"},
+    {"encryption", "rewrite"},
+};
+
+static int run_order(struct options *o, const char *const words[3])
+{
+    char verbs[200] = "";
+    const char *number = words[2];
+    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
+        size_t len = strlen(verbs);
+        if (strcmp(orders[i].noun, words[0]) != 0)
+            continue;
+        if (words[1] && strcmp(orders[i].verb, words[1]) == 0)
+            o->order = orders[i];
+        snprintf(verbs + len, sizeof verbs - len, "%s%s", len ? ", " : "one of ", orders[i].verb);
+    }
+    if (!*verbs)
+        return complain("unknown command", words[0]);
+    if (!o->order.verb) {
+        snprintf(verbs + strlen(verbs), sizeof verbs - strlen(verbs), " must follow");
+        return complain(verbs, words[0]);
+    }
+    if (!o->order.has_node && number)
+        return complain("one argument too many:", number);
+    if (o->order.has_node &&
+        (!number || !*number || strlen(number) > 9 || number[strspn(number, "0123456789")]))
+        return complain("a node's number, as in cairnctl status, must follow", words[1]);
+    o->order.node = number ? (uint32_t)strtoul(number, NULL, 10) : 0;
+    o->order.dry_run = o->dry_run;
+    o->order.wait = o->wait;
+    o->order.json = o->json;
+    o->order.until_ms = o->until_ms;
+    return run(o, false);
+}
+
+int main(int argc, char **argv)
+{
+    struct options o = {0};
+    const char *words[3] = {0};
+    int n_words = 0;
+    ctl_output_escape_controls();
+    if (ctl_check_is_meant(argc, argv))
+        return ctl_check_main(argc, argv);
+    if (ctl_backup_is_meant(argc, argv))
+        return ctl_backup_main(argc, argv);
+    if (ctl_security_is_meant(argc, argv))
+        return ctl_security_main(argc, argv);
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
+            fputs(usage, stdout);
+            return 0;
+        }
+    }
+    int rc = read_options(argc, argv, &o, words, &n_words);
+    if (rc || read_timeout(&o))
+        return CTL_WRONG_ARGUMENTS;
+    if (n_words == 0) {
+        fputs(usage, stderr);
+        return CTL_WRONG_ARGUMENTS;
+    }
+    if (n_words == 1 && strcmp(words[0], "status") == 0)
+        return run(&o, false);
+    if (n_words >= 2 && strcmp(words[0], "tablet") == 0 && strcmp(words[1], "ls") == 0) {
+        o.table = words[2];
+        return run(&o, true);
+    }
+    return run_order(&o, words);
+}

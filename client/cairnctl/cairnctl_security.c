@@ -1,0 +1,647 @@
+#include "client/cairnctl/cairnctl_security.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libpq-fe.h>
+#include <limits.h>
+#include <openssl/rand.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/config/flag.h"
+#include "base/crypto/cert.h"
+#include "base/crypto/token.h"
+#include "client/cairnctl/cairnctl_ask.h"
+#include "client/cairnctl/cairnctl_exit.h"
+#include "client/cairnctl/cairnctl_sql.h"
+
+static const char usage[] =
+    "These commands control access to a secure cluster. The operating system user who runs a\n"
+    "node can use them on that node's machine. Others must log in as a superuser, with PGUSER,\n"
+    "PGPASSWORD and PGSSLROOTCERT.\n"
+    "\n"
+    "  cairnctl user add NAME            Create a role with a password and a database, and\n"
+    "                                    print the connection string.\n"
+    "  cairnctl token first              Create the join token for forming a new cluster.\n"
+    "  cairnctl token new                Create a token for adding nodes, valid for an hour.\n"
+    "  cairnctl token revoke             Invalidate all join tokens.\n"
+    "  cairnctl rules show               Print the login rules, in the format of pg_hba.conf.\n"
+    "  cairnctl rules set FILE           Replace the rules. A FILE of - is standard input.\n"
+    "  cairnctl rules reset              Return to the default rules.\n"
+    "  cairnctl cert ls                  List the certificate authorities (CAs) and the node's\n"
+    "                                    certificate.\n"
+    "  cairnctl cert ca                  Print the CA certificate that clients need.\n"
+    "  cairnctl cert create-client ROLE  Write ROLE.crt and ROLE.key.\n"
+    "  cairnctl cert revoke FILE|SERIAL  Revoke a certificate.\n"
+    "  cairnctl cert rotate-ca STEP      Replace the CA. The steps are trust, sign and finish.\n"
+    "                                    The step \"now\" does all three.\n"
+    "\n"
+    "With your own CA in the directory DIR, these commands work offline:\n"
+    "  cairnctl cert create-ca --certs DIR\n"
+    "  cairnctl cert create-node HOST[,HOST...] --certs DIR     (for cairnd --certs)\n"
+    "  cairnctl cert create-client ROLE --certs DIR\n"
+    "  cairnctl cert ls --certs DIR\n"
+    "\n"
+    "Options\n"
+    "  --url ADDRESS[,ADDRESS...]        The HTTP addresses of nodes, as for cairnctl status.\n"
+    "  --out DIR                         Where to write files. Existing files are not replaced.\n"
+    "                                    Default: the current directory\n"
+    "  --days N                          The validity of a certificate made with --certs.\n"
+    "\n"
+    "Exit status\n"
+    "  0 done, 1 no node answered, 2 invalid arguments, 4 unavailable, 5 refused\n";
+
+enum { WORDS_MAX = 3, PASSWORD_BYTES = 16, DAYS_MAX = 36500, NAME_BYTES_MAX = 63 };
+
+struct command {
+    const char *words[WORDS_MAX], *argument;
+    const char *url, *certs, *out, *days;
+    const char *wrong;    /* the first argument that makes no sense */
+    const char *replaced; /* A flag that was given with two different values. */
+    bool wants_help;
+    struct ctl_cluster cluster;
+};
+
+static int fail(enum ctl_exit status, const char *what, const char *why)
+{
+    fprintf(stderr, "cairnctl: %s%s%.*s\n", what, *why ? ": " : "", (int)strcspn(why, "\n"), why);
+    return status;
+}
+
+/* ---- files ---- */
+
+static int read_file(const char *path, struct buf *out)
+{
+    FILE *f = strcmp(path, "-") == 0 ? fdopen(dup(STDIN_FILENO), "r") : fopen(path, "re");
+    char block[4096];
+    if (!f)
+        return fail(CTL_REFUSED, path, strerror(errno));
+    while (!feof(f) && !ferror(f))
+        buf_put(out, block, fread(block, 1, sizeof block, f));
+    int rc = ferror(f) ? fail(CTL_REFUSED, path, "could not be read") : 0;
+    fclose(f);
+    return rc;
+}
+
+static bool holds(const char *path, const char *text)
+{
+    struct buf old = {0};
+    bool same = !read_file(path, &old) && strcmp(buf_text(&old), text) == 0;
+    buf_done(&old);
+    return same;
+}
+
+/* A file that is there stays as it is: it may hold the only copy of a key. */
+static int write_file(const char *dir, const char *name, const char *suffix, const char *text)
+{
+    char path[PATH_MAX];
+    if (strchr(name, '/'))
+        return fail(CTL_REFUSED, name, "no file can have this name");
+    snprintf(path, sizeof path, "%s/%s%s", dir, name, suffix);
+    mkdir(dir, 0700);
+    int fd =
+        open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, strcmp(suffix, ".crt") ? 0600 : 0644);
+    if (fd < 0 && errno != EEXIST)
+        return fail(CTL_REFUSED, path, strerror(errno));
+    if (fd < 0)
+        return holds(path, text) ? 0
+                                 : fail(CTL_REFUSED, path,
+                                        "it exists already with other contents: move it away, or "
+                                        "name another directory with --out");
+    bool written = write(fd, text, strlen(text)) == (ssize_t)strlen(text) && fsync(fd) == 0;
+    close(fd);
+    return written ? 0 : fail(CTL_REFUSED, path, "could not be written");
+}
+
+static int write_pair(const char *dir, const char *name, struct cert_pair *pair)
+{
+    int rc = write_file(dir, name, ".key", buf_text(&pair->key));
+    if (!rc)
+        rc = write_file(dir, name, ".crt", buf_text(&pair->cert));
+    if (!rc)
+        printf("wrote %s/%s.crt and %s/%s.key\n", dir, name, dir, name);
+    return rc;
+}
+
+static int read_in(const char *dir, const char *name, struct buf *out)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return read_file(path, out);
+}
+
+/* ---- asking a node ---- */
+
+/* The first that answers decides; later questions go to the same. */
+static int ask(struct command *c, const char *path, bool is_order, struct buf *in)
+{
+    struct ctl_question q = {
+        .path = path, .is_order = is_order, .has_tls = c->cluster.has_tls, .why = "no address"};
+    char urls[4096];
+    snprintf(urls, sizeof urls, "%s", *c->cluster.url ? c->cluster.url : ctl_ask_urls(c->url));
+    for (const char *at = urls; *at && !q.status; at += strcspn(at, ","), at += *at == ',') {
+        snprintf(c->cluster.url, sizeof c->cluster.url, "%.*s", (int)strcspn(at, ","), at);
+        const char *body = ctl_ask(c->cluster.url, &q, in);
+        c->cluster.has_tls = q.has_tls;
+        if (body)
+            return 0;
+    }
+    if (q.status == 404 || q.status == 405)
+        return fail(CTL_REFUSED, c->cluster.url, "this node is not a secure one");
+    return fail(!q.status         ? CTL_NO_ANSWER
+                : q.status == 503 ? CTL_UNAVAILABLE
+                                  : CTL_REFUSED,
+                c->cluster.url, q.why);
+}
+
+static int print_page(struct command *c, const char *path, bool is_order)
+{
+    struct buf in = {0};
+    int rc = ask(c, path, is_order, &in);
+    if (!rc)
+        fputs(buf_text(&in), stdout);
+    buf_done(&in);
+    return rc;
+}
+
+static const struct ctl_node *first_node(const struct ctl_cluster *c)
+{
+    for (int i = 0; i < c->n_nodes; i++)
+        if (c->nodes[i].id == c->first)
+            return &c->nodes[i];
+    return NULL;
+}
+
+static int run_sql(PGconn *conn, const char *sql, struct buf *value)
+{
+    PGresult *result = PQexec(conn, sql);
+    const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+    ExecStatusType status = PQresultStatus(result);
+    int rc = status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK
+                 ? 0
+                 : fail(message ? CTL_REFUSED : CTL_UNAVAILABLE, message ? message : "no answer",
+                        message ? "" : PQerrorMessage(conn));
+    if (rc && hint)
+        fprintf(stderr, "%s\n", hint);
+    if (!rc && value && PQntuples(result))
+        buf_put_text(value, PQgetvalue(result, 0, 0));
+    PQclear(result);
+    return rc;
+}
+
+/* The caller calls PQfinish, however it went. */
+static int connect_sql(struct command *c, PGconn **conn)
+{
+    struct buf in = {0}, id = {0};
+    int rc = ask(c, "/status", false, &in);
+    if (!rc && (!cluster_learn(&c->cluster, buf_text(&in)) || !first_node(&c->cluster)))
+        rc = fail(CTL_UNAVAILABLE, c->cluster.url, "it has not joined its cluster yet");
+    *conn = rc ? NULL : ctl_sql_connect(&c->cluster, first_node(&c->cluster), NULL);
+    if (!rc && PQstatus(*conn) != CONNECTION_OK)
+        rc = fail(CTL_UNAVAILABLE, "no session", PQerrorMessage(*conn));
+    if (!rc)
+        rc = run_sql(*conn, "SELECT pg_catalog.cairn_status()::text", &id);
+    if (!rc && !strstr(buf_text(&id), c->cluster.id))
+        rc = fail(CTL_UNAVAILABLE, first_node(&c->cluster)->sql,
+                  "is a node of another cluster from here");
+    buf_done(&in);
+    buf_done(&id);
+    return rc;
+}
+
+/* For an address: all but letters, digits and a few signs as %41. */
+static void put_coded(struct buf *out, const char *text)
+{
+    for (const unsigned char *at = (const unsigned char *)text; *at; at++)
+        buf_printf(out, isalnum(*at) || strchr("-._~", *at) ? "%c" : "%%%02X", *at);
+}
+
+/* ---- user ---- */
+
+static int run_on(PGconn *conn, const char *command, const char *quoted_name, const char *rest)
+{
+    struct buf sql = {0};
+    buf_printf(&sql, "%s %s%s", command, quoted_name, rest);
+    int rc = run_sql(conn, buf_text(&sql), NULL);
+    buf_done(&sql);
+    return rc;
+}
+
+/* The server receives only the password's verifier. No other role may connect to the new database.
+ * If a step fails, the earlier steps are undone. */
+static int create_user(PGconn *conn, const char *name, const char *password)
+{
+    char *role = PQescapeIdentifier(conn, name, strlen(name));
+    char *verifier = PQencryptPasswordConn(conn, password, name, "scram-sha-256");
+    struct buf sql = {0};
+    int rc = role && verifier ? 0 : fail(CTL_REFUSED, name, PQerrorMessage(conn));
+    if (!rc) {
+        buf_printf(&sql, "CREATE ROLE %s LOGIN PASSWORD '%s'", role, verifier);
+        rc = run_sql(conn, buf_text(&sql), NULL);
+    }
+    if (!rc) {
+        buf_reset(&sql);
+        buf_printf(&sql, "CREATE DATABASE %s OWNER %s", role, role);
+        rc = run_sql(conn, buf_text(&sql), NULL);
+        if (!rc && (rc = run_on(conn, "REVOKE ALL ON DATABASE", role, " FROM PUBLIC")))
+            run_on(conn, "DROP DATABASE", role, "");
+        if (rc)
+            run_on(conn, "DROP ROLE", role, "");
+    }
+    buf_done(&sql);
+    PQfreemem(role);
+    PQfreemem(verifier);
+    return rc;
+}
+
+/* By name where there is one: older clients do not compare addresses with a certificate. */
+static void put_address(const struct command *c, const char *password, struct buf *out)
+{
+    char address[CTL_ADDRESS_BYTES], dir[PATH_MAX];
+    cluster_sql_address(&c->cluster, first_node(&c->cluster), address);
+    bool is_loopback = strncmp(address, "127.0.0.1:", 10) == 0;
+    buf_put_text(out, "postgresql://");
+    put_coded(out, c->argument);
+    buf_printf(out, ":%s@%s%s/", password, is_loopback ? "localhost" : "",
+               is_loopback ? strchr(address, ':') : address);
+    put_coded(out, c->argument);
+    buf_put_text(out, "?sslmode=verify-full&sslrootcert=");
+    char *rest = realpath(c->out, dir);
+    for (const char *part; (part = strsep(&rest, "/")); buf_put_u8(out, '/'))
+        put_coded(out, part);
+    buf_put_text(out, "cairn-ca.crt\n");
+}
+
+static int add_user(struct command *c)
+{
+    struct buf authority = {0}, address = {0};
+    uint8_t random[PASSWORD_BYTES];
+    char password[2 * PASSWORD_BYTES + 1];
+    PGconn *conn = NULL;
+    if (strlen(c->argument) > NAME_BYTES_MAX)
+        return fail(CTL_WRONG_ARGUMENTS, c->argument, "a role's name can have at most 63 bytes");
+    if (RAND_bytes(random, sizeof random) != 1 ||
+        !OPENSSL_buf2hexstr_ex(password, sizeof password, NULL, random, sizeof random, 0))
+        return fail(CTL_UNAVAILABLE, "the system has no random bytes", "");
+    int rc = ask(c, "/ca.crt", false, &authority);
+    if (!rc)
+        rc = write_file(c->out, "cairn-ca", ".crt", buf_text(&authority));
+    if (!rc)
+        rc = connect_sql(c, &conn);
+    if (!rc)
+        rc = create_user(conn, c->argument, password);
+    if (!rc) {
+        put_address(c, password, &address);
+        bool is_kept = write_file(c->out, c->argument, ".url", buf_text(&address)) == 0;
+        fprintf(stderr, "role %s owns the new database %s. Its address (this once%s%s%s):\n",
+                c->argument, c->argument, is_kept ? "; also in " : "", is_kept ? c->argument : "",
+                is_kept ? ".url, mode 0600, beside cairn-ca.crt" : "");
+        fputs(buf_text(&address), stdout);
+    }
+    PQfinish(conn);
+    buf_done(&authority);
+    buf_done(&address);
+    return rc;
+}
+
+/* ---- token ---- */
+
+static int make_token(struct command *c)
+{
+    return print_page(c, "/token", true);
+}
+
+static int revoke_tokens(struct command *c)
+{
+    int rc = print_page(c, "/token/revoke", true);
+    if (!rc)
+        puts("no token made so far lets a node in");
+    return rc;
+}
+
+static int make_first_token(struct command *c)
+{
+    struct token token;
+    char word[TOKEN_TEXT_BYTES];
+    token_make_first(&token);
+    token_format(&token, word);
+    puts(word);
+    return 0;
+}
+
+/* ---- rules ---- */
+
+static int show_rules(struct command *c)
+{
+    static const char sql[] =
+        "SELECT string_agg(concat_ws(' ', type, array_to_string(database, ','), "
+        "array_to_string(user_name, ','), address, netmask, auth_method, "
+        "array_to_string(options, ' ')) || chr(10), '' ORDER BY line_number) "
+        "FROM pg_catalog.pg_hba_file_rules";
+    struct buf text = {0};
+    PGconn *conn;
+    int rc = connect_sql(c, &conn);
+    if (!rc)
+        rc = run_sql(conn, sql, &text);
+    fputs(buf_text(&text), stdout);
+    PQfinish(conn);
+    buf_done(&text);
+    return rc;
+}
+
+/* Without a file: back to the default. */
+static int set_rules(struct command *c)
+{
+    struct buf text = {0}, sql = {0};
+    PGconn *conn = NULL;
+    int rc = c->argument ? read_file(c->argument, &text) : 0;
+    if (!rc)
+        rc = connect_sql(c, &conn);
+    char *literal = rc ? NULL : PQescapeLiteral(conn, buf_text(&text), text.len);
+    if (!rc && !literal)
+        rc = fail(CTL_REFUSED, "the rules are no text", PQerrorMessage(conn));
+    if (!rc) {
+        buf_printf(&sql, "ALTER SYSTEM SET login_rules = %s", c->argument ? literal : "DEFAULT");
+        rc = run_sql(conn, buf_text(&sql), NULL);
+    }
+    if (!rc)
+        puts("in force on every node, for logins from now on");
+    PQfreemem(literal);
+    PQfinish(conn);
+    buf_done(&text);
+    buf_done(&sql);
+    return rc;
+}
+
+/* ---- cert ---- */
+
+static void print_certificates(const struct buf *pem)
+{
+    struct cert_facts f;
+    for (uint32_t i = 0; cert_describe(pem, i, &f); i++) {
+        char day[16];
+        struct tm calendar;
+        time_t until = (time_t)f.until_s;
+        strftime(day, sizeof day, "%F", gmtime_r(&until, &calendar));
+        printf("%s\t%s\tuntil %s (%lld days)%s%s\n", f.is_authority ? "authority" : "node",
+               f.subject, day, (long long)(until - time(NULL)) / CERT_DAY_S, *f.hosts ? "\t" : "",
+               f.hosts);
+    }
+}
+
+static int list_certificates(struct command *c)
+{
+    struct buf authority = {0}, node = {0};
+    char path[PATH_MAX];
+    int rc =
+        c->certs ? read_in(c->certs, "ca.crt", &authority) : ask(c, "/ca.crt", false, &authority);
+    snprintf(path, sizeof path, "%s/node.crt", c->certs ? c->certs : "");
+    if (!rc && (!c->certs || access(path, F_OK) == 0))
+        rc = c->certs ? read_file(path, &node) : ask(c, path, false, &node);
+    if (!rc) {
+        print_certificates(&authority);
+        print_certificates(&node);
+    }
+    buf_done(&authority);
+    buf_done(&node);
+    return rc;
+}
+
+static int print_authority(struct command *c)
+{
+    return print_page(c, "/ca.crt", false);
+}
+
+static int create_authority(struct command *c)
+{
+    struct cert_pair made = {0};
+    struct err err;
+    int rc = cert_make_authority(time(NULL), &made, &err) ? fail(CTL_REFUSED, err.message, "")
+                                                          : write_pair(c->certs, "ca", &made);
+    cert_pair_done(&made);
+    return rc;
+}
+
+static int sign_here(struct command *c, struct cert_wish *wish, const char *name)
+{
+    struct cert_pair authority = {0}, made = {0};
+    struct err err;
+    char *end = NULL;
+    wish->now_s = time(NULL);
+    wish->days = c->days ? strtol(c->days, &end, 10) : CERT_CLIENT_DAYS;
+    if (end && (end == c->days || *end || wish->days < 0 || wish->days > DAYS_MAX))
+        return fail(CTL_WRONG_ARGUMENTS, "not a number of days", c->days);
+    int rc = read_in(c->certs, "ca.crt", &authority.cert);
+    if (!rc)
+        rc = read_in(c->certs, "ca.key", &authority.key);
+    if (!rc && cert_issue(&authority, wish, &made, &err))
+        rc = fail(CTL_REFUSED, err.message, "");
+    if (!rc)
+        rc = write_file(c->out, "ca", ".crt", buf_text(&authority.cert));
+    if (!rc)
+        rc = write_pair(c->out, name, &made);
+    cert_pair_done(&authority);
+    cert_pair_done(&made);
+    return rc;
+}
+
+static int create_node(struct command *c)
+{
+    struct cert_wish wish = {
+        .common_name = "Cairn node", .uri = "cairn:node", .hosts = c->argument};
+    return sign_here(c, &wish, "node");
+}
+
+static int create_client(struct command *c)
+{
+    if (c->certs)
+        return sign_here(c, &(struct cert_wish){.common_name = c->argument}, c->argument);
+    struct buf path = {0};
+    struct cert_pair made = {0};
+    buf_put_text(&path, "/cert/client?");
+    put_coded(&path, c->argument);
+    int rc = ask(c, buf_text(&path), true, &made.cert);
+    const char *key = strstr(buf_text(&made.cert), "-----BEGIN PRIVATE KEY");
+    if (!rc && key) {
+        buf_put_text(&made.key, key);
+        made.cert.len -= made.key.len;
+    }
+    if (!rc)
+        rc = key ? write_pair(c->out, c->argument, &made)
+                 : fail(CTL_NO_ANSWER, c->cluster.url, "its answer has no key");
+    buf_done(&path);
+    cert_pair_done(&made);
+    return rc;
+}
+
+static int find_serial(const char *argument, char out[CERT_SERIAL_BYTES])
+{
+    struct buf pem = {0};
+    struct cert_facts facts = {0};
+    bool is_number = !argument[strspn(argument, "0123456789")];
+    int rc = is_number ? 0 : read_file(argument, &pem);
+    if (is_number && strlen(argument) < sizeof facts.serial)
+        snprintf(facts.serial, sizeof facts.serial, "%s", argument);
+    else if (!rc && (!cert_describe(&pem, 0, &facts) || facts.is_authority || !*facts.serial))
+        rc = fail(CTL_REFUSED, argument, "it is no certificate of a client or a node");
+    memcpy(out, facts.serial, sizeof facts.serial);
+    buf_done(&pem);
+    return rc;
+}
+
+/* The lock, which ends with the session, keeps two from adding to the same list. */
+static int revoke_certificate(struct command *c)
+{
+    char serial[CERT_SERIAL_BYTES];
+    struct buf list = {0}, sql = {0};
+    PGconn *conn = NULL;
+    int rc = find_serial(c->argument, serial);
+    if (!rc)
+        rc = connect_sql(c, &conn);
+    if (!rc)
+        rc = run_sql(conn, "SELECT pg_advisory_lock(hashtext('revoked_certificates'))", NULL);
+    if (!rc)
+        rc = run_sql(conn, "SHOW revoked_certificates", &list);
+    if (!rc && !cert_serials_are_valid(buf_text(&list)))
+        rc = fail(CTL_REFUSED, c->cluster.url, "its list is not one of serial numbers");
+    if (!rc && !cert_serials_have(buf_text(&list), serial)) {
+        buf_printf(&sql, "ALTER SYSTEM SET revoked_certificates = '%s%s%s'", buf_text(&list),
+                   list.len ? "," : "", serial);
+        rc = run_sql(conn, buf_text(&sql), NULL);
+    }
+    if (!rc)
+        printf("certificate %s is revoked. A node that has it is cut off until it gets another.\n"
+               "Clients' sessions that are open stay so; this ends them:\n"
+               "  SELECT pg_terminate_backend(pid) FROM pg_stat_ssl WHERE client_serial = %s\n",
+               serial, serial);
+    PQfinish(conn);
+    buf_done(&list);
+    buf_done(&sql);
+    return rc;
+}
+
+static int rotate_authority(struct command *c)
+{
+    static const char *const steps[][2] = {
+        {"trust", "every node trusts a new authority too: give clients the new `cairnctl cert ca`"},
+        {"sign", "the nodes' certificates are the new authority's: make those of clients anew"},
+        {"finish", "any authority but the one that signs is trusted no more"}};
+    bool all = strcmp(c->argument, "now") == 0;
+    int rc = -1;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && rc <= 0; i++) {
+        char path[32];
+        if (!all && strcmp(c->argument, steps[i][0]) != 0)
+            continue;
+        snprintf(path, sizeof path, "/cert/rotate?%s", steps[i][0]);
+        rc = print_page(c, path, true);
+        if (!rc)
+            puts(steps[i][1]);
+    }
+    return rc < 0 ? fail(CTL_WRONG_ARGUMENTS, "the steps are trust, sign, finish and now", "") : rc;
+}
+
+/* ---- the command line ---- */
+
+enum use_of_files { NO_FILES, FILES_OR_NODE, FILES_ONLY };
+
+static const struct verb {
+    const char *noun, *verb;
+    int (*run)(struct command *c);
+    bool has_argument;
+    enum use_of_files files; /* --certs */
+} verbs[] = {
+    {"user", "add", add_user, true},
+    {"token", "new", make_token},
+    {"token", "revoke", revoke_tokens},
+    {"token", "first", make_first_token},
+    {"rules", "show", show_rules},
+    {"rules", "set", set_rules, true},
+    {"rules", "reset", set_rules},
+    {"cert", "ls", list_certificates, false, FILES_OR_NODE},
+    {"cert", "ca", print_authority},
+    {"cert", "create-ca", create_authority, false, FILES_ONLY},
+    {"cert", "create-node", create_node, true, FILES_ONLY},
+    {"cert", "create-client", create_client, true, FILES_OR_NODE},
+    {"cert", "revoke", revoke_certificate, true},
+    {"cert", "rotate-ca", rotate_authority, true},
+};
+enum { VERB_COUNT = sizeof verbs / sizeof *verbs };
+
+static void read_command(int argc, char **argv, struct command *c)
+{
+    const char *const names[] = {"--url", "--certs", "--out", "--days"};
+    const char **values[] = {&c->url, &c->certs, &c->out, &c->days};
+    for (int i = 1, n_words = 0; i < argc; i++) {
+        size_t len = strcspn(argv[i], "="), k = 0;
+        while (k < 4 && (strlen(names[k]) != len || strncmp(names[k], argv[i], len) != 0))
+            k++;
+        if (k < 4 && (argv[i][len] || i + 1 < argc)) {
+            const char *value = argv[i][len] ? argv[i] + len + 1 : argv[++i];
+            if (*values[k] && strcmp(*values[k], value) != 0)
+                c->replaced = names[k];
+            *values[k] = value;
+        } else if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
+            c->wants_help = true;
+        } else if (n_words < WORDS_MAX && (argv[i][0] != '-' || !argv[i][1])) {
+            c->words[n_words++] = argv[i];
+        } else if (!c->wrong) {
+            c->wrong = argv[i];
+        }
+    }
+    c->argument = c->words[2];
+}
+
+static void warn_of_unused_flags(const struct command *c, const struct verb *v)
+{
+    bool signs = v->run == create_node || v->run == create_client;
+    if (c->replaced)
+        flag_warn_repeated("cairnctl", c->replaced);
+    if (c->out && !signs && v->run != add_user)
+        flag_warn_unused("cairnctl", "--out", "on this command");
+    if (c->days && !signs)
+        flag_warn_unused("cairnctl", "--days", "on this command");
+    if (c->url && (c->certs || v->run == make_first_token))
+        flag_warn_unused("cairnctl", "--url", "on this command, which contacts no node");
+}
+
+bool ctl_security_is_meant(int argc, char **argv)
+{
+    struct command c = {0};
+    read_command(argc, argv, &c);
+    for (size_t i = 0; c.words[0] && i < VERB_COUNT; i++)
+        if (strcmp(verbs[i].noun, c.words[0]) == 0)
+            return true;
+    return false;
+}
+
+int ctl_security_main(int argc, char **argv)
+{
+    struct command c = {0};
+    const struct verb *v = NULL;
+    read_command(argc, argv, &c);
+    for (size_t i = 0; c.words[1] && i < VERB_COUNT; i++)
+        if (strcmp(verbs[i].noun, c.words[0]) == 0 && strcmp(verbs[i].verb, c.words[1]) == 0)
+            v = &verbs[i];
+    if (c.wants_help || !v) {
+        fputs(usage, c.wants_help ? stdout : stderr);
+        return c.wants_help ? CTL_DONE : CTL_WRONG_ARGUMENTS;
+    }
+    if (c.wrong || (c.argument && !v->has_argument))
+        return fail(CTL_WRONG_ARGUMENTS, "not understood", c.wrong ? c.wrong : c.argument);
+    if (v->has_argument && (!c.argument || !*c.argument))
+        return fail(CTL_WRONG_ARGUMENTS, "an argument must follow", v->verb);
+    if (v->files == (c.certs ? NO_FILES : FILES_ONLY) || (c.days && !c.certs))
+        return fail(CTL_WRONG_ARGUMENTS, v->verb,
+                    c.certs ? "it takes no --certs" : "--certs DIR is missing");
+    warn_of_unused_flags(&c, v);
+    c.out = c.out ? c.out : ".";
+    int rc = v->run(&c);
+    cluster_done(&c.cluster);
+    return rc;
+}

@@ -1,0 +1,25 @@
+#include "client/cairnctl/cairnctl_sql.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char *choose_name(const char *given)
+{
+    return given && *given ? given : "cairn";
+}
+
+struct pg_conn *ctl_sql_connect(const struct ctl_cluster *c, const struct ctl_node *node,
+                                const char *database)
+{
+    static const char rest[] = "application_name=cairnctl&connect_timeout=5&keepalives_idle=10&"
+                               "keepalives_interval=5&options=-c%20statement_timeout%3D0";
+    char address[CTL_ADDRESS_BYTES], uri[2 * CTL_ADDRESS_BYTES];
+    snprintf(uri, sizeof uri, "postgresql://%s?%s%s", cluster_sql_address(c, node, address), rest,
+             c->has_tls ? "&sslmode=verify-full" : "");
+    /* libpq takes the first dbname apart, and the second as it is. */
+    const char *keys[] = {"dbname", "dbname", "user", NULL};
+    const char *values[] = {uri, choose_name(database ? database : getenv("PGDATABASE")),
+                            choose_name(getenv("PGUSER")), NULL};
+    return PQconnectdbParams(keys, values, true);
+}

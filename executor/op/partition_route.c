@@ -1,0 +1,214 @@
+/* partition_route.c: hands each row to one of several writers (planner/plan/plan_route.h). A writer
+ * is built when its first row comes. */
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/runtime/compute.h"
+#include "executor/batch_queue.h"
+#include "executor/write/after_queue.h"
+#include "executor/write/write_int.h"
+#include "executor/write/writers.h"
+#include "types/type/type.h"
+
+struct route_op {
+    struct op op;
+    const struct plan_route *plan;
+    const struct plan_route_way *ways;
+    struct op **writers;        /* by way */
+    struct batch_queue *inputs; /* By way: the rows that the writer has not read yet. */
+    struct batch_queue out;
+    uint8_t order; /* enum plan_route_order */
+    bool has_begun, is_done;
+};
+
+static int compare_way(const void *oid, const void *way)
+{
+    uint32_t x = *(const uint32_t *)oid, y = ((const struct plan_route_way *)way)->oid;
+    return x < y ? -1 : x > y;
+}
+
+static int put_key(struct exec *x, const struct plan_route_way *way, struct batch *row,
+                   struct buf *out, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    for (uint32_t i = 0; i < way->key.n; i++) {
+        uint32_t type = plan_list_get(bytes, way->key_types, i), n_ok;
+        struct program *part = op_alloc(x, sizeof *part);
+        struct vec value;
+        if (program_open(x, plan_list_get(bytes, way->key, i), part, err) ||
+            programs_eval(x, part, 1, &type, row, &value, &n_ok, err))
+            return err->code;
+        struct datum d = vec_datum(&value, 0);
+        buf_printf(out, "%s%s", i ? ", " : "", d.null ? "null" : "");
+        if (!d.null && type_out(target_env(x), type, &d, out, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int refuse_row(struct exec *x, const struct plan_route_way *way, const struct batch *rows,
+                      struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    struct batch *row = batch_slice(x, rows, 0, 1);
+    struct buf key = {0};
+    if (!put_key(x, way, row, &key, err)) {
+        err_set(err, ERR_CHECK_VIOLATION, "no partition of relation \"%s\" found for row",
+                plan_str(bytes, way->table_name));
+        err_detail(err, "Partition key of the failing row contains (%s) = (%s).",
+                   plan_str(bytes, way->key_text), buf_text(&key));
+    }
+    if (x->env.failed_row)
+        *x->env.failed_row = 0;
+    buf_done(&key);
+    batch_destroy(row);
+    return err->code;
+}
+
+/* Runs a way's writer until it has written all rows of its input, even if there are none. */
+static int run_writer(struct route_op *r, size_t way, struct err *err)
+{
+    struct exec *x = r->op.x;
+    struct op **writer = &r->writers[way];
+    if (*writer)
+        op_rewind(*writer);
+    else if (op_create(x, r->ways[way].writer, writer, err))
+        return err->code;
+    exec_spool(x, r->plan->slot)->feed = &r->inputs[way];
+    return batch_queue_fill(&r->out, *writer, "RETURNING", err);
+}
+
+static int write_rows(struct route_op *r, uint32_t oid, const struct batch *rows, struct err *err)
+{
+    struct exec *x = r->op.x;
+    const struct plan_route_way *way =
+        bsearch(&oid, r->ways, r->plan->n_ways, sizeof *r->ways, compare_way);
+    if (!way)
+        return err_set(err, ERR_INTERNAL_ERROR, "a row is routed to unknown table %u", oid);
+    if (!way->writer)
+        return refuse_row(x, way, rows, err);
+    if (way->holds_back) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "moving a row out of a partition with a BEFORE UPDATE trigger is not supported");
+        return err_hint(err, "Delete the row and insert it.");
+    }
+    size_t index = (size_t)(way - r->ways);
+    if (batch_queue_push(x, &r->inputs[index], rows, "Routing rows", err))
+        return err->code;
+    return r->order == PLAN_ROUTE_PHASES ? 0 : run_writer(r, index, err);
+}
+
+static int write_batch(struct route_op *r, struct batch *in, struct err *err)
+{
+    struct exec *x = r->op.x;
+    struct vec *oids = &in->cols[r->plan->oid];
+    uint32_t n = batch_count(in);
+    uint16_t *sel = arena_array(in->arena, uint16_t, n + 1);
+    bool *done = arena_array(in->arena, bool, n + 1), in_order = r->order >= PLAN_ROUTE_RUNS;
+    int rc = 0;
+    vec_flatten(oids, in->sel, in->n_sel, in->arena);
+    for (uint32_t first = 0; !rc && first < n; first++) {
+        if (done[first])
+            continue;
+        int64_t oid = vec_datum(oids, batch_row(in, first)).u.i64;
+        struct batch some = *in;
+        some.sel = sel;
+        some.n_sel = 0;
+        for (uint32_t i = first; i < n; i++) {
+            bool same = ((const int64_t *)oids->data)[batch_row(in, i)] == oid;
+            if ((!same && in_order) || (i > first && r->order == PLAN_ROUTE_ROWS))
+                break;
+            if (same)
+                sel[some.n_sel++] = (uint16_t)batch_row(in, i);
+            done[i] |= same;
+        }
+        rc = write_rows(r, (uint32_t)oid, &some, err);
+        if (rc && x->env.failed_row && *x->env.failed_row < some.n_sel)
+            *x->env.failed_row = sel[*x->env.failed_row];
+    }
+    return rc;
+}
+
+/* Chooses the order for the next input batch and returns how many rows to ask for. A trigger that
+ * reads tables sets exec.sees_writes only when its writer has begun, so the first row comes alone.
+ */
+static uint32_t choose_order(struct route_op *r)
+{
+    const struct op *child = r->op.child[0];
+    bool is_merge_in_turn = r->plan->is_merge && child->in_turn;
+    bool is_seen =
+        r->op.plan->n_cols > 0 || r->op.x->sees_writes || is_merge_in_turn ||
+        (r->order == PLAN_ROUTE_GROUPS && !OPTIMIZATION(route_groups) && !r->op.x->env.source);
+    if (is_seen && r->order < PLAN_ROUTE_RUNS && (r->order != PLAN_ROUTE_PHASES || !r->has_begun))
+        r->order = PLAN_ROUTE_RUNS;
+    bool may_look = r->op.x->sees_writes || (!r->has_begun && r->plan->order >= PLAN_ROUTE_RUNS);
+    return r->op.by_row || is_merge_in_turn || (child->in_turn && may_look) ? 1 : BATCH_ROWS;
+}
+
+static int route_next_batch(struct route_op *r, struct err *err)
+{
+    struct batch *in;
+    uint32_t rows_max = choose_order(r);
+    int rc = 0;
+    /* BEFORE STATEMENT triggers fire for INSERT first, and AFTER triggers for DELETE first. */
+    if (r->plan->is_merge && !r->has_begun && r->order != PLAN_ROUTE_PHASES)
+        for (uint32_t way = r->plan->n_ways; !rc && way-- > 0;)
+            rc = run_writer(r, way, err);
+    r->has_begun = true;
+    if (rc || op_next(r->op.child[0], rows_max, &in, err))
+        return err->code;
+    r->is_done = !in;
+    /* A route that deletes moving rows ends only after its consumer has inserted all of them. */
+    rc = in ? write_batch(r, in, err) : after_queue_finish_moves(r->op.x, err);
+    batch_destroy(in);
+    for (uint32_t way = 0; !rc && r->is_done && r->plan->is_merge && way < r->plan->n_ways; way++)
+        rc = run_writer(r, way, err);
+    return rc;
+}
+
+static int next_route(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct route_op *r = (struct route_op *)op;
+    while (!r->is_done && batch_queue_is_empty(&r->out))
+        if (route_next_batch(r, err))
+            return err->code;
+    return batch_queue_pop(op->x, &r->out, out, err);
+}
+
+static void rewind_route(struct op *op)
+{
+    struct route_op *r = (struct route_op *)op;
+    batch_queue_clear(&r->out);
+    r->is_done = false;
+}
+
+static void close_route(struct op *op)
+{
+    struct route_op *r = (struct route_op *)op;
+    batch_queue_clear(&r->out);
+    for (uint32_t i = 0; i < r->plan->n_ways; i++) {
+        batch_queue_clear(&r->inputs[i]);
+        op_close(r->writers[i]);
+    }
+}
+
+static const struct op_vtable route_vtable = {next_route, rewind_route, close_route};
+
+int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out, struct err *err)
+{
+    if (bug_if(!exec_spool(x, plan->slot), err))
+        return err->code;
+    writers_open(x);
+    int rc = op_new(x, &plan->op, sizeof(struct route_op), &route_vtable, out, err);
+    if (rc)
+        return rc;
+    struct route_op *r = (struct route_op *)*out;
+    r->plan = plan;
+    r->op.pure = false;
+    r->ways = plan_at(&x->plan->plan, plan->ways, struct plan_route_way);
+    r->writers = op_alloc(x, sizeof(struct op *) * plan->n_ways);
+    r->inputs = op_alloc(x, sizeof *r->inputs * plan->n_ways);
+    r->order = plan->order;
+    x->env.before = NULL; /* Its writers have checked the exclusion constraints of every batch. */
+    return 0;
+}

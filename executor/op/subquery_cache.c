@@ -1,0 +1,207 @@
+/* subquery_cache.c: KEPT: the rows of a subquery that is asked again and again, for other keys each
+ * time.
+ *
+ * It begins by running the plan for one key each time. When that has cost as much as the rows of
+ * all keys cost, those are read once and hashed: no estimate of how often it will be asked is
+ * needed, and neither choice is ever much dearer than the other would have been. If memory does not
+ * hold them it goes on as before.
+ */
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "executor/exec_int.h"
+#include "executor/op/join_table.h"
+#include "planner/cost/cost.h"
+
+enum { ALL = 0, ONE = 1 };
+
+/* Microseconds to keep a row. Generous, as the estimate for one key is. */
+#define ROW_KEPT 0.1
+
+struct kept_op {
+    struct op op;
+    const struct plan_kept *plan;
+    struct program *keys, filter;
+    uint32_t *key_types, *key_places;
+    struct join_table table;
+    struct op *one; /* no child once the rows are kept: it is started over only when it runs */
+    bool is_tried, is_kept;
+    double spent_us, patience_us; /* key by key, as estimated */
+    uint32_t n_starts;
+    /* Of one start. */
+    bool is_started, is_by_one;
+    uint32_t cursor; /* the next of the key's rows */
+    uint32_t portion;
+};
+
+/* ---- key by key ---- */
+
+static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    const struct plan_op *one = k->one->plan;
+    int rc = op_next(k->one, rows_max, out, err);
+    double rows = *out ? batch_count(*out) : 0;
+    k->portion += (uint32_t)rows;
+    if (!rc && !*out && (double)one->rows_est > k->portion) /* it was looked through all the same */
+        rows = (double)one->rows_est - k->portion;
+    k->spent_us += (double)(one->cost_est - one->start_est) * rows / (double)one->rows_est;
+    return rc;
+}
+
+/* ---- all keys ---- */
+
+static bool is_too_much(const struct kept_op *k)
+{
+    const struct mem_account *a = k->op.x->env.account;
+    uint64_t more = join_table_growth(&k->table);
+    return !mem_has_room(a, 2 * more) || k->table.rows.n > ROW_STORE_ROWS_MAX - BATCH_ROWS ||
+           (a && a->limit_bytes && a->used_bytes + more > a->limit_bytes / 4);
+}
+
+static int keep_all(struct kept_op *k, struct err *err)
+{
+    struct op *all = k->op.child[ALL];
+    bool fits = true;
+    k->is_tried = true;
+    while (fits) {
+        struct batch *b;
+        int rc = op_next(all, BATCH_ROWS, &b, err);
+        if (rc && rc != ERR_OUT_OF_MEMORY)
+            return rc;
+        fits = !rc;
+        if (!b)
+            break;
+        row_store_add(&k->table.rows, b, NULL);
+        batch_destroy(b);
+        fits = !is_too_much(k);
+    }
+    op_close(all);
+    k->op.child[ALL] = NULL;
+    if (!fits) {
+        join_table_clear(&k->table);
+        return 0;
+    }
+    int rc = join_table_link(&k->table, false, k->table.rows.n, err);
+    if (rc)
+        return rc;
+    k->op.child[ONE] = NULL;
+    k->op.actual.memory_bytes = join_table_bytes(&k->table);
+    k->is_kept = true;
+    return 0;
+}
+
+/* A key that cannot be computed is left to the plan for one: it knows whether a row asks. */
+static int find_first(struct kept_op *k, struct err *err)
+{
+    struct batch *b = batch_for(k->op.x, k->plan->keys.n);
+    int rc = 0;
+    b->n_rows = 1;
+    for (uint32_t i = 0; !rc && i < b->n_cols; i++) {
+        struct datum value;
+        rc = program_scalar(k->op.x, &k->keys[i], b->arena, &value, err);
+        if (!rc)
+            vec_const(&b->cols[i], &value, 1, b->arena);
+    }
+    k->is_by_one = rc != 0;
+    if (k->is_by_one)
+        op_rewind(k->one);
+    rc = rc ? task_check(k->op.x->env.task, err)
+            : join_table_find(&k->table, b, k->key_places, &k->cursor, err);
+    batch_destroy(b);
+    return rc;
+}
+
+/* The first rows often decide: portions grow. */
+static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    uint32_t rows[BATCH_ROWS], n = 0, seen, most = rows_max;
+    if (k->filter.exec && program_pure(&k->filter)) {
+        k->portion = k->portion < BATCH_ROWS / 4 ? 4 * k->portion + 32 : BATCH_ROWS;
+        most = most > k->portion ? most : k->portion;
+    }
+    for (; k->cursor != KEY_NONE && n < most && n < BATCH_ROWS; n++) {
+        rows[n] = k->cursor;
+        k->cursor = join_table_next(&k->table, k->cursor);
+    }
+    if (!n)
+        return 0;
+    struct batch *b = *out = batch_for(k->op.x, k->op.plan->n_cols);
+    b->n_rows = n;
+    for (uint32_t c = 0; c < b->n_cols; c++)
+        vec_gather(&b->cols[c], &k->table.rows.cols[c].values, rows, n, true, b->arena);
+    if (k->filter.exec && program_filter(k->op.x, &k->filter, b, BATCH_ROWS, &seen, err))
+        op_fail_later(&k->op, err);
+    return 0;
+}
+
+/* ---- the operator ---- */
+
+static int start(struct kept_op *k, struct err *err)
+{
+    int rc = 0;
+    k->is_started = k->is_by_one = true;
+    k->portion = 0;
+    if (!k->is_tried && k->n_starts++ > 1 &&
+        OPTIMIZATION_CHOOSES(subquery_cache_switch, k->spent_us >= k->patience_us))
+        rc = keep_all(k, err);
+    if (rc || k->is_kept)
+        return rc ? rc : find_first(k, err);
+    k->spent_us += (double)k->one->plan->start_est + cost_constants[COST_SCAN_OPEN].us;
+    return 0;
+}
+
+static int next_kept(struct op *op, uint32_t rows_max, struct batch **out, struct err *err)
+{
+    struct kept_op *k = (struct kept_op *)op;
+    int rc = k->is_started ? 0 : start(k, err);
+    if (rc)
+        return rc;
+    return k->is_by_one ? next_of_one(k, rows_max, out, err) : next_of_all(k, rows_max, out, err);
+}
+
+static void rewind_kept(struct op *op)
+{
+    ((struct kept_op *)op)->is_started = false;
+}
+
+static void close_kept(struct op *op)
+{
+    struct kept_op *k = (struct kept_op *)op;
+    join_table_clear(&k->table);
+    if (k->is_kept)
+        op_close(k->one);
+}
+
+static const struct op_vtable kept_vtable = {next_kept, rewind_kept, close_kept};
+
+int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, struct err *err)
+{
+    int rc = op_new(x, &plan->op, sizeof(struct kept_op), &kept_vtable, out, err);
+    if (rc)
+        return rc;
+    struct kept_op *k = (struct kept_op *)*out;
+    const struct plan *bytes = &x->plan->plan;
+    const struct plan_op *all = k->op.child[ALL]->plan;
+    const uint32_t *columns = plan_at(bytes, plan->columns.at, uint32_t);
+    uint32_t n = plan->keys.n;
+    k->plan = plan;
+    k->one = k->op.child[ONE];
+    k->patience_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
+    k->op.keeps_first = k->op.child[ALL]->drained = true;
+    k->keys = op_alloc(x, n * sizeof *k->keys);
+    k->key_types = op_alloc(x, n * sizeof *k->key_types);
+    k->key_places = op_alloc(x, n * sizeof *k->key_places);
+    for (uint32_t i = 0; i < n; i++) {
+        k->key_types[i] = plan_at(bytes, all->cols, struct plan_col)[columns[i]].type_oid;
+        k->key_places[i] = i;
+    }
+    join_table_init(&k->table, all->n_cols, columns, k->key_types, n, &x->arena);
+    for (uint32_t i = 0; !rc && i < n; i++) {
+        rc = program_open(x, plan_list_get(bytes, plan->keys, i), &k->keys[i], err);
+        op_runs(&k->op, &k->keys[i]);
+    }
+    if (!rc)
+        rc = program_open(x, plan->filter, &k->filter, err);
+    op_runs(&k->op, &k->filter);
+    return rc;
+}

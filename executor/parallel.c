@@ -1,0 +1,522 @@
+#include "executor/parallel.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/admit_queue.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/core.h"
+#include "types/type/type.h"
+
+enum {
+    LANE_BYTES_MIN = 4 * 1024 * 1024,    /* the statement has free for each, or runs alone */
+    GRANT_BYTES_FIRST = 4 * 1024 * 1024, /* a lane may grow by in a round, or by what it has */
+    PART_ROWS = 32 * 1024,
+    PARTS_A_LANE_MIN = 8,
+    PARTS_MAX = 1 << 14,
+};
+
+struct exec_lane {
+    struct lanes *all;
+    uint32_t index;
+    struct core *core;
+    struct exec *x;
+    struct op *scan, *twin;
+    struct mem_account account;
+    uint64_t charged_bytes; /* to the statement */
+    uint64_t kept_bytes;    /* of rows gathered and not taken yet */
+    uint64_t kept_rows;     /* ever */
+    uint64_t grant_bytes;
+    uint32_t part;
+    bool in_part;
+    struct err err; /* code 0: none */
+};
+
+/* Written by its lane alone, read between rounds. */
+struct part {
+    struct exec_lane *lane; /* NULL: not begun */
+    struct batch_list rows;
+    uint32_t taken;
+    bool done;
+};
+
+struct lanes {
+    struct op *top, *scan;
+    uint32_t n, n_parts;
+    struct exec_lane **lanes;
+    struct part *parts;
+    struct type_env types; /* the statement's, without what only its core may ask */
+    struct type_names names;
+    uint32_t at_part;    /* those before it are through, and their rows taken */
+    lanes_take_fn *take; /* NULL: rows are gathered */
+    void *ctx;
+    _Atomic uint32_t next_part;
+    _Atomic bool pause;  /* the round ends */
+    _Atomic bool failed; /* no part is begun any more */
+};
+
+/* ---- a lane ---- */
+
+static bool begin_part(struct exec_lane *lane)
+{
+    struct lanes *all = lane->all;
+    if (atomic_load(&all->failed) || atomic_load(&all->next_part) >= all->n_parts)
+        return false;
+    lane->part = atomic_fetch_add(&all->next_part, 1);
+    if (lane->part >= all->n_parts)
+        return false;
+    all->parts[lane->part].lane = lane;
+    lane->scan->vt->set_part(lane->scan, lane->part);
+    return lane->in_part = true;
+}
+
+static int keep_batch(struct exec_lane *lane, struct batch *take_batch, struct err *err)
+{
+    struct batch_list *rows = &lane->all->parts[lane->part].rows;
+    uint64_t before = rows->bytes;
+    int rc = batch_list_add(lane->x, rows, take_batch, "a query", err);
+    lane->kept_rows += batch_count(take_batch);
+    batch_destroy(take_batch);
+    lane->kept_bytes += rows->bytes - before;
+    return rc;
+}
+
+static int step_lane(struct task *task, struct exec_lane *lane, bool *enough, struct err *err)
+{
+    struct lanes *all = lane->all;
+    struct batch *b;
+    int rc = op_next(lane->x->root, BATCH_ROWS, &b, err);
+    if (rc)
+        return rc;
+    if (b)
+        return all->take ? all->take(task, all->ctx, lane->index, b, enough, err)
+                         : keep_batch(lane, b, err);
+    op_rewind(lane->x->root);
+    all->parts[lane->part].done = true;
+    lane->in_part = false;
+    return 0;
+}
+
+/* A lane whose rows still wait for earlier parts' sits the round out. The one with the earliest
+ * part never does, and takes a step whatever the others do. */
+static void run_lane(struct task *task, void *arg)
+{
+    struct exec_lane *lane = arg;
+    struct lanes *all = lane->all;
+    uint64_t before = lane->account.used_bytes;
+    bool computes = compute_open(task), enough = false;
+    exec_set_task(lane->x, task);
+    while (!lane->err.code && lane->kept_bytes < lane->grant_bytes &&
+           (lane->in_part || begin_part(lane))) {
+        struct err err = {0};
+        if (step_lane(task, lane, &enough, &err) || compute_check(0, &err)) {
+            lane->err = err;
+            atomic_store(&all->failed, true);
+        }
+        if (enough || lane->kept_bytes >= lane->grant_bytes ||
+            (all->take && lane->account.used_bytes > before + lane->grant_bytes))
+            atomic_store(&all->pause, true);
+        if (atomic_load_explicit(&all->pause, memory_order_relaxed))
+            break;
+    }
+    compute_close(task, computes);
+}
+
+static void call_lane(struct task *task, void *arg)
+{
+    struct exec_lane *lane = arg;
+    core_call_cancelable(task, lane->core, TASK_ANALYTICS, run_lane, lane);
+}
+
+/* ---- memory ---- */
+
+static uint64_t find_free_bytes(const struct exec *x)
+{
+    uint64_t room = mem_room(x->env.account), admitted = admit_room_bytes(x->env.task);
+    return room < admitted ? room : admitted;
+}
+
+static void settle(struct exec_lane *lane)
+{
+    struct mem_account *account = lane->all->top->x->env.account;
+    mem_release(account, lane->charged_bytes);
+    lane->charged_bytes = lane->account.used_bytes;
+    mem_charge_always(account, lane->charged_bytes);
+}
+
+static void grant_memory(struct lanes *all, struct exec_lane *lane, uint64_t share)
+{
+    uint64_t used = lane->account.used_bytes;
+    uint64_t wanted = all->take && used > GRANT_BYTES_FIRST ? used : GRANT_BYTES_FIRST;
+    lane->account.limit_bytes = used + share + 1;
+    lane->grant_bytes = (wanted < share / 8 ? wanted : share / 8) + 1;
+}
+
+uint64_t lanes_bytes(const struct lanes *lanes)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < lanes->n; i++)
+        bytes += lanes->lanes[i]->account.used_bytes;
+    return bytes;
+}
+
+/* ---- rounds ---- */
+
+static int run_round(struct lanes *all, struct err *err)
+{
+    struct exec *x = all->top->x;
+    struct task_group group;
+    if (admit_check(x->env.task, 0, err))
+        return err->code;
+    if (mem_is_over(x->env.account))
+        return exec_no_memory(x, "a query", err);
+    uint64_t share = find_free_bytes(x) / all->n;
+    atomic_store(&all->pause, false);
+    task_group_init(&group, task_core(x->env.task));
+    for (uint32_t i = all->n; i-- > 0;) { /* the other cores hear of it before this one is busy */
+        grant_memory(all, all->lanes[i], share > LANE_BYTES_MIN ? share : LANE_BYTES_MIN);
+        task_group_spawn(&group, TASK_ANALYTICS, "lane", call_lane, all->lanes[i]);
+    }
+    admit_set_delegating(x->env.task, true);
+    int rc = task_group_wait(x->env.task, &group, err);
+    admit_set_delegating(x->env.task, false);
+    for (uint32_t i = 0; i < all->n; i++) {
+        exec_set_task(all->lanes[i]->x, x->env.task);
+        settle(all->lanes[i]);
+    }
+    return rc;
+}
+
+static int raise_error(struct lanes *all, const struct exec_lane *lane, struct err *err)
+{
+    struct exec *x = all->top->x;
+    if (lane->err.code == ERR_OUT_OF_MEMORY) {
+        exec_no_memory(x, "A query that runs on several cores", err);
+        return err_hint(err,
+                        "Raise statement_mem_limit, or lower max_parallel_workers_per_gather.");
+    }
+    *err = lane->err;
+    if (x->env.txn)
+        kv_txn_note_error(x->env.txn, err);
+    return err->code;
+}
+
+/* On to the first part that has rows to take, or is not through. */
+static int pass_parts(struct lanes *all, struct err *err)
+{
+    for (; all->at_part < all->n_parts; all->at_part++) {
+        struct part *part = &all->parts[all->at_part];
+        if (part->taken < part->rows.n)
+            return 0;
+        if (!part->done)
+            return part->lane && part->lane->err.code ? raise_error(all, part->lane, err) : 0;
+    }
+    return 0;
+}
+
+int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended, struct err *err)
+{
+    lanes->take = take;
+    lanes->ctx = ctx;
+    int rc = run_round(lanes, err);
+    lanes->take = NULL;
+    if (!rc)
+        rc = pass_parts(lanes, err);
+    *ended = lanes->at_part == lanes->n_parts;
+    return rc;
+}
+
+/* From its lane's account to the statement's. */
+static struct batch *take_batch(struct lanes *all, struct part *part)
+{
+    struct batch *b = part->rows.batches[part->taken];
+    struct exec_lane *lane = part->lane;
+    part->rows.batches[part->taken++] = NULL;
+    lane->kept_bytes -= b->arena->total_bytes;
+    lane->charged_bytes -= b->arena->total_bytes;
+    mem_release(&lane->account, b->arena->total_bytes);
+    b->arena->account = all->top->x->env.account;
+    return b;
+}
+
+int lanes_next(struct op *op, struct batch **out, struct err *err)
+{
+    struct lanes *all = op->lanes;
+    int rc;
+    while (!(rc = pass_parts(all, err)) && all->at_part < all->n_parts) {
+        struct part *part = &all->parts[all->at_part];
+        if (part->taken < part->rows.n) {
+            *out = take_batch(all, part);
+            return 0;
+        }
+        rc = run_round(all, err);
+        if (rc)
+            break;
+    }
+    lanes_close(op);
+    return rc;
+}
+
+/* ---- twins ---- */
+
+uint32_t lanes_count(const struct lanes *lanes)
+{
+    return lanes->n;
+}
+
+int lanes_open_twin(struct lanes *lanes, uint32_t lane, const struct op *consumer, struct op **out,
+                    struct err *err)
+{
+    struct exec_lane *l = lanes->lanes[lane];
+    const uint8_t *plan = l->x->plan->plan.data;
+    l->x->fed = consumer->plan;
+    int rc = op_create(l->x, (plan_off)((const uint8_t *)consumer->plan - plan), &l->twin, err);
+    *out = l->twin;
+    return rc;
+}
+
+void lanes_close_twin(struct lanes *lanes, uint32_t lane)
+{
+    struct exec_lane *l = lanes->lanes[lane];
+    if (!l->twin)
+        return;
+    l->x->ops[l->twin->plan->id] = NULL;
+    op_close(l->twin);
+    l->twin = NULL;
+    settle(l);
+}
+
+/* ---- opening and closing ---- */
+
+/* What it gives for a left row hangs on no other left row. */
+static bool streams(uint16_t join_type)
+{
+    return join_type != PLAN_JOIN_FULL && join_type != PLAN_JOIN_RIGHT_SEMI &&
+           join_type != PLAN_JOIN_RIGHT_ANTI;
+}
+
+/* The operator whose rows stream through op; NULL: op cannot run in lanes. */
+static struct op *find_source(struct op *op)
+{
+    if (op->stays)
+        return NULL;
+    switch (op->plan->kind) {
+    case PLAN_OP_FILTER:
+        return ((const struct plan_filter *)op->plan)->once ? NULL : op->child[0];
+    case PLAN_OP_PROJECT:
+        return op->child[0];
+    case PLAN_OP_LOOKUP_JOIN: /* a lane reads without the transaction, which must know of it */
+        return op->x->read.isolation == KV_SERIALIZABLE ? NULL : op->child[0];
+    case PLAN_OP_HASH_JOIN:
+        return streams(((const struct plan_hash_join *)op->plan)->join_type) ? op->child[0] : NULL;
+    case PLAN_OP_NESTED_JOIN:
+        return streams(((const struct plan_nested_join *)op->plan)->join_type) ? op->child[0]
+                                                                               : NULL;
+    case PLAN_OP_EXCHANGE:
+        return op->vt->in_place(op);
+    default:
+        return NULL;
+    }
+}
+
+static bool is_join(const struct op *op)
+{
+    return op->vt->build != NULL;
+}
+
+/* The scan at the bottom, if the pipeline may run in lanes and is worth it. */
+static struct op *find_scan(struct op *top)
+{
+    double cost = (double)top->plan->cost_est;
+    struct op *op = top;
+    for (; op && op->plan->kind != PLAN_OP_SCAN; op = find_source(op))
+        if (is_join(op))
+            cost -= (double)op->child[1]->plan->cost_est;
+    return op && !op->stays &&
+                   OPTIMIZATION_CHOOSES(parallel_scan, cost >= top->x->env.lanes.cost_min)
+               ? op
+               : NULL;
+}
+
+/* From the top down, as one core would: each join's filters reach those below. */
+static int build_joins(struct op *top, bool *shared, struct err *err)
+{
+    int rc = 0;
+    *shared = true;
+    for (struct op *op = top; op && !rc && *shared; op = find_source(op))
+        if (is_join(op))
+            rc = op->vt->build(op, shared, err);
+    return rc;
+}
+
+static uint32_t count_lanes(const struct exec *x)
+{
+    const struct core *core = task_core(x->env.task);
+    uint64_t n = core ? core->runtime->core_count : 1;
+    uint64_t fitting = find_free_bytes(x) / LANE_BYTES_MIN;
+    n = n < x->env.lanes.count_max ? n : x->env.lanes.count_max;
+    return (uint32_t)(n < fitting ? n : fitting);
+}
+
+static int open_lane(struct lanes *all, uint32_t index, struct err *err)
+{
+    struct exec *x = all->top->x;
+    struct core *own = task_core(x->env.task);
+    uint32_t cores = own->runtime->core_count;
+    struct exec_lane *lane = all->lanes[index] = mem_zalloc_apart(sizeof *lane);
+    lane->all = all;
+    lane->index = index;
+    lane->core = own->runtime->cores[(own->index + cores - index) % cores];
+    all->n++;
+    struct exec_env env = {.task = x->env.task,
+                           .kv = x->env.kv,
+                           .read = &x->read,
+                           .params = x->env.params,
+                           .n_params = x->env.n_params,
+                           .types = &all->types,
+                           .account = &lane->account,
+                           .timing = x->env.timing,
+                           .lane_of = all->top};
+    int rc = exec_open(x->plan, &env, &lane->x, err);
+    if (rc)
+        return rc;
+    lane->x->has_impure |= x->has_impure; /* its batches may be fed to the statement's programs */
+    for (struct op *op = lane->x->root; op; op = find_source(op))
+        lane->scan = op;
+    return bug_if(lane->scan->plan != all->scan->plan, err) ? err->code : 0;
+}
+
+/* As for fragments on other nodes: of names, those of time zones. */
+static void copy_types(struct lanes *all, const struct type_env *types)
+{
+    all->types = types ? *types : type_env_default;
+    all->types.read_now = NULL;
+    if (!all->types.names)
+        return;
+    all->names.zone_of = all->types.names->zone_of;
+    all->types.names = &all->names;
+}
+
+static int open_lanes(struct op *top, struct op *scan, struct err *err)
+{
+    uint32_t n = count_lanes(top->x), n_parts;
+    double by_rows = (double)scan->plan->work.scanned / PART_ROWS;
+    uint32_t wanted = by_rows < PARTS_MAX ? (uint32_t)by_rows : PARTS_MAX;
+    if (n < 2)
+        return 0;
+    int rc = scan->vt->cut(scan, wanted > n * PARTS_A_LANE_MIN ? wanted : n * PARTS_A_LANE_MIN,
+                           &n_parts, err);
+    if (rc || n_parts < 2)
+        return rc;
+    struct lanes *all = top->lanes = mem_zalloc(1, sizeof *all);
+    all->top = top;
+    all->scan = scan;
+    all->n_parts = n_parts;
+    all->parts = mem_zalloc(n_parts, sizeof *all->parts);
+    all->lanes = mem_zalloc(n, sizeof(struct exec_lane *));
+    copy_types(all, top->x->expr_env.env);
+    top->x->recorded = false; /* the cost model is of one core */
+    for (uint32_t i = 0; !rc && i < n && i < n_parts; i++)
+        rc = open_lane(all, i, err);
+    return rc;
+}
+
+/* All rows of these children will be asked for, if all of op's are. */
+static void drain_sources(struct op *op)
+{
+    uint16_t kind = op->plan->kind;
+    struct op *local = op->vt->in_place ? op->vt->in_place(op) : NULL;
+    if (local)
+        local->drained = true;
+    if (kind == PLAN_OP_FILTER || kind == PLAN_OP_PROJECT || kind == PLAN_OP_APPEND ||
+        kind == PLAN_OP_DISTINCT || kind == PLAN_OP_LOOKUP_JOIN || is_join(op))
+        op->child[0]->drained = true;
+    if (kind == PLAN_OP_APPEND)
+        op->child[1]->drained = true;
+}
+
+int lanes_try(struct op *op, struct err *err)
+{
+    struct exec *x = op->x;
+    bool shared = false, tried = op->lanes_tried;
+    op->lanes_tried = true;
+    if (tried ||
+        !OPTIMIZATION_CHOOSES(parallel_scan, (double)op->plan->cost_est >= x->env.lanes.cost_min) ||
+        count_lanes(x) < 2 || x->sees_writes)
+        return 0;
+    struct op *scan = find_scan(op);
+    if (!scan) {
+        drain_sources(op);
+        return 0;
+    }
+    int rc = build_joins(op, &shared, err);
+    return rc || !shared ? rc : open_lanes(op, scan, err);
+}
+
+static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
+{
+    const struct exec *x = all->top->x;
+    for (uint32_t id = 0; id < x->n_ops; id++) {
+        if (!lane->x->ops[id] || !x->ops[id])
+            continue;
+        const struct plan_actual *from = &lane->x->ops[id]->actual;
+        struct plan_actual *to = &x->ops[id]->actual;
+        if (x->ops[id] != all->top || !lane->kept_rows)
+            to->time_ns += from->time_ns / all->n;
+        /* The top counts gathered rows itself, and the time it waits for them. */
+        to->rows += x->ops[id] == all->top ? from->rows - lane->kept_rows : from->rows;
+        to->scanned += from->scanned;
+        to->asked += from->asked;
+        to->key_filtered += from->key_filtered;
+        to->blocks_read += from->blocks_read;
+        to->blocks_pruned += from->blocks_pruned;
+        to->values_decoded += from->values_decoded;
+        to->network_bytes += from->network_bytes;
+        to->remote_requests += from->remote_requests;
+        if (from->columns_decoded > to->columns_decoded)
+            to->columns_decoded = from->columns_decoded;
+        to->executed |= from->executed;
+    }
+}
+
+/* A scan may have a request under way on the lane's core. */
+static void leave_part(struct task *task, void *arg)
+{
+    struct exec_lane *lane = arg;
+    exec_set_task(lane->x, task);
+    op_rewind(lane->x->root);
+}
+
+static void close_lane(struct lanes *all, struct exec_lane *lane)
+{
+    struct task *task = all->top->x->env.task;
+    if (lane->x) {
+        if (lane->in_part)
+            core_call(task, lane->core, TASK_TXN, leave_part, lane);
+        exec_set_task(lane->x, task);
+        lanes_close_twin(all, lane->index);
+        add_actuals(all, lane);
+        exec_close(lane->x);
+    }
+    mem_release(all->top->x->env.account, lane->charged_bytes);
+    free(lane);
+}
+
+void lanes_close(struct op *op)
+{
+    struct lanes *all = op->lanes;
+    if (!all)
+        return;
+    for (uint32_t i = 0; i < all->n_parts; i++)
+        batch_list_clear(&all->parts[i].rows);
+    for (uint32_t i = 0; i < all->n; i++)
+        close_lane(all, all->lanes[i]);
+    all->scan->vt->rewind(all->scan);
+    all->scan->actual.lanes = all->n;
+    free(all->parts);
+    free(all->lanes);
+    free(all);
+    op->lanes = NULL;
+}

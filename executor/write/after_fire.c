@@ -1,0 +1,375 @@
+/* after_fire.c: fires the events of a statement's queue (after_queue.h).
+ *
+ * Events are read in windows. Before a window fires event by event, its foreign key work is done in
+ * batches as far as that cannot be observed:
+ *
+ * - A check that passes now would also pass in its turn. The referenced row is locked, and if the
+ *   transaction itself breaks the key in between, that write has a check of its own. Checks that do
+ *   not pass stay pending and report their errors in order.
+ * - ON DELETE actions run as one statement for many keys if the session finds that the order of
+ *   all the cascades does not matter (trigger_host.is_order_free).
+ */
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "executor/trigger_host.h"
+#include "executor/write/after_queue_int.h"
+#include "executor/write/trigger.h"
+#include "types/type/array.h"
+#include "types/type/record.h"
+
+struct event {
+    uint64_t offset;
+    struct after_source *source;
+    struct after_group *group;
+    uint32_t type;
+    uint8_t *states;          /* enum after_step_state, by step */
+    struct buf_reader values; /* The encoded rows. */
+};
+
+struct firing {
+    struct after_queue *queue;
+    struct arena arena; /* Is reset after each window. */
+    bool may_batch_actions, is_order_known;
+    uint32_t root_count; /* The sources of the statement itself come first. */
+};
+
+/* ---- reading events ---- */
+
+/* Parses the record at *at of a chunk that starts at `offset` of the log, and advances *at. */
+static struct event parse_event(const struct after_queue *queue, const struct buf *chunk,
+                                uint64_t offset, size_t *at)
+{
+    uint32_t length = load_le32(chunk->data + *at);
+    struct buf_reader reader = buf_reader_of(chunk->data + *at + RECORD_LOG_HEADER_BYTES, length);
+    struct event event = {.offset = offset + *at};
+    event.source = queue->sources[buf_take_varint(&reader)];
+    event.type = buf_take_u8(&reader);
+    uint64_t group = buf_take_varint(&reader);
+    event.group = group ? queue->groups[group - 1] : NULL;
+    event.states = (uint8_t *)buf_take(&reader, event.source->step_count);
+    event.values = reader;
+    *at += RECORD_LOG_HEADER_BYTES + (size_t)length;
+    return event;
+}
+
+static struct datum *take_values(struct buf_reader *reader, const struct after_source *source,
+                                 struct datum *row)
+{
+    for (uint32_t i = 0; i < source->column_count; i++) {
+        uint8_t flags = buf_take_u8(reader);
+        struct datum *value = &row[source->columns[i]];
+        *value = (struct datum){
+            .kind = flags & VALUE_KIND, .null = (flags & VALUE_NULL) != 0, .dec_scale = -1};
+        if (flags & VALUE_SCALED)
+            value->dec_scale = (int16_t)buf_take_varint(reader);
+        if (value->null)
+            continue;
+        size_t length = phys_width[value->kind];
+        if (value->kind == PHYS_BYTES) {
+            const uint8_t *bytes = buf_take_sized(reader, &length);
+            value->u.bytes = view_of(bytes, (uint32_t)length);
+        } else {
+            memcpy(&value->u, buf_take(reader, length), length);
+        }
+    }
+    return row;
+}
+
+/* The rows stay valid until the next event of the same source is decoded. */
+static struct trigger_call decode_event(const struct event *event)
+{
+    struct after_source *source = event->source;
+    struct buf_reader reader = event->values;
+    struct trigger_call call = {.event = event->type & TRIGGER_EVENTS};
+    if ((event->type & TRIGGER_ROW) && call.event != TRIGGER_INSERT)
+        call.old = take_values(&reader, source, source->old);
+    if ((event->type & TRIGGER_ROW) && call.event != TRIGGER_DELETE)
+        call.new_row = take_values(&reader, source, source->new_row);
+    return call;
+}
+
+static int open_source(struct after_queue *queue, struct after_source *source, struct err *err)
+{
+    if (source->target)
+        return 0;
+    const struct plan *bytes = &source->plan->plan;
+    source->context = exec_open_context(source->plan, queue->owner);
+    source->target = op_alloc(source->context, sizeof *source->target);
+    return target_open(source->context,
+                       (plan_off)((const uint8_t *)source->plan_target - bytes->data),
+                       source->target, err);
+}
+
+static void close_sources(struct after_queue *queue)
+{
+    for (uint32_t i = 0; i < queue->source_count; i++) {
+        struct after_source *source = queue->sources[i];
+        for (uint32_t k = 0; k < source->step_count; k++)
+            source->steps[k].key = (struct foreign_key){.plan = source->steps[k].key.plan};
+        if (!source->context)
+            continue;
+        exec_close(source->context);
+        source->context = NULL;
+        source->target = NULL;
+    }
+}
+
+/* ---- transition tables ---- */
+
+static int add_record(struct target *t, uint32_t width, const struct datum *values,
+                      struct buf *bytes, struct array_builder *rows, struct err *err)
+{
+    buf_reset(bytes);
+    record_begin(bytes, width);
+    for (uint32_t c = 0; c < width; c++) {
+        const char *name = target_column(t, c);
+        record_add(bytes, t->cols[c]->type_oid, name, (uint32_t)strlen(name), &values[c]);
+    }
+    if (record_end(bytes, err))
+        return err->code;
+    struct datum record = datum_bytes(bytes->data, (uint32_t)bytes->len);
+    array_add(rows, &record);
+    return type_check_size(rows->bytes.len, err) ? err->code : compute_check(5, err);
+}
+
+/* Builds the group's transition tables from the log. Later rows belong to another group. */
+static int close_group(struct after_queue *queue, struct after_group *group,
+                       const struct after_source *source, struct err *err)
+{
+    struct exec *x = queue->owner;
+    struct array_builder old_rows, new_rows;
+    struct buf chunk = {0}, bytes = {0};
+    int rc = 0;
+    array_begin(&old_rows, TYPE_RECORD);
+    array_begin(&new_rows, TYPE_RECORD);
+    for (uint64_t offset = group->rows_from; !rc && offset < group->rows_to; offset += chunk.len) {
+        rc = record_log_read(x->env.task, &queue->log, offset, group->rows_to, &chunk, err);
+        for (size_t at = 0; !rc && at < chunk.len;) {
+            struct event event = parse_event(queue, &chunk, offset, &at);
+            if (event.group != group)
+                continue;
+            struct trigger_call call = decode_event(&event);
+            if (call.old)
+                rc = add_record(source->target, source->width, call.old, &bytes, &old_rows, err);
+            if (!rc && call.new_row)
+                rc =
+                    add_record(source->target, source->width, call.new_row, &bytes, &new_rows, err);
+        }
+    }
+    group->old_table = array_end(&old_rows, &queue->arena);
+    group->new_table = array_end(&new_rows, &queue->arena);
+    group->is_closed = true;
+    buf_done(&bytes);
+    buf_done(&chunk);
+    return !rc && mem_is_over(x->env.account) ? exec_no_memory(x, "A transition table", err) : rc;
+}
+
+/* ---- foreign keys ---- */
+
+static void copy_key(const struct after_source *source, const struct after_step *step,
+                     const struct datum *row, struct datum *out)
+{
+    struct plan_list columns = step->key.plan->columns;
+    for (uint32_t k = 0; k < columns.n; k++)
+        out[k] = row[plan_list_get(&source->plan->plan, columns, k)];
+}
+
+/* Returns the step's foreign key, ready for a search that sees all rows written so far. */
+static struct foreign_key *prepare_key(struct after_queue *queue, struct after_source *source,
+                                       struct after_step *step)
+{
+    const struct trigger_host *host = queue->owner->env.triggers;
+    uint32_t table_oid = source->plan_target->table_oid;
+    step->key.target = source->target;
+    step->key.queue = queue;
+    step->key.rows_may_be_gone =
+        host && host->writes[table_oid % TRIGGER_WRITE_COUNTS] != source->writes_seen;
+    if (step->read_epoch != queue->epoch)
+        step->key.searched = NULL;
+    step->read_epoch = queue->epoch;
+    return &step->key;
+}
+
+static int fire_key(struct after_queue *queue, const struct event *event, uint32_t index,
+                    const struct trigger_call *call, struct err *err)
+{
+    struct after_source *source = event->source;
+    struct after_step *step = &source->steps[index];
+    struct foreign_key *key = prepare_key(queue, source, step);
+    struct datum values[FOREIGN_COLUMNS_MAX];
+    const struct datum *new_row = call->new_row;
+    int rc;
+    copy_key(source, step, key->plan->reverse ? call->old : new_row, values);
+    if (event->states[index] == AFTER_STEP_ACTED || !key->plan->action) {
+        rc = foreign_check(key, values, err);
+    } else if (new_row && key->plan->action == 'c') {
+        rc = key_moves_cascade(step->moves, event->offset, key, err);
+    } else {
+        struct datum new_values[FOREIGN_COLUMNS_MAX];
+        if (new_row)
+            copy_key(source, step, new_row, new_values);
+        rc = foreign_enforce(key, values, new_row ? new_values : NULL, err);
+    }
+    queue->epoch += key->plan->action != 0;
+    /* The statement's own privilege check covers only the tables that it names. */
+    const struct trigger_host *host = queue->owner->env.triggers;
+    if (rc && source->context)
+        host->hide_detail(host->ctx, source->plan_target->table_oid, err);
+    return rc;
+}
+
+/* ---- batches ---- */
+
+static bool may_batch_actions(struct firing *firing)
+{
+    struct after_queue *queue = firing->queue;
+    const struct trigger_host *host = queue->owner->env.triggers;
+    if (firing->is_order_known)
+        return firing->may_batch_actions;
+    uint32_t *tables = arena_array(&firing->arena, uint32_t, firing->root_count);
+    for (uint32_t i = 0; i < firing->root_count; i++)
+        tables[i] = queue->sources[i]->plan_target->table_oid;
+    firing->is_order_known = true;
+    firing->may_batch_actions = host->is_order_free(host->ctx, tables, firing->root_count);
+    return firing->may_batch_actions;
+}
+
+/* Runs or checks one step for those events of events[0].source in which it has the given state. */
+static int batch_step(struct firing *firing, struct event *events, uint32_t count, uint32_t index,
+                      uint8_t state, struct err *err)
+{
+    struct after_source *source = events[0].source;
+    struct after_step *step = &source->steps[index];
+    const struct plan_foreign_key *plan = step->key.plan;
+    bool acts = plan->action && state == AFTER_STEP_PENDING;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < count; i++)
+        n += events[i].source == source && events[i].states[index] == state;
+    if (n < (acts ? OPTIMIZATION(foreign_key_action_rows) : OPTIMIZATION(foreign_key_check_rows)) ||
+        (acts && !may_batch_actions(firing)))
+        return 0;
+    struct arena arena;
+    arena_init(&arena, firing->arena.account);
+    struct datum *keys = arena_array(&arena, struct datum, (size_t)n * plan->columns.n);
+    uint8_t **states = arena_array(&arena, uint8_t *, n);
+    bool *passes = arena_array(&arena, bool, n);
+    for (uint32_t i = 0, k = 0; k < n; i++) {
+        if (events[i].source != source || events[i].states[index] != state)
+            continue;
+        struct trigger_call call = decode_event(&events[i]);
+        copy_key(source, step, plan->reverse ? call.old : call.new_row,
+                 keys + (size_t)k * plan->columns.n);
+        states[k++] = &events[i].states[index];
+    }
+    struct foreign_key *key = prepare_key(firing->queue, source, step);
+    int rc = acts ? foreign_act(key, keys, NULL, n, err)
+                  : foreign_check_batch(key, keys, n, passes, &arena, err);
+    firing->queue->epoch += acts;
+    for (uint32_t k = 0; k < n; k++) {
+        if (acts)
+            *states[k] = foreign_checks_action(key) ? AFTER_STEP_ACTED : AFTER_STEP_DONE;
+        else if (passes[k])
+            *states[k] = AFTER_STEP_DONE;
+    }
+    arena_done(&arena);
+    return rc;
+}
+
+static int batch_window(struct firing *firing, struct event *events, uint32_t count,
+                        struct err *err)
+{
+    struct after_queue *queue = firing->queue;
+    queue->window++;
+    for (uint32_t i = 0; i < count; i++) {
+        struct after_source *source = events[i].source;
+        if (source->window == queue->window)
+            continue;
+        source->window = queue->window;
+        if (open_source(queue, source, err))
+            return err->code;
+        for (uint32_t k = 0; k < source->step_count; k++) {
+            const struct plan_foreign_key *key = source->steps[k].key.plan;
+            if (key && (batch_step(firing, events + i, count - i, k, AFTER_STEP_PENDING, err) ||
+                        (key->action &&
+                         batch_step(firing, events + i, count - i, k, AFTER_STEP_ACTED, err))))
+                return err->code;
+        }
+    }
+    return 0;
+}
+
+/* ---- firing ---- */
+
+static int fire_event(struct after_queue *queue, const struct event *event, struct err *err)
+{
+    struct after_source *source = event->source;
+    if (!(event->type & TRIGGER_ROW) && event->group->statement_event != event->offset)
+        return 0;
+    for (uint32_t i = 0; i < source->step_count; i++) {
+        const struct plan_trigger *trigger = source->steps[i].trigger;
+        if (event->states[i] == AFTER_STEP_DONE)
+            continue;
+        bool has_tables = trigger && trigger->has_tables;
+        if (bug_if(has_tables && !event->group, err) ||
+            (has_tables && !event->group->is_closed &&
+             close_group(queue, event->group, source, err)))
+            return err->code;
+        struct trigger_call call = decode_event(event);
+        call.old_table = has_tables ? event->group->old_table : datum_null(PHYS_BYTES);
+        call.new_table = has_tables ? event->group->new_table : datum_null(PHYS_BYTES);
+        queue->epoch += trigger != NULL;
+        if (trigger ? trigger_fire(source->target, trigger, &call, err)
+                    : fire_key(queue, event, i, &call, err))
+            return err->code;
+    }
+    return compute_check(1, err);
+}
+
+static int fire_chunk(struct firing *firing, const struct buf *chunk, struct err *err)
+{
+    enum { EVENT_BYTES_MIN = RECORD_LOG_HEADER_BYTES + 3 };
+    struct after_queue *queue = firing->queue;
+    size_t capacity = chunk->len / EVENT_BYTES_MIN;
+    capacity = capacity < BATCH_ROWS ? capacity : BATCH_ROWS;
+    for (size_t at = 0; at < chunk->len;) {
+        uint32_t count = 0;
+        arena_reset(&firing->arena);
+        struct event *events = arena_alloc(&firing->arena, capacity * sizeof *events);
+        while (at < chunk->len && count < capacity)
+            events[count++] = parse_event(queue, chunk, queue->fired_to, &at);
+        if (task_check(queue->owner->env.task, err) || batch_window(firing, events, count, err))
+            return err->code;
+        for (uint32_t i = 0; i < count; i++)
+            if (fire_event(queue, &events[i], err))
+                return err->code;
+    }
+    queue->fired_to += chunk->len;
+    return 0;
+}
+
+int after_queue_fire(struct exec *x, struct err *err)
+{
+    struct after_queue *queue = x->after.queue;
+    x->after.has_succeeded = true;
+    if (!queue || x->after.is_action)
+        return 0;
+    struct firing firing = {.queue = queue,
+                            .root_count = queue->source_count,
+                            .is_order_known = queue->has_new_rows || !x->env.triggers};
+    struct buf chunk = {0};
+    int rc = 0;
+    arena_init(&firing.arena, x->env.account);
+    while (!rc && queue->fired_to < record_log_size(&queue->log)) {
+        rc = record_log_read(x->env.task, &queue->log, queue->fired_to,
+                             record_log_size(&queue->log), &chunk, err);
+        if (!rc)
+            rc = fire_chunk(&firing, &chunk, err);
+    }
+    close_sources(queue);
+    arena_done(&firing.arena);
+    buf_done(&chunk);
+    return rc;
+}

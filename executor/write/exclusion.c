@@ -1,0 +1,455 @@
+#include "executor/write/exclusion.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/runtime/compute.h"
+#include "base/sort.h"
+#include "executor/key_stream.h"
+#include "types/index/index_class.h"
+
+enum { CANDIDATES_AT_ONCE = 256 };
+
+void exclusion_take_over(struct target *t, const struct target *before)
+{
+    for (uint32_t i = 0; i < t->n_indexes; i++)
+        for (uint32_t k = 0; t->indexes[i].exclusion && k < before->n_indexes; k++) {
+            const struct exclusion *e = before->indexes[k].exclusion;
+            if (e && before->indexes[k].plan->oid == t->indexes[i].plan->oid)
+                target_note_keys(t, i, e->written.items, e->written.n);
+        }
+}
+
+/* ---- reading ---- */
+
+/* One look at some rows. */
+struct check {
+    struct target *t;
+    uint32_t index;
+    struct exclusion *e;
+    enum exclusion_turn turn;
+    const uint32_t *ids; /* of the full row */
+    struct kv_read read;
+    struct arena arena;
+    struct batch *rows;
+    struct bytes_view *row_keys;
+    struct index_input in;
+    /* What was found. */
+    uint32_t row;
+    struct batch *other; /* one full row, then its key */
+};
+
+static int read_anew(struct check *c, struct err *err)
+{
+    struct exec *x = c->t->x;
+    const struct kv_schema *schemas[] = {c->t->indexes[0].schema, c->t->indexes[c->index].schema};
+    int rc = kv_read_latest(x->env.task, x->env.txn, schemas, 2, &c->read, err);
+    c->read.isolation = KV_READ_COMMITTED;
+    return rc;
+}
+
+static int read_all(struct check *c, const struct kv_scan_spec *spec, struct batch_list *out,
+                    struct err *err)
+{
+    struct exec *x = c->t->x;
+    struct kv_scan *scan;
+    struct batch *b = NULL;
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, &c->read, spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!rc && !(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &b, err)) && b) {
+        rc = batch_list_add(x, out, b, "a constraint's check", err);
+        batch_destroy(b);
+    }
+    kv_scan_close(x->env.task, scan);
+    return rc;
+}
+
+/* Full rows, each followed by its key. */
+static int read_rows(struct check *c, const struct bytes_view *keys, uint32_t n,
+                     struct batch_list *out, struct err *err)
+{
+    struct kv_span *spans = arena_array(&c->arena, struct kv_span, n + 1);
+    for (uint32_t i = 0; i < n; i++)
+        spans[i] =
+            (struct kv_span){.start = view_data(&keys[i]), .start_len = keys[i].len, .point = true};
+    struct kv_scan_spec spec = {.schema = c->t->indexes[0].schema,
+                                .spans = spans,
+                                .n_spans = n,
+                                .column_ids = c->ids,
+                                .n_columns = (uint16_t)c->t->n_row,
+                                .with_key = true};
+    return n ? read_all(c, &spec, out, err) : 0;
+}
+
+/* ---- rows that may conflict ---- */
+
+/* The entries of an ordered index that agree with the row in the leading keys compared by =. */
+static int make_span(struct check *c, uint32_t row, struct kv_span *out, struct err *err)
+{
+    const struct target_index *x = &c->t->indexes[c->index];
+    struct buf key = {0};
+    int rc = 0;
+    for (uint32_t k = 0; !rc && k < c->e->plan->keys.n; k++) {
+        struct datum value = vec_datum(&c->in.exprs[k], row);
+        if (c->e->keys[k]->kind != PLAN_EXCLUDE_EQUAL)
+            break;
+        rc = key_put(&key, x->parts[k], &value, err);
+    }
+    *out = (struct kv_span){
+        .start = arena_memdup(&c->arena, key.len ? key.data : (uint8_t *)"", key.len),
+        .start_len = (uint32_t)key.len};
+    if (key.len && key_prefix_end(&key)) {
+        out->end = arena_memdup(&c->arena, key.data, key.len);
+        out->end_len = (uint32_t)key.len;
+    }
+    buf_done(&key);
+    return rc;
+}
+
+static int compare_spans(const void *a, const void *b, void *ctx)
+{
+    const struct kv_span *x = a, *y = b;
+    return key_compare(x->start, x->start_len, y->start, y->start_len);
+}
+
+/* One request for all rows: those that are alone in their spans need no further look. */
+static int keep_crowded(struct check *c, struct err *err)
+{
+    struct kv_span *own = arena_array(&c->arena, struct kv_span, c->in.n + 1);
+    struct batch_list found = {0};
+    uint32_t n = 0, kept = 0;
+    int rc = 0;
+    for (uint32_t i = 0; i < c->in.n && !rc; i++)
+        rc = make_span(c, c->in.rows[i], &own[i], err);
+    struct kv_span *spans = arena_memdup(&c->arena, own, (c->in.n + 1) * sizeof *own);
+    sort_stable(spans, c->in.n, sizeof *spans, compare_spans, NULL, NULL);
+    for (uint32_t i = 0; i < c->in.n; i++)
+        if (n == 0 || compare_spans(&spans[n - 1], &spans[i], NULL) != 0)
+            spans[n++] = spans[i];
+    uint32_t *counts = arena_array(&c->arena, uint32_t, n + 1);
+    struct kv_scan_spec spec = {
+        .schema = c->t->indexes[c->index].schema, .spans = spans, .n_spans = n, .with_span = true};
+    if (!rc && n)
+        rc = read_all(c, &spec, &found, err);
+    for (uint32_t b = 0; b < found.n; b++)
+        for (uint32_t i = 0; i < found.batches[b]->n_rows; i++)
+            counts[vec_datum(&found.batches[b]->cols[0], i).u.i32]++;
+    batch_list_clear(&found);
+    uint16_t *rows = arena_array(&c->arena, uint16_t, c->in.n + 1);
+    for (uint32_t i = 0; i < c->in.n && !rc; i++)
+        if (counts[sort_lower_bound(spans, n, sizeof *spans, &own[i], compare_spans, NULL)] > 1)
+            rows[kept++] = c->in.rows[i];
+    c->in.rows = rows;
+    c->in.n = kept;
+    return rc;
+}
+
+static int list_ordered(struct check *c, uint32_t row, struct item_list *out, struct err *err)
+{
+    const struct target_index *table = &c->t->indexes[0];
+    uint32_t n = table->plan->key.n, *ids = arena_array(out->arena, uint32_t, n);
+    struct batch_list found = {0};
+    struct buf key = {0};
+    struct kv_span span;
+    for (uint32_t k = 0; k < n; k++)
+        ids[k] = c->ids[table->parts[k]->column];
+    struct kv_scan_spec spec = {.schema = c->t->indexes[c->index].schema,
+                                .spans = &span,
+                                .n_spans = 1,
+                                .column_ids = ids,
+                                .n_columns = (uint16_t)n};
+    int rc = make_span(c, row, &span, err);
+    if (!rc)
+        rc = read_all(c, &spec, &found, err);
+    for (uint32_t b = 0; b < found.n; b++)
+        for (uint32_t i = 0; !rc && i < found.batches[b]->n_rows; i++) {
+            buf_reset(&key);
+            for (uint32_t k = 0; !rc && k < n; k++) {
+                struct datum value = vec_datum(&found.batches[b]->cols[k], i);
+                rc = key_put(&key, table->parts[k], &value, err);
+            }
+            item_list_push(out, view_copy(out->arena, key.data, (uint32_t)key.len));
+            compute_tick(1);
+        }
+    buf_done(&key);
+    batch_list_clear(&found);
+    return rc;
+}
+
+static int search_items(struct check *c, uint32_t row, struct key_streams *all,
+                        struct key_stream **out, struct err *err)
+{
+    const struct target_index *x = &c->t->indexes[c->index];
+    const struct plan *bytes = &c->t->x->plan->plan;
+    struct key_stream **parts = arena_array(&all->arena, struct key_stream *, c->e->plan->keys.n);
+    uint32_t n = 0;
+    int rc = 0;
+    for (uint32_t k = 0; !rc && k < c->e->plan->keys.n; k++) {
+        const struct item_way *way = item_way_of(c->e->keys[k]->class_oid);
+        struct item_search *search = NULL;
+        struct item_condition condition = {.oper = plan_str(bytes, c->e->keys[k]->oper),
+                                           .type = c->e->keys[k]->type_oid,
+                                           .operand = vec_datum(&c->in.exprs[k], row),
+                                           .arena = &all->arena};
+        if (item_way_knows(way, condition.oper) && !(rc = way->search(&condition, &search, err)))
+            rc = key_stream_of_items(all, x->schema, (uint8_t)k, search, &parts[n++], err);
+    }
+    return rc ? rc : key_stream_intersect(all, parts, n, out, err);
+}
+
+static int list_inverted(struct check *c, uint32_t row, struct item_list *out, struct err *err)
+{
+    struct key_streams all;
+    struct key_stream *keys = NULL;
+    const struct bytes_view *key = NULL;
+    struct plan_actual ignored = {0};
+    key_streams_init(&all, c->t->x, &c->read, &ignored);
+    int rc = search_items(c, row, &all, &keys, err);
+    if (!rc && !keys)
+        rc = exec_no_memory(c->t->x, "a constraint's check", err);
+    while (!rc && !(rc = key_stream_next(keys, &key, err)) && key)
+        item_list_push(out, view_copy(out->arena, view_data(key), key->len));
+    key_streams_done(&all);
+    return rc ? rc : compute_check(0, err);
+}
+
+/* ---- rows that do ---- */
+
+static int compare_with(struct check *c, uint32_t row, struct batch *others, struct err *err)
+{
+    uint32_t n_keys = c->e->plan->keys.n, n_seen;
+    struct index_input in;
+    int rc = target_compute(c->t, c->index, others, NULL, &in, others->arena, err);
+    if (rc || in.n == 0)
+        return rc;
+    struct batch pairs = {.n_rows = others->n_rows,
+                          .n_cols = 2 * n_keys,
+                          .sel = in.rows,
+                          .n_sel = in.n,
+                          .cols = arena_array(others->arena, struct vec, 2 * n_keys),
+                          .arena = others->arena};
+    for (uint32_t k = 0; k < n_keys; k++) {
+        struct datum value = vec_datum(&c->in.exprs[k], row);
+        pairs.cols[k] = in.exprs[k];
+        vec_const(&pairs.cols[n_keys + k], &value, pairs.n_rows, pairs.arena);
+    }
+    rc = program_filter(c->t->x, &c->e->conflict, &pairs, 1, &n_seen, err);
+    if (!rc && pairs.n_sel) {
+        c->row = row;
+        c->other = batch_slice(c->t->x, others, pairs.sel[0], 1);
+    }
+    return rc;
+}
+
+static int find_other(struct check *c, uint32_t row, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, c->t->x->env.account);
+    struct item_list keys = {.arena = &arena};
+    uint32_t n = 0;
+    int rc = c->t->indexes[c->index].plan->items.n ? list_inverted(c, row, &keys, err)
+                                                   : list_ordered(c, row, &keys, err);
+    for (uint32_t i = 0; i < keys.n; i++)
+        if (!view_equal(&keys.items[i], &c->row_keys[row]))
+            keys.items[n++] = keys.items[i];
+    for (uint32_t at = 0; !rc && !c->other && at < n; at += CANDIDATES_AT_ONCE) {
+        struct batch_list others = {0};
+        rc = read_rows(c, keys.items + at,
+                       n - at < CANDIDATES_AT_ONCE ? n - at : CANDIDATES_AT_ONCE, &others, err);
+        for (uint32_t b = 0; !rc && !c->other && b < others.n; b++)
+            rc = compare_with(c, row, others.batches[b], err);
+        batch_list_clear(&others);
+    }
+    arena_done(&arena);
+    return rc;
+}
+
+/* Somebody may be about to delete or change the other row. */
+static int wait_for_other(struct check *c, bool *stays, struct err *err)
+{
+    struct exec *x = c->t->x;
+    struct bytes_view key = vec_datum(&c->other->cols[c->t->n_row], 0).u.bytes;
+    struct kv_lock_request request = {.schema = c->t->indexes[0].schema,
+                                      .read = &c->read,
+                                      .mode = KV_LOCK_SHARE,
+                                      .n_rows = 1,
+                                      .keys = &key};
+    struct batch *changed = NULL;
+    uint8_t result = KV_ROW_OK;
+    uint32_t since = kv_savepoint(x->env.txn);
+    int rc = kv_lock(x->env.task, x->env.txn, &request, &result, &changed, err);
+    if (!rc)
+        kv_unlock_since(x->env.task, x->env.txn, since);
+    batch_destroy(changed);
+    *stays = result == KV_ROW_OK;
+    return rc;
+}
+
+static int check_row(struct check *c, uint32_t row, struct err *err)
+{
+    for (;;) {
+        bool stays = true;
+        int rc = find_other(c, row, err);
+        if (!rc && c->other && c->turn != EXCLUSION_BUILD)
+            rc = wait_for_other(c, &stays, err);
+        if (rc || stays)
+            return rc;
+        batch_destroy(c->other);
+        c->other = NULL;
+        if ((rc = read_anew(c, err)))
+            return rc;
+    }
+}
+
+/* The operators are strict. */
+static void keep_values(struct check *c)
+{
+    uint16_t *rows = arena_array(&c->arena, uint16_t, c->in.n + 1);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < c->in.n; i++) {
+        bool null = false;
+        for (uint32_t k = 0; k < c->e->plan->keys.n; k++)
+            null |= vec_datum(&c->in.exprs[k], c->in.rows[i]).null;
+        if (!null || c->t->indexes[c->index].plan->nulls_not_distinct)
+            rows[n++] = c->in.rows[i];
+    }
+    c->in.rows = rows;
+    c->in.n = n;
+}
+
+/* Until one conflicts. are_written: they have their entries. */
+static int check_rows(struct check *c, struct batch *rows, bool are_written, struct err *err)
+{
+    struct target *t = c->t;
+    c->rows = rows;
+    c->row_keys = arena_array(&c->arena, struct bytes_view, rows->n_rows + 1);
+    int rc = target_keys(t, 0, rows, NULL, c->row_keys, &c->arena, err);
+    if (!rc)
+        rc = target_compute(t, c->index, rows, NULL, &c->in, &c->arena, err);
+    if (rc)
+        return rc;
+    keep_values(c);
+    if (c->in.n && c->turn != EXCLUSION_BUILD &&
+        !(rc = exclusion_lock(t, c->index, &c->in, &c->arena, err)))
+        rc = read_anew(c, err);
+    if (!rc && are_written && !t->indexes[c->index].plan->items.n)
+        rc = keep_crowded(c, err);
+    /* Of two new rows it is the later one that conflicts with an existing. */
+    for (uint32_t i = 0; !rc && !c->other && i < c->in.n; i++)
+        rc = check_row(c, c->in.rows[c->turn == EXCLUSION_BUILD ? i : c->in.n - 1 - i], err);
+    return rc;
+}
+
+static int report(struct check *c, struct err *err)
+{
+    struct target *t = c->t;
+    const char *name = plan_str(&t->x->plan->plan, t->indexes[c->index].plan->name);
+    struct buf own = {0}, other = {0};
+    bool builds = c->turn == EXCLUSION_BUILD;
+    if (c->e->plan->is_key)
+        return builds ? target_duplicated(t, c->index, c->rows, c->row, err)
+                      : target_duplicate(t, c->index, c->rows, c->row, err);
+    target_key_text(t, c->index, c->rows, c->row, &own);
+    target_key_text(t, c->index, c->other, 0, &other);
+    err_set(err, ERR_EXCLUSION_VIOLATION, "%s exclusion constraint \"%s\"",
+            builds ? "could not create" : "conflicting key value violates", name);
+    err_detail(err, "Key %s conflicts with %skey %s.", buf_text(&own), builds ? "" : "existing ",
+               buf_text(&other));
+    buf_done(&own);
+    buf_done(&other);
+    target_name(t, err);
+    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
+    return err->code;
+}
+
+static void begin_check(struct check *c, struct target *t, uint32_t index, enum exclusion_turn turn)
+{
+    *c = (struct check){.t = t, .index = index, .e = t->indexes[index].exclusion, .turn = turn};
+    if (!t->ids)
+        t->ids = target_ids(t);
+    c->ids = t->ids;
+    arena_init(&c->arena, t->x->env.account);
+}
+
+static void end_check(struct check *c)
+{
+    batch_destroy(c->other);
+    arena_done(&c->arena);
+}
+
+int exclusion_probe(struct target *t, uint32_t index, struct batch *row, bool *conflicts,
+                    struct err *err)
+{
+    struct check c;
+    uint32_t since = kv_savepoint(t->x->env.txn);
+    begin_check(&c, t, index, EXCLUSION_STATEMENT);
+    int rc = check_rows(&c, row, false, err);
+    *conflicts = c.other != NULL;
+    if (!rc && *conflicts)
+        kv_unlock_since(t->x->env.task, t->x->env.txn, since);
+    end_check(&c);
+    return rc;
+}
+
+/* The rows as they are now: one that was changed again, or is gone, is no matter. */
+static int check_written(struct target *t, uint32_t index, enum exclusion_turn turn,
+                         const struct bytes_view *keys, uint32_t n, struct err *err)
+{
+    struct check c;
+    struct batch_list rows = {0};
+    begin_check(&c, t, index, turn);
+    int rc = read_anew(&c, err);
+    if (!rc)
+        rc = read_rows(&c, keys, n, &rows, err);
+    for (uint32_t b = 0; !rc && b < rows.n; b++)
+        if (!(rc = check_rows(&c, rows.batches[b], true, err)) && c.other)
+            rc = report(&c, err);
+    batch_list_clear(&rows);
+    end_check(&c);
+    return rc;
+}
+
+/* The session keeps the table's storage with each key: in another one it would mean nothing. */
+static int defer(struct target *t, struct exclusion *e, bool *deferred, struct err *err)
+{
+    static const uint32_t types[] = {TYPE_INT8, TYPE_BYTEA};
+    const struct exec_env *env = &t->x->env;
+    struct datum key[] = {datum_i64((int64_t)t->indexes[0].schema->id), datum_bytes("", 0)};
+    struct exec_foreign event = {.constraint_oid = e->plan->deferrable,
+                                 .child_oid = t->plan->table_oid,
+                                 .n = 2,
+                                 .types = types,
+                                 .key = key};
+    int rc = 0;
+    *deferred = env->foreign != NULL;
+    for (uint32_t i = 0; !rc && *deferred && i < e->written.n; i++) {
+        key[1].u.bytes = e->written.items[i];
+        if (!(rc = env->foreign(env->foreign_ctx, env->task, &event, deferred, err)))
+            rc = compute_check(2, err);
+    }
+    return rc;
+}
+
+int exclusion_settle(struct target *t, enum exclusion_turn turn, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
+        struct exclusion *e = t->indexes[index].exclusion;
+        bool deferred = false;
+        if (!e)
+            continue;
+        if (turn == EXCLUSION_STATEMENT && e->plan->deferrable)
+            rc = defer(t, e, &deferred, err);
+        for (uint32_t at = 0, n = e->written.n; !rc && !deferred && at < n; at += BATCH_ROWS)
+            rc = check_written(t, index, turn, e->written.items + at,
+                               n - at < BATCH_ROWS ? n - at : BATCH_ROWS, err);
+        e->written = (struct item_list){.arena = e->written.arena};
+    }
+    return rc;
+}
+
+int exclusion_end_statement(struct target *t, struct err *err)
+{
+    return exclusion_settle(t, EXCLUSION_STATEMENT, err);
+}

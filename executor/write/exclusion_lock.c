@@ -1,0 +1,156 @@
+/* exclusion_lock.c: locks that the writers of conflicting rows have in common.
+ *
+ * They are locks on keys of the index that no entry has, made of the values that are compared by =.
+ * Where ranges must not overlap, those values have a binary tree over all places: a writer locks
+ * the nodes that make up its range, and shares those above them. Ranges that overlap meet in a
+ * node; others, the next hour in the same room, do not wait for each other.
+ */
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "base/hash.h"
+#include "executor/item_key.h"
+#include "executor/write/exclusion.h"
+#include "types/index/index_class.h"
+
+enum {
+    LEVELS = 64,
+};
+
+struct lock_plan {
+    const struct target_index *index;
+    struct item_list own, shared;
+    struct buf key;
+    uint64_t values; /* hash of those of the row that are compared by = */
+};
+
+/* Of an inverted index. The node holds the places that agree with `place` in `depth` bits. */
+static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, uint64_t place)
+{
+    enum { NO_KEY = 0xff };
+    uint64_t hash = hash_combine(hash_combine(l->values, depth), depth ? place >> (64 - depth) : 0);
+    uint8_t bytes[8];
+    for (int i = 0; i < 8; i++)
+        bytes[i] = (uint8_t)(hash >> (8 * i));
+    struct bytes_view item = view_of(bytes, sizeof bytes);
+    buf_reset(&l->key);
+    item_key_put(&l->key, NO_KEY, &item);
+    for (uint32_t k = 1; k < l->index->plan->key.n; k++)
+        key_put_null(&l->key, l->index->parts[k]);
+    item_list_push(to, view_copy(to->arena, l->key.data, (uint32_t)l->key.len));
+}
+
+static void add_range(struct lock_plan *l, uint32_t depth, uint64_t first, uint64_t low,
+                      uint64_t high)
+{
+    uint64_t last = first | (depth < LEVELS ? UINT64_MAX >> depth : 0);
+    if (last < low || first > high)
+        return;
+    bool within = low <= first && last <= high;
+    add_node(l, within ? &l->own : &l->shared, depth, first);
+    if (within || depth >= LEVELS)
+        return;
+    add_range(l, depth + 1, first, low, high);
+    add_range(l, depth + 1, first | UINT64_C(1) << (LEVELS - 1 - depth), low, high);
+}
+
+static void plan_inverted(struct lock_plan *l, const struct index_input *in, uint32_t row)
+{
+    const struct exclusion *e = l->index->exclusion;
+    uint64_t low = 0, high = UINT64_MAX;
+    bool whole = true;
+    l->values = 0;
+    for (uint32_t k = 0; k < e->plan->keys.n; k++) {
+        const struct plan_exclusion_key *key = e->keys[k];
+        struct datum value = vec_datum(&in->exprs[k], row);
+        if (key->kind == PLAN_EXCLUDE_EQUAL) {
+            struct bytes_view bytes = type_key_bytes(key->type_oid, &value, l->own.arena).u.bytes;
+            l->values = hash_bytes(view_data(&bytes), bytes.len, l->values);
+        } else if (key->kind == PLAN_EXCLUDE_OVERLAP && whole &&
+                   in->n <= OPTIMIZATION(exclusion_range_lock_rows)) {
+            if (!item_range_places(key->type_oid, &value, l->own.arena, &low, &high))
+                return;
+            whole = false;
+        }
+    }
+    add_range(l, 0, 0, low, high);
+}
+
+static int plan_ordered(struct lock_plan *l, const struct index_input *in, uint32_t row,
+                        struct err *err)
+{
+    const struct exclusion *e = l->index->exclusion;
+    int rc = 0;
+    buf_reset(&l->key);
+    for (uint32_t k = 0; k < l->index->plan->key.n && !rc; k++) {
+        bool equal = k < e->plan->keys.n && e->keys[k]->kind == PLAN_EXCLUDE_EQUAL;
+        struct datum value = equal ? vec_datum(&in->exprs[k], row) : datum_null(PHYS_BYTES);
+        rc = key_put(&l->key, l->index->parts[k], &value, err);
+    }
+    item_list_push(&l->own, view_copy(l->own.arena, l->key.data, (uint32_t)l->key.len));
+    return rc;
+}
+
+/* *busy: with KV_SKIP_LOCKED, the first key that somebody else has; NULL = none. */
+static int lock_keys(struct exec *x, struct kv_lock_request request, const struct item_list *keys,
+                     const struct bytes_view **busy, struct err *err)
+{
+    uint8_t results[BATCH_ROWS];
+    int rc = 0;
+    *busy = NULL;
+    for (uint32_t at = 0; at < keys->n && !rc && !*busy; at += BATCH_ROWS) {
+        struct batch *changed = NULL;
+        request.keys = keys->items + at;
+        request.n_rows = keys->n - at < BATCH_ROWS ? keys->n - at : BATCH_ROWS;
+        rc = kv_lock(x->env.task, x->env.txn, &request, results, &changed, err);
+        batch_destroy(changed);
+        for (uint32_t i = 0; !rc && !*busy && i < request.n_rows; i++)
+            if (results[i] == KV_ROW_SKIPPED)
+                *busy = &request.keys[i];
+    }
+    return rc;
+}
+
+/* Who waits holds none of the others, so two writers of one row each never wait for each other. */
+static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
+{
+    struct kv_read read = kv_read_now(x->env.txn, &x->read);
+    struct kv_lock_request request = {
+        .schema = l->index->schema, .read = &read, .without_row = true};
+    uint32_t since = kv_savepoint(x->env.txn);
+    const struct bytes_view *busy = NULL;
+    read.isolation = KV_READ_COMMITTED;
+    for (;;) {
+        request.wait = l->shared.n ? KV_SKIP_LOCKED : KV_WAIT;
+        request.mode = KV_LOCK_SHARE;
+        int rc = lock_keys(x, request, &l->shared, &busy, err);
+        if (!rc && !busy) {
+            request.mode = KV_LOCK_UPDATE;
+            rc = lock_keys(x, request, &l->own, &busy, err);
+        }
+        if (rc || !busy)
+            return rc;
+        kv_unlock_since(x->env.task, x->env.txn, since);
+        struct item_list one = {.items = (struct bytes_view *)busy, .n = 1};
+        request.wait = KV_WAIT;
+        if ((rc = lock_keys(x, request, &one, &busy, err)) || (rc = task_check(x->env.task, err)))
+            return rc;
+    }
+}
+
+int exclusion_lock(struct target *t, uint32_t index, const struct index_input *in,
+                   struct arena *arena, struct err *err)
+{
+    struct lock_plan l = {.index = &t->indexes[index], .own.arena = arena, .shared.arena = arena};
+    int rc = 0;
+    for (uint32_t i = 0; i < in->n && !rc; i++) {
+        if (l.index->plan->items.n)
+            plan_inverted(&l, in, in->rows[i]);
+        else
+            rc = plan_ordered(&l, in, in->rows[i], err);
+    }
+    buf_done(&l.key);
+    item_list_sort(&l.own);
+    item_list_sort(&l.shared);
+    return rc || l.own.n == 0 ? rc : lock_all(t->x, &l, err);
+}

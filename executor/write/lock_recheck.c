@@ -1,0 +1,187 @@
+#include "executor/write/lock_recheck.h"
+
+#include "base/runtime/compute.h"
+#include "types/type/type.h"
+
+enum { MOVES_MAX = 100 };
+
+/* Puts the new version into row i. */
+static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
+                         struct batch *changed, uint32_t at)
+{
+    for (uint32_t c = 0; c < l->n_columns; c++) {
+        struct datum d = vec_datum(&changed->cols[c], at);
+        vec_put_value(&rows->cols[l->columns[c]], i, l->types[c], &d, rows->arena);
+    }
+}
+
+/* A row whose key changed: its new place is locked in turn, until it stands still. */
+static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
+                       bool *gone, bool *changed_out, struct err *err)
+{
+    struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
+    for (int step = 0; step < MOVES_MAX; step++) {
+        if (view_equal(&where.u.bytes, &key)) /* see target_remove */
+            return err_set(err, ERR_SERIALIZATION_FAILURE,
+                           "tuple to be locked was already moved to another partition due to "
+                           "concurrent update");
+        key = view_copy(rows->arena, view_data(&where.u.bytes), where.u.bytes.len);
+        struct kv_lock_request request = {.schema = l->schema,
+                                          .read = &l->x->read,
+                                          .mode = l->mode,
+                                          .wait = l->wait,
+                                          .n_rows = 1,
+                                          .keys = &key,
+                                          .column_ids = l->ids,
+                                          .n_columns = (uint16_t)l->n_columns};
+        struct batch *changed = NULL;
+        uint8_t result;
+        int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, &result, &changed, err);
+        if (rc)
+            return rc;
+        if (result == KV_ROW_MOVED && changed) {
+            struct datum next = vec_datum(&changed->cols[l->n_columns], 0);
+            where = compute_copy_datum(&next, rows->arena);
+            batch_destroy(changed);
+            continue;
+        }
+        *gone = result == KV_ROW_GONE || result == KV_ROW_SKIPPED;
+        if (result == KV_ROW_CHANGED && changed) {
+            struct datum kd = {.kind = PHYS_BYTES, .dec_scale = -1, .u.bytes = key};
+            take_version(l, rows, i, changed, 0);
+            vec_put(&rows->cols[l->key], i, &kd, rows->arena);
+            *changed_out = true;
+        }
+        batch_destroy(changed);
+        return 0;
+    }
+    return err_set(err, ERR_SERIALIZATION_FAILURE,
+                   "could not serialize access due to concurrent update");
+}
+
+/* KEY SHARE does not mind what has become of other columns: the row is as the snapshot shows it. */
+static bool has_same_keys(const struct relock *l, const struct batch *rows, uint32_t i,
+                          const struct batch *changed, uint32_t at)
+{
+    for (uint32_t k = 0; k < l->n_keys; k++) {
+        uint32_t c = l->keys[k];
+        struct datum a = vec_datum(&rows->cols[l->columns[c]], i),
+                     b = vec_datum(&changed->cols[c], at);
+        if (a.null != b.null || (!a.null && type_compare(l->types[c], &a, &b)))
+            return false;
+    }
+    return true;
+}
+
+/* The rows `of` were locked as under READ COMMITTED. Those whose keys are what they were count as
+ * unchanged; REPEATABLE READ has its own word about the others. */
+static int judge_keys(const struct relock *l, const struct kv_lock_request *locked,
+                      const struct batch *rows, const uint32_t *of, const struct batch *changed,
+                      uint8_t *results, struct err *err)
+{
+    struct kv_lock_request one = *locked;
+    int rc = 0;
+    one.read = &l->x->read;
+    one.n_rows = 1;
+    for (uint32_t k = 0; k < locked->n_rows && !rc; k++) {
+        struct batch *none = NULL;
+        if (results[k] == KV_ROW_CHANGED && has_same_keys(l, rows, of[k], changed, k))
+            results[k] = KV_ROW_OK;
+        if (results[k] == KV_ROW_OK || results[k] == KV_ROW_SKIPPED ||
+            one.read->isolation == KV_READ_COMMITTED)
+            continue;
+        one.keys = &locked->keys[k];
+        rc = kv_lock(l->x->env.task, l->x->env.txn, &one, &results[k], &none, err);
+        batch_destroy(none);
+    }
+    return rc;
+}
+
+int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed_out,
+                struct err *err)
+{
+    uint32_t n = rows->n_rows, m = 0;
+    struct bytes_view *keys = arena_array(rows->arena, struct bytes_view, n + 1);
+    uint32_t *of = arena_array(rows->arena, uint32_t, n + 1);
+    uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        if (!live[i] || vec_is_null(&rows->cols[l->key], i)) /* null: an outer join's empty side */
+            continue;
+        keys[m] = ((struct bytes_view *)rows->cols[l->key].data)[i];
+        of[m++] = i;
+    }
+    if (m == 0)
+        return 0;
+    struct kv_read read = l->x->read;
+    if (l->mode == KV_LOCK_KEY_SHARE)
+        read.isolation = KV_READ_COMMITTED;
+    struct kv_lock_request request = {.schema = l->schema,
+                                      .read = &read,
+                                      .mode = l->mode,
+                                      .wait = l->wait,
+                                      .same_row = true,
+                                      .n_rows = m,
+                                      .keys = keys,
+                                      .column_ids = l->ids,
+                                      .n_columns = (uint16_t)l->n_columns};
+    struct batch *changed = NULL;
+    int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
+    if (!rc && l->mode == KV_LOCK_KEY_SHARE)
+        rc = judge_keys(l, &request, rows, of, changed, results, err);
+    for (uint32_t k = 0; rc == 0 && k < m; k++) {
+        uint32_t i = of[k];
+        switch ((enum kv_row_result)results[k]) {
+        case KV_ROW_CHANGED:
+            take_version(l, rows, i, changed, k);
+            changed_out[i] = true;
+            break;
+        case KV_ROW_MOVED: {
+            bool gone = false;
+            struct datum d = vec_datum(&changed->cols[l->n_columns], k),
+                         where = compute_copy_datum(&d, rows->arena);
+            changed_out[i] = true;
+            rc = follow_move(l, rows, i, where, &gone, &changed_out[i], err);
+            live[i] = !gone;
+            break;
+        }
+        case KV_ROW_GONE:
+        case KV_ROW_SKIPPED:
+            live[i] = false;
+            break;
+        default:
+            break;
+        }
+    }
+    batch_destroy(changed);
+    if (rc == ERR_LOCK_NOT_AVAILABLE && l->wait == KV_NOWAIT)
+        return err_set(err, ERR_LOCK_NOT_AVAILABLE,
+                       "could not obtain lock on row in relation \"%s\"", l->table);
+    return rc;
+}
+
+int relock_recheck(struct exec *x, struct program *p, struct batch *rows, bool *live,
+                   const bool *changed, struct err *err)
+{
+    uint32_t n = 0, seen;
+    uint16_t *sel = arena_array(rows->arena, uint16_t, rows->n_rows + 1);
+    if (!p->exec)
+        return 0;
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        if (live[i] && changed[i])
+            sel[n++] = (uint16_t)i;
+    if (n == 0)
+        return 0;
+    struct batch view = *rows;
+    view.sel = sel;
+    view.n_sel = n;
+    int rc = program_filter(x, p, &view, BATCH_ROWS, &seen, err);
+    if (rc)
+        return rc;
+    for (uint32_t i = 0, k = 0; i < n; i++) {
+        if (k < view.n_sel && view.sel[k] == sel[i])
+            k++;
+        else
+            live[sel[i]] = false;
+    }
+    return 0;
+}

@@ -1,0 +1,273 @@
+#include "executor/write/verify.h"
+
+#include "base/runtime/compute.h"
+#include "executor/write/exclusion.h"
+#include "executor/write/postings.h"
+
+enum { INVERTED_ROWS = 64 }; /* rows whose keys are extracted at once; one may have thousands */
+
+struct verifier {
+    struct target target;
+    struct table_verification *result;
+    struct arena arena; /* of one batch and one index */
+    uint32_t index;     /* the one that is being verified */
+};
+
+/* The entries that some rows require of an index. */
+struct expected {
+    uint32_t count;
+    struct kv_span *keys;
+    uint32_t *rows;           /* of each key, in `values` */
+    const struct vec *values; /* the index's columns outside its key; NULL if it has none */
+};
+
+static int open_scan(const struct verifier *v, const struct kv_scan_spec *spec,
+                     struct kv_scan **scan, struct err *err)
+{
+    struct exec *x = v->target.x;
+    return kv_scan_open(x->env.task, x->env.kv, x->env.txn, &x->read, spec, scan, err);
+}
+
+static struct kv_span point_of(const struct bytes_view *key)
+{
+    return (struct kv_span){.start = view_data(key), .start_len = key->len, .point = true};
+}
+
+static bool is_key_column(const struct kv_schema *schema, uint32_t column)
+{
+    for (uint32_t k = 0; k < schema->n_key; k++)
+        if (schema->key[k].column == column)
+            return true;
+    return false;
+}
+
+static bool has_values(const struct batch *entries, uint32_t entry, const struct vec *values,
+                       uint32_t row, uint32_t column_count)
+{
+    for (uint32_t c = 0; c < column_count; c++) {
+        struct datum stored = vec_datum(&entries->cols[c], entry),
+                     wanted = vec_datum(&values[c], row);
+        if (stored.null != wanted.null ||
+            (!stored.null && (stored.kind != wanted.kind || datum_compare(&stored, &wanted) != 0)))
+            return false;
+    }
+    return true;
+}
+
+static int look_up(struct verifier *v, const struct expected *e, struct err *err)
+{
+    struct task *task = v->target.x->env.task;
+    const struct kv_schema *schema = v->target.indexes[v->index].schema;
+    uint32_t *ids = arena_array(&v->arena, uint32_t, schema->n_columns), matched = 0;
+    struct kv_scan_spec spec = {.schema = schema,
+                                .column_ids = ids,
+                                .spans = e->keys,
+                                .n_spans = e->count,
+                                .with_span = true};
+    for (uint32_t c = 0; e->values && c < schema->n_columns; c++)
+        if (!is_key_column(schema, c))
+            ids[spec.n_columns++] = schema->columns[c].id;
+    struct kv_scan *scan;
+    struct batch *found;
+    if (!e->count)
+        return 0;
+    int rc = open_scan(v, &spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!(rc = kv_scan_next(task, scan, BATCH_ROWS, &found, err)) && found) {
+        for (uint32_t c = 0; c < found->n_cols; c++)
+            vec_flatten(&found->cols[c], found->sel, found->n_sel, found->arena);
+        for (uint32_t i = 0; i < batch_count(found); i++) {
+            uint32_t entry = batch_row(found, i);
+            int32_t span = vec_datum(&found->cols[spec.n_columns], entry).u.i32;
+            matched +=
+                !e->values || has_values(found, entry, e->values, e->rows[span], spec.n_columns);
+        }
+        batch_destroy(found);
+    }
+    kv_scan_close(task, scan);
+    v->result->indexes[v->index].matched += matched;
+    v->result->indexes[v->index].missing += e->count - matched;
+    return rc ? rc : compute_check(e->count, err);
+}
+
+static int verify_ordered(struct verifier *v, struct batch *rows, struct err *err)
+{
+    struct bytes_view *keys = arena_array(&v->arena, struct bytes_view, rows->n_rows);
+    struct expected e = {.keys = arena_array(&v->arena, struct kv_span, rows->n_rows),
+                         .rows = arena_array(&v->arena, uint32_t, rows->n_rows)};
+    struct vec *values;
+    if (target_keys(&v->target, v->index, rows, NULL, keys, &v->arena, err) ||
+        target_values(&v->target, v->index, rows, &values, &v->arena, err))
+        return err->code;
+    e.values = values;
+    for (uint32_t i = 0; i < rows->n_rows; i++) {
+        if (!keys[i].len) /* the predicate leaves the row out */
+            continue;
+        e.rows[e.count] = i;
+        e.keys[e.count++] = point_of(&keys[i]);
+    }
+    return look_up(v, &e, err);
+}
+
+static int look_up_postings(void *ctx, const struct item_list *keys, struct err *err)
+{
+    struct verifier *v = ctx;
+    arena_reset(&v->arena);
+    struct expected e = {.count = keys->n,
+                         .keys = arena_array(&v->arena, struct kv_span, keys->n + 1)};
+    for (uint32_t i = 0; i < keys->n; i++)
+        e.keys[i] = point_of(&keys->items[i]);
+    return look_up(v, &e, err);
+}
+
+static int verify_inverted(struct verifier *v, struct batch *rows, struct err *err)
+{
+    bool picked[BATCH_ROWS];
+    int rc = 0;
+    for (uint32_t from = 0; !rc && from < rows->n_rows; from += INVERTED_ROWS) {
+        struct postings entries;
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            picked[i] = i >= from && i < from + INVERTED_ROWS;
+        postings_init(&entries, v->target.x->env.account);
+        rc = target_postings(&v->target, v->index, rows, picked, &entries, err);
+        if (!rc)
+            rc = postings_write(&entries, BATCH_ROWS, look_up_postings, v, err);
+        postings_clear(&entries);
+    }
+    return rc;
+}
+
+/* Runs the search that ADD CONSTRAINT runs. It takes no locks, and reads the rows again together
+ * with those that they may conflict with. */
+static int verify_exclusion(struct verifier *v, struct batch *rows, struct err *err)
+{
+    struct exclusion *e = v->target.indexes[v->index].exclusion;
+    struct index_verification *result = &v->result->indexes[v->index];
+    if (!e || result->has_conflict)
+        return 0;
+    e->written = (struct item_list){.arena = &v->arena};
+    int rc = target_note_rows(&v->target, v->index, rows, NULL, err);
+    if (!rc)
+        rc = exclusion_settle(&v->target, EXCLUSION_BUILD, err);
+    if (rc != ERR_EXCLUSION_VIOLATION && rc != ERR_UNIQUE_VIOLATION)
+        return rc;
+    result->has_conflict = true;
+    err_clear(err);
+    return 0;
+}
+
+static int verify_own_keys(struct verifier *v, struct batch *rows, const struct vec *stored_keys,
+                           struct err *err)
+{
+    struct bytes_view *keys = arena_array(&v->arena, struct bytes_view, rows->n_rows);
+    if (target_keys(&v->target, 0, rows, NULL, keys, &v->arena, err))
+        return err->code;
+    for (uint32_t i = 0; i < rows->n_rows; i++) {
+        struct datum stored = vec_datum(stored_keys, i);
+        bool is_same = view_equal(&stored.u.bytes, &keys[i]);
+        v->result->indexes[0].matched += is_same;
+        v->result->indexes[0].missing += !is_same;
+    }
+    return 0;
+}
+
+/* `rows` is dense. It has the full rows, followed by the keys under which they are stored. */
+static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
+{
+    struct target *t = &v->target;
+    rows->n_cols = t->n_row;
+    for (uint32_t c = 0; c < t->n_row; c++)
+        for (uint32_t i = 0; i < rows->n_rows; i++)
+            v->result->null_counts[c] += vec_is_null(&rows->cols[c], i);
+    int rc = verify_own_keys(v, rows, &rows->cols[t->n_row], err);
+    for (v->index = 1; !rc && v->index < t->n_indexes; v->index++) {
+        arena_reset(&v->arena);
+        rc = t->indexes[v->index].plan->items.n ? verify_inverted(v, rows, err)
+                                                : verify_ordered(v, rows, err);
+        if (!rc)
+            rc = verify_exclusion(v, rows, err);
+    }
+    arena_reset(&v->arena);
+    v->result->row_count += rows->n_rows;
+    if (v->result->progress)
+        v->result->progress(v->result->progress_ctx, v->result->row_count);
+    return rc ? rc : compute_check(rows->n_rows, err);
+}
+
+static int scan_table(struct verifier *v, struct err *err)
+{
+    struct exec *x = v->target.x;
+    struct kv_scan_spec spec = {.schema = v->target.indexes[0].schema,
+                                .column_ids = target_ids(&v->target),
+                                .n_columns = (uint16_t)v->target.n_row,
+                                .with_key = true};
+    struct kv_scan *scan;
+    struct batch *found;
+    int rc = open_scan(v, &spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!rc && !(rc = kv_scan_next(x->env.task, scan, BATCH_ROWS, &found, err)) && found) {
+        struct batch *rows = batch_compact(found, x->env.account);
+        batch_destroy(found);
+        rc = rows->n_rows ? verify_rows(v, rows, err) : 0;
+        batch_destroy(rows);
+    }
+    kv_scan_close(x->env.task, scan);
+    return rc;
+}
+
+static int count_surplus(struct verifier *v, uint32_t index, struct err *err)
+{
+    struct task *task = v->target.x->env.task;
+    struct kv_scan_spec spec = {.schema = v->target.indexes[index].schema};
+    struct index_verification *result = &v->result->indexes[index];
+    struct kv_scan *scan;
+    struct batch *found;
+    uint64_t count = 0;
+    int rc = open_scan(v, &spec, &scan, err);
+    if (rc)
+        return rc;
+    while (!rc && !(rc = kv_scan_next(task, scan, BATCH_ROWS, &found, err)) && found) {
+        count += batch_count(found);
+        batch_destroy(found);
+        rc = compute_check(100, err);
+    }
+    kv_scan_close(task, scan);
+    /* Two rows that are stored with the same primary key can match one entry. */
+    result->surplus = count > result->matched ? count - result->matched : 0;
+    return rc;
+}
+
+static int verify_table(struct exec *x, struct table_verification *result, struct err *err)
+{
+    struct verifier v = {.result = result};
+    const struct plan_fill *fill = (const struct plan_fill *)x->root->plan;
+    bool computes = compute_open(x->env.task);
+    arena_init(&v.arena, x->env.account);
+    int rc = target_open(x, fill->target, &v.target, err);
+    if (!rc)
+        rc = scan_table(&v, err);
+    for (uint32_t i = 1; !rc && i < v.target.n_indexes; i++)
+        rc = count_surplus(&v, i, err);
+    arena_done(&v.arena);
+    compute_close(x->env.task, computes);
+    return rc;
+}
+
+int exec_verify(const struct plan *plan, const struct exec_env *env,
+                struct table_verification *result, struct err *err)
+{
+    struct exec_plan *loaded;
+    struct exec *x;
+    int rc = exec_plan_load(plan, &loaded, err);
+    if (rc)
+        return rc;
+    rc = exec_open(loaded, env, &x, err);
+    if (!rc) {
+        rc = verify_table(x, result, err);
+        exec_close(x);
+    }
+    exec_plan_unref(loaded);
+    return rc;
+}

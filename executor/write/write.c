@@ -1,0 +1,415 @@
+#include "executor/write/write_int.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/runtime/compute.h"
+#include "base/utf8.h"
+#include "types/type/type.h"
+
+/* ---- opening ---- */
+
+/* An entry is the same whichever session makes it, though a float's text is not. */
+static int program_open_fixed(struct exec *x, plan_off at, struct program *out, struct err *err)
+{
+    int rc = program_open(x, at, out, err);
+    if (rc || !(out->traits & EXPR_HAS_SETTING))
+        return rc;
+    struct expr_env *env = arena_memdup(&x->arena, &x->expr_env, sizeof *env);
+    env->env = &type_env_default;
+    expr_exec_rebind(out->exec, env);
+    return 0;
+}
+
+static int open_exclusion(struct exec *x, plan_off at, struct exclusion **out, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    struct exclusion *e = *out = op_alloc(x, sizeof *e);
+    e->plan = plan_at(bytes, at, struct plan_exclusion);
+    e->written.arena = &x->arena;
+    e->keys = op_alloc(x, sizeof *e->keys * e->plan->keys.n);
+    for (uint32_t k = 0; k < e->plan->keys.n; k++)
+        e->keys[k] =
+            plan_at(bytes, plan_list_get(bytes, e->plan->keys, k), struct plan_exclusion_key);
+    return program_open(x, e->plan->conflict, &e->conflict, err);
+}
+
+static int open_index(struct target *t, const struct plan_target_index *plan,
+                      struct target_index *out, struct err *err)
+{
+    struct exec *x = t->x;
+    const struct plan *bytes = &x->plan->plan;
+    if (bug_if(plan->schema >= x->plan->n_schemas, err))
+        return err->code;
+    out->plan = plan;
+    out->schema = x->plan->schemas[plan->schema];
+    out->parts = op_alloc(x, sizeof *out->parts * (plan->key.n + 1));
+    out->exprs = op_alloc(x, sizeof *out->exprs * (plan->exprs.n + 1));
+    for (uint32_t k = 0; k < plan->key.n; k++)
+        out->parts[k] = plan_at(bytes, plan_list_get(bytes, plan->key, k), struct plan_key_part);
+    int rc = 0;
+    for (uint32_t k = 0; rc == 0 && k < plan->exprs.n; k++)
+        rc = program_open_fixed(x, plan_list_get(bytes, plan->exprs, k), &out->exprs[k], err);
+    if (rc == 0 && plan->exclusion)
+        rc = open_exclusion(x, plan->exclusion, &out->exclusion, err);
+    return rc ? rc : program_open_fixed(x, plan->predicate, &out->predicate, err);
+}
+
+int target_open(struct exec *x, plan_off at, struct target *out, struct err *err)
+{
+    const struct plan *bytes = &x->plan->plan;
+    const struct plan_target *plan = plan_at(bytes, at, struct plan_target);
+    *out =
+        (struct target){.x = x, .plan = plan, .n_row = plan->n_row, .n_indexes = plan->indexes.n};
+    out->cols = op_alloc(x, sizeof *out->cols * (plan->n_row + 1));
+    for (uint32_t i = 0; i < plan->n_row; i++)
+        out->cols[i] = plan_at(bytes, plan_list_get(bytes, plan->row_cols, i), struct plan_col);
+    out->indexes = op_alloc(x, sizeof *out->indexes * (plan->indexes.n + 1));
+    out->checks = op_alloc(x, sizeof *out->checks * (plan->checks.n + 1));
+    out->generated = op_alloc(x, sizeof *out->generated * (plan->generated.n + 1));
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < plan->indexes.n; i++)
+        rc = open_index(
+            out, plan_at(bytes, plan_list_get(bytes, plan->indexes, i), struct plan_target_index),
+            &out->indexes[i], err);
+    for (uint32_t i = 0; rc == 0 && i < plan->checks.n; i++)
+        rc = program_open(
+            x, plan_at(bytes, plan_list_get(bytes, plan->checks, i), struct plan_check)->program,
+            &out->checks[i], err);
+    for (uint32_t i = 0; rc == 0 && i < plan->generated.n; i++)
+        rc = program_open(
+            x,
+            plan_at(bytes, plan_list_get(bytes, plan->generated, i), struct plan_generated)
+                ->program,
+            &out->generated[i], err);
+    return rc;
+}
+
+/* ---- errors ---- */
+
+const struct type_env *target_env(struct exec *x)
+{
+    return x->expr_env.env ? x->expr_env.env : &type_env_default;
+}
+
+void target_put_value(struct target *t, uint32_t type, const struct datum *d, struct buf *out)
+{
+    if (d->null)
+        buf_put_text(out, "null");
+    else if (type_out(target_env(t->x), type, d, out, NULL) != 0)
+        buf_put_text(out, "?");
+}
+
+void target_row_text(struct target *t, struct batch *rows, uint32_t row, struct buf *out)
+{
+    uint32_t n = t->n_row - (t->plan->hidden_rowid ? 1 : 0);
+    buf_put_text(out, "(");
+    for (uint32_t c = 0; c < n; c++) {
+        struct datum d = vec_datum(&rows->cols[c], row);
+        if (c)
+            buf_put_text(out, ", ");
+        size_t at = out->len;
+        target_put_value(t, t->cols[c]->type_oid, &d, out);
+        size_t len = out->len - at;
+        out->len = at + utf8_cut(out->data + at, len, 64); /* as PostgreSQL does */
+        if (out->len < at + len)
+            buf_put_text(out, "...");
+    }
+    buf_put_text(out, ")");
+}
+
+const char *target_column(struct target *t, uint32_t at)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    return plan_str(bytes, plan_list_get(bytes, t->plan->column_names, at));
+}
+
+void target_name(struct target *t, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    snprintf(err->schema_name, sizeof err->schema_name, "%s",
+             plan_str(bytes, t->plan->schema_name));
+    snprintf(err->table_name, sizeof err->table_name, "%s", plan_str(bytes, t->plan->table_name));
+}
+
+static int report_null(struct target *t, struct batch *rows, uint32_t row, uint32_t column,
+                       struct err *err)
+{
+    struct buf text;
+    buf_init(&text);
+    t->failed_row = row;
+    target_row_text(t, rows, row, &text);
+    err_set(err, ERR_NOT_NULL_VIOLATION,
+            "null value in column \"%s\" of relation \"%s\" violates not-null constraint",
+            target_column(t, column), plan_str(&t->x->plan->plan, t->plan->table_name));
+    err_detail(err, "Failing row contains %s.", buf_text(&text));
+    buf_done(&text);
+    target_name(t, err);
+    snprintf(err->column_name, sizeof err->column_name, "%s", target_column(t, column));
+    return err->code;
+}
+
+static int report_check(struct target *t, struct batch *rows, uint32_t row,
+                        const struct plan_check *check, struct err *err)
+{
+    const char *table = plan_str(&t->x->plan->plan, t->plan->table_name),
+               *name = plan_str(&t->x->plan->plan, check->name);
+    struct buf text;
+    buf_init(&text);
+    t->failed_row = row;
+    target_row_text(t, rows, row, &text);
+    if (check->kind == PLAN_CHECK_VIEW)
+        err_set(err, ERR_WITH_CHECK_OPTION_VIOLATION,
+                "new row violates check option for view \"%s\"", name);
+    else if (check->kind == PLAN_CHECK_PARTITION)
+        err_set(err, ERR_CHECK_VIOLATION,
+                "new row for relation \"%s\" violates partition constraint", table);
+    else
+        err_set(err, ERR_CHECK_VIOLATION,
+                "new row for relation \"%s\" violates check constraint \"%s\"", table, name);
+    err_detail(err, "Failing row contains %s.", buf_text(&text));
+    buf_done(&text);
+    if (check->kind == PLAN_CHECK_VIEW)
+        return err->code;
+    target_name(t, err);
+    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
+    return err->code;
+}
+
+int target_duplicate(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
+                     struct err *err)
+{
+    const char *name = plan_str(&t->x->plan->plan, t->indexes[index].plan->name);
+    struct buf text;
+    buf_init(&text);
+    t->failed_row = row;
+    target_key_text(t, index, rows, row, &text);
+    err_set(err, ERR_UNIQUE_VIOLATION, "duplicate key value violates unique constraint \"%s\"",
+            name);
+    err_detail(err, "Key %s already exists.", buf_text(&text));
+    buf_done(&text);
+    target_name(t, err);
+    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
+    return err->code;
+}
+
+int target_duplicated(struct target *t, uint32_t index, struct batch *rows, uint32_t row,
+                      struct err *err)
+{
+    const char *name = plan_str(&t->x->plan->plan, t->indexes[index].plan->name);
+    struct buf text = {0};
+    target_key_text(t, index, rows, row, &text);
+    err_set(err, ERR_UNIQUE_VIOLATION, "could not create unique index \"%s\"", name);
+    err_detail(err, "Key %s is duplicated.", buf_text(&text));
+    buf_done(&text);
+    target_name(t, err);
+    snprintf(err->constraint_name, sizeof err->constraint_name, "%s", name);
+    return err->code;
+}
+
+
+/* ---- checks ---- */
+
+static int generate_columns(struct target *t, struct batch *rows, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && rows->n_rows && i < t->plan->generated.n; i++) {
+        const struct plan_generated *g =
+            plan_at(bytes, plan_list_get(bytes, t->plan->generated, i), struct plan_generated);
+        struct vec v;
+        uint32_t n_ok;
+        rc = expr_eval(t->x->env.task, t->generated[i].exec, rows, rows->n_rows, &v, rows->arena,
+                       &n_ok, err);
+        if (rc == 0) {
+            vec_flatten(&v, NULL, 0, rows->arena);
+            rows->cols[g->column] = v;
+        }
+    }
+    return rc;
+}
+
+/* Of the first n rows. kinds: a bit for each plan_check_kind that has its turn. */
+static int run_checks(struct target *t, struct batch *rows, uint32_t n, uint32_t kinds,
+                      struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    for (uint32_t i = 0; n && i < t->plan->checks.n; i++) {
+        struct vec v;
+        uint32_t n_ok;
+        const struct plan_check *check =
+            plan_at(bytes, plan_list_get(bytes, t->plan->checks, i), struct plan_check);
+        if (!(kinds >> check->kind & 1))
+            continue;
+        int rc = expr_eval(t->x->env.task, t->checks[i].exec, rows, n, &v, rows->arena, &n_ok, err);
+        if (rc)
+            return rc;
+        for (uint32_t r = 0; r < n; r++) {
+            struct datum d = vec_datum(&v, r);
+            if (!d.null && !d.u.b)
+                return report_check(t, rows, r, check, err);
+        }
+    }
+    return 0;
+}
+
+static int check_new(struct target *t, struct batch *rows, enum plan_check_kind policies,
+                     struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    uint32_t n = rows->n_rows, bad_row = n, bad_column = 0;
+    int rc = generate_columns(t, rows, err);
+    if (rc == 0)
+        rc = run_checks(t, rows, n, 1 << PLAN_CHECK_POLICY | 1 << policies, err);
+    if (rc)
+        return rc;
+    for (uint32_t i = 0; i < t->plan->not_null.n; i++) {
+        uint32_t c = plan_list_get(bytes, t->plan->not_null, i);
+        for (uint32_t r = 0; r < bad_row; r++) {
+            if (vec_is_null(&rows->cols[c], r)) {
+                bad_row = r;
+                bad_column = c;
+            }
+        }
+    }
+    rc = run_checks(t, rows, bad_row, 1 << PLAN_CHECK_CONSTRAINT | 1 << PLAN_CHECK_PARTITION, err);
+    return rc || bad_row == n ? rc : report_null(t, rows, bad_row, bad_column, err);
+}
+
+int target_propose(struct target *t, struct batch *rows, struct err *err)
+{
+    return check_new(t, rows, PLAN_CHECK_POLICY_INSERT, err);
+}
+
+int target_check_views(struct target *t, struct batch *rows, struct err *err)
+{
+    return run_checks(t, rows, rows->n_rows, 1 << PLAN_CHECK_VIEW, err);
+}
+
+int target_complete(struct target *t, struct batch *rows, struct err *err)
+{
+    int rc = check_new(t, rows, PLAN_CHECK_POLICY_UPDATE, err);
+    return rc ? rc : target_check_views(t, rows, err);
+}
+
+/* ---- keys and values ---- */
+
+struct batch *target_full_rows(struct target *t, const struct batch *in)
+{
+    struct exec *x = t->x;
+    struct batch *rows = batch_slice(x, in, 0, batch_count(in));
+    if (rows->n_cols >= t->n_row)
+        return rows;
+    struct vec *cols = arena_array(rows->arena, struct vec, t->n_row + 1);
+    memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
+    vec_alloc(&cols[t->n_row - 1], PHYS_INT64, rows->n_rows, rows->arena);
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        ((int64_t *)cols[t->n_row - 1].data)[i] = (int64_t)x->env.row_id(x->env.row_id_ctx);
+    rows->cols = cols;
+    rows->n_cols = t->n_row;
+    return rows;
+}
+
+
+int target_values(struct target *t, uint32_t index, struct batch *rows, struct vec **columns,
+                  struct arena *arena, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    const struct plan_target_index *x = t->indexes[index].plan;
+    struct vec *out = arena_array(arena, struct vec, x->values.n + 1);
+    for (uint32_t v = 0; v < x->values.n; v++) {
+        uint32_t at = plan_list_get(bytes, x->values, v);
+        int rc = type_store_vec(t->cols[at]->type_oid, t->cols[at]->typmod, &rows->cols[at], NULL,
+                                rows->n_rows, arena, &out[v], err);
+        if (rc)
+            return rc;
+        if (out[v].form != VEC_FLAT && out[v].form != VEC_CONST)
+            vec_flatten(&out[v], NULL, rows->n_rows, arena);
+    }
+    *columns = out;
+    return 0;
+}
+
+static void pick_vectors(struct vec *columns, uint32_t n_columns, const uint32_t *idx, uint32_t n,
+                         struct arena *arena)
+{
+    for (uint32_t c = 0; c < n_columns; c++) {
+        struct vec picked;
+        vec_flatten(&columns[c], NULL, 0, arena);
+        vec_gather(&picked, &columns[c], idx, n, false, arena);
+        columns[c] = picked;
+    }
+}
+
+int target_ask_for_copies(const struct vec *columns, uint32_t n_columns, uint32_t n_rows,
+                          struct err *err)
+{
+    enum { COPIES = 6, LONG_BYTES = 16 * 1024 * 1024 };
+    size_t bytes = 0;
+    for (uint32_t c = 0; c < n_columns; c++) {
+        const struct vec *v = &columns[c];
+        for (uint32_t i = 0; v->kind == PHYS_BYTES && i < n_rows; i++)
+            if (!vec_is_null(v, i))
+                bytes += ((const struct bytes_view *)v->data)[v->form == VEC_CONST ? 0 : i].len;
+    }
+    if (bytes < LONG_BYTES)
+        return 0;
+    struct arena copies;
+    arena_init(&copies, NULL);
+    bool has_room = arena_try_alloc(&copies, COPIES * bytes) != NULL;
+    arena_done(&copies);
+    if (has_room)
+        return 0;
+    err_set(err, ERR_OUT_OF_MEMORY, "out of memory");
+    return err_detail(err, "The node has no memory to store %zu bytes at once.", bytes);
+}
+
+int target_write(struct target *t, uint32_t index, uint8_t op, struct batch *rows, const bool *pick,
+                 uint8_t *results, bool bulk, const struct bytes_view *moved_to,
+                 struct arena *arena, struct err *err)
+{
+    struct exec *x = t->x;
+    const struct target_index *ix = &t->indexes[index];
+    uint32_t n = rows->n_rows, kept = 0;
+    memset(results, KV_ROW_OK, n);
+    if (ix->plan->items.n)
+        return target_write_items(t, index, op, rows, pick, bulk, err);
+    struct bytes_view *keys = arena_array(arena, struct bytes_view, n + 1);
+    uint32_t *idx = arena_array(arena, uint32_t, n + 1);
+    struct bytes_view *moved = moved_to ? arena_array(arena, struct bytes_view, n + 1) : NULL;
+    struct vec *columns = NULL;
+    int rc = target_keys(t, index, rows, pick, keys, arena, err);
+    if (rc == 0 && (op == KV_INSERT || op == KV_PUT))
+        rc = target_values(t, index, rows, &columns, arena, err);
+    if (rc)
+        return rc;
+    for (uint32_t i = 0; i < n; i++) {
+        if (keys[i].len == 0)
+            continue;
+        keys[kept] = keys[i];
+        if (moved)
+            moved[kept] = moved_to[i];
+        idx[kept++] = i;
+    }
+    if (kept == 0)
+        return 0;
+    if (columns && kept != n)
+        pick_vectors(columns, ix->plan->values.n, idx, kept, arena);
+    struct kv_write w = {.schema = ix->schema,
+                         .op = op,
+                         .wait = KV_WAIT,
+                         .n_rows = kept,
+                         .keys = keys,
+                         .columns = columns,
+                         .moved_to = moved};
+    uint8_t *some = arena_array(arena, uint8_t, kept + 1);
+    if (columns && (rc = target_ask_for_copies(columns, ix->plan->values.n, kept, err)))
+        return rc;
+    rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, some, err)
+              : kv_write(x->env.task, x->env.txn, &w, some, err);
+    for (uint32_t i = 0; rc == 0 && i < kept; i++)
+        results[idx[i]] = some[i];
+    x->wrote = true;
+    return rc;
+}

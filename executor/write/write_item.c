@@ -1,0 +1,228 @@
+/* write_item.c: entries of inverted indexes: one for each item of a row (item_key.h). Who writes
+ * them has the row, so they never meet another writer's. */
+#include <string.h>
+
+#include "base/runtime/compute.h"
+#include "executor/item_key.h"
+#include "executor/write/postings.h"
+#include "executor/write/write_int.h"
+#include "types/index/index_class.h"
+
+/* Entries go to one of the two. */
+struct entry_maker {
+    struct item_list *keys;
+    struct postings *postings;
+    struct item_list items; /* of one value */
+    struct buf key;
+};
+
+static int add_entries(struct entry_maker *m, const struct plan_item_source *source, uint8_t number,
+                       const struct datum *value, const struct bytes_view *row_key, struct err *err)
+{
+    arena_reset(m->items.arena);
+    m->items = (struct item_list){.arena = m->items.arena};
+    int rc = item_way_of(source->class_oid)->items(source->type_oid, value, &m->items, err);
+    if (m->keys)
+        item_list_sort(&m->items);
+    for (uint32_t i = 0; !rc && i < m->items.n; i++) {
+        if (m->keys) {
+            buf_reset(&m->key);
+            item_key_put(&m->key, number, &m->items.items[i]);
+            buf_put(&m->key, view_data(row_key), row_key->len);
+            item_list_push(m->keys, view_copy(m->keys->arena, m->key.data, (uint32_t)m->key.len));
+        } else {
+            postings_add_item(m->postings, number, &m->items.items[i]);
+        }
+        rc = compute_check(1, err);
+    }
+    return rc;
+}
+
+static int make_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                        struct entry_maker m, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    const struct plan_list sources = t->indexes[index].plan->items;
+    struct arena arena, of_value;
+    struct index_input in = {0};
+    arena_init(&arena, t->x->env.account);
+    arena_init(&of_value, t->x->env.account);
+    m.items.arena = &of_value;
+    struct bytes_view *row_keys = arena_array(&arena, struct bytes_view, rows->n_rows + 1);
+    int rc = target_keys(t, 0, rows, pick, row_keys, &arena, err);
+    if (!rc)
+        rc = target_compute(t, index, rows, pick, &in, &arena, err);
+    for (uint32_t i = 0; !rc && i < in.n; i++) {
+        if (m.postings)
+            postings_add_row(m.postings, &row_keys[in.rows[i]]);
+        for (uint32_t k = 0; !rc && k < sources.n; k++) {
+            const struct plan_item_source *source =
+                plan_at(bytes, plan_list_get(bytes, sources, k), struct plan_item_source);
+            struct datum value = vec_datum(&in.exprs[k], in.rows[i]);
+            if (!value.null)
+                rc = add_entries(&m, source, (uint8_t)k, &value, &row_keys[in.rows[i]], err);
+            if (!rc && mem_is_over(t->x->env.account))
+                rc = exec_no_memory(t->x, "the entries of an index", err);
+        }
+    }
+    buf_done(&m.key);
+    arena_done(&of_value);
+    arena_done(&arena);
+    return rc;
+}
+
+int target_postings(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                    struct postings *out, struct err *err)
+{
+    return make_entries(t, index, rows, pick, (struct entry_maker){.postings = out}, err);
+}
+
+enum { REQUEST_ROWS = 4 * BATCH_ROWS }; /* in a big transaction each waits for the log */
+
+int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                         const struct item_list *entries, struct err *err)
+{
+    static const struct vec no_columns;
+    struct exec *x = t->x;
+    uint8_t results[REQUEST_ROWS];
+    int rc = compute_check(0, err); /* their sorting may have broken off */
+    for (uint32_t at = 0; !rc && at < entries->n; at += REQUEST_ROWS) {
+        struct kv_write w = {.schema = t->indexes[index].schema,
+                             .op = op,
+                             .wait = KV_WAIT,
+                             .n_rows =
+                                 entries->n - at < REQUEST_ROWS ? entries->n - at : REQUEST_ROWS,
+                             .keys = entries->items + at,
+                             .columns = op == KV_PUT ? &no_columns : NULL};
+        rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, results, err)
+                  : kv_write(x->env.task, x->env.txn, &w, results, err);
+        x->wrote = true;
+        if (!rc) /* one row may have millions */
+            rc = task_check(x->env.task, err);
+    }
+    return rc;
+}
+
+/* A document may have thousands of items: the entries of a few rows are made at a time. */
+enum { ROWS_AT_ONCE = 256 };
+
+static bool pick_some(const struct batch *rows, const bool *pick, uint32_t from, bool *some)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < rows->n_rows; i++)
+        any |= some[i] = i >= from && i < from + ROWS_AT_ONCE && (!pick || pick[i]);
+    return any;
+}
+
+struct writing {
+    struct target *t;
+    uint32_t index;
+    uint8_t op;
+    bool bulk;
+};
+
+static int write_keys(void *ctx, const struct item_list *keys, struct err *err)
+{
+    const struct writing *w = ctx;
+    return target_write_entries(w->t, w->index, w->op, w->bulk, keys, err);
+}
+
+int target_write_postings(struct target *t, uint32_t index, uint8_t op, bool bulk,
+                          struct postings *entries, struct err *err)
+{
+    struct writing w = {t, index, op, bulk};
+    int rc = postings_write(entries, REQUEST_ROWS, write_keys, &w, err);
+    postings_clear(entries);
+    return rc;
+}
+
+static struct postings *gathered_of(struct target *t, uint32_t index)
+{
+    struct target_index *ix = &t->indexes[index];
+    if (!ix->gathered) {
+        ix->gathered = op_alloc(t->x, sizeof *ix->gathered);
+        postings_init(ix->gathered, t->x->env.account);
+    }
+    return ix->gathered;
+}
+
+/* The more are sorted at once, the less storage has to search for their places. */
+int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
+                       const bool *pick, bool bulk, struct err *err)
+{
+    enum { SORTED_BYTES = 32 << 20 };
+    const struct mem_account *account = t->x->env.account;
+    uint64_t room = account && account->limit_bytes ? account->limit_bytes / 8 : UINT64_MAX;
+    room = (room < SORTED_BYTES ? room : SORTED_BYTES) / (t->n_indexes - 1);
+    struct postings own, *entries = t->gathers && op == KV_PUT ? gathered_of(t, index) : &own;
+    bool some[BATCH_ROWS];
+    int rc = 0;
+    postings_init(&own, t->x->env.account);
+    for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
+        if (pick_some(rows, pick, from, some))
+            rc = target_postings(t, index, rows, some, entries, err);
+        if (!rc && 2 * entries->arena.total_bytes >= room) /* writing takes as much again */
+            rc = target_write_postings(t, index, op, bulk, entries, err);
+    }
+    if (!rc)
+        rc = target_write_postings(t, index, op, bulk, &own, err);
+    postings_clear(&own);
+    return rc;
+}
+
+int target_write_gathered(struct target *t, bool bulk, struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < t->n_indexes; i++)
+        if (t->indexes[i].gathered)
+            rc = target_write_postings(t, i, KV_PUT, bulk, t->indexes[i].gathered, err);
+    return rc;
+}
+
+void target_drop_gathered(struct target *t)
+{
+    for (uint32_t i = 0; t->indexes && i < t->n_indexes; i++)
+        if (t->indexes[i].gathered)
+            postings_clear(t->indexes[i].gathered);
+}
+
+/* Both are sorted. */
+static void keep_differences(const struct item_list *was, const struct item_list *is,
+                             struct item_list *gone, struct item_list *added)
+{
+    uint32_t a = 0, b = 0;
+    while (a < was->n || b < is->n) {
+        int order = a == was->n ? 1 : b == is->n ? -1 : view_compare(&was->items[a], &is->items[b]);
+        const struct bytes_view *key = order < 0 ? &was->items[a] : &is->items[b];
+        struct item_list *to = order < 0 ? gone : added;
+        if (order != 0)
+            item_list_push(to, view_copy(to->arena, view_data(key), key->len));
+        a += order <= 0;
+        b += order >= 0;
+        compute_tick(1);
+    }
+}
+
+int target_compare_items(struct target *t, uint32_t index, struct batch *old,
+                         struct batch *new_rows, const bool *old_pick, const bool *pick,
+                         struct item_list *gone, struct item_list *added, struct err *err)
+{
+    struct arena arena;
+    bool some[BATCH_ROWS];
+    int rc = 0;
+    arena_init(&arena, t->x->env.account);
+    for (uint32_t from = 0; !rc && from < old->n_rows; from += ROWS_AT_ONCE) {
+        struct item_list was = {.arena = &arena}, is = {.arena = &arena};
+        if (pick_some(old, old_pick, from, some))
+            rc = make_entries(t, index, old, some, (struct entry_maker){.keys = &was}, err);
+        if (!rc && pick_some(new_rows, pick, from, some))
+            rc = make_entries(t, index, new_rows, some, (struct entry_maker){.keys = &is}, err);
+        item_list_sort(&was);
+        item_list_sort(&is);
+        if (!rc && !(rc = compute_check(0, err)))
+            keep_differences(&was, &is, gone, added);
+        arena_reset(&arena);
+    }
+    arena_done(&arena);
+    return rc;
+}

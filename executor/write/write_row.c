@@ -1,0 +1,363 @@
+/* write_row.c: replacing, removing and fetching whole rows of a target through all its indexes. */
+#include <string.h>
+
+#include "executor/write/write_int.h"
+#include "executor/write/write_invalid.h"
+#include "types/type/type.h"
+
+uint32_t *target_ids(struct target *t)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    const struct target_index *table = &t->indexes[0];
+    const struct kv_schema *s = table->schema;
+    uint32_t *ids = op_alloc(t->x, sizeof *ids * (t->n_row + 1)), value = 0;
+    for (uint32_t c = 0; c < s->n_columns; c++) {
+        int32_t part = -1;
+        for (uint32_t k = 0; k < s->n_key; k++)
+            if (s->key[k].column == c)
+                part = (int32_t)k;
+        if (part < 0)
+            ids[plan_list_get(bytes, table->plan->values, value++)] = s->columns[c].id;
+        else if (!table->parts[part]->opaque && table->parts[part]->column < t->n_row)
+            ids[table->parts[part]->column] = s->columns[c].id;
+    }
+    return ids;
+}
+
+static bool same_value(const struct vec *a, const struct vec *b, uint32_t row)
+{
+    struct datum x = vec_datum(a, row), y = vec_datum(b, row);
+    if (x.null || y.null)
+        return x.null == y.null;
+    if (x.kind != y.kind || x.dec_scale != y.dec_scale)
+        return false;
+    return x.kind == PHYS_BYTES ? view_equal(&x.u.bytes, &y.u.bytes)
+                                : memcmp(&x.u, &y.u, phys_width[x.kind]) == 0;
+}
+
+/* ---- from an index to the table ---- */
+
+static int scan_one(struct target *t, const struct kv_schema *schema, const struct kv_read *read,
+                    const struct bytes_view *key, const uint32_t *ids, uint32_t n_ids,
+                    struct batch **out, struct err *err)
+{
+    struct exec *x = t->x;
+    struct kv_span span = {.start = view_data(key), .start_len = key->len, .point = true};
+    struct kv_scan_spec spec = {.schema = schema,
+                                .spans = &span,
+                                .n_spans = 1,
+                                .column_ids = ids,
+                                .n_columns = (uint16_t)n_ids,
+                                .with_key = true};
+    struct kv_scan *scan;
+    int rc = kv_scan_open(x->env.task, x->env.kv, x->env.txn, read, &spec, &scan, err);
+    if (rc)
+        return rc;
+    rc = kv_scan_next(x->env.task, scan, 1, out, err);
+    kv_scan_close(x->env.task, scan);
+    return rc;
+}
+
+/* The table's key from a unique index's entry: its value columns by the table's key parts. Whoever
+ * made the entry may have committed since the statement began. */
+static int follow_index(struct target *t, uint32_t index, const struct bytes_view *index_key,
+                        struct buf *key, bool *found, struct err *err)
+{
+    const struct target_index *table = &t->indexes[0];
+    uint32_t ids[64], n = table->plan->key.n < 64 ? table->plan->key.n : 64;
+    uint32_t *all = target_ids(t);
+    for (uint32_t k = 0; k < n; k++)
+        ids[k] = all[table->parts[k]->column];
+    struct batch *b = NULL;
+    struct kv_read read;
+    const struct kv_schema *schema = t->indexes[index].schema;
+    int rc = kv_read_latest(t->x->env.task, t->x->env.txn, &schema, 1, &read, err);
+    if (rc == 0)
+        rc = scan_one(t, schema, &read, index_key, ids, n, &b, err);
+    *found = b != NULL;
+    for (uint32_t k = 0; rc == 0 && b && k < n; k++) {
+        struct datum d = vec_datum(&b->cols[k], batch_row(b, 0));
+        rc = key_put(key, table->parts[k], &d, err);
+    }
+    batch_destroy(b);
+    return rc;
+}
+
+int target_own_entries(struct target *t, uint32_t index, struct batch *rows, const bool *pick,
+                       bool **own, struct arena *arena, struct err *err)
+{
+    uint32_t n = rows->n_rows;
+    *own = NULL;
+    if (!t->indexes[index].plan->partial || !t->indexes[index].plan->unique)
+        return 0;
+    struct bytes_view *entries = arena_array(arena, struct bytes_view, n + 1),
+                      *keys = arena_array(arena, struct bytes_view, n + 1);
+    *own = arena_array(arena, bool, n + 1);
+    int rc = target_keys(t, index, rows, pick, entries, arena, err);
+    if (rc == 0)
+        rc = target_keys(t, 0, rows, pick, keys, arena, err);
+    for (uint32_t i = 0; rc == 0 && i < n; i++) {
+        struct buf key = {0};
+        bool found = false;
+        if (entries[i].len)
+            rc = follow_index(t, index, &entries[i], &key, &found, err);
+        (*own)[i] =
+            found && key.len == keys[i].len && memcmp(key.data, view_data(&keys[i]), key.len) == 0;
+        buf_done(&key);
+    }
+    return rc;
+}
+
+/* ---- replacing and removing ---- */
+
+struct index_change {
+    bool *moves, *puts, *was, *is;
+    struct bytes_view *new_keys;
+    struct item_list gone, added; /* entries of an inverted index */
+};
+
+/* Rows whose entries are worth computing: something that they are made of has changed. */
+static const bool *pick_changed(struct target *t, uint32_t x, const struct batch *old,
+                                const struct batch *new_rows, struct arena *arena)
+{
+    struct plan_list inputs = t->indexes[x].plan->inputs;
+    bool *pick = inputs.n ? arena_array(arena, bool, old->n_rows + 1) : NULL;
+    for (uint32_t c = 0; c < inputs.n; c++) {
+        uint32_t at = plan_list_get(&t->x->plan->plan, inputs, c);
+        for (uint32_t i = 0; i < old->n_rows; i++)
+            pick[i] = pick[i] || !same_value(&old->cols[at], &new_rows->cols[at], i);
+    }
+    return pick;
+}
+
+/* Which rows change their key in the index, and which only other columns it stores. */
+static int compare_rows(struct target *t, uint32_t x, struct batch *old, struct batch *new_rows,
+                        struct index_change *c, struct arena *arena, struct err *err)
+{
+    const struct plan *bytes = &t->x->plan->plan;
+    uint32_t n = old->n_rows;
+    struct bytes_view *old_keys = arena_array(arena, struct bytes_view, n + 1);
+    const bool *pick = pick_changed(t, x, old, new_rows, arena);
+    const struct plan_target_index *ix = t->indexes[x].plan;
+    c->gone.arena = c->added.arena = arena;
+    const bool *old_pick = pick;
+    if (target_pick_indexable(t, x, old, &old_pick, arena, err))
+        return err->code;
+    if (ix->items.n)
+        return target_compare_items(t, x, old, new_rows, old_pick, pick, &c->gone, &c->added, err);
+    int rc = target_keys(t, x, old, old_pick, old_keys, arena, err);
+    if (rc == 0)
+        rc = target_keys(t, x, new_rows, pick, c->new_keys, arena, err);
+    if (rc)
+        return rc;
+    for (uint32_t i = 0; i < n; i++) {
+        if (!old_keys[i].len && !c->new_keys[i].len)
+            continue;
+        c->moves[i] = !view_equal(&old_keys[i], &c->new_keys[i]);
+        c->was[i] = c->moves[i] && old_keys[i].len;
+        c->is[i] = c->moves[i] && c->new_keys[i].len;
+        c->puts[i] = false;
+        for (uint32_t v = 0; !c->moves[i] && v < ix->values.n && !c->puts[i]; v++) {
+            uint32_t at = plan_list_get(bytes, ix->values, v);
+            c->puts[i] = !same_value(&old->cols[at], &new_rows->cols[at], i);
+        }
+        /* The table itself is written even when nothing changed: the row's new version is what
+         * others wait for. */
+        if (x == 0 && !c->moves[i])
+            c->puts[i] = true;
+    }
+    bool *own;
+    rc = target_own_entries(t, x, old, old_pick, &own, arena, err);
+    for (uint32_t i = 0; rc == 0 && own && i < n; i++) {
+        c->was[i] &= own[i];
+        c->is[i] |= c->puts[i] && !own[i]; /* as if it were new there */
+        c->puts[i] &= own[i];
+    }
+    return rc;
+}
+
+static int compare_all(struct target *t, struct batch *old, struct batch *new_rows,
+                       struct index_change **out, struct arena *arena, struct err *err)
+{
+    uint32_t n = old->n_rows;
+    struct index_change *changes = *out = arena_array(arena, struct index_change, t->n_indexes + 1);
+    int rc = 0;
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
+        struct index_change *c = &changes[x];
+        c->moves = arena_array(arena, bool, n + 1);
+        c->puts = arena_array(arena, bool, n + 1);
+        c->was = arena_array(arena, bool, n + 1);
+        c->is = arena_array(arena, bool, n + 1);
+        c->new_keys = arena_array(arena, struct bytes_view, n + 1);
+        rc = compare_rows(t, x, old, new_rows, c, arena, err);
+    }
+    return rc;
+}
+
+static int delete_old(struct target *t, struct batch *old, struct index_change *changes,
+                      struct arena *arena, struct err *err)
+{
+    uint8_t *results = arena_array(arena, uint8_t, old->n_rows + 1);
+    int rc = 0;
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++)
+        rc = changes[x].gone.n
+                 ? target_write_entries(t, x, KV_DELETE, false, &changes[x].gone, err)
+                 : target_write(t, x, KV_DELETE, old, changes[x].was, results, false,
+                                x == 0 ? changes[x].new_keys : NULL, arena, err);
+    return rc;
+}
+
+static int insert_new(struct target *t, struct batch *new_rows, struct index_change *changes,
+                      struct arena *arena, struct err *err)
+{
+    uint8_t *results = arena_array(arena, uint8_t, new_rows->n_rows + 1);
+    int rc = 0;
+    for (uint32_t x = t->first_index; rc == 0 && x < t->n_indexes; x++) {
+        struct index_change *c = &changes[x];
+        rc = c->added.n
+                 ? target_write_entries(t, x, KV_PUT, false, &c->added, err)
+                 : target_write(t, x, KV_PUT, new_rows, c->puts, results, false, NULL, arena, err);
+        if (rc == 0)
+            rc = target_write(t, x, t->indexes[x].plan->unique ? KV_INSERT : KV_PUT, new_rows,
+                              c->is, results, false, NULL, arena, err);
+        for (uint32_t i = 0; rc == 0 && i < new_rows->n_rows; i++)
+            if (c->is[i] && results[i] == KV_ROW_EXISTS)
+                rc = target_duplicate(t, x, new_rows, i, err);
+    }
+    return rc;
+}
+
+enum { REPLACE_OLD = 1, REPLACE_NEW = 2 };
+
+static int replace_rows(struct target *t, struct batch *old, struct batch *new_rows,
+                        uint32_t halves, struct err *err)
+{
+    struct arena arena;
+    struct index_change *changes;
+    arena_init(&arena, t->x->env.account);
+    int rc = compare_all(t, old, new_rows, &changes, &arena, err);
+    for (uint32_t x = t->first_index; rc == 0 && (halves & REPLACE_NEW) && x < t->n_indexes; x++)
+        if (t->indexes[x].exclusion)
+            rc = target_note_rows(t, x, new_rows, pick_changed(t, x, old, new_rows, &arena), err);
+    if (rc == 0 && (halves & REPLACE_OLD))
+        rc = delete_old(t, old, changes, &arena, err);
+    if (rc == 0 && (halves & REPLACE_NEW))
+        rc = insert_new(t, new_rows, changes, &arena, err);
+    arena_done(&arena);
+    return rc;
+}
+
+int target_replace(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_OLD | REPLACE_NEW, err);
+}
+
+int target_replace_old(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_OLD, err);
+}
+
+int target_replace_new(struct target *t, struct batch *old, struct batch *new_rows, struct err *err)
+{
+    return replace_rows(t, old, new_rows, REPLACE_NEW, err);
+}
+
+int target_write_unchanged(struct target *t, const struct bytes_view *keys, uint32_t n,
+                           struct batch *new_rows, uint8_t *results, struct err *err)
+{
+    struct exec *x = t->x;
+    struct vec *columns = NULL;
+    int rc = new_rows ? target_values(t, 0, new_rows, &columns, new_rows->arena, err) : 0;
+    if (rc == 0 && columns)
+        rc = target_ask_for_copies(columns, t->indexes[0].plan->values.n, n, err);
+    struct kv_write w = {.schema = t->indexes[0].schema,
+                         .op = new_rows ? KV_PUT : KV_DELETE,
+                         .wait = KV_WAIT,
+                         .n_rows = n,
+                         .keys = keys,
+                         .columns = columns,
+                         .read_ts = x->read.read_ts};
+    x->wrote = true;
+    return rc ? rc : kv_write_unchanged(x->env.task, x->env.txn, &w, results, err);
+}
+
+int target_delete_entries(struct target *t, uint32_t index, struct batch *old,
+                          const struct bytes_view *leaving, struct err *err)
+{
+    struct arena arena;
+    const bool *pick = NULL;
+    bool *own = NULL;
+    arena_init(&arena, t->x->env.account);
+    uint8_t *results = arena_array(&arena, uint8_t, old->n_rows + 1);
+    int rc = target_pick_indexable(t, index, old, &pick, &arena, err);
+    if (rc == 0)
+        rc = target_own_entries(t, index, old, pick, &own, &arena, err);
+    if (rc == 0)
+        rc = target_write(t, index, KV_DELETE, old, own ? own : pick, results, false, leaving,
+                          &arena, err);
+    arena_done(&arena);
+    return rc;
+}
+
+int target_remove(struct target *t, struct batch *old, const struct bytes_view *leaving,
+                  struct err *err)
+{
+    int rc = 0;
+    for (uint32_t x = 0; rc == 0 && x < t->n_indexes; x++)
+        rc = target_delete_entries(t, x, old, x ? NULL : leaving, err);
+    return rc;
+}
+
+/* ---- fetching ---- */
+
+int target_fetch(struct target *t, uint32_t index, const struct bytes_view *index_key, uint8_t lock,
+                 struct batch **row, struct bytes_view *key, struct err *err)
+{
+    struct exec *x = t->x;
+    struct buf bytes;
+    bool found = true;
+    int rc = 0;
+    buf_init(&bytes);
+    *row = NULL;
+    if (index == 0)
+        buf_put(&bytes, view_data(index_key), index_key->len);
+    else
+        rc = follow_index(t, index, index_key, &bytes, &found, err);
+    struct batch *b = NULL;
+    struct bytes_view k = view_of(bytes.data, (uint32_t)bytes.len);
+    const uint32_t *ids = target_ids(t);
+    if (rc == 0 && found && lock) {
+        struct batch *changed = NULL;
+        uint8_t result;
+        struct kv_read read = kv_read_now(x->env.txn, &x->read);
+        struct kv_lock_request request = {.schema = t->indexes[0].schema,
+                                          .read = &read,
+                                          .mode = lock,
+                                          .wait =
+                                              lock == KV_LOCK_KEY_SHARE ? KV_SKIP_LOCKED : KV_WAIT,
+                                          .n_rows = 1,
+                                          .keys = &k,
+                                          .column_ids = ids,
+                                          .n_columns = (uint16_t)t->n_row};
+        rc = kv_lock(x->env.task, x->env.txn, &request, &result, &changed, err);
+        if (rc == 0 && result == KV_ROW_CHANGED)
+            b = batch_slice(x, changed, 0, 1);
+        found = result == KV_ROW_OK || result == KV_ROW_CHANGED;
+        batch_destroy(changed);
+    }
+    if (rc == 0 && found && !b) {
+        struct batch *one = NULL;
+        struct kv_read read = kv_read_now(x->env.txn, &x->read);
+        rc = scan_one(t, t->indexes[0].schema, &read, &k, ids, t->n_row, &one, err);
+        if (rc == 0 && one)
+            b = batch_slice(x, one, 0, 1);
+        batch_destroy(one);
+    }
+    if (b) {
+        b->n_cols = t->n_row;
+        *key = view_copy(b->arena, bytes.data, (uint32_t)bytes.len);
+        *row = b;
+    }
+    buf_done(&bytes);
+    return rc;
+}

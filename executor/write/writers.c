@@ -1,0 +1,131 @@
+#include "executor/write/writers.h"
+
+#include "executor/write/after_queue.h"
+#include "executor/write/trigger.h"
+
+struct written {
+    struct written *next;
+    uint32_t table_oid;
+    struct row_table keys;
+};
+
+struct unsettled {
+    struct unsettled *next;
+    struct target *target;
+};
+
+struct writers {
+    struct written *tables;
+    struct unsettled *first, **last;
+    struct target *whole;
+    bool is_known, are_disjoint;
+};
+
+static struct writers *writers_of(struct exec *x)
+{
+    if (!x->writers) {
+        x->writers = op_alloc(x, sizeof *x->writers);
+        x->writers->last = &x->writers->first;
+    }
+    return x->writers;
+}
+
+struct target **writers_whole(struct exec *x)
+{
+    return &writers_of(x)->whole;
+}
+
+bool writers_are_disjoint(struct exec *x)
+{
+    struct writers *all = writers_of(x);
+    if (all->is_known)
+        return all->are_disjoint;
+    all->is_known = true;
+    all->are_disjoint =
+        x->plan->head->command == PLAN_INSERT || x->plan->head->command == PLAN_MERGE;
+    for (uint32_t i = 0; i < x->n_ops; i++)
+        if (x->ops[i] && x->ops[i]->plan->kind == PLAN_OP_WITH &&
+            ((const struct plan_with *)x->ops[i]->plan)->writes)
+            all->are_disjoint = false;
+    return all->are_disjoint;
+}
+
+static struct row_table *find_keys(struct exec *x, uint32_t table_oid)
+{
+    struct writers *all = writers_of(x);
+    for (struct written *w = all->tables; w; w = w->next)
+        if (w->table_oid == table_oid)
+            return &w->keys;
+    struct written *w = op_alloc(x, sizeof *w);
+    w->next = all->tables;
+    w->table_oid = table_oid;
+    row_table_init(&w->keys, 1, &x->arena);
+    all->tables = w;
+    return &w->keys;
+}
+
+void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
+                   bool *live, bool note)
+{
+    struct row_table *written = find_keys(x, table_oid);
+    uint64_t hashes[BATCH_ROWS];
+    keys_hash(keys, 1, n, hashes);
+    for (uint32_t i = 0; i < n; i++) {
+        bool added = false;
+        if (live[i])
+            live[i] =
+                row_table_find(written, keys, i, hashes[i], note, &added) == UINT32_MAX || added;
+    }
+}
+
+int writers_settle(struct target *t, struct plan_role role, struct err *err)
+{
+    if (after_queue_add_statement(t, err))
+        return err->code;
+    if (!role.shares) {
+        if (t->check_rows && t->check_rows(t, err))
+            return err->code;
+        /* The consumer of RETURNING may stop before the last row. */
+        return role.returns ? after_queue_fire(t->x, err) : 0;
+    }
+    if (t->is_settled_later || !t->check_rows)
+        return 0;
+    t->is_settled_later = true;
+    struct writers *all = writers_of(t->x);
+    struct unsettled *u = op_alloc(t->x, sizeof *u);
+    u->target = t;
+    *all->last = u;
+    all->last = &u->next;
+    return 0;
+}
+
+bool writers_interleave(const struct target *t, struct plan_role role)
+{
+    return role.shares && role.returns && !role.counts && triggers_follow_rows(t);
+}
+
+static int finish_writers(struct exec *x, struct err *err)
+{
+    for (struct unsettled *u; x->writers && (u = x->writers->first);) {
+        x->writers->first = u->next;
+        if (u->target->check_rows(u->target, err))
+            return err->code;
+    }
+    return after_queue_fire(x, err);
+}
+
+static void close_writers(struct exec *x)
+{
+    for (struct written *w = x->writers ? x->writers->tables : NULL; w; w = w->next)
+        row_table_done(&w->keys);
+    after_queue_detach(x);
+}
+
+void writers_open(struct exec *x)
+{
+    if (x->finish_writers)
+        return;
+    x->finish_writers = finish_writers;
+    x->close_writers = close_writers;
+    after_queue_attach(x);
+}

@@ -1,0 +1,138 @@
+#include "parser/redact.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/utf8.h"
+
+static bool is_word_byte(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || (unsigned char)c > 127;
+}
+
+/* Behind the closing quote. */
+static const char *skip_quoted(const char *at, const char *end, bool escapes)
+{
+    char quote = *at++;
+    for (; at < end; at++) {
+        if ((escapes && *at == '\\') || (*at == quote && at + 1 < end && at[1] == quote))
+            at++;
+        else if (*at == quote)
+            return at + 1;
+    }
+    return end;
+}
+
+/* Behind $tag$ ... $tag$; `at` itself where none begins. */
+static const char *skip_dollars(const char *at, const char *end)
+{
+    const char *tag_end = at + 1;
+    while (tag_end < end && is_word_byte(*tag_end))
+        tag_end++;
+    if (tag_end == end || *tag_end != '$' || isdigit((unsigned char)at[1]))
+        return at;
+    size_t len = (size_t)(++tag_end - at);
+    const char *closing = memmem(tag_end, (size_t)(end - tag_end), at, len);
+    return closing ? closing + len : end;
+}
+
+/* Behind a comment; `at` itself where none begins. */
+static const char *skip_comment(const char *at, const char *end)
+{
+    if (end - at > 1 && at[0] == '-' && at[1] == '-') {
+        while (at < end && *at != '\n' && *at != '\r')
+            at++;
+        return at;
+    }
+    for (int depth = 0; end - at > 1;) {
+        int step = (at[0] == '/' && at[1] == '*') - (depth && at[0] == '*' && at[1] == '/');
+        depth += step;
+        at += step ? 2 : depth > 0;
+        if (!depth)
+            return at;
+        if (end - at < 2)
+            return end;
+    }
+    return at;
+}
+
+static const char *skip_word(const char *at, const char *end, bool is_number)
+{
+    for (at++; at < end && (is_word_byte(*at) || *at == (is_number ? '.' : '$'));)
+        at++;
+    return at;
+}
+
+static bool follows_escape_prefix(const char *text, const char *quote)
+{
+    return quote > text && (quote[-1] | ' ') == 'e' &&
+           (quote == text + 1 || !(is_word_byte(quote[-2]) || quote[-2] == '$'));
+}
+
+/* The lexer uses only the first 63 bytes of a name. Its quotes may double their number. */
+static void put_token(const char *at, size_t len, struct buf *out)
+{
+    enum { TOKEN_BYTES_MAX = 128 };
+    size_t kept = utf8_cut(at, len, TOKEN_BYTES_MAX);
+    buf_put(out, at, kept);
+    buf_put_text(out, kept < len && *at == '"' ? "\"" : "");
+}
+
+bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out)
+{
+    bool has_gap = false;
+    for (const char *at = text, *end = text + len, *next; at < end; at = next) {
+        bool is_constant = true;
+        next = isspace((unsigned char)*at) ? at + 1 : skip_comment(at, end);
+        if (next != at) {
+            has_gap = out->len > 0;
+            continue;
+        }
+        if (*at == '\'') {
+            next = skip_quoted(at, end, follows_escape_prefix(text, at));
+        } else if (*at != '$' || (next = skip_dollars(at, end)) == at) {
+            is_constant = isdigit((unsigned char)*at);
+            next = *at == '"'                        ? skip_quoted(at, end, false)
+                   : is_word_byte(*at) || *at == '$' ? skip_word(at, end, is_constant)
+                                                     : at + 1;
+        }
+        size_t before = out->len;
+        buf_put_text(out, has_gap ? " " : "");
+        put_token(is_constant ? "?" : at, is_constant ? 1 : (size_t)(next - at), out);
+        has_gap = false;
+        if (out->len > out_max) {
+            out->len = before;
+            return false;
+        }
+    }
+    return true;
+}
+
+/* strcasestr for a word in lower case, whose preparation takes longer than a short statement. */
+static char *find_word(char *text, const char *word)
+{
+    const char first[] = {word[0], (char)(word[0] & ~' '), 0};
+    while ((text = strpbrk(text, first)) && strncasecmp(text, word, strlen(word)))
+        text++;
+    return text;
+}
+
+void blank_passwords(char *text)
+{
+    static const char word[] = "password", hidden[] = " ?", blanks[] = " \t\r\n\f";
+    for (char *at = text; (at = find_word(at, word));) {
+        at += sizeof word - 1;
+        const char *end = at + strlen(at), *next = at + strspn(at, blanks);
+        while (skip_comment(next, end) != next) {
+            next = skip_comment(next, end);
+            next += strspn(next, blanks);
+        }
+        next += (*next | ' ') == 'e' ? 1 : (*next | ' ') == 'u' && next[1] == '&' ? 2 : 0;
+        /* Within a body the string's end cannot be told: all that follows goes. */
+        if ((*next == '\'' || *next == '$') && end - at >= (ptrdiff_t)sizeof hidden - 1) {
+            memcpy(at, hidden, sizeof hidden);
+            return;
+        }
+    }
+}

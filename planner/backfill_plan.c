@@ -1,0 +1,51 @@
+#include "planner/backfill_plan.h"
+
+#include "planner/opt/node/opt.h"
+
+/* The table as if it had no other secondary index. */
+static const struct cat_object *with_only(const struct cat_object *table, const struct cat_index *x,
+                                          struct arena *arena)
+{
+    struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
+    struct cat_relation *r = copy->relation = arena_memdup(arena, table->relation, sizeof *r);
+    const struct cat_index *primary = phys_primary(r);
+    r->indexes = arena_array(arena, struct cat_index, 2);
+    r->n_indexes = 0;
+    if (primary)
+        r->indexes[r->n_indexes++] = *primary;
+    r->indexes[r->n_indexes++] = *x;
+    return copy;
+}
+
+int plan_fill(const struct fill_wish *wish, const struct planner_options *options,
+              struct arena *arena, struct plan *out, struct err *err)
+{
+    struct binder b;
+    struct catalog_view as_owner = *options->view;
+    struct planner_options own = *options;
+    as_owner.role_oid = wish->table->owner;
+    own.view = &as_owner;
+    bind_init(&b, &own, arena);
+    struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
+    struct rel *rel =
+        bind_object_rel(&b, wish->index ? with_only(wish->table, wish->index, arena) : wish->table);
+    struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
+    struct pnode *fill = node_new(&p, PLAN_OP_FILL, source, NULL);
+    source->n_outs = row_width(wish->table->relation) + wish->has_row_ids;
+    source->outs = arena_array(arena, struct expr *, source->n_outs + 1);
+    for (uint32_t i = 0; i < source->n_outs; i++)
+        source->outs[i] =
+            expr_column(arena, rel->number, i, rel->columns[i].type, rel->columns[i].typmod);
+    if (wish->only_checks) {
+        source->n_outs = 1;
+        source->outs[0] = expr_const_null(arena, TYPE_BYTEA, -1);
+    }
+    fill->rel = rel;
+    fill->fill = wish->only_checks ? PLAN_FILL_NOTHING
+                 : wish->shared    ? PLAN_FILL_SHARED
+                 : wish->index     ? PLAN_FILL_INDEX
+                                   : PLAN_FILL_ALL;
+    int rc = emit_plan(&p, &(struct query){.command = PLAN_INSERT}, fill, out, err);
+    out->refusal = b.refusal;
+    return rc;
+}

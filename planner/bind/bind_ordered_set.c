@@ -1,0 +1,317 @@
+/* bind_ordered_set.c: percentile_cont, percentile_disc and mode: what is asked of a group's values
+ * in their order. Each becomes an expression over one array_agg, which equal calls share. rank and
+ * its kin, which ask where a row would stand among them, become counts. */
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/bind/bind_routine.h"
+#include "planner/bind/binder.h"
+#include "types/type/array.h"
+
+enum ordered {
+    ORDERED_CONT,
+    ORDERED_DISC,
+    ORDERED_MODE,
+    ORDERED_RANK, /* from here on: hypothetical */
+    ORDERED_DENSE_RANK,
+    ORDERED_PERCENT_RANK,
+    ORDERED_CUME_DIST,
+    ORDERED_COUNT
+};
+
+static const char *const names[ORDERED_COUNT] = {
+    "percentile_cont", "percentile_disc", "mode",     "rank",
+    "dense_rank",      "percent_rank",    "cume_dist"};
+
+static enum ordered find_name(const struct ast_func_call *call)
+{
+    const char *name = ast_string_at(call->name, ast_count(call->name) - 1);
+    uint32_t i = 0;
+    while (i < ORDERED_COUNT && strcmp(names[i], name) != 0)
+        i++;
+    return (enum ordered)i;
+}
+
+/* 2 + 5 * 0.3: a place between two values, counted from 0. */
+static void put_cont(const char *values, const char *share, struct buf *sql)
+{
+    struct buf place = {0};
+    buf_printf(&place, "(%s::pg_catalog.float8 * (pg_catalog.cardinality(%s) - 1))", share, values);
+    const char *p = buf_text(&place);
+    buf_printf(sql,
+               "CASE WHEN pg_catalog.floor(%s) = %s THEN %s[%s::int4 + 1] ELSE "
+               "%s[pg_catalog.floor(%s)::int4 + 1] + (%s[pg_catalog.ceil(%s)::int4 + 1] - "
+               "%s[pg_catalog.floor(%s)::int4 + 1]) * (%s - pg_catalog.floor(%s)) END",
+               p, p, values, p, values, p, values, p, values, p, p, p);
+    buf_done(&place);
+}
+
+static void put_disc(const char *values, const char *share, struct buf *sql)
+{
+    buf_printf(sql,
+               "%s[CASE %s WHEN 0 THEN 1 ELSE pg_catalog.ceil(%s::pg_catalog.float8 * "
+               "pg_catalog.cardinality(%s))::int4 END]",
+               values, share, share, values);
+}
+
+static void put_percentile(enum ordered which, const char *values, const char *share,
+                           struct buf *sql)
+{
+    if (which == ORDERED_CONT)
+        put_cont(values, share, sql);
+    else
+        put_disc(values, share, sql);
+}
+
+/* Of a constant: what is no share of the whole is refused here. */
+static int put_constant(enum ordered which, const char *values, const struct datum *share,
+                        struct buf *sql, struct err *err)
+{
+    char text[40];
+    if (share->null) {
+        buf_printf(sql, "%s[NULL::int4]", values);
+        return 0;
+    }
+    if (!(share->u.f64 >= 0 && share->u.f64 <= 1))
+        return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
+                       isnan(share->u.f64) ? "percentile value NaN is not between 0 and 1"
+                                           : "percentile value %g is not between 0 and 1",
+                       share->u.f64);
+    snprintf(text, sizeof text, "%.17g", share->u.f64);
+    put_percentile(which, values, text, sql);
+    return 0;
+}
+
+/* Of how many of the array's dimensions element `at` is the first. */
+static uint32_t count_beginnings(const struct array *a, uint32_t at)
+{
+    uint32_t n = 0;
+    for (; n < a->n_dims && at % (uint32_t)a->dims[a->n_dims - 1 - n] == 0; n++)
+        at /= (uint32_t)a->dims[a->n_dims - 1 - n];
+    return n;
+}
+
+/* One for each of an array's, in its shape, and nothing of no values. */
+static int put_constants(enum ordered which, const char *values, const struct datum *shares,
+                         struct buf *sql, struct err *err)
+{
+    struct array a;
+    struct datum share;
+    int rc = 0;
+    if (shares->null || !array_open(&shares->u.bytes, &a) || a.n == 0) {
+        buf_printf(sql, shares->null ? "%s[NULL::int4:1]" : "%s[2:1]", values);
+        return 0;
+    }
+    buf_printf(sql, "CASE WHEN %s IS NOT NULL THEN ", values);
+    for (uint32_t i = 0; rc == 0 && array_next(&a, &share); i++) {
+        buf_put_text(sql, i ? ", " : "");
+        for (uint32_t k = count_beginnings(&a, i); k > 0; k--)
+            buf_put_text(sql, "ARRAY[");
+        rc = put_constant(which, values, &share, sql, err);
+        for (uint32_t k = count_beginnings(&a, i + 1); k > 0; k--)
+            buf_put_text(sql, "]");
+    }
+    buf_put_text(sql, " END");
+    return rc;
+}
+
+/* What is known only when it runs fails there: by an overflow, which has the same SQLSTATE. */
+static int put_computed(struct binder *b, enum ordered which, const char *values,
+                        const struct ast_node *node, const struct expr *share, struct buf *sql,
+                        struct err *err)
+{
+    uint32_t traits = expr_traits(share);
+    if (traits & EXPR_HAS_AGG) {
+        err_set(err, ERR_GROUPING_ERROR, "aggregate function calls cannot be nested");
+        return bind_error(b, node, err);
+    }
+    if (share->type != TYPE_FLOAT8 ||
+        (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_WINDOW | EXPR_HAS_SRF))) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s of what is no constant is not supported",
+                names[which]);
+        return bind_error(b, node, err);
+    }
+    put_percentile(which, values,
+                   "(CASE WHEN ($2)::pg_catalog.float8 NOT BETWEEN 0 AND 1 THEN "
+                   "pg_catalog.exp(1000::pg_catalog.float8) ELSE ($2) END)",
+                   sql);
+    return 0;
+}
+
+static int put_shares(struct binder *b, enum ordered which, const char *values,
+                      const struct ast_node *node, struct expr *share, struct buf *sql,
+                      struct err *err)
+{
+    bool many = array_element_type(share->type) != 0;
+    uint32_t type = many ? TYPE_FLOAT8_ARRAY : TYPE_FLOAT8;
+    if (!coerce_possible(share->type, type, COERCE_IMPLICIT)) {
+        err_set(err, ERR_UNDEFINED_FUNCTION, "function %s(%s) does not exist", names[which],
+                type_name(share->type, b->arena));
+        return bind_error(b, node, err);
+    }
+    int rc = coerce_to(b, share, type, -1, COERCE_IMPLICIT, &share, err);
+    if (rc == 0)
+        rc = expr_fold(b->arena, share, b->opt->env, false, &share, err);
+    if (rc)
+        return rc;
+    if (share->op != EXPR_CONST)
+        return put_computed(b, which, values, node, share, sql, err);
+    return many ? put_constants(which, values, &share->value, sql, err)
+                : put_constant(which, values, &share->value, sql, err);
+}
+
+/* The group's values ($1, those that pass $3) in order; between two of them only numbers and
+ * intervals have others. */
+static int put_values(struct binder *b, const struct ast_func_call *call, enum ordered which,
+                      uint32_t type, struct buf *sql, struct err *err)
+{
+    const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[0]);
+    const char *cast = "";
+    if (which == ORDERED_CONT && type != TYPE_INTERVAL) {
+        if (type != TYPE_UNKNOWN && !coerce_possible(type, TYPE_FLOAT8, COERCE_IMPLICIT)) {
+            err_set(err, ERR_UNDEFINED_FUNCTION, "function %s(numeric, %s) does not exist",
+                    names[which], type_name(type, b->arena));
+            err_hint(err, "No function matches the given name and argument types. You might need "
+                          "to add explicit type casts.");
+            return bind_error(b, &call->node, err);
+        }
+        cast = "::pg_catalog.float8";
+    }
+    buf_printf(
+        sql, "(pg_catalog.array_agg(($1)%s ORDER BY ($1)%s%s) FILTER (WHERE %s($1) IS NOT NULL))",
+        cast, cast, by->dir == AST_SORT_DESC ? " DESC" : "", call->filter ? "($3) AND " : "");
+    return 0;
+}
+
+/* ---- a hypothetical row: $1.. are the n keys, then come its n values, then the filter ---- */
+
+/* Does a row come before it? With `ties` also when they are peers. */
+static void put_before(const struct ast_func_call *call, bool ties, struct buf *sql)
+{
+    uint32_t n = ast_count(call->order_by);
+    if (call->filter)
+        buf_printf(sql, "($%u) AND ", 2 * n + 1);
+    buf_put_text(sql, "CASE");
+    for (uint32_t key = 1; key <= n; key++) {
+        const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[key - 1]);
+        bool desc = by->dir == AST_SORT_DESC;
+        bool nulls_first = by->nulls == AST_NULLS_DEFAULT ? desc : by->nulls == AST_NULLS_FIRST;
+        buf_printf(
+            sql, " WHEN ($%u) IS DISTINCT FROM ($%u) THEN coalesce(($%u) %c ($%u), ($%u) IS %s)",
+            key, n + key, key, desc ? '>' : '<', n + key, key, nulls_first ? "NULL" : "NOT NULL");
+    }
+    buf_printf(sql, " ELSE %s END", ties ? "true" : "false");
+}
+
+static void put_hypothetical(const struct ast_func_call *call, enum ordered which, struct buf *sql)
+{
+    uint32_t n = ast_count(call->order_by);
+    buf_printf(sql, "(%d + pg_catalog.count(%s", which != ORDERED_PERCENT_RANK,
+               which == ORDERED_DENSE_RANK ? "DISTINCT ROW(0" : "*");
+    for (uint32_t key = 1; which == ORDERED_DENSE_RANK && key <= n; key++)
+        buf_printf(sql, ", $%u%s", key, key == n ? ")" : "");
+    buf_put_text(sql, ") FILTER (WHERE ");
+    put_before(call, which == ORDERED_CUME_DIST, sql);
+    buf_put_text(sql, "))");
+    if (which != ORDERED_PERCENT_RANK && which != ORDERED_CUME_DIST)
+        return;
+    buf_printf(sql, "::pg_catalog.float8 / greatest(1, %d + pg_catalog.count(*)",
+               which == ORDERED_CUME_DIST);
+    if (call->filter)
+        buf_printf(sql, " FILTER (WHERE $%u)", 2 * n + 1);
+    buf_put_text(sql, ")");
+}
+
+static int find_column(struct ast_node *node, void *found)
+{
+    *(bool *)found |= ast_is(column_ref, node);
+    return 0;
+}
+
+static int hypothetical_tree(struct binder *b, const struct ast_func_call *call, enum ordered which,
+                             struct ast_node **out, struct err *err)
+{
+    uint32_t n = ast_count(call->order_by);
+    struct ast_node **parts = arena_array(b->arena, struct ast_node *, 2 * n + 1);
+    struct buf sql = {0};
+    for (uint32_t i = 0; i < n; i++) {
+        const struct ast_sort_by *by = ast_to(sort_by, call->order_by->items[i]);
+        bool varies = false;
+        parts[i] = by->expr;
+        parts[n + i] = call->args->items[i];
+        (void)ast_walk(parts[n + i], b->arena, find_column, &varies);
+        if (!varies && !ast_count(by->using_op))
+            continue;
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s %s is not supported", names[which],
+                varies ? "of what is no constant" : "with ORDER BY ... USING");
+        return bind_error(b, parts[n + i], err);
+    }
+    parts[(size_t)2 * n] = call->filter;
+    put_hypothetical(call, which, &sql);
+    const char *text = arena_strdup(b->arena, buf_text(&sql));
+    buf_done(&sql);
+    int rc = parse_expression(text, strlen(text), b->arena, out, err);
+    if (rc == 0)
+        *out = ast_fill(b->arena, *out, parts);
+    return rc;
+}
+
+/* ---- both kinds ---- */
+
+int ordered_argument(struct binder *b, const struct ast_func_call *call,
+                     const struct ast_node **out, struct err *err)
+{
+    enum ordered which = find_name(call);
+    uint32_t n = which == ORDERED_MODE ? 0 : 1;
+    *out = NULL;
+    if (!call->within_group && which <= ORDERED_DISC && ast_count(call->args) == 2 &&
+        !bind_find_routines(b, ast_count(call->name) > 1 ? ast_string_at(call->name, 0) : NULL,
+                            names[which]))
+        err_set(err, ERR_WRONG_OBJECT_TYPE, "WITHIN GROUP is required for ordered-set aggregate %s",
+                names[which]);
+    else if (!call->within_group || which == ORDERED_COUNT)
+        return 0;
+    else if (call->over)
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                "OVER is not supported for ordered-set aggregate %s", names[which]);
+    else if (which >= ORDERED_RANK && ast_count(call->args) != ast_count(call->order_by))
+        err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes as many arguments as it is ordered by",
+                names[which]);
+    else if (which < ORDERED_RANK &&
+             (ast_count(call->args) != n || ast_count(call->order_by) != 1 ||
+              ast_count(ast_to(sort_by, call->order_by->items[0])->using_op)))
+        err_set(err, ERR_UNDEFINED_FUNCTION, "%s takes %u argument%s and is ordered by one",
+                names[which], n, n == 1 ? "" : "s");
+    else
+        *out = ast_to(sort_by, call->order_by->items[0])->expr;
+    return *out ? 0 : bind_error(b, &call->node, err);
+}
+
+int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t type,
+                 struct expr *share, struct ast_node **out, struct err *err)
+{
+    enum ordered which = find_name(call);
+    if (which >= ORDERED_RANK)
+        return hypothetical_tree(b, call, which, out, err);
+    struct buf values = {0}, sql = {0};
+    int rc = put_values(b, call, which, type, &values, err);
+    if (rc == 0 && which == ORDERED_MODE)
+        buf_printf(&sql,
+                   "(SELECT v FROM pg_catalog.unnest(%s) WITH ORDINALITY AS u (v, n) GROUP BY v "
+                   "ORDER BY pg_catalog.count(*) DESC, pg_catalog.min(n) LIMIT 1)",
+                   buf_text(&values));
+    else if (rc == 0)
+        rc = put_shares(b, which, buf_text(&values), call->args->items[0], share, &sql, err);
+    const char *text = rc ? NULL : arena_strdup(b->arena, buf_text(&sql));
+    buf_done(&values);
+    buf_done(&sql);
+    if (rc == 0)
+        rc = parse_expression(text, strlen(text), b->arena, out, err);
+    struct ast_node *parts[] = {ast_to(sort_by, call->order_by->items[0])->expr,
+                                ast_count(call->args) ? call->args->items[0] : NULL, call->filter};
+    if (rc == 0)
+        *out = ast_fill(b->arena, *out, parts);
+    return rc;
+}

@@ -1,0 +1,48 @@
+/* bind_user_aggregate.c: calls of the aggregates that users define. */
+#include <string.h>
+
+#include "planner/bind/bind_routine.h"
+#include "planner/bind/resolve_int.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/routine_def.h"
+
+enum { AGG_ARRAY_AGG = 2335 };
+
+const struct func_info *bind_gathering(struct binder *b, struct expr *const *args, uint32_t n,
+                                       struct expr **row)
+{
+    *row = expr_new(b->arena, EXPR_ROW, TYPE_RECORD, -1, n);
+    memcpy((void *)(*row)->args, args, n * sizeof(struct expr *));
+    return func_info(AGG_ARRAY_AGG);
+}
+
+int bind_fold(struct binder *b, const struct stored_func *aggregate,
+              const struct ast_func_call *written, struct expr *const *args, struct expr **out,
+              struct err *err)
+{
+    const struct cat_function *f = aggregate->object->function;
+    uint32_t n = aggregate->info.n_args;
+    struct routine_call call = {.oid = aggregate->info.oid,
+                                .name = aggregate->info.name,
+                                .n_params = n + 1,
+                                .types = arena_array(b->arena, uint32_t, n + 1)};
+    call.result = call.types[0] = catalog_type_base(
+        b->view, resolve_polymorphic(aggregate->info.args, args, n, f->state_type), NULL);
+    for (uint32_t i = 0; i < n; i++)
+        call.types[i + 1] = args[i]->type;
+    if (bind_stores(b))
+        bind_pin_routine(b, aggregate, written);
+    struct datum bytes = routine_call_encode(&call, b->arena);
+    struct datum initial =
+        f->initial ? datum_bytes(f->initial, (uint32_t)strlen(f->initial)) : datum_null(PHYS_BYTES);
+    initial = datum_copy(&initial, b->arena);
+    struct expr *fold = expr_new(b->arena, EXPR_FUNC, call.result, -1, 3);
+    fold->func = routine_caller(f);
+    fold->args[0] = expr_const(b->arena, TYPE_BYTEA, -1, &bytes);
+    fold->args[1] = *out;
+    if (coerce_to(b, expr_const(b->arena, TYPE_UNKNOWN, -1, &initial), call.result, -1,
+                  COERCE_EXPLICIT, &fold->args[2], err))
+        return err->code;
+    *out = fold;
+    return 0;
+}

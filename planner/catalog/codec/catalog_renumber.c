@@ -1,0 +1,288 @@
+#include "planner/catalog/codec/catalog_renumber.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "planner/catalog/catalog_cast.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
+#include "planner/catalog/descriptor.pb-c.h"
+#include "types/type/array.h"
+#include "types/type/module/range.h"
+#include "types/type/record.h"
+#include "types/type/user_type.h"
+
+/* USER_TYPE_RANGE is part of the number: without it, a range's OID may equal another object's. */
+enum { KIND_BITS = USER_TYPE_BITS & ~USER_TYPE_RANGE };
+
+static uint32_t bare(uint32_t oid)
+{
+    return oid & ~(uint32_t)KIND_BITS;
+}
+
+void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid)
+{
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the value is the number */
+    intmap_put(numbers, bare(old_oid), (void *)(uintptr_t)bare(new_oid));
+}
+
+static uint32_t renumber(const struct intmap *numbers, uint32_t oid)
+{
+    uint32_t found = (uint32_t)(uintptr_t)intmap_get(numbers, bare(oid));
+    return found ? found | (oid & KIND_BITS) : oid;
+}
+
+/* ---- texts ---- */
+
+static bool begins(const char *text, const char *with)
+{
+    return strncmp(text, with, strlen(with)) == 0;
+}
+
+static bool follows(const char *text, const char *at, const char *before)
+{
+    size_t n = strlen(before);
+    return (size_t)(at - text) >= n && begins(at - n, before);
+}
+
+/* Is the number from `at` to `end` an OID? */
+static bool is_oid(const char *field, const char *text, const char *at, const char *end)
+{
+    if (strcmp(field, "signature") == 0)
+        return true;
+    if (strcmp(field, "column_comments") == 0)
+        return at == text;
+    if (follows(text, at, "\"\x01") || follows(text, at, "val('"))
+        return true;
+    if (follows(text, at, "'"))
+        return begins(end, "'::regclass") || begins(end, "'::pg_catalog.regclass") ||
+               begins(end, "'::regconfig") || begins(end, "'::regdictionary");
+    const char *close = end + strspn(end, "0123456789,{}");
+    return begins(close, "'::regclass[]") || begins(close, "'::pg_catalog.regclass[]");
+}
+
+static char *renumber_text(const struct intmap *numbers, const char *field, const char *text,
+                           struct arena *arena)
+{
+    struct buf out = {0};
+    for (const char *at = text; *at;) {
+        size_t n = strspn(at, "0123456789");
+        unsigned long long number = n && n <= 10 ? strtoull(at, NULL, 10) : 0;
+        if (number >= CATALOG_OID_FIRST && number <= UINT32_MAX && is_oid(field, text, at, at + n))
+            buf_printf(&out, "%u", renumber(numbers, (uint32_t)number));
+        else
+            buf_put(&out, at, n = n ? n : strcspn(at, "0123456789"));
+        at += n;
+    }
+    char *result = arena_strdup(arena, buf_text(&out));
+    buf_done(&out);
+    return result;
+}
+
+/* ---- objects ---- */
+
+struct walk {
+    const struct intmap *numbers; /* NULL: it only lists */
+    struct buf *defined;
+    struct arena *arena;
+};
+
+/* Numbers that may be as large as an OID, and users' own texts. */
+static bool is_left_alone(const char *field)
+{
+    static const char *const fields[] = {"sort_version",     "privileges", "grantable",
+                                         "connection_limit", "name",       "comment"};
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        if (strcmp(field, fields[i]) == 0)
+            return true;
+    return false;
+}
+
+static void walk_message(const struct walk *w, ProtobufCMessage *message);
+
+static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *field, void *items,
+                       size_t n)
+{
+    uint32_t *oids = items;
+    char **texts = items;
+    ProtobufCMessage **messages = items;
+    if (strcmp(field->name, "collation") == 0 && field->type == PROTOBUF_C_TYPE_UINT32 &&
+        !collation_is_stored(*oids))
+        return; /* the OID of a built-in ICU collation looks like that of a multirange */
+    for (size_t i = 0; i < n; i++) {
+        if (field->type == PROTOBUF_C_TYPE_MESSAGE && messages[i])
+            walk_message(w, messages[i]); /* as deep as descriptor.proto */
+        else if (field->type == PROTOBUF_C_TYPE_UINT32 && w->numbers)
+            oids[i] = renumber(w->numbers, oids[i]);
+        else if (field->type == PROTOBUF_C_TYPE_UINT32 && strcmp(field->name, "oid") == 0)
+            buf_put_le32(w->defined, oids[i]);
+        else if (field->type == PROTOBUF_C_TYPE_STRING && w->numbers && *texts[i])
+            texts[i] = renumber_text(w->numbers, field->name, texts[i], w->arena);
+    }
+}
+
+static void walk_message(const struct walk *w, ProtobufCMessage *message)
+{
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        void *member = (char *)message + field->offset;
+        const void *quantifier = (char *)message + field->quantifier_offset;
+        if (is_left_alone(field->name) || (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF &&
+                                           *(const uint32_t *)quantifier != field->id))
+            continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED)
+            walk_items(w, field, *(void **)member, *(const size_t *)quantifier);
+        else
+            walk_items(w, field, member, 1);
+    }
+}
+
+static void *take_memory(void *arena, size_t size)
+{
+    return arena_alloc(arena, size);
+}
+
+static void leave_memory(void *arena, void *memory)
+{
+}
+
+static Cairn__CatObject *open_stored(const struct cat_object *obj, struct arena *arena)
+{
+    ProtobufCAllocator allocator = {take_memory, leave_memory, arena};
+    struct buf bytes = {0};
+    cat_object_encode(obj, &bytes);
+    Cairn__CatObject *stored = cairn__cat_object__unpack(&allocator, bytes.len, bytes.data);
+    assert(stored);
+    buf_done(&bytes);
+    return stored;
+}
+
+void cat_list_oids(const struct cat_object *obj, struct buf *out)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    walk_message(&(struct walk){.defined = out}, &open_stored(obj, &arena)->base);
+    arena_done(&arena);
+}
+
+/* Casts and range types keep lists of OIDs as text, in their name and in an attribute. */
+static void renumber_attributes(const struct intmap *numbers, const struct cat_object *obj,
+                                Cairn__CatObject *stored, struct arena *arena)
+{
+    const char *name = obj->class_oid == CLASS_CAST ? "function" : "subtype_diff";
+    if (obj->class_oid == CLASS_CAST)
+        stored->name = renumber_text(numbers, "signature", stored->name, arena);
+    else if (!obj->type)
+        return;
+    for (size_t i = 0; i < stored->n_settings; i++)
+        if (strcmp(stored->settings[i]->name, name) == 0)
+            stored->settings[i]->value =
+                renumber_text(numbers, "signature", stored->settings[i]->value, arena);
+}
+
+int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
+                 struct cat_object **out, struct err *err)
+{
+    struct arena arena;
+    arena_init(&arena, NULL);
+    Cairn__CatObject *stored = open_stored(obj, &arena);
+    walk_message(&(struct walk){.numbers = numbers, .arena = &arena}, &stored->base);
+    renumber_attributes(numbers, obj, stored, &arena);
+    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
+        if (cat_type_has_oids(obj->relation->columns[i].type_oid))
+            stored->relation->statistics.len = 0; /* they hold such values */
+    size_t len = cairn__cat_object__get_packed_size(stored);
+    uint8_t *bytes = arena_alloc(&arena, len);
+    cairn__cat_object__pack(stored, bytes);
+    int rc = cat_object_decode(bytes, len, 0, out, err);
+    if (!rc)
+        (*out)->stored = 0;
+    arena_done(&arena);
+    return rc;
+}
+
+/* ---- values ---- */
+
+static bool is_name_type(uint32_t type)
+{
+    return type == TYPE_REGCLASS || type == TYPE_REGTYPE || type == TYPE_REGPROC ||
+           type == TYPE_REGPROCEDURE || type == TYPE_REGNAMESPACE || type == TYPE_REGCONFIG ||
+           type == TYPE_REGDICTIONARY;
+}
+
+bool cat_type_has_oids(uint32_t type)
+{
+    return type & (USER_TYPE_ARRAY | USER_TYPE_ROW | USER_TYPE_RANGE) || is_name_type(type) ||
+           is_name_type(array_element_type(type));
+}
+
+static int renumber_array(const struct intmap *numbers, struct datum *value, struct arena *arena,
+                          struct err *err)
+{
+    struct array array;
+    struct array_builder builder;
+    struct datum element;
+    int rc = 0;
+    if (!array_open(&value->u.bytes, &array))
+        return 0;
+    array_begin(&builder, renumber(numbers, array.elem));
+    if (array.n_dims)
+        array_shape(&builder, array.n_dims, array.dims, array.lower);
+    while (array_next(&array, &element)) {
+        if (!rc && !element.null && cat_type_has_oids(array.elem))
+            rc = cat_renumber_value(numbers, array.elem, &element, arena, err);
+        array_add(&builder, &element);
+    }
+    *value = array_end(&builder, arena);
+    return rc;
+}
+
+static int renumber_record(const struct intmap *numbers, struct datum *value, struct arena *arena,
+                           struct err *err)
+{
+    struct record record;
+    struct record_field field;
+    struct buf out = {0};
+    int rc = 0;
+    if (!record_open(&value->u.bytes, &record))
+        return 0;
+    record_begin(&out, record.n);
+    while (!rc && record_next(&record, &field)) {
+        if (!field.value.null && cat_type_has_oids(field.type)) /* RECORD_DEPTH_MAX deep */
+            rc = cat_renumber_value(numbers, field.type, &field.value, arena, err);
+        record_add(&out, renumber(numbers, field.type), field.name, field.name_len, &field.value);
+    }
+    *value = datum_bytes(arena_memdup(arena, out.data, out.len), (uint32_t)out.len);
+    buf_done(&out);
+    return rc;
+}
+
+/* A range records its subtype. It has another one than the new type only if it was written while
+ * the OID of its type named the wrong subtype. Such a value is converted through its text. */
+static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct arena *arena,
+                         struct err *err)
+{
+    if (range_open(&value->u.bytes).subtype == range_type_of(to).subtype)
+        return 0;
+    struct buf text = {0};
+    int rc = type_out(&type_env_default, from, value, &text, err);
+    if (!rc)
+        rc = type_in(&type_env_default, to, -1, buf_text(&text), text.len, arena, value, err);
+    buf_done(&text);
+    return rc;
+}
+
+int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
+                       struct arena *arena, struct err *err)
+{
+    if (is_name_type(type)) {
+        value->u.i64 = renumber(numbers, (uint32_t)value->u.i64);
+        return 0;
+    }
+    if (type_is_user_range(type))
+        return convert_range(type, renumber(numbers, type), value, arena, err);
+    return type_is_named_row(type) ? renumber_record(numbers, value, arena, err)
+                                   : renumber_array(numbers, value, arena, err);
+}

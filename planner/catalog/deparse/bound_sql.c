@@ -1,0 +1,560 @@
+#include "planner/catalog/deparse/bound_sql.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "parser/ast_print.h"
+#include "parser/parser.h"
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/collation.h"
+#include "planner/catalog/deparse/join_alias.h"
+#include "planner/catalog/deparse/rebind.h"
+#include "planner/catalog/deparse/view_names.h"
+#include "planner/catalog/routine.h"
+#include "planner/catalog/search_path.h"
+#include "planner/catalog/text_search.h"
+#include "types/type/array.h"
+#include "types/type/type.h"
+
+bool bound_is_sequence_call(const struct ast_list *name)
+{
+    const char *last = ast_string_at(name, ast_count(name) - 1);
+    return strcmp(last, "nextval") == 0 || strcmp(last, "currval") == 0 ||
+           strcmp(last, "setval") == 0;
+}
+
+bool bound_is_regclass(const struct ast_type_name *t)
+{
+    return strcmp(ast_string_at(t->names, ast_count(t->names) - 1), "regclass") == 0 &&
+           !ast_count(t->array_bounds);
+}
+
+bool bound_is_setting_type(uint32_t type)
+{
+    switch (array_element_type(type) ? array_element_type(type) : type) {
+    case TYPE_DATE:
+    case TYPE_TIME:
+    case TYPE_TIMETZ:
+    case TYPE_TIMESTAMP:
+    case TYPE_TIMESTAMPTZ:
+    case TYPE_INTERVAL:
+        return true;
+    default:
+        return type == TYPE_REGCLASS || type_is_user(type);
+    }
+}
+
+struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
+{
+    uint32_t elem = array_element_type(type);
+    uint32_t base = elem ? elem : type;
+    /* what ast_print.c spells out */
+    bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS && !search_class_of(base);
+    struct ast_type_name *name = ast_new(arena, type_name);
+    name->names = type_is_user(base)
+                      ? ast_name_list(arena, NULL, arena_printf(arena, "\x01%u", base))
+                      : ast_name_list(arena, own_word ? "pg_catalog" : NULL, type_info(base)->name);
+    if (elem) {
+        struct ast_integer *open = ast_new(arena, integer);
+        open->value = -1;
+        name->array_bounds = ast_list_add(arena, NULL, open);
+    }
+    return name;
+}
+
+struct unmark_args {
+    const struct catalog_view *view;
+    struct arena *arena;
+    const struct cat_object *table;
+    struct ast_list *plain; /* names of columns without their table, and those given below */
+    struct ast_list *withs; /* names of WITH queries: they hide tables */
+    struct ast_list *joins; /* aliases of joins */
+    bool natural;           /* any column may be named */
+};
+
+static bool has_name(const struct ast_list *names, const char *name)
+{
+    for (uint32_t i = 0; i < ast_count(names); i++)
+        if (strcmp(ast_string_at(names, i), name) == 0)
+            return true;
+    return false;
+}
+
+/* Columns that JOIN USING merges belong to no table, and older versions named none at all. */
+static int find_plain(struct ast_node *node, void *arg)
+{
+    struct unmark_args *a = arg;
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    const struct ast_join_expr *join = ast_is(join_expr, node) ? ast_to(join_expr, node) : NULL;
+    if (ast_count(fields) == 1 && ast_is(string, fields->items[0]) &&
+        !has_name(a->plain, ast_string_at(fields, 0)))
+        a->plain = ast_list_add(a->arena, a->plain, fields->items[0]);
+    for (uint32_t i = 0; join && i < ast_count(join->using_columns); i++)
+        a->plain = ast_list_add(a->arena, a->plain, join->using_columns->items[i]);
+    if (ast_is(common_table_expr, node))
+        a->withs = ast_list_add(a->arena, a->withs,
+                                ast_new_string(a->arena, ast_to(common_table_expr, node)->name));
+    if (join && join->alias)
+        a->joins = ast_list_add(a->arena, a->joins, ast_new_string(a->arena, join->alias->name));
+    a->natural |= join && join->natural;
+    return 0;
+}
+
+/* "\x02<attnum>:name" in an alias: how the query calls the column; NULL: it knows none. */
+static const char *pinned_name(const struct ast_list *columns, int32_t attnum)
+{
+    for (uint32_t i = 0; i < ast_count(columns); i++) {
+        char *rest;
+        if (strtol(ast_string_at(columns, i) + 1, &rest, 10) == attnum)
+            return *rest == ':' ? rest + 1 : rest;
+    }
+    return NULL;
+}
+
+/* For a column younger than the view: nothing there may mean it. */
+static const char *new_name(struct unmark_args *a, const struct ast_list *pinned,
+                            const struct cat_column *c)
+{
+    int32_t number = c->attnum;
+    const char *name;
+    bool taken;
+    do {
+        name = arena_printf(a->arena, "%s_%d", c->name, number++);
+        taken = has_name(a->plain, name);
+        for (uint32_t i = 0; i < ast_count(pinned) && !taken; i++) {
+            const char *colon = strchr(ast_string_at(pinned, i), ':');
+            taken = colon && strcmp(colon + 1, name) == 0;
+        }
+    } while (taken);
+    a->plain = ast_list_add(a->arena, a->plain, ast_new_string(a->arena, name));
+    return name;
+}
+
+static void name_table(struct unmark_args *a, struct ast_range_var *var)
+{
+    const struct cat_object *obj =
+        catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10));
+    if (!obj)
+        return;
+    bool visible =
+        catalog_view_relation(a->view, NULL, obj->name) == obj && !has_name(a->withs, obj->name);
+    var->name = obj->name;
+    var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
+    if (var->alias && !var->alias->columns && strcmp(var->alias->name, obj->name) == 0)
+        var->alias = NULL;
+    if (!var->alias || !var->alias->columns) /* what a rule writes has none */
+        return;
+    /* The column list stays only where a column has another name today, or a new one a name that
+     * is used. */
+    bool same = true;
+    struct ast_list *plain = NULL;
+    for (uint32_t i = 0; i < obj->relation->n_columns; i++) {
+        const struct cat_column *c = &obj->relation->columns[i];
+        const char *name = c->dropped ? NULL : pinned_name(var->alias->columns, c->attnum);
+        if (c->dropped)
+            continue;
+        same &= name ? strcmp(c->name, name) == 0 : !a->natural && !has_name(a->plain, c->name);
+        plain = ast_list_add(
+            a->arena, plain,
+            ast_new_string(a->arena, name ? name : new_name(a, var->alias->columns, c)));
+    }
+    var->alias->columns = same ? NULL : plain;
+    if (same && strcmp(var->alias->name, obj->name) == 0)
+        var->alias = NULL;
+}
+
+/* The tables of a FROM whose columns a star stands for, in order. */
+struct star_tables {
+    struct ast_range_var *vars[64];
+    uint32_t n;
+    bool unclear; /* something else stands among them, or columns are merged */
+};
+
+static void add_star_tables(struct ast_node *from, struct star_tables *t, int depth)
+{
+    if (ast_is(join_expr, from) && depth < 64) {
+        struct ast_join_expr *join = ast_to(join_expr, from);
+        t->unclear |= join->natural || join->using_columns || join->alias;
+        add_star_tables(join->left, t, depth + 1);
+        add_star_tables(join->right, t, depth + 1);
+    } else if (ast_is(range_var, from) && ast_to(range_var, from)->name[0] == 1 && t->n < 64) {
+        t->vars[t->n++] = ast_to(range_var, from);
+    } else {
+        t->unclear = true;
+    }
+}
+
+static struct ast_list *add_pinned_columns(struct arena *arena, struct ast_list *targets,
+                                           const struct ast_alias *pinned)
+{
+    for (uint32_t i = 0; i < ast_count(pinned->columns); i++) {
+        const char *colon = strchr(ast_string_at(pinned->columns, i), ':');
+        struct ast_column_ref *ref = ast_new(arena, column_ref);
+        struct ast_res_target *target = ast_new(arena, res_target);
+        ref->fields = ast_name_list(arena, pinned->name, colon ? colon + 1 : "?");
+        target->val = &ref->node;
+        targets = ast_list_add(arena, targets, &target->node);
+    }
+    return targets;
+}
+
+/* A star means the columns there were when the view was made, not those added since. */
+static void expand_stars(struct unmark_args *a, struct ast_select_stmt *select)
+{
+    struct star_tables tables = {0};
+    for (uint32_t i = 0; i < ast_count(select->from); i++)
+        add_star_tables(select->from->items[i], &tables, 0);
+    struct ast_list *targets = NULL;
+    for (uint32_t i = 0; i < ast_count(select->targets); i++) {
+        struct ast_node *target = select->targets->items[i];
+        struct ast_node *val = ast_to(res_target, target)->val;
+        const struct ast_list *fields =
+            val && ast_is(column_ref, val) ? ast_to(column_ref, val)->fields : NULL;
+        uint32_t n = ast_count(fields), found = 0;
+        bool star = n && ast_is(star, fields->items[n - 1]);
+        for (uint32_t k = 0; star && k < tables.n && (n > 1 || !tables.unclear); k++) {
+            const struct ast_alias *pinned = tables.vars[k]->alias;
+            if (!pinned || (n > 1 && strcmp(ast_string_at(fields, n - 2), pinned->name) != 0))
+                continue;
+            targets = add_pinned_columns(a->arena, targets, pinned);
+            found++;
+        }
+        if (!found)
+            targets = ast_list_add(a->arena, targets, target);
+    }
+    select->targets = targets;
+}
+
+static bool has_new_columns(const struct unmark_args *a, const struct ast_range_var *var)
+{
+    const struct cat_object *obj =
+        var->name[0] == 1 && var->alias
+            ? catalog_view_object(a->view, (uint32_t)strtoul(var->name + 1, NULL, 10))
+            : NULL;
+    for (uint32_t i = 0; obj && i < obj->relation->n_columns; i++) {
+        const struct cat_column *c = &obj->relation->columns[i];
+        if (!c->dropped && !pinned_name(var->alias->columns, c->attnum))
+            return true;
+    }
+    return false;
+}
+
+/* The column list of a join's alias goes by position. A table below the join that has gained
+ * columns is therefore printed as a subquery with the columns that it had. */
+static void hide_new_columns(struct unmark_args *a, struct ast_node **item)
+{
+    struct ast_node *table =
+        ast_is(range_table_sample, *item) ? ast_to(range_table_sample, *item)->relation : *item;
+    if (!ast_is(range_var, table) || !has_new_columns(a, ast_to(range_var, table)))
+        return;
+    const struct ast_alias *pinned =
+        join_alias_of_table(a->view, a->arena, ast_to(range_var, table));
+    struct ast_select_stmt *select = ast_new(a->arena, select_stmt);
+    struct ast_range_subselect *sub = ast_new(a->arena, range_subselect);
+    select->targets = add_pinned_columns(a->arena, NULL, pinned);
+    select->from = ast_list_add(a->arena, NULL, *item);
+    sub->query = &select->node;
+    sub->alias = ast_new(a->arena, alias);
+    sub->alias->name = pinned->name;
+    *item = &sub->node;
+}
+
+static int hide_below_join(struct ast_node *node, void *arg)
+{
+    if (!ast_is(join_expr, node))
+        return 1;
+    struct ast_join_expr *join = ast_to(join_expr, node);
+    if (join->alias && ast_count(join->alias->columns))
+        return 1; /* keep_join_positions comes to it later */
+    hide_new_columns(arg, &join->left);
+    hide_new_columns(arg, &join->right);
+    return 0;
+}
+
+static void keep_join_positions(struct unmark_args *a, struct ast_join_expr *join)
+{
+    if (!join->alias || !ast_count(join->alias->columns))
+        return;
+    struct ast_alias *alias = join_alias_current(a->view, a->arena, join);
+    join->alias = NULL;
+    ast_walk(&join->node, a->arena, hide_below_join, a);
+    join->alias = alias;
+}
+
+/* A column that is named through a join's alias may belong to any table of the join. */
+static int find_named_by_join(struct ast_node *node, void *arg)
+{
+    struct unmark_args *a = arg;
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (ast_count(fields) == 2 && ast_is(string, fields->items[1]) &&
+        has_name(a->joins, ast_string_at(fields, 0)))
+        a->plain = ast_list_add(a->arena, a->plain, fields->items[1]);
+    return 0;
+}
+
+/* What ::regclass prints: qualified when the name alone would not find it. */
+static const char *regclass_text(struct unmark_args *a, const struct cat_object *obj)
+{
+    const char *name = ast_print_name(a->arena, obj->name);
+    if (catalog_view_relation(a->view, NULL, obj->name) == obj)
+        return name;
+    const char *schema = catalog_view_namespace_name(a->view, obj->namespace_oid);
+    return arena_printf(a->arena, "%s.%s", ast_print_name(a->arena, schema ? schema : "?"), name);
+}
+
+/* Of the values; 0: it is none. */
+static uint32_t find_type(struct unmark_args *a, const struct ast_type_name *name)
+{
+    const char *last = ast_string_at(name->names, ast_count(name->names) - 1);
+    const struct type_info *built_in = type_by_name(last, strlen(last));
+    uint32_t type = last[0] == 1
+                        ? catalog_type_base(a->view, catalog_type_named(a->view, NULL, last), NULL)
+                    : built_in ? built_in->oid
+                               : 0;
+    return ast_count(name->array_bounds) ? array_type_of(type) : type;
+}
+
+static void name_type(struct unmark_args *a, struct ast_type_name *name)
+{
+    const char *mark = ast_string_at(name->names, 0);
+    uint32_t type = mark[0] == 1 ? catalog_type_named(a->view, NULL, mark) : 0;
+    const struct cat_object *obj = catalog_type_object(a->view, type);
+    char array[64];
+    if (ast_count(name->names) == 1 && catalog_type_ahead(a->view, mark) &&
+        type_by_name(mark, strlen(mark)))
+        name->names = ast_name_list(a->arena, "pg_catalog", mark);
+    if (extension_has(type)) {
+        uint32_t item = array_element_type(type) ? array_element_type(type) : type;
+        name->names = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, type),
+                                    type_info(item)->name);
+        if (item != type)
+            name->array_bounds = bound_type_name(a->arena, type)->array_bounds;
+    }
+    if (obj)
+        name->names = ast_name_list(a->arena,
+                                    catalog_type_is_visible(a->view, type)
+                                        ? NULL
+                                        : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                    arena_strdup(a->arena, catalog_type_name(obj, type, array)));
+}
+
+static void show_search_name(struct unmark_args *a, uint32_t class_oid, struct ast_a_const *c)
+{
+    struct buf name = {0};
+    if (c->kind == AST_CONST_STRING &&
+        search_put_name(a->view, class_oid, (uint32_t)strtoul(c->text, NULL, 10), &name))
+        c->text = arena_strdup(a->arena, buf_text(&name));
+    buf_done(&name);
+}
+
+/* A date or time as the reader's session writes it, labels as they are today. 'now', kept by older
+ * versions, stays. */
+static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast)
+{
+    uint32_t oid = find_type(a, cast->type);
+    if (search_class_of(oid) && ast_is(a_const, cast->arg))
+        show_search_name(a, search_class_of(oid), ast_to(a_const, cast->arg));
+    bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods); /* '1' year */
+    if (!bound_is_setting_type(oid) || oid == TYPE_REGCLASS || own_units ||
+        !ast_is(a_const, cast->arg) || ast_to(a_const, cast->arg)->kind != AST_CONST_STRING)
+        return;
+    struct ast_a_const *c = ast_to(a_const, cast->arg);
+    struct type_env env = a->view->env ? *a->view->env : type_env_default;
+    struct datum value;
+    struct buf text = {0};
+    struct err ignored;
+    bool read_now = false;
+    env.read_now = &read_now;
+    if (type_is_user(oid)) {
+        env.names = &catalog_type_names;
+        env.names_ctx = (void *)a->view;
+    }
+    if (!type_in(&env, oid, -1, c->text, strlen(c->text), a->arena, &value, &ignored) &&
+        !read_now && !type_out(&env, oid, &value, &text, &ignored))
+        c->text = arena_strdup(a->arena, buf_text(&text));
+    buf_done(&text);
+}
+
+/* A bare name in bound text is a built-in one's: the reader's path may lead it elsewhere. */
+static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *name)
+{
+    return ast_count(name) == 1 && search_path_hides_routine(a->view, ast_string_at(name, 0))
+               ? ast_name_list(a->arena, "pg_catalog", ast_string_at(name, 0))
+               : name;
+}
+
+/* SQL for the server keeps the OID where the name could lead to another's closer match. */
+static bool stays_pinned(const struct unmark_args *a, const struct cat_object *routine)
+{
+    return !a->view->env && search_path_has_rival(a->view, routine);
+}
+
+static void name_routine(struct unmark_args *a, struct ast_func_call *call)
+{
+    const char *mark = ast_string_at(call->name, 0);
+    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
+    call->name = name_built_in(a, call->name);
+    if (extension_has(oid))
+        call->name = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, oid),
+                                   ast_string_at(call->name, ast_count(call->name) - 1));
+    if (obj && obj->type) /* a range's constructor */
+        call->name = ast_name_list(a->arena,
+                                   catalog_type_is_visible(a->view, oid)
+                                       ? NULL
+                                       : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                   arena_strdup(a->arena, obj->name));
+    if (obj && obj->function && !stays_pinned(a, obj))
+        call->name = ast_name_list(a->arena,
+                                   routine_is_visible(a->view, obj)
+                                       ? NULL
+                                       : catalog_view_namespace_name(a->view, obj->namespace_oid),
+                                   arena_strdup(a->arena, obj->name));
+}
+
+static void name_operator(struct unmark_args *a, struct ast_a_expr *e)
+{
+    const char *mark = ast_count(e->name) == 2 ? ast_string_at(e->name, 0) : "";
+    if (e->kind == AST_EXPR_OP)
+        e->name = name_built_in(a, e->name);
+    uint32_t oid = mark[0] == 1 ? (uint32_t)strtoul(mark + 1, NULL, 10) : 0;
+    const struct cat_object *obj = oid ? catalog_view_object(a->view, oid) : NULL;
+    if (oid && !(obj && stays_pinned(a, obj)))
+        e->name = ast_name_list(a->arena,
+                                obj ? catalog_view_namespace_name(a->view, obj->namespace_oid)
+                                    : catalog_builtin_qualifier(a->view, oid),
+                                ast_string_at(e->name, 1));
+}
+
+static void name_collation(struct unmark_args *a, struct ast_collate_clause *clause)
+{
+    const char *mark = ast_string_at(clause->name, 0);
+    struct collation c;
+    if (mark[0] == 1 && collation_get(a->view, collation_named(a->view, NULL, mark), &c))
+        clause->name = ast_name_list(a->arena, collation_qualifier(a->view, &c),
+                                     arena_strdup(a->arena, c.name));
+}
+
+static int unmark_node(struct ast_node *node, void *arg)
+{
+    struct unmark_args *a = arg;
+    if (ast_is(type_cast, node))
+        show_literal(a, ast_to(type_cast, node));
+    if (ast_is(type_name, node))
+        name_type(a, ast_to(type_name, node));
+    if (ast_is(collate_clause, node))
+        name_collation(a, ast_to(collate_clause, node));
+    if (ast_is(a_expr, node))
+        name_operator(a, ast_to(a_expr, node));
+    if (ast_is(func_call, node))
+        name_routine(a, ast_to(func_call, node));
+    if (ast_is(select_stmt, node))
+        expand_stars(a, ast_to(select_stmt, node));
+    if (ast_is(join_expr, node))
+        keep_join_positions(a, ast_to(join_expr, node));
+    if (ast_is(range_var, node) && ast_to(range_var, node)->name[0] == 1)
+        name_table(a, ast_to(range_var, node));
+    if (ast_is(column_ref, node) && a->table) {
+        struct ast_column_ref *ref = ast_to(column_ref, node);
+        uint32_t last = ref->fields->count - 1; /* a trigger's has OLD or NEW before it */
+        const char *name =
+            ast_is(string, ref->fields->items[last]) ? ast_string_at(ref->fields, last) : "";
+        if (name[0] == 1 && name[1] == 'c') {
+            const struct cat_column *c = cat_column_at(a->table->relation, atoi(name + 2));
+            ref->fields = ast_name_list(a->arena, last ? ast_string_at(ref->fields, 0) : NULL,
+                                        c ? c->name : "?");
+        }
+    }
+    if (ast_is(type_cast, node) && bound_is_regclass(ast_to(type_cast, node)->type)) {
+        struct ast_node *c = ast_to(type_cast, node)->arg;
+        const struct cat_object *obj =
+            ast_is(a_const, c) && ast_to(a_const, c)->kind == AST_CONST_STRING
+                ? catalog_view_object(a->view,
+                                      (uint32_t)strtoul(ast_to(a_const, c)->text, NULL, 10))
+                : NULL;
+        if (obj)
+            ast_to(a_const, c)->text = regclass_text(a, obj);
+    }
+    if (ast_is(func_call, node) && bound_is_sequence_call(ast_to(func_call, node)->name) &&
+        ast_count(ast_to(func_call, node)->args)) {
+        struct ast_node *c = ast_to(func_call, node)->args->items[0];
+        const struct cat_object *obj =
+            ast_is(a_const, c) && ast_to(a_const, c)->kind == AST_CONST_STRING
+                ? catalog_view_object(a->view,
+                                      (uint32_t)strtoul(ast_to(a_const, c)->text, NULL, 10))
+                : NULL;
+        if (obj) {
+            struct ast_type_cast *cast = ast_new(a->arena, type_cast);
+            ast_to(a_const, c)->text = regclass_text(a, obj);
+            cast->arg = c;
+            cast->type = ast_new(a->arena, type_name);
+            cast->type->names = ast_name_list(a->arena, NULL, "regclass");
+            ast_to(func_call, node)->args->items[0] = &cast->node;
+            return 1;
+        }
+    }
+    return 0;
+}
+
+/* VALUE is no name that could be printed: it would be in quotes or in small letters. */
+static const char *name_value(struct arena *arena, const char *sql)
+{
+    static const char mark[] = "\"" CAT_DOMAIN_VALUE "\"";
+    struct buf named = {0};
+    for (const char *at; (at = strstr(sql, mark)); sql = at + sizeof mark - 1)
+        buf_printf(&named, "%.*sVALUE", (int)(at - sql), sql);
+    if (named.len)
+        sql = arena_printf(arena, "%s%s", buf_text(&named), sql);
+    buf_done(&named);
+    return sql;
+}
+
+static int unmark(const struct catalog_view *view, const char *bound, uint32_t table_oid,
+                  bool is_query, enum print_style style, struct arena *arena, const char **sql,
+                  struct err *err)
+{
+    struct unmark_args args = {.view = view,
+                               .arena = arena,
+                               .table = table_oid ? catalog_view_object(view, table_oid) : NULL};
+    struct ast_node *tree;
+    if (is_query) {
+        struct parse_result parsed;
+        int rc = parse_sql(bound, strlen(bound), arena, NULL, &parsed, err);
+        if (rc)
+            return rc;
+        if (bug_if(parsed.count != 1, err))
+            return err->code;
+        tree = parsed.statements[0].node;
+    } else {
+        int rc = parse_expression(bound, strlen(bound), arena, &tree, err);
+        if (rc)
+            return rc;
+    }
+    if (is_query)
+        ast_walk(tree, arena, find_plain, &args);
+    if (args.joins)
+        ast_walk(tree, arena, find_named_by_join, &args);
+    if (!view->env) /* for the server */
+        bound_qualify(view, arena, tree);
+    ast_walk(tree, arena, unmark_node, &args);
+    if (is_query && args.table)
+        tree = view_name_columns(arena, tree, args.table);
+    *sql = name_value(arena, ast_print_styled(arena, tree, style));
+    return 0;
+}
+
+int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
+                 bool is_query, struct arena *arena, const char **sql, struct err *err)
+{
+    return unmark(view, bound, table_oid, is_query, PRINT_ONE_LINE, arena, sql, err);
+}
+
+int bound_view_to_sql(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
+                      struct arena *arena, const char **sql, struct err *err)
+{
+    return unmark(view, obj->relation->view_query, obj->oid, true,
+                  pretty ? PRINT_PRETTY : PRINT_BRACKETED, arena, sql, err);
+}

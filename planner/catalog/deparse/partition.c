@@ -1,0 +1,238 @@
+#include "planner/catalog/deparse/partition.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/catalog/deparse/system_def.h"
+
+static bool has_tags(const struct cat_texts *bound, const char *tags)
+{
+    for (uint32_t i = 0; i < partition_count(bound); i++)
+        if (!*partition_item(bound, i) || !strchr(tags, *partition_item(bound, i)))
+            return false;
+    return partition_count(bound) > 0;
+}
+
+bool partition_is_sound(const struct cat_relation *r)
+{
+    const struct cat_texts *key = &r->partition_key, *bound = &r->partition_bound;
+    if (key->n && (key->n < 2 || partition_count(key) > PARTITION_KEYS_MAX ||
+                   !partition_kind(key) || !strchr("rlh", partition_kind(key))))
+        return false;
+    if (!bound->n)
+        return true;
+    switch (partition_kind(bound)) {
+    case PARTITION_RANGE:
+        return partition_count(bound) % 2 == 0 && has_tags(bound, "qp<>");
+    case PARTITION_LIST:
+        return has_tags(bound, "qpn");
+    case PARTITION_HASH:
+        return partition_count(bound) == 2 && has_tags(bound, "p") &&
+               strtol(partition_item(bound, 0) + 1, NULL, 10) > 0;
+    case PARTITION_DEFAULT:
+        return true;
+    }
+    return false;
+}
+
+/* ---- the tree ---- */
+
+const struct cat_object *partition_parent(const struct catalog_view *v,
+                                          const struct cat_object *table)
+{
+    const struct cat_object *parent =
+        is_partition(table) ? catalog_view_object(v, table->parent_oid) : NULL;
+    return is_partitioned(parent) ? parent : NULL;
+}
+
+const struct cat_object *partition_next(const struct catalog_view *v,
+                                        const struct cat_object *table, uint64_t *at)
+{
+    const struct cat_object *obj;
+    do
+        obj = is_partitioned(table) ? catalog_view_next_user(v, table->oid, at) : NULL;
+    while (obj && (obj->parent_oid != table->oid || !is_partition(obj)));
+    return obj;
+}
+
+const struct cat_object *partition_default(const struct catalog_view *v,
+                                           const struct cat_object *table)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; (obj = partition_next(v, table, &at));)
+        if (partition_kind(&obj->relation->partition_bound) == PARTITION_DEFAULT)
+            break;
+    return obj;
+}
+
+int32_t partition_key_column(const struct cat_object *table, uint32_t part)
+{
+    const char *text = partition_item(&table->relation->partition_key, part);
+    char *end;
+    if (text[0] != '"' || text[1] != 1 || text[2] != 'c')
+        return 0;
+    int32_t attnum = (int32_t)strtol(text + 3, &end, 10);
+    return strcmp(end, "\"") == 0 ? attnum : 0;
+}
+
+/* ---- as text ---- */
+
+static void put_quoted(const char *text, struct buf *out)
+{
+    buf_put_u8(out, '\'');
+    for (; *text; text++) {
+        if (*text == '\'')
+            buf_put_u8(out, '\'');
+        buf_put_u8(out, (uint8_t)*text);
+    }
+    buf_put_u8(out, '\'');
+}
+
+static bool is_finite(const char *value)
+{
+    return *value != PARTITION_MIN && *value != PARTITION_MAX;
+}
+
+/* The key's first n parts, and what stands between them. */
+static void put_parts(const struct cat_texts *key, uint32_t n, const char *between, struct buf *out)
+{
+    for (uint32_t i = 0; i < n; i++)
+        buf_printf(out, "%s(%s)", i ? between : "", partition_item(key, i));
+}
+
+/* (a, b) >= (1, MINVALUE) is a >= 1, and (a, b) >= (1, MAXVALUE) is a > 1. */
+static void put_side(const struct cat_texts *key, const char *const *values, bool upper,
+                     struct buf *out)
+{
+    uint32_t n = 0;
+    while (n < partition_count(key) && is_finite(values[n]))
+        n++;
+    bool to_max = n < partition_count(key) && *values[n] == PARTITION_MAX;
+    if (!n)
+        return;
+    buf_put_text(out, " AND (");
+    put_parts(key, n, ", ", out);
+    buf_printf(out, ") %s (", upper ? (to_max ? "<=" : "<") : (to_max ? ">" : ">="));
+    for (uint32_t i = 0; i < n; i++) {
+        buf_put_text(out, i ? ", " : "");
+        put_quoted(values[i] + 1, out);
+    }
+    buf_put_text(out, ")");
+}
+
+static void put_list(const char *key, const struct cat_texts *bound, struct buf *out)
+{
+    bool has_null = false;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < partition_count(bound); i++)
+        has_null |= *partition_item(bound, i) == PARTITION_NULL;
+    buf_printf(out, "(%s) IS %sNULL", key, has_null ? "" : "NOT ");
+    for (uint32_t i = 0; i < partition_count(bound); i++) {
+        if (*partition_item(bound, i) == PARTITION_NULL)
+            continue;
+        if (n++)
+            buf_put_text(out, ", ");
+        else
+            buf_printf(out, " %s (%s) IN (", has_null ? "OR" : "AND", key);
+        put_quoted(partition_item(bound, i) + 1, out);
+    }
+    buf_put_text(out, n ? ")" : "");
+}
+
+static void put_within(const struct cat_object *table, const struct cat_texts *bound,
+                       struct buf *out)
+{
+    const struct cat_texts *key = &table->relation->partition_key;
+    uint32_t n = partition_count(key);
+    if (partition_kind(bound) == PARTITION_LIST) {
+        put_list(partition_item(key, 0), bound, out);
+    } else if (partition_kind(bound) == PARTITION_RANGE) {
+        put_parts(key, n, " IS NOT NULL AND ", out);
+        buf_put_text(out, " IS NOT NULL");
+        put_side(key, bound->items + 1, false, out);
+        put_side(key, bound->items + 1 + n, true, out);
+    } else {
+        buf_printf(out, "pg_catalog.satisfies_hash_partition('%u', %s, %s, ", table->oid,
+                   partition_item(bound, 0) + 1, partition_item(bound, 1) + 1);
+        put_parts(key, n, ", ", out);
+        buf_put_text(out, ")");
+    }
+}
+
+void partition_put_condition(const struct catalog_view *v, const struct cat_object *table,
+                             const struct cat_texts *bound, struct buf *out)
+{
+    if (partition_kind(bound) != PARTITION_DEFAULT) {
+        put_within(table, bound, out);
+        return;
+    }
+    const struct cat_object *other;
+    uint32_t n = 0;
+    for (uint64_t at = 0; (other = partition_next(v, table, &at));) {
+        if (partition_kind(&other->relation->partition_bound) == PARTITION_DEFAULT)
+            continue;
+        buf_put_text(out, n++ ? ") OR (" : "NOT ((");
+        put_within(table, &other->relation->partition_bound, out);
+    }
+    buf_put_text(out, n ? "))" : "true");
+}
+
+int partition_put_key_parts(const struct catalog_view *v, const struct cat_object *table,
+                            struct buf *out, struct err *err)
+{
+    const struct cat_texts *key = &table->relation->partition_key;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < partition_count(key); i++) {
+        const char *text = partition_item(key, i);
+        size_t name = strspn(text, "abcdefghijklmnopqrstuvwxyz_0123456789");
+        bool bare = partition_key_column(table, i) ||
+                    (name && text[name] == '(' && strchr(text, ')') == text + strlen(text) - 1);
+        buf_printf(out, "%s%s", i ? ", " : "", bare ? "" : "(");
+        rc = system_def_expr(v, text, table->oid, out, err);
+        buf_put_text(out, bare ? "" : ")");
+    }
+    return rc;
+}
+
+int partition_put_key(const struct catalog_view *v, const struct cat_object *table, struct buf *out,
+                      struct err *err)
+{
+    enum partition_kind kind = partition_kind(&table->relation->partition_key);
+    buf_put_text(out, kind == PARTITION_RANGE  ? "RANGE ("
+                      : kind == PARTITION_LIST ? "LIST ("
+                                               : "HASH (");
+    int rc = partition_put_key_parts(v, table, out, err);
+    buf_put_text(out, ")");
+    return rc;
+}
+
+static void put_values(const char *word, const char *const *values, uint32_t n, struct buf *out)
+{
+    buf_printf(out, " %s (", word);
+    for (uint32_t i = 0; i < n; i++) {
+        buf_put_text(out, i ? ", " : "");
+        if (*values[i] == PARTITION_QUOTED)
+            put_quoted(values[i] + 1, out);
+        else
+            buf_put_text(out, *values[i] == PARTITION_NULL  ? "NULL"
+                              : *values[i] == PARTITION_MIN ? "MINVALUE"
+                              : *values[i] == PARTITION_MAX ? "MAXVALUE"
+                                                            : values[i] + 1);
+    }
+    buf_put_text(out, ")");
+}
+
+void partition_put_bound(const struct cat_texts *bound, struct buf *out)
+{
+    uint32_t n = partition_count(bound);
+    buf_put_text(out, partition_kind(bound) == PARTITION_DEFAULT ? "DEFAULT" : "FOR VALUES");
+    if (partition_kind(bound) == PARTITION_LIST) {
+        put_values("IN", bound->items + 1, n, out);
+    } else if (partition_kind(bound) == PARTITION_RANGE) {
+        put_values("FROM", bound->items + 1, n / 2, out);
+        put_values("TO", bound->items + 1 + n / 2, n / 2, out);
+    } else if (partition_kind(bound) == PARTITION_HASH) {
+        buf_printf(out, " WITH (modulus %s, remainder %s)", partition_item(bound, 0) + 1,
+                   partition_item(bound, 1) + 1);
+    }
+}

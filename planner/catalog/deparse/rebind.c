@@ -1,0 +1,75 @@
+#include "planner/catalog/deparse/rebind.h"
+
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/catalog/search_path.h"
+
+/* In the place of the database, before an operator that was written as LIKE or ILIKE. */
+static const char was_like[] = "like";
+
+struct renaming {
+    const struct catalog_view *view;
+    struct arena *arena;
+};
+
+/* The name of a call or operator that a schema can stand before; else NULL. */
+static struct ast_list **find_name(struct ast_node *node)
+{
+    if (ast_is(func_call, node))
+        return ast_to(func_call, node)->form ? NULL : &ast_to(func_call, node)->name;
+    struct ast_a_expr *e = ast_is(a_expr, node) ? ast_to(a_expr, node) : NULL;
+    bool is_like = e && (e->kind == AST_EXPR_LIKE || e->kind == AST_EXPR_ILIKE);
+    return e && (e->kind == AST_EXPR_OP || (is_like && ast_count(e->args) == 2)) ? &e->name : NULL;
+}
+
+static int qualify_node(struct ast_node *node, void *arg)
+{
+    const struct renaming *r = arg;
+    struct ast_list **name = find_name(node);
+    const char *bare = name && ast_count(*name) == 1 ? ast_string_at(*name, 0) : NULL;
+    if (!bare || !search_path_has_routine(r->view, bare))
+        return 0;
+    *name = ast_name_list(r->arena, "pg_catalog", bare);
+    if (ast_is(a_expr, node) && ast_to(a_expr, node)->kind != AST_EXPR_OP) {
+        ast_to(a_expr, node)->kind = AST_EXPR_OP;
+        *name = ast_list_add(r->arena, ast_name_list(r->arena, was_like, "pg_catalog"),
+                             ast_new_string(r->arena, bare));
+    }
+    return 0;
+}
+
+static int unqualify_node(struct ast_node *node, void *arg)
+{
+    const struct renaming *r = arg;
+    struct ast_list **name = find_name(node);
+    uint32_t n = name ? ast_count(*name) : 0;
+    const char *bare = n > 1 ? ast_string_at(*name, n - 1) : NULL;
+    if (!bare || strcmp(ast_string_at(*name, n - 2), "pg_catalog") != 0 ||
+        !search_path_has_routine(r->view, bare))
+        return 0;
+    if (ast_is(a_expr, node) && strcmp(ast_string_at(*name, 0), was_like) == 0 &&
+        ast_count(ast_to(a_expr, node)->args) == 2 && strstr(bare, "~~"))
+        ast_to(a_expr, node)->kind = strchr(bare, '*') ? AST_EXPR_ILIKE : AST_EXPR_LIKE;
+    *name = ast_name_list(r->arena, NULL, bare);
+    return 0;
+}
+
+void bound_qualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree)
+{
+    ast_walk(tree, arena, qualify_node, &(struct renaming){view, arena});
+}
+
+void bound_unqualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree)
+{
+    ast_walk(tree, arena, unqualify_node, &(struct renaming){view, arena});
+}
+
+int bound_read_again(const struct catalog_view *view, const char *bound, struct arena *arena,
+                     struct ast_node **out, struct err *err)
+{
+    int rc = parse_expression(bound, strlen(bound), arena, out, err);
+    if (!rc)
+        bound_qualify(view, arena, *out);
+    return rc;
+}

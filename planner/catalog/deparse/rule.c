@@ -1,0 +1,80 @@
+#include "planner/catalog/deparse/rule.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/plan/plan.h"
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp((*(const struct cat_object *const *)a)->name,
+                  (*(const struct cat_object *const *)b)->name);
+}
+
+uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, struct arena *arena,
+                      const struct cat_object ***out)
+{
+    const struct cat_object *obj;
+    uint32_t n = 0;
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
+        n += obj->rule && obj->parent_oid == relation_oid;
+    *out = NULL;
+    if (!n)
+        return 0;
+    *out = arena_array(arena, const struct cat_object *, n);
+    n = 0;
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(view, relation_oid, &at));)
+        if (obj->rule && obj->parent_oid == relation_oid)
+            (*out)[n++] = obj;
+    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
+    return n;
+}
+
+const char *rule_command_name(uint8_t command)
+{
+    return command == PLAN_INSERT ? "INSERT" : command == PLAN_UPDATE ? "UPDATE" : "DELETE";
+}
+
+static int put_actions(const struct catalog_view *view, const struct cat_texts *actions,
+                       struct buf *out, struct err *err)
+{
+    struct arena arena;
+    int rc = 0;
+    arena_init(&arena, NULL);
+    buf_put_text(out, actions->n > 1 ? "(" : actions->n ? "" : "NOTHING");
+    for (uint32_t i = 0; !rc && i < actions->n; i++) {
+        const char *sql;
+        rc = bound_to_sql(view, actions->items[i], 0, true, &arena, &sql, err);
+        if (!rc)
+            buf_printf(out, " %s%s", sql, actions->n > 1 ? ";\n" : "");
+    }
+    buf_put_text(out, actions->n > 1 ? ");" : ";");
+    arena_done(&arena);
+    return rc;
+}
+
+int rule_put_definition(const struct catalog_view *view, const struct cat_object *rule,
+                        struct buf *out, struct err *err)
+{
+    const struct cat_rule *r = rule->rule;
+    const struct cat_object *relation = catalog_view_object(view, rule->parent_oid);
+    if (bug_if(!relation, err))
+        return err->code;
+    buf_put_text(out, "CREATE RULE ");
+    system_def_name(out, rule->name);
+    buf_printf(out, " AS\n    ON %s TO ", rule_command_name(r->command));
+    system_def_relation(view, relation, true, out);
+    if (r->condition) {
+        buf_put_text(out, "\n   WHERE (");
+        if (system_def_expr(view, r->condition, 0, out, err))
+            return err->code;
+        buf_put_text(out, ")");
+    }
+    buf_put_text(out, r->instead ? " DO INSTEAD " : " DO ");
+    return put_actions(view, &r->actions, out, err);
+}

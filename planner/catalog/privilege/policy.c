@@ -1,0 +1,131 @@
+#include "planner/catalog/privilege/policy.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "parser/ast_print.h"
+#include "parser/parser.h"
+#include "planner/catalog/catalog_lookup.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "planner/catalog/privilege/acl.h"
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp((*(const struct cat_object *const *)a)->name,
+                  (*(const struct cat_object *const *)b)->name);
+}
+
+uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
+                     const struct cat_object ***out)
+{
+    const struct cat_object *obj;
+    uint32_t room = 1, n = 0;
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
+        room += obj->policy != NULL;
+    *out = arena_array(arena, const struct cat_object *, room);
+    for (uint64_t at = 0; (obj = catalog_view_next_attached(v, table_oid, &at));)
+        if (obj->policy && obj->parent_oid == table_oid)
+            (*out)[n++] = obj;
+    qsort((void *)*out, n, sizeof(const struct cat_object *), compare_names);
+    return n;
+}
+
+bool policies_bind(const struct catalog_view *v, const struct cat_object *table, uint32_t role)
+{
+    if (!table->relation->row_security)
+        return false;
+    const struct cat_role *attributes = role_attributes(v, role);
+    if (attributes->superuser || attributes->bypass_rls)
+        return false;
+    return table->relation->force_row_security || !role_acts_as(v, role, table->owner);
+}
+
+/* Outside of subqueries there is one table, whose name goes without saying. */
+static int shorten_name(struct ast_node *node, void *arena)
+{
+    if (ast_is(select_stmt, node))
+        return 1;
+    struct ast_column_ref *ref = ast_is(column_ref, node) ? ast_to(column_ref, node) : NULL;
+    if (ref && ast_count(ref->fields) == 2 && ast_is(string, ref->fields->items[1]))
+        ref->fields = ast_name_list(arena, NULL, ast_string_at(ref->fields, 1));
+    return 0;
+}
+
+/* The stored query's FROM has the names that table and columns had when it was made. */
+struct renaming {
+    struct arena *arena;
+    const struct cat_object *table;
+    const struct ast_alias *then;
+    const char *name; /* for the table from now on */
+};
+
+static int find_relation(struct ast_node *node, void *name)
+{
+    const struct ast_range_var *var = ast_is(range_var, node) ? ast_to(range_var, node) : NULL;
+    const char *its = ast_is(alias, node)  ? ast_to(alias, node)->name
+                      : var && !var->alias ? var->name
+                                           : "";
+    return strcmp(its, name) == 0 ? -1 : 0;
+}
+
+static const char *name_today(const struct renaming *r, const char *column)
+{
+    const struct cat_relation *rel = r->table->relation;
+    for (uint32_t i = 0, at = 0; i < rel->n_columns && at < ast_count(r->then->columns); i++)
+        if (!rel->columns[i].dropped && strcmp(ast_string_at(r->then->columns, at++), column) == 0)
+            return rel->columns[i].name;
+    return column;
+}
+
+static int rename_column(struct ast_node *node, void *arg)
+{
+    const struct renaming *r = arg;
+    const struct ast_list *from =
+        ast_is(select_stmt, node) ? ast_to(select_stmt, node)->from : NULL;
+    for (uint32_t i = 0; i < ast_count(from); i++)
+        if (ast_walk(from->items[i], r->arena, find_relation, (void *)r->then->name))
+            return 1; /* the name is another's in there */
+    struct ast_column_ref *ref = ast_is(column_ref, node) ? ast_to(column_ref, node) : NULL;
+    if (ref && ast_count(ref->fields) == 2 && ast_is(string, ref->fields->items[1]) &&
+        strcmp(ast_string_at(ref->fields, 0), r->then->name) == 0)
+        ref->fields =
+            ast_name_list(r->arena, r->name, name_today(r, ast_string_at(ref->fields, 1)));
+    return 0;
+}
+
+static void follow_renames(const struct cat_object *table, const struct ast_select_stmt *select,
+                           struct arena *arena)
+{
+    struct renaming r = {arena, table, ast_to(range_var, select->from->items[0])->alias, NULL};
+    if (!table || !r.then)
+        return;
+    bool is_taken = ast_walk(select->where, arena, find_relation, (void *)table->name);
+    r.name = is_taken ? r.then->name : table->name;
+    ast_walk(select->where, arena, rename_column, &r);
+}
+
+int policy_condition_sql(const struct catalog_view *v, const struct cat_object *policy,
+                         const char *bound, struct arena *arena, const char **sql, struct err *err)
+{
+    struct parse_result parsed;
+    const char *query;
+    if (bound_to_sql(v, bound, 0, true, arena, &query, err) ||
+        parse_sql(query, strlen(query), arena, NULL, &parsed, err))
+        return err->code;
+    const struct ast_select_stmt *select = ast_to(select_stmt, parsed.statements[0].node);
+    follow_renames(catalog_view_object(v, policy->parent_oid), select, arena);
+    ast_walk(select->where, arena, shorten_name, arena);
+    *sql = ast_print(arena, select->where);
+    return 0;
+}
+
+bool statistics_are_visible(const struct catalog_view *v, const struct cat_object *table,
+                            int32_t attnum)
+{
+    struct acl_subject subject;
+    if (policies_bind(v, table, v->role_oid))
+        return false;
+    return !acl_is_enforced(v) ||
+           (acl_subject_of(v, table, &subject) &&
+            (acl_column_rights(v, v->role_oid, &subject, attnum) & ACL_SELECT));
+}

@@ -1,0 +1,10 @@
+/* system_rows_routine.h: the rows of pg_aggregate and pg_operator that users have made. */
+#ifndef CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_ROUTINE_H
+#define CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_ROUTINE_H
+
+#include "planner/catalog/system/system_rows_int.h"
+
+void add_stored_aggregates(struct system_rows *rows);
+void add_stored_operators(struct system_rows *rows);
+
+#endif

@@ -1,0 +1,147 @@
+/* system_rows_type.c: pg_type, of what is compiled in and of what is stored, and pg_enum. */
+#include <string.h>
+
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "planner/catalog/system/system_rows_access.h"
+#include "planner/catalog/system/system_rows_int.h"
+
+enum { FUNC_DOMAIN_IN = 2597, FUNC_DOMAIN_RECV = 2598 };
+
+/* obj NULL: it is compiled in. */
+static void add_type(struct system_rows *rows, const struct type_info *t,
+                     const struct cat_object *obj)
+{
+    system_row_begin(rows);
+    system_row_int(rows, "oid", t->oid);
+    system_row_text(rows, "typname", t->name);
+    system_row_int(rows, "typnamespace",
+                   obj ? obj->namespace_oid : catalog_builtin_schema(rows->view, t->oid));
+    system_row_int(rows, "typowner", obj ? obj->owner : OID_ROLE_CAIRN);
+    system_row_acl(rows, "typacl", ACL_OF_TYPE, t->oid, 0);
+    system_row_int(rows, "typlen", t->len);
+    system_row_bool(rows, "typbyval", t->byval);
+    system_row_char(rows, "typtype", t->kind);
+    system_row_char(rows, "typcategory", t->category);
+    system_row_bool(rows, "typispreferred", t->preferred);
+    system_row_bool(rows, "typisdefined", true);
+    system_row_char(rows, "typdelim", t->delim);
+    system_row_int(rows, "typrelid", t->relid);
+    system_row_int(rows, "typsubscript", t->subscript);
+    system_row_int(rows, "typelem", t->elem);
+    system_row_int(rows, "typarray", t->array);
+    system_row_int(rows, "typinput", t->in);
+    system_row_int(rows, "typoutput", t->out);
+    system_row_int(rows, "typreceive", t->recv);
+    system_row_int(rows, "typsend", t->send);
+    system_row_int(rows, "typmodin", t->modin);
+    system_row_int(rows, "typmodout", t->modout);
+    system_row_int(rows, "typanalyze", t->analyze);
+    system_row_char(rows, "typalign", t->align);
+    system_row_char(rows, "typstorage", t->storage);
+    system_row_int(rows, "typtypmod", -1);
+    system_row_int(rows, "typcollation", t->collation);
+}
+
+static struct type_info describe_domain(const struct cat_column *base)
+{
+    struct type_info t = *type_info(base->type_oid);
+    t.kind = 'd';
+    t.preferred = false;
+    t.in = FUNC_DOMAIN_IN;
+    t.recv = FUNC_DOMAIN_RECV;
+    t.elem = t.modin = t.modout = 0;
+    t.collation = base->collation;
+    return t;
+}
+
+static void add_default(struct system_rows *rows, const char *bound)
+{
+    struct buf text = {0};
+    if (bound && !rows->rc) {
+        rows->rc = system_def_expr(rows->view, bound, 0, &text, rows->err);
+        system_row_text(rows, "typdefault", buf_text(&text));
+    }
+    buf_done(&text);
+}
+
+static void add_stored(struct system_rows *rows, const struct cat_object *obj, uint32_t type)
+{
+    const struct cat_column *base = obj->type && obj->type->kind == 'd' ? &obj->type->base : NULL;
+    struct type_info t = base ? describe_domain(base) : *type_info(type);
+    struct type_info array = *type_info(USER_TYPE_ENUM | USER_TYPE_ARRAY);
+    char name[64];
+    t.oid = array.elem = type;
+    t.name = obj->name;
+    t.relid = obj->relation ? obj->oid : 0;
+    t.array = array.oid = type | USER_TYPE_ARRAY;
+    add_type(rows, &t, obj);
+    if (base) {
+        system_row_bool(rows, "typnotnull", base->not_null);
+        system_row_int(rows, "typbasetype", cat_column_declared(base));
+        system_row_int(rows, "typtypmod", base->domain_oid ? -1 : base->typmod);
+        system_row_int(rows, "typndims", base->ndims);
+        system_row_text(rows, "typdefaultbin", base->default_expr);
+        add_default(rows, base->default_expr);
+    }
+    array.name = catalog_type_name(obj, array.oid, name);
+    array.align = t.align == 'd' ? 'd' : 'i';
+    array.collation = t.collation;
+    add_type(rows, &array, obj);
+}
+
+static void add_stored_types(struct system_rows *rows, const struct system_rows *wanted)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; !rows->rc && (obj = system_rows_next(wanted, 0, &at));)
+        if (cat_object_type(obj) && system_rows_want_name(wanted, obj->name))
+            add_stored(rows, obj, cat_object_type(obj));
+}
+
+/* An array type is named by an underscore and its element type's name, which is cut if long. */
+static void add_wanted_types(struct system_rows *rows)
+{
+    enum { UNCUT_BYTES_MAX = 59 };
+    struct system_rows wanted = *rows;
+    bool may_be_array = rows->name && rows->name[0] == '_';
+    if (may_be_array && strlen(rows->name) > UNCUT_BYTES_MAX)
+        wanted.name = NULL;
+    add_stored_types(rows, &wanted);
+    if (may_be_array && wanted.name) {
+        wanted.name++;
+        add_stored_types(rows, &wanted);
+    }
+}
+
+void make_pg_type(struct system_rows *rows)
+{
+    const struct cat_object *obj = catalog_type_object(rows->view, rows->object);
+    if (obj) {
+        add_stored(rows, obj, cat_object_type(obj));
+        return;
+    }
+    uint32_t n;
+    const struct type_info *t = type_table(&n);
+    for (uint32_t i = 0; i < n; i++)
+        if ((!rows->object || rows->object == t[i].oid) && system_rows_want_name(rows, t[i].name) &&
+            catalog_builtin_schema(rows->view, t[i].oid))
+            add_type(rows, &t[i], NULL);
+    if (!rows->object)
+        add_wanted_types(rows);
+}
+
+void make_pg_enum(struct system_rows *rows)
+{
+    const struct cat_object *obj;
+    for (uint64_t at = 0; !rows->rc && (obj = catalog_view_next(rows->view, CLASS_TYPE, &at));) {
+        const struct user_labels *labels = &obj->type->labels;
+        for (uint32_t i = 0; i < labels->n; i++) {
+            system_row_begin(rows);
+            system_row_int(rows, "oid", labels->items[i].oid);
+            system_row_int(rows, "enumtypid", obj->oid);
+            system_row_float(rows, "enumsortorder", i + 1);
+            system_row_text(rows, "enumlabel", labels->items[i].name);
+        }
+    }
+}

@@ -1,0 +1,786 @@
+/* access.c: the way to one relation's rows: whole storage, spans of the primary key or an index,
+ * look-ups.
+ *
+ * Terms a span or a pushed test fully stands for are not evaluated again; all others stay in the
+ * scan's filter, in written order. So do those whose value can fail, now() - $1 * interval '1 day':
+ * only a row may find that out, and a scan whose bounds fail does without.
+ */
+#include "planner/opt/access/access_int.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "planner/bind/collate.h"
+#include "planner/catalog/index_kind.h"
+
+enum { SPANS_MAX = 65536, PARTS_MAX = 32 };
+
+/* ---- matching an index ---- */
+
+struct access {
+    const struct catalog_view *view;
+    const struct cat_index *index;
+    const struct bound_index *trees; /* NULL: its keys are columns */
+    struct phys_part *parts;
+    uint32_t n_parts;
+    uint32_t n_eq; /* leading parts fixed */
+    const struct bound *eq[PARTS_MAX];
+    uint32_t each; /* pspan.each */
+    bool may_fail; /* one of the bounds */
+    const struct bound *low, *high;
+    bool unique; /* at most one row a span */
+    double spans;
+    bool covers, ordered, reverse;
+};
+
+static void init_access(struct planner *p, const struct rel *rel, const struct cat_index *index,
+                        struct access *a)
+{
+    *a = (struct access){.view = p->b->view, .index = index, .spans = 1};
+    a->n_parts = phys_key(rel->object->relation, index, p->arena, &a->parts);
+    if (index && index_has_expressions(index))
+        a->trees = index_trees(p, rel, index);
+}
+
+/* The table's key behind a unique one is there only to tell nulls apart: values are not. */
+static bool is_part(const struct rel *rel, const struct access *a, uint32_t k, const struct expr *e)
+{
+    if (k >= a->n_parts || a->parts[k].tie)
+        return false;
+    if (a->parts[k].attnum)
+        return e->op == EXPR_COLUMN && e->rel == rel->number &&
+               rel->columns[e->index].attnum == a->parts[k].attnum;
+    return a->trees && expr_equal(e, expr_bare(a->trees->keys[k]));
+}
+
+/* Sort keys serve their own collation, and the equality of bytes where that is the same. */
+static bool bounds_part(const struct rel *rel, const struct access *a, uint32_t k,
+                        const struct bound *b)
+{
+    return is_part(rel, a, k, b->subject) &&
+           (b->collation == a->parts[k].collation ||
+            (!b->collation && b->op == STRATEGY_EQ &&
+             (!collation_is_loose(a->view, a->parts[k].collation) || !(b->value || b->values))));
+}
+
+/* Rows of several nodes are merged by the key's bytes, which must be the whole value. */
+static bool orders_part(const struct rel *rel, const struct access *a, uint32_t k,
+                        const struct expr *e)
+{
+    uint32_t collation;
+    e = collate_peel(e, &collation);
+    return is_part(rel, a, k, e) && collation == a->parts[k].collation &&
+           (collation ? e->type != TYPE_BPCHAR && !collation_is_loose(a->view, collation)
+                      : a->parts[k].attnum || !a->parts[k].opaque);
+}
+
+static bool fix_part(const struct search *s, struct access *a)
+{
+    for (uint32_t i = 0; i < s->n_bounds; i++) {
+        const struct bound *b = &s->bounds[i];
+        if (b->op != STRATEGY_EQ || !bounds_part(s->rel, a, a->n_eq, b))
+            continue;
+        double n = b->values ? b->n_values : b->each ? count_items(b->value) : 1;
+        double spans = a->spans * (n < 1 ? 1 : n); /* the others are planned beside none, too */
+        if (spans > SPANS_MAX || (b->each && a->each))
+            continue;
+        if (b->each)
+            a->each = a->n_eq + 1;
+        a->may_fail |= b->may_fail;
+        a->eq[a->n_eq++] = b;
+        a->spans = spans;
+        return true;
+    }
+    return false;
+}
+
+static void match_parts(const struct search *s, struct access *a)
+{
+    while (a->n_eq < PARTS_MAX && fix_part(s, a))
+        continue;
+    for (uint32_t i = 0; i < s->n_bounds; i++) {
+        const struct bound *b = &s->bounds[i];
+        if (b->op == STRATEGY_EQ || !bounds_part(s->rel, a, a->n_eq, b))
+            continue;
+        const struct bound **side =
+            b->op == STRATEGY_GT || b->op == STRATEGY_GE ? &a->low : &a->high;
+        if (*side)
+            continue;
+        *side = b;
+        a->may_fail |= b->may_fail;
+    }
+}
+
+/* The bounds that the spans are made of. */
+static uint32_t list_bounds(const struct access *a, const struct bound *out[PARTS_MAX + 2])
+{
+    uint32_t n = a->n_eq;
+    memcpy(out, a->eq, n * sizeof *out);
+    if (a->low)
+        out[n++] = a->low;
+    if (a->high)
+        out[n++] = a->high;
+    return n;
+}
+
+static bool covers(const struct planner *p, const struct rel *rel, const struct cat_index *x)
+{
+    for (uint32_t i = 0; i < rel->n_columns; i++) {
+        uint32_t id;
+        if (!(p->used[rel->number][i / 64] >> (i % 64) & 1))
+            continue;
+        if (rel->columns[i].attnum == REL_KEY ||
+            !phys_column(rel->object->relation, x, rel->columns[i].attnum, &id))
+            return false;
+    }
+    return true;
+}
+
+static bool may_have_nulls(const struct search *s, const struct access *a, uint32_t k)
+{
+    const struct cat_column *c = cat_column_at(s->rel->object->relation, a->parts[k].attnum);
+    return !(c && c->not_null) && k >= a->n_eq && !(k == a->n_eq && (a->low || a->high));
+}
+
+static bool has_one_value(const struct access *a, uint32_t k)
+{
+    return k < a->n_eq && (a->spans <= 1 || (a->eq[k]->n_values <= 1 && !a->eq[k]->each));
+}
+
+static bool is_fixed(const struct search *s, const struct access *a, const struct expr *e)
+{
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        if (has_one_value(a, k) && orders_part(s->rel, a, k, e))
+            return true;
+    return false;
+}
+
+/* Does the storage's key order give the wanted order (forwards or, all flipped, backwards)? Parts
+ * fixed to one value are free; spans are read in the order of their keys. An opaque expression has
+ * no value in the index by which the rows of several nodes could be merged. */
+static bool gives_order(const struct search *s, const struct access *a, bool *reverse)
+{
+    uint32_t k = 0, n_used = 0;
+    for (uint32_t i = 0; i < s->n_order; i++) {
+        const struct expr_order *order = &s->order[i];
+        if (is_fixed(s, a, order->expr))
+            continue;
+        while (has_one_value(a, k))
+            k++;
+        if (!orders_part(s->rel, a, k, order->expr) || type_is_unsigned(a->parts[k].type))
+            return false;
+        bool flipped = a->parts[k].desc != order->desc;
+        /* Read backwards, nulls change ends too. */
+        if ((a->parts[k].nulls_first != order->nulls_first) != flipped && may_have_nulls(s, a, k))
+            return false;
+        if (n_used++ && flipped != *reverse)
+            return false;
+        *reverse = flipped;
+        k++;
+    }
+    return s->n_order > 0;
+}
+
+static void learn_order(const struct search *s, struct access *a)
+{
+    const struct cat_relation *r = s->rel->object->relation;
+    uint32_t unique_parts = a->index ? phys_unique_parts(r, a->index) : 1;
+    bool unique = !a->index || a->index->primary || a->index->unique, reverse = false;
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        unique &= a->eq[k]->value || a->eq[k]->values;
+    a->unique = unique && a->n_eq >= unique_parts;
+    a->ordered = gives_order(s, a, &reverse);
+    a->reverse = a->ordered && reverse;
+}
+
+/* Rows the spans lead to: those that pass the terms the spans stand for. */
+static double rows_in_spans(struct planner *p, const struct search *s, const struct access *a)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    struct expr *inside[PARTS_MAX + 2];
+    uint32_t n_bounds = list_bounds(a, bounds), n = 0;
+    double rows = rel_known(p, s->rel)->rows;
+    for (uint32_t i = 0; i < n_bounds; i++) {
+        /* Statistics know columns only; a value of an indexed expression is taken to be rare. */
+        if (!bounds[i]->column && bounds[i]->value && !bounds[i]->each && i < a->n_eq &&
+            term_selectivity(p, s->terms[bounds[i]->term]) > STAT_DEFAULT_EQUAL)
+            rows *= STAT_DEFAULT_EQUAL;
+        else if (i == 0 || bounds[i]->term != bounds[i - 1]->term)
+            inside[n++] = s->terms[bounds[i]->term];
+    }
+    rows *= terms_selectivity(p, inside, n) * index_share(p, s->rel, a->index, inside, n);
+    if (a->unique && rows > a->spans)
+        rows = a->spans;
+    return rows < 1 ? 1 : rows;
+}
+
+/* ---- the scan node ---- */
+
+static void add_scan_column(struct pnode *n, uint32_t id, struct expr *e)
+{
+    n->ids[n->n_ids++] = id;
+    n->outs[n->n_outs++] = e;
+}
+
+static struct expr *rel_expr(struct planner *p, const struct rel *rel, uint32_t i)
+{
+    return expr_column(p->arena, rel->number, i, rel->columns[i].type, rel->columns[i].typmod);
+}
+
+/* Outs: the used columns this storage has; for a look-up afterwards at least the table's key. */
+static void choose_columns(struct planner *p, struct pnode *n, struct rel *rel,
+                           const struct cat_index *index, bool key_only)
+{
+    const struct cat_relation *r = rel->object->relation;
+    n->ids = arena_array(p->arena, uint32_t, rel->n_columns + PARTS_MAX + 1);
+    n->outs = arena_array(p->arena, struct expr *, rel->n_columns + PARTS_MAX + 2);
+    n->n_outs = 0;
+    bool want_key = false;
+    struct phys_part *key;
+    uint32_t n_key = phys_key(r, NULL, p->arena, &key);
+    for (uint32_t i = 0; i < rel->n_columns; i++) {
+        bool used = p->used[rel->number][i / 64] >> (i % 64) & 1, in_key = false;
+        for (uint32_t k = 0; k < n_key; k++)
+            in_key |= key[k].attnum == rel->columns[i].attnum;
+        uint32_t id;
+        if (rel->columns[i].attnum == REL_KEY) {
+            want_key |= used && !key_only;
+            continue;
+        }
+        if ((used || (key_only && in_key)) && phys_column(r, index, rel->columns[i].attnum, &id))
+            add_scan_column(n, id, rel_expr(p, rel, i));
+    }
+    if (n->n_outs == 0) {
+        /* Rows must be counted even when nothing of them is read: the first key column is the
+         * cheapest. */
+        for (uint32_t i = 0; i < rel->n_columns && n->n_outs == 0; i++)
+            if (rel->columns[i].attnum == key[0].attnum)
+                add_scan_column(n, (uint32_t)key[0].attnum, rel_expr(p, rel, i));
+    }
+    if (want_key && (!index || index->primary)) {
+        n->with_key = true;
+        for (uint32_t i = 0; i < rel->n_columns; i++)
+            if (rel->columns[i].attnum == REL_KEY)
+                n->outs[n->n_outs++] = rel_expr(p, rel, i);
+    }
+}
+
+void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel)
+{
+    choose_columns(p, n, rel, NULL, false);
+}
+
+static void set_side(struct pspan *s, const struct bound *b, bool inclusive)
+{
+    bool low = b->op == STRATEGY_GT || b->op == STRATEGY_GE;
+    *(low ? &s->low : &s->high) = b->value;
+    *(low ? &s->low_incl : &s->high_incl) =
+        inclusive && (b->op == STRATEGY_GE || b->op == STRATEGY_LE);
+}
+
+/* (a, b) < (x, y) over a key (a, b) is the two spans a < x and a = x, b < y. */
+static const struct bound *find_row_bound(const struct search *s, const struct access *a)
+{
+    const struct bound *b = a->low && a->low->then ? a->low : a->high;
+    if (!b || !b->then || a->spans > 1)
+        return NULL;
+    for (const struct bound *part = b; part; part = part->then)
+        if (type_is_unsigned(part->subject->type))
+            return NULL;
+    return bounds_part(s->rel, a, a->n_eq + 1, b->then) ? b : NULL;
+}
+
+static void split_span(struct pnode *n, const struct search *s, const struct access *a,
+                       const struct bound *b)
+{
+    struct pspan *span = n->spans;
+    for (; b->then && bounds_part(s->rel, a, span->n_eq + 1, b->then); b = b->then, span++) {
+        set_side(span, b, false);
+        span[1] = (struct pspan){
+            .n_eq = span->n_eq + 1, .eq = span->eq, .may_fail = span->may_fail, .each = span->each};
+        span->eq[span->n_eq] = b->value;
+        set_side(&span[1], b->then, true);
+        n->n_spans++;
+    }
+}
+
+static void add_span(struct planner *p, struct pnode *n, const struct access *a,
+                     const uint32_t *pick)
+{
+    struct pspan *s = &n->spans[n->n_spans++];
+    s->n_eq = a->n_eq;
+    s->eq = arena_array(p->arena, struct expr *, a->n_parts + 1);
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        s->eq[k] = a->eq[k]->values ? a->eq[k]->values[pick[k]] : a->eq[k]->value;
+    s->each = a->each;
+    s->may_fail = a->may_fail;
+    if (a->low)
+        set_side(s, a->low, true);
+    if (a->high)
+        set_side(s, a->high, true);
+}
+
+static struct expr *key_const(struct planner *p, uint32_t type, int64_t value)
+{
+    struct datum d = datum_i64(value);
+    return expr_const(p->arena, type, -1, &d);
+}
+
+/* The bound, but at most INT64_MAX. */
+static struct expr *clamp_unsigned(struct planner *p, struct expr *bound)
+{
+    struct expr *least = expr_new(p->arena, EXPR_LEAST, bound->type, -1, 2);
+    least->args[0] = bound;
+    least->args[1] = key_const(p, bound->type, INT64_MAX);
+    return least;
+}
+
+/* The keys of an unsigned type are stored in signed order (type.h). Each range is restricted to the
+ * values below 2^63, and a second span covers all the others, of which there are usually none. */
+static void split_unsigned_spans(struct planner *p, struct pnode *n, uint32_t type)
+{
+    for (uint32_t i = 0, count = n->n_spans; i < count; i++) {
+        struct pspan *small = &n->spans[i], *large = &n->spans[n->n_spans++];
+        small->low = small->low ? clamp_unsigned(p, small->low) : key_const(p, type, 0);
+        small->high = small->high ? clamp_unsigned(p, small->high) : NULL;
+        small->low_incl = small->high_incl = true;
+        *large = *small;
+        large->low = key_const(p, type, INT64_MIN);
+        large->high = key_const(p, type, -1);
+    }
+}
+
+/* IN lists multiply: one span a combination. Equal values would give rows twice: the executor drops
+ * equal spans. Sets the terms that the spans stand for. */
+static void add_spans(struct planner *p, struct pnode *n, const struct search *s,
+                      const struct access *a, bool *consumed)
+{
+    const struct bound *bounds[PARTS_MAX + 2], *row = find_row_bound(s, a);
+    uint32_t n_bounds = list_bounds(a, bounds), pick[PARTS_MAX] = {0}, k = 0;
+    if (n_bounds == 0)
+        return;
+    bool is_unsigned = n_bounds > a->n_eq && type_is_unsigned(a->parts[a->n_eq].type);
+    n->spans = arena_array(p->arena, struct pspan,
+                           (size_t)a->spans * (1 + is_unsigned) + (row ? a->n_parts : 1));
+    do {
+        add_span(p, n, a, pick);
+        for (k = a->n_eq; k > 0 && ++pick[k - 1] >= a->eq[k - 1]->n_values; k--)
+            pick[k - 1] = 0;
+    } while (k > 0);
+    if (row)
+        split_span(n, s, a, row);
+    if (is_unsigned)
+        split_unsigned_spans(p, n, a->parts[a->n_eq].type);
+    for (uint32_t i = 0; i < n_bounds; i++)
+        consumed[bounds[i]->term] =
+            !a->may_fail && !bounds[i]->loose && !((row || is_unsigned) && i >= a->n_eq);
+}
+
+/* What storage compares the column with; NULL: it cannot. A numeric of up to 18 digits lies there
+ * as an integer, in its own order. */
+static struct expr *tested_value(struct planner *p, const struct bound *b)
+{
+    const struct rel_column *c = b->column;
+    struct datum d;
+    struct err ignored;
+    if (type_is_tested(c->type, c->typmod, b->op != STRATEGY_EQ))
+        return b->value;
+    if (c->type != TYPE_NUMERIC || b->value->op != EXPR_CONST || b->value->value.null ||
+        type_storage(c->type, c->typmod).kind != PHYS_INT64 ||
+        type_store(c->type, c->typmod, &b->value->value, p->arena, &d, &ignored))
+        return NULL;
+    d = datum_i64(d.u.i64);
+    return expr_const(p->arena, TYPE_INT8, -1, &d);
+}
+
+static void push_tests(struct planner *p, struct pnode *n, const struct search *s, bool *consumed)
+{
+    static const uint8_t ops[] = {[STRATEGY_LT] = PLAN_TEST_LT,
+                                  [STRATEGY_LE] = PLAN_TEST_LE,
+                                  [STRATEGY_EQ] = PLAN_TEST_EQ,
+                                  [STRATEGY_GE] = PLAN_TEST_GE,
+                                  [STRATEGY_GT] = PLAN_TEST_GT};
+    const struct bound *b = s->bounds, *end = b + s->n_bounds;
+    n->tests = arena_array(p->arena, struct ptest, s->n_terms + 1);
+    for (uint32_t t = 0; OPTIMIZATION(storage_filters) && t < s->n_terms; t++) {
+        uint32_t id;
+        struct expr *stored;
+        while (b < end && b->term < t)
+            b++;
+        if (consumed[t])
+            continue;
+        if (b == end || b->term != t || !b->column || !b->value || b->each || b->loose ||
+            b->may_fail || b->collation || !(stored = tested_value(p, b)) ||
+            !phys_column(s->rel->object->relation, n->index, b->column->attnum, &id)) {
+            /* A test may not overtake a term that can fail for rows it would drop only later. */
+            if (expr_traits(s->terms[t]) & (EXPR_FALLIBLE | EXPR_HAS_VOLATILE))
+                break;
+            continue;
+        }
+        n->tests[n->n_tests++] =
+            (struct ptest){.column_id = id, .op = ops[b->op], .value = stored, .written = b->value};
+        consumed[t] = true;
+    }
+}
+
+/* Expressions that it is ordered by become columns. */
+static void set_scan_order(struct planner *p, struct pnode *n, const struct access *a,
+                           const struct search *s)
+{
+    if (!a->ordered)
+        return;
+    n->ordered = true;
+    n->reverse = a->reverse;
+    n->order = arena_memdup(p->arena, s->order, s->n_order * sizeof *s->order);
+    n->n_order = s->n_order;
+    for (uint32_t i = 0; i < s->n_order; i++)
+        for (uint32_t k = 0; k < a->n_parts && node_find(n, s->order[i].expr) < 0; k++)
+            if ((!a->parts[k].attnum || a->parts[k].collation) &&
+                orders_part(s->rel, a, k, s->order[i].expr))
+                add_scan_column(n, a->parts[k].column_id, s->order[i].expr);
+}
+
+/* By all those terms together: it is no product of their shares. */
+static double rows_passing(struct planner *p, const struct search *s, const bool *consumed)
+{
+    struct expr **terms = arena_array(p->arena, struct expr *, s->n_terms + 1);
+    uint32_t n = 0;
+    for (uint32_t t = 0; t < s->n_terms; t++)
+        if (consumed[t])
+            terms[n++] = s->terms[t];
+    return fmax(rel_known(p, s->rel)->rows * terms_selectivity(p, terms, n), 1);
+}
+
+static struct pnode *make_spans_scan(struct planner *p, const struct search *s,
+                                     const struct access *a, bool *consumed)
+{
+    struct pnode *n = node_new(p, PLAN_OP_SCAN, NULL, NULL);
+    n->rel = s->rel;
+    n->index = a->index;
+    n->schema = a->index ? a->index->schema : s->rel->object->relation->schema;
+    add_spans(p, n, s, a, consumed);
+    push_tests(p, n, s, consumed);
+    n->scanned = rows_in_spans(p, s, a);
+    n->fetched = n->n_tests ? fmin(rows_passing(p, s, consumed), n->scanned) : n->scanned;
+    return n;
+}
+
+static uint32_t table_key_exprs(struct planner *p, const struct rel *rel, struct expr ***out)
+{
+    struct phys_part *key;
+    uint32_t n_key = phys_key(rel->object->relation, NULL, p->arena, &key);
+    *out = arena_array(p->arena, struct expr *, n_key);
+    for (uint32_t k = 0; k < n_key; k++)
+        for (uint32_t i = 0; i < rel->n_columns; i++)
+            if (rel->columns[i].attnum == key[k].attnum)
+                (*out)[k] = rel_expr(p, rel, i);
+    return n_key;
+}
+
+static struct pnode *make_scan(struct planner *p, const struct search *s, const struct access *a)
+{
+    struct rel *rel = s->rel;
+    bool *consumed = arena_array(p->arena, bool, s->n_terms + 1);
+    struct pnode *n = make_spans_scan(p, s, a, consumed);
+    choose_columns(p, n, rel, a->index, !a->covers);
+    double rows = rel_known(p, rel)->rows * terms_selectivity(p, s->terms, s->n_terms);
+    rows = rows < 1 ? 1 : rows < n->fetched ? rows : n->fetched;
+    set_scan_order(p, n, a, s);
+    struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms + 1), **values;
+    uint32_t n_rest = 0;
+    for (uint32_t t = 0; t < s->n_terms; t++)
+        if (!consumed[t])
+            rest[n_rest++] = s->terms[t];
+    if (a->ordered && !n_rest && limit_value(p->limit, p->offset) <= BATCH_ROWS)
+        n->limit = p->limit;
+    if (a->covers) {
+        n->terms = rest;
+        n->n_terms = n_rest;
+        n->rows = rows;
+        node_price(p, n);
+        return n;
+    }
+    /* The index gives keys; the rows themselves are looked up by them. */
+    uint32_t n_key = table_key_exprs(p, rel, &values);
+    n->rows = n->fetched;
+    node_price(p, n);
+    struct pnode *lookup = make_lookup(p, n, rel, phys_primary(rel->object->relation), values,
+                                       n_key, true, PLAN_JOIN_INNER);
+    lookup->order = n->order;
+    lookup->n_order = n->n_order;
+    lookup->rows = lookup->scanned = n->rows;
+    node_price(p, lookup);
+    struct pnode *out = node_filter(p, lookup, rest, n_rest);
+    out->rows = rows;
+    return out;
+}
+
+static bool is_ordered_index(struct planner *p, const struct search *s, const struct cat_index *x)
+{
+    return x->form == INDEX_ORDERED && index_serves(p, s->rel, x, s->terms, s->n_terms);
+}
+
+static bool is_bounded_by(const struct access *a, uint32_t n_terms)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    bool any = false;
+    for (uint32_t i = list_bounds(a, bounds); i-- > 0;)
+        any |= bounds[i]->term < n_terms;
+    return any;
+}
+
+struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
+                            uint32_t n_terms, uint32_t n_own)
+{
+    const struct cat_relation *r = rel->object->relation;
+    struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
+    struct pnode *best = NULL;
+    read_bounds(p, &s);
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        struct access a;
+        if (!is_ordered_index(p, &s, &r->indexes[i]))
+            continue;
+        init_access(p, rel, &r->indexes[i], &a);
+        match_parts(&s, &a);
+        if (!is_bounded_by(&a, n_own) && !a.index->predicate)
+            continue;
+        learn_order(&s, &a);
+        struct pnode *n = make_spans_scan(p, &s, &a, arena_array(p->arena, bool, n_terms + 1));
+        n->n_outs = n->n_ids = table_key_exprs(p, rel, &n->outs);
+        n->ids = arena_array(p->arena, uint32_t, n->n_ids);
+        for (uint32_t k = 0; k < n->n_ids; k++)
+            n->ids[k] = (uint32_t)rel->columns[n->outs[k]->index].attnum;
+        n->rows = n->scanned;
+        node_price(p, n);
+        best = !best || n->cost < best->cost ? n : best;
+    }
+    return best;
+}
+
+struct pnode *make_lookup(struct planner *p, struct pnode *left, struct rel *rel,
+                          const struct cat_index *index, struct expr **keys, uint32_t n_keys,
+                          bool unique, uint8_t join_type)
+{
+    const struct cat_relation *r = rel->object->relation;
+    left = node_with(p, left, keys, n_keys);
+    struct pnode *n = node_new(p, PLAN_OP_LOOKUP_JOIN, left, NULL);
+    n->rel = rel;
+    n->index = index;
+    n->schema = index ? index->schema : r->schema;
+    n->join_type = join_type;
+    n->left_keys = keys;
+    n->n_keys = n_keys;
+    n->full_key = unique;
+    struct pnode right = {0};
+    n->through = index && !index->primary && !covers(p, rel, index);
+    choose_columns(p, &right, rel, n->through ? NULL : index, false);
+    n->ids = right.ids;
+    n->n_ids = right.n_ids;
+    n->with_key = right.with_key;
+    bool semi = join_type == PLAN_JOIN_SEMI || join_type == PLAN_JOIN_ANTI;
+    struct expr **outs = arena_array(p->arena, struct expr *, left->n_outs + right.n_outs + 1);
+    memcpy(outs, left->outs, left->n_outs * sizeof *outs);
+    memcpy(outs + left->n_outs, right.outs, right.n_outs * sizeof *outs);
+    n->outs = outs;
+    n->n_outs = left->n_outs + (semi ? 0 : right.n_outs);
+    n->rows_exprs = right.outs; /* the right columns, also when they are not output */
+    n->n_rows = right.n_outs;
+    return n; /* rows and price: the caller's, who knows the condition */
+}
+
+/* ---- choosing ---- */
+
+bool follows_entries(const struct pnode *n)
+{
+    const struct pnode *entries = n->child[0];
+    return n->kind == PLAN_OP_LOOKUP_JOIN && n->join_type == PLAN_JOIN_INNER && !n->n_terms &&
+           !n->own && entries->kind == PLAN_OP_SCAN && entries->rel == n->rel;
+}
+
+/* What rows in the wanted order cost, as many as the query takes. */
+static double cost_in_order(struct planner *p, struct pnode *n, const struct expr_order *order,
+                            uint32_t n_order)
+{
+    if (n_order && !n->n_order)
+        n = node_sort(p, n, order, n_order, p->limit, p->offset);
+    double rows = limit_value(p->limit, p->offset);
+    if (rows > 0 && p->offset && follows_entries(n))
+        return cost_of_part(n->child[0], rows) + cost_of_part(n, limit_value(p->limit, NULL));
+    return rows > 0 ? cost_of_part(n, rows) : n->cost;
+}
+
+struct choice {
+    struct pnode *best;
+    double cost;
+    uint32_t n_offered;
+    double row_cost;      /* of terms that inverted indexes answer, for who asks them of each row */
+    struct pnode *unsure; /* the best way by an index whose bounds only the execution knows */
+};
+
+/* Makes a full scan lose against every usable index when index scans are forced. */
+#define FULL_SCAN_PENALTY_US 1e9
+
+static bool is_full_scan(const struct pnode *n)
+{
+    while (n->child[0] && n->kind != PLAN_OP_KEY_SCAN)
+        n = n->child[0];
+    return n->kind == PLAN_OP_SCAN && !n->n_spans && !n->ordered;
+}
+
+static bool offer(struct planner *p, const struct search *s, struct pnode *n, double rows_asked,
+                  struct choice *choice)
+{
+    double cost = cost_in_order(p, n, s->order, s->n_order);
+    double taken = limit_value(p->limit, p->offset);
+    if (taken > 0 && taken < n->rows && (!s->n_order || n->n_order))
+        rows_asked *= taken / n->rows;
+    cost += rows_asked * choice->row_cost + price_marks(p, rows_covered(n));
+    cost *= price_noise(p, (uint64_t)s->rel->number << 32 | choice->n_offered++);
+    if (OPTIMIZATION_IS_FORCED(index_scan) && is_full_scan(n))
+        cost += FULL_SCAN_PENALTY_US;
+    if (choice->best && cost >= choice->cost)
+        return false;
+    choice->best = n;
+    choice->cost = cost;
+    return true;
+}
+
+static bool has_unknown_bound(const struct access *a)
+{
+    const struct bound *bounds[PARTS_MAX + 2];
+    uint32_t traits = 0;
+    for (uint32_t i = list_bounds(a, bounds); i-- > 0;) {
+        traits |= bounds[i]->value ? expr_traits(bounds[i]->value) : 0;
+        for (uint32_t k = 0; k < bounds[i]->n_values; k++)
+            traits |= expr_traits(bounds[i]->values[k]);
+    }
+    return traits & (EXPR_HAS_PARAM | EXPR_HAS_OUTER | EXPR_HAS_SUBQUERY);
+}
+
+static bool try_access(struct planner *p, const struct search *s, const struct cat_index *index,
+                       struct choice *choice)
+{
+    struct access a;
+    init_access(p, s->rel, index, &a);
+    match_parts(s, &a);
+    a.covers = !index || index->primary || covers(p, s->rel, index);
+    learn_order(s, &a);
+    struct pnode *n = make_scan(p, s, &a);
+    if (!a.covers && has_unknown_bound(&a) && (!choice->unsure || n->cost < choice->unsure->cost))
+        choice->unsure = n;
+    return offer(p, s, n, choice->row_cost > 0 ? rows_in_spans(p, s, &a) : 0, choice);
+}
+
+/* Where reading all of the table has won by a guess, the execution decides. Each way has its own
+ * copy of the terms' subqueries. */
+static struct pnode *try_either(struct planner *p, const struct choice *choice)
+{
+    enum { QUERIES_MAX = 4, ENTRIES_MAX = 1 << 20 };
+    struct pnode *table = choice->best, *index = choice->unsure;
+    uint32_t traits = 0;
+    if (!index || table->kind != PLAN_OP_SCAN || table->n_spans || table->ordered ||
+        table->cost < OPTIMIZATION(adaptive_scan_cost))
+        return table;
+    for (uint32_t i = 0; i < table->n_terms; i++)
+        traits |= expr_traits(table->terms[i]);
+    if ((traits & EXPR_HAS_SUBQUERY) && p->b->n_queries > QUERIES_MAX)
+        return table;
+    struct pnode columns = {0};
+    choose_table_columns(p, &columns, table->rel);
+    struct pnode *n =
+        node_new(p, PLAN_OP_EITHER, node_project(p, index, columns.outs, columns.n_outs),
+                 node_project(p, table, columns.outs, columns.n_outs));
+    n->entries_max = (uint32_t)fmin(table->cost / index->cost * rows_covered(index), ENTRIES_MAX);
+    n->n_order = 0;
+    node_price(p, n);
+    n->cost = table->cost / 2;
+    n->startup = table->startup;
+    return n;
+}
+
+/* The best of the partial indexes that parameters decide about, if it beats what is sure. */
+static struct pnode *try_guarded(struct planner *p, const struct search *s, struct choice choice)
+{
+    const struct cat_relation *r = s->rel->object->relation;
+    struct pnode *sure = choice.best;
+    struct expr *best_guard = NULL;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        struct expr *guard = x->form == INDEX_ORDERED ? index_guard(p, s, x) : NULL;
+        if (guard && try_access(p, s, x, &choice))
+            best_guard = guard;
+    }
+    return best_guard ? node_either(p, s, best_guard, choice.best, sure) : sure;
+}
+
+int plan_rel(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+             const struct expr_order *order, uint32_t n_order, struct pnode **out, struct err *err)
+{
+    const struct cat_relation *r = rel->object->relation;
+    if (r->system) {
+        *out = plan_system_scan(p, rel, terms, n_terms);
+        return 0;
+    }
+    struct search s = {.rel = rel,
+                       .n_terms = n_terms,
+                       .terms = order_terms(p, terms, n_terms),
+                       .n_order = n_order,
+                       .order = order};
+    struct key_scans by_keys;
+    read_bounds(p, &s);
+    plan_key_scans(p, &s, &by_keys);
+    struct choice choice = {.row_cost = by_keys.row_cost};
+    try_access(p, &s, phys_primary(r), &choice);
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if (OPTIMIZATION(index_scan) && !r->indexes[i].primary &&
+            is_ordered_index(p, &s, &r->indexes[i]))
+            try_access(p, &s, &r->indexes[i], &choice);
+    for (uint32_t i = 0; OPTIMIZATION(key_set_scan) && i < by_keys.n; i++)
+        offer(p, &s, by_keys.nodes[i], 0, &choice);
+    *out = try_guarded(p, &s, choice);
+    if (*out == choice.best)
+        *out = try_either(p, &choice);
+    return 0;
+}
+
+/* ---- look-up joins ---- */
+
+static bool reads_left(const struct access *a)
+{
+    bool any = false;
+    for (uint32_t k = 0; k < a->n_eq; k++)
+        any |= (expr_traits(a->eq[k]->value) & EXPR_HAS_COLUMN) != 0;
+    return any;
+}
+
+void find_lookups(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+                  const struct relset *left, struct lookup_way ways[LOOKUP_WAYS])
+{
+    const struct cat_relation *r = rel->object->relation;
+    struct search s = {.rel = rel, .n_terms = n_terms, .terms = terms};
+    memset(ways, 0, LOOKUP_WAYS * sizeof *ways);
+    read_join_bounds(p, &s, left);
+    for (uint32_t i = 0; s.n_bounds && i < r->n_indexes && !ways[LOOKUP_COVERING].unique; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        struct access a;
+        if (!is_ordered_index(p, &s, x))
+            continue;
+        init_access(p, rel, x, &a);
+        match_parts(&s, &a);
+        bool through = a.n_eq && !covers(p, rel, x->primary ? NULL : x);
+        bool full = (x->primary || x->unique) && a.n_eq >= x->n_keys;
+        struct lookup_way *way = &ways[through ? LOOKUP_THROUGH : LOOKUP_COVERING];
+        if (way->unique || (!full && a.n_eq <= way->n_keys) || (through && !reads_left(&a)))
+            continue;
+        *way = (struct lookup_way){.index = x,
+                                   .keys = arena_array(p->arena, struct expr *, a.n_eq),
+                                   .n_keys = full ? x->n_keys : a.n_eq,
+                                   .consumed = arena_array(p->arena, bool, n_terms),
+                                   .unique = full};
+        for (uint32_t k = 0; k < way->n_keys; k++) {
+            way->keys[k] = a.eq[k]->value;
+            way->consumed[a.eq[k]->term] = true;
+        }
+    }
+}

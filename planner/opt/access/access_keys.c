@@ -1,0 +1,271 @@
+/* access_keys.c: rows by sets of their keys: what inverted indexes find for terms, intersected, and
+ * what indexes of any kind find for the arms of an OR, united. */
+#include <string.h>
+
+#include "planner/bind/leakproof.h"
+#include "planner/catalog/index_kind.h"
+#include "planner/opt/access/access_int.h"
+#include "planner/plan/plan_index.h"
+#include "types/type/array.h"
+
+enum { DEPTH_MAX = 6, PARTS_MAX = 64, UNIONS_MAX = 4 };
+
+/* Statistics know whole values, not their items. Without them a search is taken to be narrow: that
+ * is what its index was made for. */
+#define SHARE_UNKNOWN 0.005
+/* Microseconds to ask one row: a stored array or document, and one that is computed first. */
+#define COST_ASK_COLUMN 0.15
+#define COST_ASK_EXPRESSION 3.0
+
+struct finder {
+    struct planner *p;
+    const struct search *s;
+    uint32_t n_indexes;
+    const struct cat_index **indexes; /* the inverted ones that serve */
+    double row_cost;
+};
+
+/* ---- one condition ---- */
+
+/* The name of the operator with the key on its left; NULL: there is none. */
+static const char *name_operator(const struct expr *term, int key_side)
+{
+    const struct oper_info *oper = oper_info(term->oper);
+    if (oper && key_side == 1)
+        oper = oper_info(oper->commutator);
+    return oper ? oper->name : NULL;
+}
+
+/* An operand without items, '{}' or '%', leaves the index nothing to say. */
+static bool finds_all(struct planner *p, const struct item_way *way, const struct psearch *s)
+{
+    const struct expr *operand = expr_bare(s->operand);
+    struct item_search *items;
+    struct err ignored;
+    if (operand->op != EXPR_CONST || operand->value.null || s->each)
+        return false;
+    struct item_condition c = {
+        .oper = s->oper, .type = s->operand->type, .operand = operand->value, .arena = p->arena};
+    return way->search(&c, &items, &ignored) != 0 || items->kind == ITEM_EVERY;
+}
+
+static bool fit_operand(struct planner *p, struct psearch *s)
+{
+    const struct item_way *way = item_way_of(index_item_class(s->index, s->key));
+    uint32_t type = s->subject->type;
+    if (!item_way_knows(way, s->oper))
+        return false;
+    if (way == &item_way_scalar && s->each)
+        return array_element_type(s->operand->type) == type;
+    if (way == &item_way_scalar && s->operand->type != type)
+        s->operand = fit_value(p, s->operand, type);
+    return s->operand && !finds_all(p, way, s);
+}
+
+/* A citext has the trigrams of its text. */
+static bool is_key(const struct psearch *s, const struct expr *e)
+{
+    const struct expr *key = expr_bare(s->subject);
+    e = expr_bare(e);
+    return expr_equal(e, key) ||
+           (e->op == EXPR_RELABEL && key->type == TYPE_CITEXT &&
+            index_item_class(s->index, s->key) && expr_equal(e->args[0], key));
+}
+
+static struct psearch *search_key(struct finder *f, struct expr *term, const struct cat_index *x,
+                                  uint32_t k)
+{
+    struct planner *p = f->p;
+    struct psearch s = {.kind = PLAN_SEARCH_ITEMS,
+                        .index = x,
+                        .key = k,
+                        .subject = index_trees(p, f->s->rel, x)->keys[k],
+                        .each = term->op == EXPR_ANY_ARRAY};
+    for (int side = 0; side < (s.each ? 1 : 2); side++) {
+        s.operand = term->args[1 - side];
+        s.oper = name_operator(term, side);
+        if (!s.oper || !is_key(&s, term->args[side]) || !is_known_before(p, s.operand) ||
+            !fit_operand(p, &s))
+            continue;
+        s.share = term_selectivity(p, term);
+        if (index_item_class(x, k) && (s.share < 0.3 || !rel_known(p, f->s->rel)->stats ||
+                                       expr_bare(s.operand)->op != EXPR_CONST))
+            s.share = s.share < SHARE_UNKNOWN ? s.share : SHARE_UNKNOWN;
+        if (index_item_class(x, k))
+            f->row_cost += x->keys[k].attnum ? COST_ASK_COLUMN : COST_ASK_EXPRESSION;
+        return arena_memdup(p->arena, &s, sizeof s);
+    }
+    return NULL;
+}
+
+static struct psearch *search_atom(struct finder *f, struct expr *term)
+{
+    bool binary = (term->op == EXPR_FUNC || term->op == EXPR_ANY_ARRAY) && term->oper &&
+                  term->n_args == 2 && !term->sub;
+    struct psearch *found = NULL;
+    for (uint32_t i = 0; binary && i < f->n_indexes; i++)
+        for (uint32_t k = 0; !found && k < f->indexes[i]->n_keys; k++)
+            found = search_key(f, term, f->indexes[i], k);
+    return found;
+}
+
+static struct psearch *join_searches(struct planner *p, enum plan_search_kind kind,
+                                     struct psearch **parts, uint32_t n)
+{
+    if (n <= 1)
+        return n ? parts[0] : NULL;
+    struct psearch *s = arena_new(p->arena, struct psearch);
+    *s = (struct psearch){.kind = (uint8_t)kind, .n_parts = n, .parts = parts};
+    s->share = kind == PLAN_SEARCH_AND ? 1 : 0;
+    for (uint32_t i = 0; i < n; i++)
+        s->share =
+            kind == PLAN_SEARCH_AND ? s->share * parts[i]->share : s->share + parts[i]->share;
+    return s;
+}
+
+/* *whole is cleared if the search stands for only a part of the term. */
+static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t depth, bool *whole)
+{
+    if (f->n_indexes == 0 || (term->op != EXPR_AND && term->op != EXPR_OR))
+        return search_atom(f, term);
+    if (depth == DEPTH_MAX || term->n_args > PARTS_MAX)
+        return NULL;
+    struct psearch **parts = arena_array(f->p->arena, struct psearch *, term->n_args);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < term->n_args; i++) {
+        parts[n] = search_term(f, term->args[i], depth + 1, whole);
+        if (!parts[n] && term->op == EXPR_OR)
+            return NULL;
+        *whole &= parts[n] != NULL;
+        n += parts[n] != NULL;
+    }
+    return join_searches(f->p, term->op == EXPR_AND ? PLAN_SEARCH_AND : PLAN_SEARCH_OR, parts, n);
+}
+
+/* ---- nodes ---- */
+
+/* `rechecked` marks the terms that `search` stands for. The scan evaluates them again on the rows
+ * that the index finds, ahead of all other terms. */
+static struct pnode *make_key_scan(struct finder *f, struct psearch *search, struct pnode *child,
+                                   const bool *rechecked)
+{
+    struct planner *p = f->p;
+    const struct search *s = f->s;
+    struct pnode *n = node_new(p, PLAN_OP_KEY_SCAN, child, NULL);
+    struct expr **rest = arena_array(p->arena, struct expr *, s->n_terms);
+    uint32_t n_rest = 0;
+    n->rel = s->rel;
+    n->schema = s->rel->object->relation->schema;
+    n->search = search;
+    n->n_order = 0;
+    n->terms = arena_array(p->arena, struct expr *, s->n_terms);
+    choose_table_columns(p, n, s->rel);
+    for (uint32_t t = 0; t < s->n_terms; t++) {
+        if (rechecked && rechecked[t] && (!n_rest || term_may_run_early(p->b, s->terms[t])))
+            n->terms[n->n_terms++] = s->terms[t];
+        else
+            rest[n_rest++] = s->terms[t];
+    }
+    double all = rel_known(p, s->rel)->rows,
+           rows = all * terms_selectivity(p, s->terms, s->n_terms);
+    n->scanned = (search ? all * search->share : 0) + (child ? child->rows : 0);
+    n->rows = n->scanned = n->scanned < 1 ? 1 : n->scanned;
+    node_price(p, n);
+    struct pnode *out = node_filter(p, n, rest, n_rest);
+    out->rows = rows < 1 ? 1 : rows < n->scanned ? rows : n->scanned;
+    return out;
+}
+
+static struct pnode *plan_intersection(struct finder *f, bool *searched)
+{
+    const struct search *s = f->s;
+    struct psearch **parts = arena_array(f->p->arena, struct psearch *, s->n_terms);
+    bool *whole = arena_array(f->p->arena, bool, s->n_terms);
+    uint32_t n = 0;
+    for (uint32_t t = 0; t < s->n_terms && n < PARTS_MAX; t++) {
+        whole[t] = true;
+        parts[n] = search_term(f, s->terms[t], 0, &whole[t]);
+        searched[t] = parts[n] != NULL;
+        whole[t] &= searched[t];
+        n += searched[t];
+    }
+    return n ? make_key_scan(f, join_searches(f->p, PLAN_SEARCH_AND, parts, n), NULL, whole) : NULL;
+}
+
+/* The keys for one arm of the OR that is term `at`; the other terms may narrow its spans. */
+static struct pnode *plan_arm(struct finder *f, struct expr *arm, uint32_t at)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0;
+    split_terms(f->p->arena, arm, &terms, &n, &cap);
+    uint32_t n_own = n;
+    for (uint32_t t = 0; t < f->s->n_terms; t++)
+        if (t != at)
+            split_terms(f->p->arena, f->s->terms[t], &terms, &n, &cap);
+    return plan_row_keys(f->p, f->s->rel, terms, n, n_own);
+}
+
+static struct pnode *plan_union(struct finder *f, uint32_t at)
+{
+    const struct expr *term = f->s->terms[at];
+    struct psearch **parts = arena_array(f->p->arena, struct psearch *, term->n_args);
+    struct pnode *child = NULL;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < term->n_args; i++) {
+        bool whole = true;
+        if ((parts[n] = search_term(f, term->args[i], 1, &whole))) {
+            n++;
+            continue;
+        }
+        struct pnode *keys = plan_arm(f, term->args[i], at);
+        if (!keys)
+            return NULL;
+        if (child) {
+            keys = node_new(f->p, PLAN_OP_APPEND, child, keys);
+            keys->rows += keys->child[1]->rows;
+            node_price(f->p, keys);
+        }
+        child = keys;
+    }
+    return make_key_scan(f, join_searches(f->p, PLAN_SEARCH_OR, parts, n), child, NULL);
+}
+
+static void find_indexes(struct finder *f)
+{
+    const struct search *s = f->s;
+    const struct cat_relation *r = s->rel->object->relation;
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *x = &r->indexes[i];
+        if (x->form != INDEX_INVERTED || !index_serves(f->p, s->rel, x, s->terms, s->n_terms) ||
+            !index_trees(f->p, s->rel, x))
+            continue;
+        if (!f->indexes)
+            f->indexes = arena_array(f->p->arena, const struct cat_index *, r->n_indexes);
+        f->indexes[f->n_indexes++] = x;
+    }
+}
+
+void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out)
+{
+    struct finder f = {.p = p, .s = s};
+    bool any_or = false;
+    *out = (struct key_scans){0};
+    for (uint32_t t = 0; t < s->n_terms; t++)
+        any_or |= s->terms[t]->op == EXPR_OR;
+    if (s->n_terms)
+        find_indexes(&f);
+    if (!f.n_indexes && (!any_or || !s->rel->object->relation->n_indexes))
+        return;
+    bool *searched = arena_array(p->arena, bool, s->n_terms);
+    out->nodes = arena_array(p->arena, struct pnode *, UNIONS_MAX + 1);
+    if (f.n_indexes && (out->nodes[0] = plan_intersection(&f, searched)))
+        out->n++;
+    for (uint32_t t = 0, tried = 0; t < s->n_terms && tried < UNIONS_MAX; t++) {
+        if (searched[t] || s->terms[t]->op != EXPR_OR || s->terms[t]->n_args > PARTS_MAX)
+            continue;
+        tried++;
+        out->nodes[out->n] = plan_union(&f, t);
+        out->n += out->nodes[out->n] != NULL;
+    }
+    out->row_cost = f.row_cost;
+}

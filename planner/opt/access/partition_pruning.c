@@ -1,0 +1,513 @@
+#include "planner/opt/access/partition_pruning.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/runtime/compute.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/inherit.h"
+#include "planner/catalog/deparse/partition_index.h"
+#include "planner/opt/access/access_int.h"
+#include "types/expr/imply.h"
+#include "types/func/partition_hash.h"
+#include "types/type/collator.h"
+
+/* part `op` one of the values */
+struct key_test {
+    uint32_t part;
+    enum opclass_strategy op;
+    uint32_t n_values;
+    struct expr *const *values;
+};
+
+/* One partitioned table on the way down. */
+struct level {
+    struct planner *p;
+    const struct rel *rel;
+    const struct cat_object *table;
+    struct expr *key[PARTITION_KEYS_MAX];
+    struct key_test *tests;
+    uint32_t n_tests, n_parts;
+    bool waits_for_values; /* a parameter whose value is not known yet bounds the key */
+    /* The partitions that the tests may leave, in OID order. */
+    const struct cat_object **candidates;
+    uint32_t n_candidates, cap_candidates;
+};
+
+/* ---- conditions, with constants worked off ---- */
+
+static bool is_truth(const struct expr *e, bool truth)
+{
+    return e->op == EXPR_CONST && (!e->value.null && e->value.u.b) == truth;
+}
+
+static struct expr *always(const struct level *l, bool truth)
+{
+    return expr_const_bool(l->p->arena, truth);
+}
+
+static struct expr *both(const struct level *l, struct expr *a, struct expr *b)
+{
+    struct expr *terms[2] = {a, b};
+    return is_truth(a, true) || is_truth(b, false)   ? b
+           : is_truth(b, true) || is_truth(a, false) ? a
+                                                     : expr_and(l->p->arena, terms, 2);
+}
+
+struct choices {
+    struct expr **terms;
+    uint32_t n, cap;
+    bool certain;
+};
+
+static void add_choice(const struct level *l, struct choices *c, struct expr *e)
+{
+    c->certain |= is_truth(e, true);
+    if (e->op == EXPR_CONST)
+        return;
+    c->terms = bind_grow(l->p->b, c->terms, c->n, &c->cap, sizeof(struct expr *));
+    c->terms[c->n++] = e;
+}
+
+static struct expr *any_choice(const struct level *l, const struct choices *c)
+{
+    return c->certain ? always(l, true) : expr_or(l->p->arena, c->terms, c->n);
+}
+
+/* ---- what terms say of the key ---- */
+
+static struct expr *put_parameter(struct expr *e, void *planner, struct err *err)
+{
+    const struct planner *p = planner;
+    const struct planner_pruning *pruning = p->opt->pruning;
+    return e->op == EXPR_PARAM && e->index < pruning->n_values
+               ? expr_const(p->arena, e->type, e->typmod, &pruning->values[e->index])
+               : e;
+}
+
+/* The expression for this execution's parameter values, if the plan is made for one execution. */
+static struct expr *apply_parameters(struct level *l, uint32_t part, struct expr *e)
+{
+    struct planner *p = l->p;
+    struct expr *known;
+    struct err ignored;
+    if (!p->opt->pruning || !(expr_traits(e) & EXPR_HAS_PARAM) || !is_for_all(e))
+        return e;
+    if (!p->opt->pruning->values) {
+        l->waits_for_values |=
+            part == 0 || partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+        return e;
+    }
+    return expr_rewrite(p->arena, e, put_parameter, p, &known, &ignored) ||
+                   expr_fold(p->arena, known, p->opt->env, false, &known, &ignored)
+               ? e
+               : known;
+}
+
+static void add_test(struct level *l, const struct expr *side, enum opclass_strategy op,
+                     struct expr *const *values, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (!is_for_all(values[i]))
+            return;
+    for (uint32_t part = 0; op != STRATEGY_NONE && part < l->n_parts; part++) {
+        /* Bounds are compared here by their bytes. */
+        if (expr_equal(expr_bare(side), expr_bare(l->key[part])) &&
+            !collation_is_icu(l->key[part]->collation)) {
+            struct expr **known = arena_array(l->p->arena, struct expr *, n + 1);
+            for (uint32_t i = 0; i < n; i++)
+                known[i] = apply_parameters(l, part, values[i]);
+            l->tests[l->n_tests++] = (struct key_test){part, op, n, known};
+            return;
+        }
+    }
+}
+
+static void read_term(struct level *l, const struct expr *e)
+{
+    if (e->op == EXPR_IN && !e->sub)
+        add_test(l, e->args[0], STRATEGY_EQ, e->args + 1, e->n_args - 1);
+    if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2)
+        return;
+    uint32_t before = l->n_tests;
+    add_test(l, e->args[0], oper_strategy(e->oper), e->args + 1, 1);
+    if (l->n_tests == before)
+        add_test(l, e->args[1], flip_strategy(oper_strategy(e->oper)), e->args, 1);
+}
+
+struct row_values {
+    uint32_t rel;
+    struct expr *const *row;
+};
+
+static struct expr *put_row(struct expr *e, void *arg, struct err *err)
+{
+    const struct row_values *r = arg;
+    return e->op == EXPR_COLUMN && e->rel == r->rel ? r->row[e->index] : e;
+}
+
+/* A null is within some bounds though it equals nothing: only what is known to be none counts. */
+static int read_row(struct level *l, struct expr *const *row, struct err *err)
+{
+    struct arena *arena = l->p->arena;
+    struct row_values r = {l->rel->number, row};
+    for (uint32_t part = 0; part < l->n_parts; part++) {
+        struct expr **value = arena_new(arena, struct expr *);
+        if (expr_rewrite(arena, l->key[part], put_row, &r, value, err) ||
+            expr_fold(arena, *value, l->p->opt->env, false, value, err))
+            return err->code;
+        *value = apply_parameters(l, part, *value);
+        if ((*value)->op == EXPR_CONST && !(*value)->value.null)
+            add_test(l, l->key[part], STRATEGY_EQ, value, 1);
+    }
+    return 0;
+}
+
+/* ---- a bound against a value ---- */
+
+static bool fulfils(int order, enum opclass_strategy op)
+{
+    return op == STRATEGY_LT   ? order < 0
+           : op == STRATEGY_LE ? order <= 0
+           : op == STRATEGY_EQ ? order == 0
+           : op == STRATEGY_GE ? order >= 0
+                               : order > 0;
+}
+
+/* `stored` op value, for the key's first part. NULL: it cannot be said. */
+static struct expr *compare(const struct level *l, const char *stored, enum opclass_strategy op,
+                            struct expr *value)
+{
+    static const char *const names[] = {NULL, "<", "<=", "=", ">=", ">"};
+    struct planner *p = l->p;
+    uint32_t type = l->key[0]->type;
+    struct datum d;
+    struct expr *e;
+    struct err ignored;
+    if (*stored == PARTITION_NULL)
+        return always(l, false);
+    if (*stored == PARTITION_MIN || *stored == PARTITION_MAX)
+        return always(l, fulfils(*stored == PARTITION_MIN ? -1 : 1, op));
+    if (type_in(p->opt->env, type, -1, stored + 1, strlen(stored + 1), p->arena, &d, &ignored))
+        return NULL;
+    if (value->op == EXPR_CONST && value->type == type)
+        return always(l, !value->value.null && fulfils(type_compare(type, &d, &value->value), op));
+    if (resolve_oper_name(p->b, names[op], expr_const(p->arena, type, -1, &d), value, NULL, &e,
+                          &ignored) ||
+        expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
+        return NULL;
+    return e;
+}
+
+/* Is there a value within the bound that is `op` to this one? *exact: no more than that is said. */
+static struct expr *may_hold(const struct level *l, const struct cat_texts *bound,
+                             enum opclass_strategy op, struct expr *value, bool *exact)
+{
+    struct choices any = {0};
+    for (uint32_t i = 0; partition_kind(bound) == PARTITION_LIST && i < partition_count(bound);
+         i++) {
+        struct expr *e = compare(l, partition_item(bound, i), op, value);
+        *exact &= e != NULL;
+        add_choice(l, &any, e ? e : always(l, true));
+    }
+    if (partition_kind(bound) == PARTITION_LIST)
+        return any_choice(l, &any);
+    /* With more parts a row's first may equal the upper bound's. */
+    enum opclass_strategy above = l->n_parts > 1 && op != STRATEGY_GT ? STRATEGY_GE : STRATEGY_GT;
+    struct expr *low = op > STRATEGY_EQ ? always(l, true)
+                                        : compare(l, partition_item(bound, 0),
+                                                  op == STRATEGY_LT ? op : STRATEGY_LE, value);
+    struct expr *high = op < STRATEGY_EQ
+                            ? always(l, true)
+                            : compare(l, partition_item(bound, l->n_parts), above, value);
+    *exact &= low && high && l->n_parts == 1;
+    return both(l, low ? low : always(l, true), high ? high : always(l, true));
+}
+
+/* The default partition has a value that no other has. */
+static struct expr *may_be_left(const struct level *l, struct expr *value)
+{
+    struct choices taken = {0};
+    bool exact = true;
+    for (uint32_t i = 0; i < l->n_candidates && !taken.certain; i++) {
+        const struct cat_texts *bound = &l->candidates[i]->relation->partition_bound;
+        if (partition_kind(bound) != PARTITION_DEFAULT)
+            add_choice(l, &taken, may_hold(l, bound, STRATEGY_EQ, value, &exact));
+    }
+    if (!exact || taken.certain || !taken.n)
+        return always(l, !exact || !taken.certain);
+    return expr_not(l->p->arena, any_choice(l, &taken));
+}
+
+static struct expr *may_be_ordered_so(const struct level *l, const struct cat_texts *bound)
+{
+    struct expr *all = always(l, true);
+    for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
+        bool is_default = partition_kind(bound) == PARTITION_DEFAULT, exact = true;
+        struct choices any = {0};
+        if (t->part || (is_default && t->op != STRATEGY_EQ))
+            continue;
+        for (uint32_t i = 0; i < t->n_values && !any.certain && !compute_over(10); i++)
+            add_choice(l, &any,
+                       is_default ? may_be_left(l, t->values[i])
+                                  : may_hold(l, bound, t->op, t->values[i], &exact));
+        all = both(l, all, any_choice(l, &any));
+    }
+    return all;
+}
+
+static bool is_integer(uint32_t type)
+{
+    return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
+}
+
+/* The one value that a part has, if it hashes as the part's would; else NULL. */
+static struct expr *find_hashed(const struct level *l, uint32_t part)
+{
+    uint32_t type = l->key[part]->type;
+    for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
+        if (t->part != part || t->op != STRATEGY_EQ || t->n_values != 1)
+            continue;
+        uint32_t other = t->values[0]->type;
+        if (other == type || (is_integer(other) && is_integer(type)) ||
+            (other == TYPE_TEXT && type == TYPE_VARCHAR))
+            return t->values[0];
+    }
+    return NULL;
+}
+
+static int may_hash_so(const struct level *l, const struct cat_object *partition, struct expr **out,
+                       struct err *err)
+{
+    struct expr *values[PARTITION_KEYS_MAX], *call;
+    *out = always(l, true);
+    for (uint32_t part = 0; part < l->n_parts; part++)
+        if (!(values[part] = find_hashed(l, part)))
+            return 0;
+    int rc = bind_partition_condition(l->p->b, l->rel, partition, &call, err);
+    if (rc || bug_if(call->op != EXPR_FUNC || call->n_args < l->n_parts, err))
+        return err->code;
+    memcpy(call->args + call->n_args - l->n_parts, values, l->n_parts * sizeof(struct expr *));
+    return expr_fold(l->p->arena, call, l->p->opt->env, false, out, err);
+}
+
+/* ---- the partitions whose bounds are checked ---- */
+
+static void add_candidate(struct level *l, uint32_t oid)
+{
+    const struct cat_object *partition = oid ? catalog_view_object(l->p->b->view, oid) : NULL;
+    /* The transaction may have dropped or detached it. */
+    if (!is_partition(partition) || partition->parent_oid != l->table->oid)
+        return;
+    l->candidates = bind_grow(l->p->b, l->candidates, l->n_candidates, &l->cap_candidates,
+                              sizeof(const struct cat_object *));
+    l->candidates[l->n_candidates++] = partition;
+}
+
+/* The value as a constant of the type of the key's first part. NULL: it is not known as one. */
+static const struct datum *find_key_value(const struct level *l, struct expr *value)
+{
+    struct expr subject = {.type = l->key[0]->type, .typmod = -1};
+    struct err ignored;
+    value = value->op == EXPR_CONST ? fit_exactly(l->p, value, &subject, false) : NULL;
+    if (!value || expr_fold(l->p->arena, value, l->p->opt->env, false, &value, &ignored))
+        return NULL;
+    return value->op == EXPR_CONST ? &value->value : NULL;
+}
+
+struct entry_range {
+    uint32_t from, to;
+};
+
+/* Narrows the range to the entries that may have a key for which `key op value` is true.
+ * A value that is not known (NULL) leaves it as it is. */
+static struct entry_range narrow_range(const struct partition_index *index, struct entry_range r,
+                                       enum opclass_strategy op, const struct datum *value)
+{
+    if (!value)
+        return r;
+    if (value->null)
+        return (struct entry_range){0};
+    uint32_t from = op >= STRATEGY_EQ ? partition_index_from(index, value) : r.from;
+    uint32_t to = op <= STRATEGY_EQ ? partition_index_to(index, value) : r.to;
+    return (struct entry_range){from > r.from ? from : r.from, to < r.to ? to : r.to};
+}
+
+static bool has_key_values(const struct level *l, const struct key_test *t)
+{
+    for (uint32_t i = 0; i < t->n_values; i++)
+        if (!find_key_value(l, t->values[i]))
+            return false;
+    return true;
+}
+
+/* Returns false if no test narrows the search. */
+static bool search_bounds(struct level *l, const struct partition_index *index)
+{
+    struct entry_range all = {0, index->n_entries};
+    const struct key_test *leading = NULL; /* an IN list if there is one */
+    for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
+        if (t->part || !has_key_values(l, t))
+            continue;
+        if (t->n_values == 1)
+            all = narrow_range(index, all, t->op, find_key_value(l, t->values[0]));
+        leading = !leading || t->n_values > 1 ? t : leading;
+    }
+    for (uint32_t i = 0; leading && i < leading->n_values; i++) {
+        struct entry_range r =
+            narrow_range(index, all, leading->op, find_key_value(l, leading->values[i]));
+        for (; r.from < r.to; r.from++)
+            add_candidate(l, index->entries[r.from].oid);
+    }
+    if (leading)
+        add_candidate(l, index->default_oid);
+    return leading != NULL;
+}
+
+/* Returns false unless every part of the key equals a constant. */
+static bool search_hash(struct level *l, const struct partition_index *index)
+{
+    uint64_t hash = 0;
+    for (uint32_t part = 0; part < l->n_parts; part++) {
+        const struct expr *value = find_hashed(l, part);
+        if (!value || value->op != EXPR_CONST || !partition_hash_knows(value->type))
+            return false;
+        hash = partition_hash_add(hash, value->type, &value->value);
+    }
+    add_candidate(l, partition_index_find_hash(index, hash));
+    return true;
+}
+
+static int compare_oids(const void *a, const void *b)
+{
+    uint32_t first = (*(const struct cat_object *const *)a)->oid;
+    uint32_t second = (*(const struct cat_object *const *)b)->oid;
+    return (first > second) - (first < second);
+}
+
+static void sort_candidates(struct level *l)
+{
+    uint32_t n = l->n_candidates, kept = 0;
+    if (n > 1)
+        qsort((void *)l->candidates, n, sizeof(const struct cat_object *), compare_oids);
+    for (uint32_t i = 0; i < n; i++)
+        if (!kept || l->candidates[kept - 1] != l->candidates[i])
+            l->candidates[kept++] = l->candidates[i];
+    l->n_candidates = kept;
+}
+
+/* Returns whether the table has many partitions. */
+static bool find_candidates(struct level *l)
+{
+    const struct catalog_view *view = l->p->b->view;
+    struct planner_pruning *pruning = l->p->opt->pruning;
+    const struct partition_index *index =
+        partition_index_of(view, l->p->opt->env, l->table, l->key[0]->type);
+    bool is_hash = partition_kind(&l->table->relation->partition_key) == PARTITION_HASH;
+    if (index && pruning)
+        pruning->n_partitions += index->n_partitions;
+    if (index && pruning && l->waits_for_values) {
+        pruning->needs_values = true;
+    } else if (index && (is_hash ? search_hash(l, index) : search_bounds(l, index))) {
+        sort_candidates(l);
+    } else {
+        const struct cat_object *partition;
+        for (uint64_t at = 0; (partition = partition_next(view, l->table, &at)); compute_tick(5))
+            add_candidate(l, partition->oid);
+    }
+    return index != NULL;
+}
+
+/* ---- down the tree ---- */
+
+static int add_below(struct planner *p, const struct rel *rel, const struct prune_input *input,
+                     const struct partition_node *above, struct partition_node **last,
+                     struct err *err)
+{
+    struct level l = {.p = p, .rel = rel, .table = above->table};
+    l.n_parts = partition_count(&l.table->relation->partition_key);
+    l.tests = arena_array(p->arena, struct key_test, input->n_terms + l.n_parts);
+    int rc = bind_partition_key(p->b, rel, l.table, l.key, err);
+    for (uint32_t i = 0; !rc && i < input->n_terms; i++)
+        read_term(&l, input->terms[i]);
+    if (!rc && input->row)
+        rc = read_row(&l, input->row, err);
+    bool has_many = !rc && find_candidates(&l);
+    for (uint32_t i = 0; !rc && i < l.n_candidates; i++) {
+        const struct cat_object *partition = l.candidates[i];
+        const struct cat_texts *bound = &partition->relation->partition_bound;
+        struct expr *when;
+        if (partition_kind(bound) == PARTITION_HASH)
+            rc = may_hash_so(&l, partition, &when, err);
+        else
+            when = may_be_ordered_so(&l, bound);
+        if (rc || (rc = compute_check(20, err)) || is_truth(when, false))
+            continue;
+        when = above->when ? both(&l, above->when, when) : when;
+        struct partition_node *node = (*last)->next = arena_new(p->arena, struct partition_node);
+        *node =
+            (struct partition_node){.table = partition, .when = is_truth(when, true) ? NULL : when};
+        *last = node;
+        bind_depend(p->b, partition->oid);
+        if (has_many && p->opt->pruning)
+            p->opt->pruning->n_kept++;
+        if (is_partitioned(partition))
+            rc = add_below(p, rel, input, node, last, err);
+    }
+    return rc;
+}
+
+/* Temporary tables of other sessions are theirs alone. */
+static void add_heirs(struct planner *p, struct partition_node *last)
+{
+    const struct cat_object **family;
+    uint32_t n = inherit_family(p->b->view, last->table, p->arena, &family);
+    for (uint32_t i = 1; i < n; i++) {
+        if (temp_is_others(p->b->view, family[i]->namespace_oid))
+            continue;
+        last = last->next = arena_new(p->arena, struct partition_node);
+        last->table = family[i];
+        bind_depend(p->b, family[i]->oid);
+    }
+}
+
+int prune_partitions(struct planner *p, const struct rel *rel, const struct prune_input *input,
+                     struct partition_node **out, struct err *err)
+{
+    struct partition_node *last = *out = arena_new(p->arena, struct partition_node);
+    last->table = rel->object;
+    if (is_partitioned(rel->object))
+        return add_below(p, rel, input, *out, &last, err);
+    if (!input->row)
+        add_heirs(p, last);
+    return 0;
+}
+
+int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
+                 struct expr **out, struct err *err)
+{
+    const struct cat_object *table = (*node)->table;
+    struct datum oid = {.kind = PHYS_INT64, .dec_scale = -1, .u.i64 = table->oid};
+    struct expr *otherwise = expr_const(p->arena, TYPE_OID, -1, &oid), **args = NULL;
+    uint32_t n = 0, capacity = 0;
+    for (*node = (*node)->next; *node && (*node)->table->parent_oid == table->oid;) {
+        const struct cat_object *partition = (*node)->table;
+        struct expr *pair[2];
+        if (prune_choice(p, rel, node, &pair[1], err))
+            return err->code;
+        if (partition_kind(&partition->relation->partition_bound) == PARTITION_DEFAULT) {
+            otherwise = pair[1];
+            continue;
+        }
+        if (bind_partition_condition(p->b, rel, partition, &pair[0], err))
+            return err->code;
+        for (int i = 0; i < 2; i++) {
+            args = bind_grow(p->b, args, n, &capacity, sizeof(struct expr *));
+            args[n++] = pair[i];
+        }
+    }
+    *out = n ? expr_new(p->arena, EXPR_CASE, TYPE_OID, -1, n + 1) : otherwise;
+    for (uint32_t i = 0; n && i <= n; i++)
+        (*out)->args[i] = i < n ? args[i] : otherwise;
+    return 0;
+}

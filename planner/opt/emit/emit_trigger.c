@@ -1,0 +1,98 @@
+#include "planner/opt/emit/emit_trigger.h"
+
+#include <string.h>
+
+#include "planner/bind/bind_routine.h"
+
+/* A generated column may follow any other. */
+static bool sets_any(const struct cat_relation *r, const struct cat_trigger *t,
+                     struct expr *const *set)
+{
+    bool any = !t->n_columns;
+    for (uint32_t i = 0; i < t->n_columns && !any; i++) {
+        int32_t at = row_position(r, t->columns[i]);
+        any = at >= 0 && (set[at] || cat_column_at(r, t->columns[i])->generated_expr);
+    }
+    return any;
+}
+
+/* A node whose outs are a table's full row. */
+static struct pnode *row_node(struct planner *p, const struct rel *rel)
+{
+    const struct cat_relation *r = rel->object->relation;
+    struct pnode *n = arena_new(p->arena, struct pnode);
+    n->n_outs = row_width(r) + r->hidden_rowid;
+    n->outs = arena_array(p->arena, struct expr *, n->n_outs + 1);
+    for (uint32_t i = 0; i < n->n_outs; i++)
+        n->outs[i] =
+            expr_column(p->arena, rel->number, i, rel->columns[i].type, rel->columns[i].typmod);
+    return n;
+}
+
+static int emit_when(struct planner *p, const struct cat_object *table, const char *bound,
+                     plan_off *out, struct err *err)
+{
+    struct rel *rows[2];
+    struct expr *e;
+    int rc = bind_stored_when(p->b, table, bound, rows, &e, err);
+    return rc ? rc
+              : emit_program(p, row_node(p, rows[0]), row_node(p, rows[1]), &e, 1, false, out, err);
+}
+
+static enum plan_trigger_rank rank_name(const char *name)
+{
+    if (strcmp(name, "RI_ConstraintTrigger_a_") <= 0)
+        return PLAN_TRIGGER_FIRST;
+    return strcmp(name, "RI_ConstraintTrigger_c_") <= 0 ? PLAN_TRIGGER_BETWEEN : PLAN_TRIGGER_LAST;
+}
+
+int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
+                  struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
+                  struct err *err)
+{
+    const struct cat_object **all;
+    uint32_t n_all = cat_triggers_of(p->opt->view, table->oid, p->arena, &all), n = 0;
+    uint32_t *items = arena_array(p->arena, uint32_t, n_all + 1);
+    for (uint32_t i = 0; i < n_all; i++) {
+        const struct cat_trigger *t = all[i]->trigger;
+        uint32_t events = command == PLAN_INSERT   ? TRIGGER_INSERT
+                          : command == PLAN_DELETE ? TRIGGER_DELETE
+                                                   : 0;
+        if (command != PLAN_DELETE && set && sets_any(table->relation, t, set))
+            events |= TRIGGER_UPDATE;
+        struct plan_trigger trigger = {.oid = all[i]->oid,
+                                       .type = t->type & (events | TRIGGER_ROW | TRIGGER_BEFORE),
+                                       .enabled = t->enabled,
+                                       .rank = (uint8_t)rank_name(all[i]->name),
+                                       .has_tables = t->old_table || t->new_table};
+        if (!(t->type & events) || t->enabled == 'D' ||
+            choice == (t->type & TRIGGER_ROW ? FIRE_STATEMENT : FIRE_ROWS))
+            continue;
+        if (t->type & TRIGGER_INSTEAD) /* it is shown each row, and may change or drop it */
+            trigger.type |= TRIGGER_BEFORE;
+        if (t->when && emit_when(p, table, t->when, &trigger.when, err))
+            return err->code;
+        items[n++] = plan_put(&p->pb, &trigger, sizeof trigger);
+    }
+    if (n)
+        *out = plan_put_list(&p->pb, items, n);
+    return 0;
+}
+
+struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,
+                                     struct expr *const *set)
+{
+    enum { CHANGES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
+    const struct cat_object **all;
+    uint32_t n = set ? cat_triggers_of(p->opt->view, table->oid, p->arena, &all) : 0;
+    while (n && ((all[n - 1]->trigger->type & CHANGES) != CHANGES ||
+                 all[n - 1]->trigger->enabled == 'D'))
+        n--;
+    if (!n)
+        return set;
+    uint32_t width = row_width(table->relation);
+    struct expr **every = arena_array(p->arena, struct expr *, width + 1);
+    for (uint32_t i = 0; i < width; i++)
+        every[i] = set[i] ? set[i] : expr_const_bool(p->arena, true);
+    return every;
+}

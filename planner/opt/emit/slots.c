@@ -1,0 +1,263 @@
+/* slots.c: an expression over relations to one over the columns of an operator's input. */
+#include <math.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "planner/opt/emit/subquery_batch.h"
+#include "planner/opt/hashed_exists.h"
+#include "planner/opt/subquery_minmax.h"
+#include "types/expr/expr.h"
+
+enum { SLOT_REL = 0xfffffff0 };
+
+struct map_args {
+    struct planner *p;
+    const struct pnode *left, *right;
+    struct expr *e;
+    struct expr **out;
+    struct err *err;
+};
+
+static int32_t find_slot(const struct pnode *left, const struct pnode *right, const struct expr *e)
+{
+    int32_t at = left ? node_find(left, e) : -1;
+    if (at < 0 && right) {
+        at = node_find(right, e);
+        if (at >= 0 && left)
+            at += (int32_t)left->n_outs;
+    }
+    return at;
+}
+
+/* The test of an IN in its caller's terms. */
+static struct expr *in_caller(struct planner *p, struct expr *e, const struct query_param *param)
+{
+    if (e->op == EXPR_OUTER)
+        return e->index == param->slot ? param->from : NULL;
+    if (e->n_args != 1 || e->op == EXPR_SUBQUERY)
+        return NULL;
+    struct expr *copy = expr_clone(p->arena, e);
+    copy->args[0] = in_caller(p, e->args[0], param);
+    return copy->args[0] ? copy : NULL;
+}
+
+/* Both sides of `parameter = value` in one type, the first in the caller's terms. */
+static bool split_match(struct planner *p, struct expr *match, const struct query_param *param,
+                        struct expr **test, struct expr **value)
+{
+    if (match->op != EXPR_FUNC || !match->oper || match->n_args != 2 ||
+        oper_strategy(match->oper) != STRATEGY_EQ)
+        return false;
+    struct expr *pair[2] = {in_caller(p, match->args[0], param), match->args[1]};
+    uint32_t type = pair[1]->type;
+    struct err ignored;
+    if (!pair[0])
+        return false;
+    *test = pair[0];
+    *value = pair[1];
+    return pair[0]->type == type ||
+           (coerce_common(p->b, pair, 2, "=", &type, &ignored) == 0 &&
+            coerce_to(p->b, pair[0], type, -1, COERCE_IMPLICIT, test, &ignored) == 0 &&
+            coerce_to(p->b, pair[1], type, -1, COERCE_IMPLICIT, value, &ignored) == 0);
+}
+
+/* x IN (subquery) whose subquery reads nothing of x's row: its values make a set, which is asked
+ * for each x, a value or a row of n. NULL: it stays a comparison of x with every row. */
+static struct sub_link *make_set(struct planner *p, const struct sub_link *link, uint32_t n,
+                                 struct expr ***tests)
+{
+    const struct query *q = link->query;
+    struct expr *match = q->n_targets == 1 ? q->targets[0].expr : NULL;
+    if (link->kind != PLAN_SUB_ANY || !link->is_in || q->n_params != n || q->n_arms || !match ||
+        n != (match->op == EXPR_AND ? match->n_args : 1) || q->reads_varying)
+        return NULL;
+    struct sub_link *set = arena_memdup(p->arena, link, sizeof *link);
+    set->kind = PLAN_SUB_IN;
+    set->query = arena_memdup(p->arena, q, sizeof *q);
+    set->query->n_targets = n;
+    set->query->targets = arena_array(p->arena, struct target, n);
+    *tests = arena_array(p->arena, struct expr *, n);
+    for (uint32_t i = 0; i < n; i++) {
+        set->query->targets[i] = q->targets[0];
+        if (!split_match(p, n > 1 ? match->args[i] : match, &q->params[i], &(*tests)[i],
+                         &set->query->targets[i].expr))
+            return NULL;
+    }
+    return query_traits(p->b, set->query) & (EXPR_HAS_OUTER | EXPR_HAS_VOLATILE) ? NULL : set;
+}
+
+int emit_subplan(struct planner *p, const struct query *q, struct pnode *root,
+                 struct plan_subplan *sub, uint32_t *index, struct err *err)
+{
+    uint32_t pipeline = p->pipeline;
+    bool fragment = p->in_fragment;
+    p->pipeline = p->n_pipelines++;
+    p->in_fragment |= sub->kind == PLAN_SUB_MANY; /* nothing of it travels */
+    int rc = emit_node(p, narrow_plan(p, root), &sub->root, err);
+    p->pipeline = pipeline;
+    p->in_fragment = fragment;
+    if (rc)
+        return rc;
+    uint32_t *slots = arena_array(p->arena, uint32_t, q->n_params + 1);
+    for (uint32_t i = 0; i < q->n_params; i++)
+        slots[i] = q->params[i].slot;
+    sub->outer = plan_put_list(&p->pb, slots, q->n_params);
+    p->subplans =
+        bind_grow(p->b, p->subplans, p->n_subplans, &p->cap_subplans, sizeof *p->subplans);
+    *index = p->n_subplans;
+    p->subplans[p->n_subplans++] = plan_put(&p->pb, sub, sizeof *sub);
+    return 0;
+}
+
+static int add_subplan(struct planner *p, const struct sub_link *link, double asked,
+                       uint32_t *index, struct err *err)
+{
+    struct query *q = link->query;
+    struct pnode *root;
+    struct plan_subplan sub = {.kind = link->kind,
+                               .memoise = !(query_traits(p->b, q) & EXPR_HAS_VOLATILE) &&
+                                          !q->reads_varying};
+    int rc = plan_query(p, q, false, &root, err);
+    if (!rc && (link->kind == PLAN_SUB_SCALAR || link->kind == PLAN_SUB_EXISTS))
+        rc = emit_many(p, q, link->kind == PLAN_SUB_EXISTS, asked, &sub.many, NULL, err);
+    return rc ? rc : emit_subplan(p, q, root, &sub, index, err);
+}
+
+static double count_asking(const struct map_args *a)
+{
+    const struct pnode *n = a->left;
+    return !n ? 1 : n->n_terms || a->right ? fmax(n->rows, n->scanned) : n->rows;
+}
+
+/* a->e with other arguments. */
+static int map_args_of(struct map_args *a, struct expr **args, uint32_t n, struct expr **out)
+{
+    int rc = 0;
+    struct expr *copy = *out = expr_clone(a->p->arena, a->e);
+    copy->n_args = n;
+    for (uint32_t i = 0; !rc && i < n; i++)
+        rc = map_expr(a->p, a->left, a->right, args[i], &copy->args[i], a->err);
+    return rc;
+}
+
+static int map_subplan(struct map_args *a, const struct sub_link *link, struct expr **args,
+                       struct expr **out)
+{
+    uint32_t n = link->kind == PLAN_SUB_IN ? link->query->n_params : a->e->n_args;
+    int rc = map_args_of(a, args, n, out);
+    (*out)->op = EXPR_SUBPLAN;
+    return rc ? rc : add_subplan(a->p, link, count_asking(a), &(*out)->index, a->err);
+}
+
+/* An EXISTS over joins is planned for its first row. */
+static const struct sub_link *for_one_row(struct planner *p, const struct sub_link *link)
+{
+    const struct query *q = link->query;
+    struct datum one = datum_i64(1);
+    if (link->kind != PLAN_SUB_EXISTS || q->limit || !q->from || q->from->is_leaf)
+        return link;
+    struct sub_link *first = arena_memdup(p->arena, link, sizeof *link);
+    first->query = arena_memdup(p->arena, q, sizeof *q);
+    first->query->limit = expr_const(p->arena, TYPE_INT8, -1, &one);
+    return first;
+}
+
+static int map_subquery(struct map_args *a)
+{
+    const struct sub_link *link = a->e->extra;
+    struct expr **tests = NULL, *both[2];
+    /* The forms below read the parameters, and a rewrite may have replaced only the arguments. */
+    for (uint32_t i = 0; i < link->query->n_params && i < a->e->n_args; i++)
+        link->query->params[i].from = a->e->args[i];
+    struct sub_link *set = make_set(a->p, link, a->e->n_args, &tests);
+    if (set)
+        return map_subplan(a, set, tests, a->out);
+    double asked = count_asking(a);
+    struct expr *decided = decide_by_extreme(a->p, link, asked);
+    if (decided)
+        return map_expr(a->p, a->left, a->right, decided, a->out, a->err);
+    set = exists_as_set(a->p, link, asked, &tests);
+    if (!set)
+        return map_subplan(a, for_one_row(a->p, link), a->e->args, a->out);
+    bool says_more = exists_says_more(a->p, link);
+    int rc = map_subplan(a, set, tests, &both[0]);
+    if (!rc && says_more)
+        rc = map_subplan(a, for_one_row(a->p, link), a->e->args, &both[1]);
+    if (rc)
+        return rc;
+    both[0] = exists_answer(a->p, both[0]);
+    *a->out = expr_and(a->p->arena, both, 1 + says_more);
+    return 0;
+}
+
+static int map_here(void *arg)
+{
+    struct map_args *a = arg;
+    struct expr *e = a->e;
+    if (e->op != EXPR_CONST && e->op != EXPR_PARAM) {
+        int32_t at = find_slot(a->left, a->right, e);
+        if (at >= 0) {
+            struct expr *c = expr_column(a->p->arena, SLOT_REL, (uint32_t)at, e->type, e->typmod);
+            *a->out = c;
+            return 0;
+        }
+    }
+    if (e->op == EXPR_COLUMN)
+        return err_set(a->err, ERR_INTERNAL_ERROR,
+                       "planner: column %u.%u is not among its input's columns", e->rel, e->index);
+    if (e->n_args == 0 && e->op != EXPR_SUBQUERY) {
+        *a->out = e;
+        return 0;
+    }
+    return e->op == EXPR_SUBQUERY ? map_subquery(a) : map_args_of(a, e->args, e->n_args, a->out);
+}
+
+int map_expr(struct planner *p, const struct pnode *left, const struct pnode *right, struct expr *e,
+             struct expr **out, struct err *err)
+{
+    struct map_args args = {p, left, right, e, out, err};
+    return stack_call(map_here, &args, err);
+}
+
+static int32_t slot_of(void *ctx, const struct expr *column)
+{
+    return column->rel == SLOT_REL ? (int32_t)column->index : -1;
+}
+
+int emit_program(struct planner *p, const struct pnode *left, const struct pnode *right,
+                 struct expr *const *outs, uint32_t n, bool filter, plan_off *out, struct err *err)
+{
+    int rc = compute_check(20, err);
+    if (!rc)
+        rc = mem_check(p->arena->account, err);
+    if (rc)
+        return rc;
+    struct expr **mapped = arena_array(p->arena, struct expr *, n + 1);
+    for (uint32_t i = 0; i < n; i++) {
+        rc = map_expr(p, left, right, outs[i], &mapped[i], err);
+        if (rc)
+            return rc;
+        if (expr_traits(mapped[i]) & EXPR_HAS_VOLATILE)
+            p->is_volatile = true;
+    }
+    /* Policies read settings in filters, which stay vectorized beside a volatile routine. */
+    struct expr_compile_options options = {
+        .slot_of = slot_of,
+        .statement_traits = p->statement_traits & (filter ? EXPR_SETS_SETTING : UINT32_MAX)};
+    uint32_t at, len;
+    struct buf code = compute_buf();
+    struct plan_program head = {0};
+    rc = filter ? expr_compile_filter(&options, mapped, n, &code, &at, &len, err)
+                : expr_compile(&options, mapped, n, &code, &at, &len, err);
+    if (rc == 0) {
+        head.len = len;
+        uint8_t *bytes = arena_alloc(p->arena, sizeof head + len);
+        memcpy(bytes, &head, sizeof head);
+        compute_copy(bytes + sizeof head, code.data + at, len);
+        *out = plan_put(&p->pb, bytes, (uint32_t)(sizeof head + len));
+    }
+    buf_done(&code);
+    return rc;
+}

@@ -1,0 +1,179 @@
+#include "planner/opt/join_removal.h"
+
+#include "base/config/optimization.h"
+#include "planner/opt/join_int.h"
+#include "types/expr/imply.h"
+#include "types/type/user_type.h"
+
+/* A LEFT JOIN to one relation. */
+struct optional {
+    struct planner *p;
+    struct query *q;
+    struct join_node *join;
+    struct rel *rel;
+    struct relset left;
+    struct expr **terms; /* of ON, and the WHERE of the views that the relation came from */
+    uint32_t n_terms, cap_terms;
+    uint32_t n_reads; /* of the relation's columns, by these */
+};
+
+static bool count_read(const struct expr *e, void *arg, bool *stop)
+{
+    struct optional *o = arg;
+    o->n_reads += e->op == EXPR_COLUMN && e->rel == o->rel->number;
+    return true;
+}
+
+/* False: something in it shows whether it runs. */
+static bool read_join(struct optional *o)
+{
+    uint32_t traits = o->rel->kind == REL_SUBQUERY ? query_traits(o->p->b, o->rel->query) : 0;
+    relset_add_join(&o->left, o->join->left);
+    split_terms(o->p->arena, o->join->on, &o->terms, &o->n_terms, &o->cap_terms);
+    for (const struct join_node *j = o->join->right; !j->is_leaf; j = j->left)
+        split_terms(o->p->arena, j->on, &o->terms, &o->n_terms, &o->cap_terms);
+    for (uint32_t i = 0; i < o->n_terms; i++) {
+        if (expr_traits(o->terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
+            return false;
+        expr_walk(o->terms[i], count_read, o);
+    }
+    if (o->rel->kind == REL_SUBQUERY)
+        return !(traits & EXPR_HAS_VOLATILE) && !o->rel->query->locks;
+    return o->rel->kind == REL_TABLE && !o->rel->lock;
+}
+
+/* ---- one partner at most ---- */
+
+/* Does an equality give the subquery's column of this value one value for each left row? */
+static bool is_fixed(const struct optional *o, const struct expr *value)
+{
+    const struct query *sub = o->rel->query;
+    for (uint32_t i = 0; i < 2 * o->n_terms; i++) {
+        const struct expr *term = o->terms[i / 2];
+        if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
+            oper_strategy(term->oper) != STRATEGY_EQ)
+            continue;
+        const struct expr *column = expr_bare(term->args[i % 2]), *other = term->args[1 - i % 2];
+        if (column->op == EXPR_COLUMN && column->rel == o->rel->number &&
+            column->index < sub->n_targets && expr_equal(sub->targets[column->index].expr, value) &&
+            type_is_equal_alike(column->type, other->type) && reads_only(other, &o->left))
+            return true;
+    }
+    return false;
+}
+
+static bool gives_one_row(const struct optional *o)
+{
+    const struct query *sub = o->rel->query;
+    if (sub->limit && sub->limit->op == EXPR_CONST && !sub->limit->value.null &&
+        sub->limit->value.u.i64 == 1 && !sub->with_ties)
+        return true;
+    if (sub->set || sub->has_srf)
+        return false;
+    bool by_groups = sub->has_agg && !sub->n_sets, by_distinct = sub->distinct;
+    for (uint32_t i = 0; by_groups && i < sub->n_group; i++)
+        by_groups = is_fixed(o, sub->group[i]);
+    uint32_t n = sub->n_distinct_on ? sub->n_distinct_on : sub->n_targets;
+    for (uint32_t i = 0; by_distinct && i < n; i++)
+        by_distinct = is_fixed(o, sub->targets[sub->n_distinct_on ? sub->distinct_on[i] : i].expr);
+    return by_groups || by_distinct;
+}
+
+static bool has_one_partner(struct optional *o)
+{
+    struct lookup_way ways[LOOKUP_WAYS];
+    if (o->rel->kind == REL_SUBQUERY)
+        return gives_one_row(o);
+    if (o->rel->partitioned || o->rel->object->relation->system)
+        return false;
+    find_lookups(o->p, o->rel, o->terms, o->n_terms, &o->left, ways);
+    return ways[LOOKUP_COVERING].unique || ways[LOOKUP_THROUGH].unique;
+}
+
+static bool hides_repeats(const struct optional *o)
+{
+    const struct query *q = o->q;
+    return q->distinct && !q->has_agg && !q->has_window &&
+           !(query_traits(o->p->b, q) & EXPR_HAS_VOLATILE);
+}
+
+/* ---- no partner ---- */
+
+/* Are its rows those of `from`, unless a condition drops them? */
+static bool is_never_padded(const struct join_node *from, const struct join_node *j)
+{
+    if (!from || from->is_leaf || from->type == PLAN_JOIN_FULL)
+        return false;
+    return from == j || is_never_padded(from->left, j) ||
+           (from->type == PLAN_JOIN_INNER && is_never_padded(from->right, j));
+}
+
+/* `column IS NULL`, which it is in no partner. */
+static bool asks_for_none(const struct optional *o, struct expr *term)
+{
+    const struct expr *column = term->op == EXPR_IS_NULL && !term->sub ? term->args[0] : NULL;
+    if (!column || column->op != EXPR_COLUMN || column->rel != o->rel->number ||
+        type_is_record(column->type))
+        return false;
+    const struct cat_column *stored =
+        o->rel->kind == REL_TABLE && !o->rel->partitioned && !o->rel->object->relation->system
+            ? cat_column_at(o->rel->object->relation, o->rel->columns[column->index].attnum)
+            : NULL;
+    struct expr *has_value = expr_clone(o->p->arena, term);
+    has_value->sub = 1;
+    return (stored && stored->not_null) || expr_implies(o->terms, o->n_terms, has_value);
+}
+
+/* Of a condition on the rows of `from`. */
+static bool take_null_test(const struct optional *o, const struct join_node *from,
+                           struct expr **condition)
+{
+    struct expr **terms = NULL;
+    uint32_t n = 0, cap = 0, at = 0;
+    split_terms(o->p->arena, *condition, &terms, &n, &cap);
+    while (at < n && !asks_for_none(o, terms[at]))
+        at++;
+    if (at == n || !is_never_padded(from, o->join))
+        return false;
+    for (n--; at < n; at++)
+        terms[at] = terms[at + 1];
+    *condition = n ? expr_and(o->p->arena, terms, n) : NULL;
+    return true;
+}
+
+static bool take_null_test_within(const struct optional *o, struct join_node *j)
+{
+    if (!j || j->is_leaf || j == o->join)
+        return false;
+    return (j->type == PLAN_JOIN_INNER && take_null_test(o, j, &j->on)) ||
+           take_null_test_within(o, j->left) || take_null_test_within(o, j->right);
+}
+
+static bool make_anti_join(const struct optional *o)
+{
+    struct query *q = o->q;
+    if (!o->p->opt->unnest || !o->join->on || q->locks || q->may_lock ||
+        (o->rel->kind == REL_SUBQUERY && o->rel->query->n_params) ||
+        !(take_null_test(o, q->from, &q->where) || take_null_test_within(o, q->from)))
+        return false;
+    o->join->type = PLAN_JOIN_ANTI;
+    return true;
+}
+
+bool drop_unread_joins(struct planner *p)
+{
+    bool changed = false;
+    for (uint32_t r = 0; OPTIMIZATION(join_removal) && r < p->b->n_rels; r++) {
+        const struct known *k = &p->known[r];
+        struct optional o = {.p = p, .q = k->query, .join = k->left_join, .rel = p->b->rels[r]};
+        if (!o.join || o.q->command != PLAN_SELECT || !read_join(&o))
+            continue;
+        if (k->n_reads == o.n_reads + 1) {
+            changed |= make_anti_join(&o);
+        } else if (k->n_reads == o.n_reads && (has_one_partner(&o) || hides_repeats(&o))) {
+            *o.join = *o.join->left; /* if that is one of them, it has its turn next time */
+            changed = true;
+        }
+    }
+    return changed;
+}

@@ -1,0 +1,444 @@
+#include "planner/opt/limit_pushdown.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "base/config/optimization.h"
+#include "planner/opt/join_int.h"
+#include "planner/opt/subquery_cache.h"
+
+enum { PREFIX_MAX = 3 };
+enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
+
+/* Microseconds that a row takes above FROM, at least. */
+#define ROW_ABOVE 0.01
+
+struct limited {
+    struct planner *p;
+    struct query *q;
+    struct expr **terms;
+    uint32_t n_terms;
+    const struct expr_order *order;
+    struct expr *taken; /* LIMIT + OFFSET; NULL: all rows, for what is known here */
+};
+
+static struct expr *int8_const(struct planner *p, int64_t value)
+{
+    struct datum d = datum_i64(value);
+    return expr_const(p->arena, TYPE_INT8, -1, &d);
+}
+
+/* A null becomes more than there are rows, and no sum overflows. */
+static struct expr *capped(struct planner *p, struct expr *count)
+{
+    struct expr *e = expr_new(p->arena, EXPR_LEAST, TYPE_INT8, -1, 2);
+    e->args[0] = count;
+    e->args[1] = int8_const(p, INT64_MAX / 2);
+    return e;
+}
+
+static struct expr *count_taken(struct planner *p, const struct query *q)
+{
+    struct expr *sum;
+    struct err ignored;
+    if (!OPTIMIZATION(limit_pushdown) || limit_value(q->limit, NULL) <= 0 || q->locks ||
+        q->has_srf || q->command != PLAN_SELECT || !is_for_all(q->limit) ||
+        (q->offset && !is_for_all(q->offset)) || (query_traits(p->b, q) & EXPR_HAS_VOLATILE))
+        return NULL;
+    if (!q->offset)
+        return q->limit;
+    if (resolve_oper_name(p->b, "+", capped(p, q->limit), capped(p, q->offset), NULL, &sum,
+                          &ignored) ||
+        expr_fold(p->arena, sum, p->opt->env, false, &sum, &ignored))
+        return NULL;
+    return sum;
+}
+
+static bool is_plain(const struct query *q)
+{
+    return !q->has_agg && !q->has_window && !q->distinct && !q->has_srf;
+}
+
+static int plan_under(struct limited *l, struct join_node *from, struct expr *limit,
+                      struct expr *offset, uint32_t n_order, struct pnode **out, struct err *err)
+{
+    struct planner *p = l->p;
+    struct expr *outer_limit = p->limit, *outer_offset = p->offset; /* of the query around */
+    p->limit = limit;
+    p->offset = limit ? offset : NULL;
+    int rc = plan_from(p, from, l->terms, l->n_terms, l->order, n_order, out, err);
+    p->limit = outer_limit;
+    p->offset = outer_offset;
+    return rc;
+}
+
+static struct pnode *node_limit(struct limited *l, struct pnode *rows, double n_rows)
+{
+    struct pnode *n = node_new(l->p, PLAN_OP_LIMIT, rows, NULL);
+    n->limit = l->taken;
+    n->rows = fmin(n->rows, n_rows);
+    node_price(l->p, n);
+    n->cost = cost_of_part(rows, n_rows);
+    return n;
+}
+
+/* ---- into a subquery ---- */
+
+static bool has_own_order(const struct query *q)
+{
+    return q->limit || q->offset || q->n_sort;
+}
+
+/* columns: by key of the order, the place of its target. */
+static void limit_query(struct limited *l, struct query *sub, const uint32_t *columns)
+{
+    if (has_own_order(sub) || sub->n_distinct_on || sub->has_srf || sub->locks ||
+        sub->command != PLAN_SELECT)
+        return;
+    for (uint32_t i = 0; sub->set == SET_UNION_ALL && i < sub->n_arms; i++)
+        limit_query(l, sub->arms[i], columns);
+    if (sub->set)
+        return;
+    sub->limit = l->taken;
+    sub->n_sort = l->q->n_sort;
+    sub->sort = arena_array(l->p->arena, struct sort_item, sub->n_sort);
+    for (uint32_t i = 0; i < sub->n_sort; i++)
+        sub->sort[i] = (struct sort_item){columns[i], l->order[i].desc, l->order[i].nulls_first};
+}
+
+/* The place of each key among the columns of rel; NULL: some key is none of them. */
+static uint32_t *find_columns(struct limited *l, const struct rel *rel)
+{
+    uint32_t *columns = arena_array(l->p->arena, uint32_t, l->q->n_sort);
+    for (uint32_t i = 0; i < l->q->n_sort; i++) {
+        const struct expr *e = l->order[i].expr;
+        if (e->op != EXPR_COLUMN || e->rel != rel->number || e->index >= rel->query->n_targets)
+            return NULL;
+        columns[i] = e->index;
+    }
+    return columns;
+}
+
+static int limit_subquery(struct limited *l, struct err *err)
+{
+    const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
+    if (!rel || rel->kind != REL_SUBQUERY || !l->q->n_sort ||
+        (expr_traits(l->taken) & EXPR_HAS_OUTER))
+        return 0;
+    uint32_t *columns = find_columns(l, rel);
+    int rc = columns ? push_terms(l->p, rel, &l->terms, &l->n_terms, err) : 0;
+    if (!rc && columns && !l->n_terms)
+        limit_query(l, rel->query, columns);
+    return rc;
+}
+
+/* n of `row_number <= n` or `rank <= n`, or < or =; NULL: the term is none such. */
+static struct expr *read_last_number(struct planner *p, const struct rel *rel,
+                                     const struct expr *term)
+{
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2)
+        return NULL;
+    const struct expr *column = term->args[0];
+    enum opclass_strategy op = oper_strategy(term->oper);
+    if (op == STRATEGY_NONE || op > STRATEGY_EQ || column->op != EXPR_COLUMN ||
+        column->rel != rel->number || column->index >= rel->query->n_targets ||
+        !is_for_all(term->args[1]) ||
+        (expr_traits(term->args[1]) & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
+        return NULL;
+    const struct expr *call = rel->query->targets[column->index].expr;
+    struct expr *e = expr_new(p->arena, EXPR_GREATEST, TYPE_INT8, -1, 2);
+    struct err ignored;
+    e->args[0] = int8_const(p, 1);
+    if (call->op != EXPR_WINDOW || (call->func != FUNC_ROW_NUMBER && call->func != FUNC_RANK) ||
+        !(e->args[1] = fit_value(p, term->args[1], TYPE_INT8)) ||
+        expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
+        return NULL;
+    return e;
+}
+
+/* Paging by such a number is ORDER BY and LIMIT WITH TIES. */
+static void limit_numbered(struct limited *l)
+{
+    const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
+    struct query *sub = rel && rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    if (!sub || sub->n_windows != 1 || sub->windows->n_partition || !sub->windows->n_order ||
+        has_own_order(sub) || sub->distinct || sub->has_srf ||
+        (query_traits(l->p->b, sub) & EXPR_HAS_VOLATILE))
+        return;
+    for (uint32_t i = 0; i < l->n_terms && !sub->limit; i++)
+        sub->limit = read_last_number(l->p, rel, l->terms[i]);
+    if (!sub->limit)
+        return;
+    const struct window_spec *w = sub->windows;
+    sub->with_ties = true;
+    struct target *targets = arena_array(l->p->arena, struct target, sub->n_targets + w->n_order);
+    sub->targets = memcpy(targets, sub->targets, sub->n_targets * sizeof *targets);
+    sub->sort = arena_array(l->p->arena, struct sort_item, w->n_order + 1);
+    for (const struct expr_order *key = w->order; key < w->order + w->n_order; key++) {
+        sub->sort[sub->n_sort++] = (struct sort_item){sub->n_targets, key->desc, key->nulls_first};
+        targets[sub->n_targets++] = (struct target){.expr = key->expr, .junk = true};
+    }
+}
+
+void limit_arms(struct planner *p, struct query *q, const struct expr_order *order)
+{
+    struct limited l = {.p = p, .q = q, .order = order, .taken = count_taken(p, q)};
+    uint32_t *columns = arena_array(p->arena, uint32_t, q->n_sort + 1);
+    if (!l.taken || q->with_ties || q->set != SET_UNION_ALL || !q->n_sort ||
+        (expr_traits(l.taken) & EXPR_HAS_OUTER))
+        return;
+    for (uint32_t i = 0; i < q->n_sort; i++) {
+        columns[i] = q->sort[i].target;
+        if (q->targets[columns[i]].junk || order[i].expr->op != EXPR_COLUMN)
+            return;
+    }
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        limit_query(&l, q->arms[i], columns);
+}
+
+/* ---- below LEFT JOINs ---- */
+
+static bool decides_alone(const struct limited *l, const struct join_node *j)
+{
+    struct relset rels = {0};
+    bool alone = true;
+    relset_add_join(&rels, j);
+    for (uint32_t i = 0; i < l->q->n_sort; i++)
+        alone &= reads_only(l->order[i].expr, &rels);
+    for (uint32_t i = 0; i < l->n_terms; i++)
+        alone &= reads_only(l->terms[i], &rels);
+    return alone;
+}
+
+/* The least of FROM that says which rows come first. */
+static struct join_node *find_deciding(const struct limited *l)
+{
+    struct join_node *j = l->q->from;
+    while (!j->is_leaf && j->type == PLAN_JOIN_LEFT && decides_alone(l, j->left))
+        j = j->left;
+    return j;
+}
+
+static int join_first_rows(struct limited *l, struct join_node *deciding, struct pnode **rows,
+                           struct err *err)
+{
+    struct planner *p = l->p;
+    struct planned_join outer = p->planned;
+    struct limited joins = {.p = p};
+    *rows = node_sort(p, *rows, l->order, l->q->n_sort, l->taken, NULL);
+    *rows = node_limit(l, *rows, limit_value(l->taken, NULL));
+    (*rows)->n_order = 0; /* a join may give the rows without a partner last */
+    p->planned = (struct planned_join){deciding, *rows};
+    int rc = plan_under(&joins, l->q->from, NULL, NULL, 0, rows, err);
+    p->planned = outer;
+    return rc;
+}
+
+/* ---- by the first keys of the order ---- */
+
+static bool is_grouped_by(const struct query *q, const struct expr *e)
+{
+    for (uint32_t i = 0; i < q->n_group; i++)
+        if (expr_equal(q->group[i], e))
+            return true;
+    return false;
+}
+
+static bool is_distinct_on(const struct query *q, uint32_t target)
+{
+    for (uint32_t i = 0; i < q->n_distinct_on; i++)
+        if (q->distinct_on[i] == target)
+            return true;
+    return !q->n_distinct_on;
+}
+
+struct window_sight {
+    const struct query *q;
+    uint32_t window;
+    bool looks_ahead;
+};
+
+static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
+{
+    enum { CURRENT_ROW = 2 };
+    struct window_sight *s = arg;
+    if (e->op != EXPR_WINDOW || e->index != s->window)
+        return true;
+    if (func_info(e->func)->kind == 'a')
+        s->looks_ahead |= s->q->windows[s->window].end_kind > CURRENT_ROW;
+    else
+        s->looks_ahead |=
+            (e->func < FUNC_ROW_NUMBER || e->func > FUNC_DENSE_RANK) && e->func != FUNC_LAG;
+    return true;
+}
+
+/* Does no row's value depend on rows that come after it by the key at `at`? */
+static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t at)
+{
+    const struct window_spec *w = &l->q->windows[window];
+    const struct expr_order *key = &l->order[at];
+    struct window_sight sight = {.q = l->q, .window = window};
+    for (uint32_t i = 0; i < w->n_partition; i++)
+        if (expr_equal(w->partition[i], key->expr))
+            return true;
+    if (at || !w->n_order || !expr_equal(w->order->expr, key->expr) ||
+        w->order->desc != key->desc || w->order->nulls_first != key->nulls_first)
+        return false;
+    for (uint32_t i = 0; i < l->q->n_targets; i++)
+        expr_walk(l->q->targets[i].expr, find_look_ahead, &sight);
+    return !sight.looks_ahead;
+}
+
+/* Are rows that differ in this key, and not before it, apart in all that the query does? */
+static bool may_cut_by(const struct limited *l, uint32_t at)
+{
+    const struct query *q = l->q;
+    bool may =
+        !(expr_traits(l->order[at].expr) & (EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SUBQUERY)) &&
+        (!q->has_agg || is_grouped_by(q, l->order[at].expr)) &&
+        is_distinct_on(q, q->sort[at].target);
+    for (uint32_t w = 0; may && w < q->n_windows; w++)
+        may = window_ends_with(l, w, at);
+    return may;
+}
+
+/* A partitioned table's scan would take the estimate of the rows needed for a promise. */
+static bool has_partitions(const struct planner *p, const struct join_node *j)
+{
+    return j && (j->is_leaf ? p->b->rels[j->rel]->partitioned
+                            : has_partitions(p, j->left) || has_partitions(p, j->right));
+}
+
+/* *best: all rows at first. */
+static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys, double all_rows,
+                      struct pnode **best, struct err *err)
+{
+    struct planner *p = l->p;
+    struct expr *keys[PREFIX_MAX];
+    struct pnode *rows;
+    for (uint32_t i = 0; i < n_keys; i++)
+        keys[i] = l->order[i].expr;
+    bool by_runs = l->q->has_agg || l->q->distinct;
+    double run = all_rows / exprs_distinct(p, keys, n_keys, all_rows);
+    double taken = limit_value(l->taken, NULL), needed = by_runs ? taken * run : taken + run;
+    if (!OPTIMIZATION_CHOOSES(limit_prefix, needed <= all_rows / 2))
+        return 0;
+    int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n_keys, &rows, err);
+    if (rc || !node_ordered_by(rows, l->order, n_keys))
+        return rc;
+    struct pnode *n = node_limit(l, node_with(p, rows, keys, n_keys), needed);
+    n->with_ties = true;
+    n->by_runs = by_runs;
+    n->sort = arena_memdup(p->arena, l->order, n_keys * sizeof *l->order);
+    n->n_sort = n_keys;
+    if (OPTIMIZATION_CHOOSES(limit_prefix, n->cost + n->rows * ROW_ABOVE <
+                                               (*best)->cost + (*best)->rows * ROW_ABOVE))
+        *best = n;
+    return 0;
+}
+
+/* ---- groups that HAVING may turn down ---- */
+
+/* Of ORDER BY's first keys, those by which groups might be taken one after the other. */
+static uint32_t count_group_keys(const struct query *q)
+{
+    uint32_t n = 0;
+    if (!q->having || !q->limit || q->n_sets || q->has_window || q->distinct || q->has_srf)
+        return 0;
+    while (n < q->n_sort && is_grouped_by(q, q->targets[q->sort[n].target].expr))
+        n++;
+    return n;
+}
+
+uint32_t count_streaming_keys(struct planner *p, const struct query *q, const struct pnode *rows)
+{
+    uint32_t n = count_group_keys(q);
+    while (n && !node_ordered_by(rows, sort_keys(p, q), n))
+        n--;
+    return n;
+}
+
+struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *groups,
+                           uint32_t n_keys)
+{
+    struct limited l = {.p = p, .q = q, .taken = n_keys ? count_taken(p, q) : NULL};
+    if (!l.taken || n_keys == q->n_sort)
+        return groups;
+    struct pnode *n = node_limit(&l, groups, limit_value(l.taken, NULL));
+    n->with_ties = true;
+    n->sort = sort_keys(p, q);
+    n->n_sort = n_keys;
+    return n;
+}
+
+/* How many it turns down is a guess. If that is all, every row is read in order, which through an
+ * index may cost a hundred times as much as where they lie: such a way is not taken. */
+static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
+                         struct err *err)
+{
+    enum { GROUPS_A_RESULT = 10, LOSS_MAX = 8 };
+    struct planner *p = l->p;
+    const struct query *q = l->q;
+    struct expr *keys[PREFIX_MAX];
+    double all_rows = (*best)->rows, least = (*best)->cost + all_rows * ROW_ABOVE;
+    double worst = least * LOSS_MAX;
+    double group = all_rows / exprs_distinct(p, q->group, q->n_group, all_rows);
+    for (uint32_t n = 1; n <= count_group_keys(q) && n <= PREFIX_MAX; n++) {
+        struct pnode *rows;
+        keys[n - 1] = l->order[n - 1].expr;
+        double needed = limit_value(l->taken, NULL) * GROUPS_A_RESULT * group +
+                        all_rows / exprs_distinct(p, keys, n, all_rows);
+        if (!OPTIMIZATION_CHOOSES(streaming_groups, needed <= all_rows / 2))
+            continue;
+        int rc = plan_under(l, from, int8_const(p, (int64_t)needed + 1), NULL, n, &rows, err);
+        if (rc)
+            return rc;
+        double cost = cost_of_part(rows, needed) + needed * ROW_ABOVE;
+        if (OPTIMIZATION_CHOOSES(streaming_groups, cost < least && rows->cost <= worst) &&
+            node_ordered_by(rows, l->order, n)) {
+            least = cost;
+            *best = rows;
+        }
+    }
+    return 0;
+}
+
+/* ---- all of it ---- */
+
+static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
+                        struct err *err)
+{
+    const struct query *q = l->q;
+    double all_rows = (*rows)->rows;
+    uint32_t n_tables = 0, most = q->n_sort - (is_plain(q) && q->n_sort && !q->with_ties);
+    if ((*rows)->n_order || (*rows)->cost < OPTIMIZATION(limit_prefix_cost) || q->n_sets ||
+        !has_tables_only(l->p, from, &n_tables) || has_partitions(l->p, from))
+        return 0;
+    if (q->having)
+        return try_streaming(l, from, rows, err);
+    int rc = 0;
+    for (uint32_t n = 0; !rc && n < most && n < PREFIX_MAX && may_cut_by(l, n); n++)
+        rc = try_prefix(l, from, n + 1, all_rows, rows, err);
+    return rc;
+}
+
+int plan_rows_needed(struct planner *p, struct query *q, struct expr **terms, uint32_t n_terms,
+                     const struct expr_order *order, struct pnode **out, struct err *err)
+{
+    struct limited l = {p, q, terms, n_terms, order, q->from ? count_taken(p, q) : NULL};
+    bool plain = is_plain(q), is_exact = l.taken && plain && !q->with_ties;
+    struct join_node *from = is_exact && !q->n_params ? find_deciding(&l) : q->from;
+    if (q->from && OPTIMIZATION(row_number_limit))
+        limit_numbered(&l);
+    int rc = is_exact ? limit_subquery(&l, err) : 0;
+    if (!rc)
+        rc = plan_under(&l, from, plain && !q->with_ties ? q->limit : NULL, q->offset,
+                        plain ? q->n_sort : 0, out, err);
+    if (rc)
+        return rc;
+    const struct pnode *all = *out;
+    rc = l.taken ? try_prefixes(&l, from, out, err) : 0;
+    if (!rc && from != q->from)
+        return join_first_rows(&l, from, out, err);
+    return rc || *out != all ? rc : plan_kept(p, q, l.terms, l.n_terms, out, err);
+}

@@ -1,0 +1,337 @@
+/* access_term.c: conditions read as bounds.
+ *
+ * A term `subject op value` with a value computable before the scan fixes or bounds a key part when
+ * the value has the subject's type, or converts to it (access_value.c). A comparison of rows and a
+ * LIKE with a fixed beginning give loose bounds.
+ */
+#include "planner/opt/node/access_term.h"
+
+#include <string.h>
+
+#include "base/utf8.h"
+#include "planner/bind/collate.h"
+#include "planner/catalog/index_kind.h"
+#include "types/type/array.h"
+#include "types/type/user_type.h"
+
+enum {
+    ROW_PARTS_MAX = 8,
+    BEGINNING_MAX = 256,
+    QUERIES_MAX = 8,
+    FUNC_TEXTLIKE = 850,
+    FUNC_STARTS_WITH = 3696
+};
+
+/* A subquery that reads nothing of the row is a value like any other. It stays in the filter too,
+ * and is planned twice: at each level of nesting, so only a small statement gets it. */
+bool is_known_before(const struct planner *p, const struct expr *e)
+{
+    return !(expr_traits(e) &
+             (EXPR_HAS_COLUMN | EXPR_HAS_VOLATILE | EXPR_HAS_AGG | EXPR_HAS_WINDOW | EXPR_HAS_SRF |
+              EXPR_HAS_SUBPLAN | (p->b->n_queries > QUERIES_MAX ? EXPR_HAS_SUBQUERY : 0)));
+}
+
+enum opclass_strategy flip_strategy(enum opclass_strategy s)
+{
+    switch (s) {
+    case STRATEGY_LT:
+        return STRATEGY_GT;
+    case STRATEGY_LE:
+        return STRATEGY_GE;
+    case STRATEGY_GE:
+        return STRATEGY_LE;
+    case STRATEGY_GT:
+        return STRATEGY_LT;
+    default:
+        return s;
+    }
+}
+
+struct reader {
+    struct planner *p;
+    struct search *s;
+    const struct relset *left; /* whose columns values may read; NULL: none */
+    bool has_expressions;      /* some index is on one */
+};
+
+static bool is_value(const struct reader *r, const struct expr *e)
+{
+    if (!r->left)
+        return is_known_before(r->p, e);
+    struct relset rels = relset_of(e);
+    /* A key that can fail is computed for every left row, as for a hash join. */
+    uint32_t may_not_fail = relset_empty(&rels) ? EXPR_FALLIBLE | EXPR_HAS_SUBQUERY : 0;
+    return relset_subset(&rels, r->left) && !(expr_traits(e) & (EXPR_HAS_VOLATILE | may_not_fail));
+}
+
+static bool read_subject(const struct reader *r, const struct expr *e, struct bound *out)
+{
+    const struct rel *rel = r->s->rel;
+    e = expr_bare(collate_peel(e, &out->collation));
+    out->subject = e;
+    out->column = e->op == EXPR_COLUMN && e->rel == rel->number ? &rel->columns[e->index] : NULL;
+    return out->column || (r->has_expressions && e->n_args);
+}
+
+static struct expr *read_value(const struct reader *r, struct expr *e, struct bound *b)
+{
+    if (!is_value(r, e))
+        return NULL;
+    if (b->collation) /* the key is made anew, of the text */
+        e = collate_text_of(r->p->b, e, b->subject);
+    /* A look-up has no filter to fall back on when a conversion fails. */
+    bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
+    e = converts ? fit_exactly(r->p, e, b->subject, b->op == STRATEGY_EQ)
+                 : fit_value(r->p, e, b->subject->type);
+    b->may_fail |= e && (expr_traits(e) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY));
+    return e;
+}
+
+static bool read_in(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    if (term->sub || !read_subject(r, term->args[0], out))
+        return false;
+    out->n_values = term->n_args - 1;
+    out->values = arena_array(r->p->arena, struct expr *, out->n_values + 1);
+    for (uint32_t i = 0; i < out->n_values; i++)
+        if (!(out->values[i] = read_value(r, term->args[i + 1], out)))
+            return false;
+    return true;
+}
+
+/* subject = ANY (array), elements and subject being of one kind. */
+static bool read_any(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    if (term->sub || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ ||
+        !read_subject(r, term->args[0], out) || !is_value(r, term->args[1]))
+        return false;
+    out->value = term->args[1];
+    out->each = true;
+    out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
+    out->may_fail |= out->subject->type == TYPE_NUMERIC; /* rounded, or too large for the key */
+    return !out->collation &&
+           type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
+}
+
+static bool read_pair(const struct reader *r, const struct expr *subject, enum opclass_strategy op,
+                      struct expr *value, struct bound *out)
+{
+    *out = (struct bound){.op = op};
+    return op != STRATEGY_NONE && read_subject(r, subject, out) &&
+           (out->value = read_value(r, value, out)) != NULL;
+}
+
+/* The last pair that is read is inclusive, unless it is the rows' last. */
+static bool read_rows(const struct reader *r, struct expr *const *subjects,
+                      enum opclass_strategy op, struct expr *const *values, uint32_t n,
+                      struct bound *out)
+{
+    bool below = op == STRATEGY_LT || op == STRATEGY_LE;
+    enum opclass_strategy inclusive = below ? STRATEGY_LE : STRATEGY_GE;
+    struct bound *last = NULL;
+    for (uint32_t i = 0; i < n && i < ROW_PARTS_MAX; i++) {
+        struct bound *b = last ? arena_new(r->p->arena, struct bound) : out;
+        if (!read_pair(r, subjects[i], i + 1 == n ? op : inclusive, values[i], b))
+            break;
+        out->may_fail |= b->may_fail;
+        if (last)
+            last->then = b;
+        last = b;
+    }
+    out->loose = true;
+    return last != NULL;
+}
+
+static bool read_truth(const struct reader *r, const struct expr *e, bool truth, struct bound *out)
+{
+    *out = (struct bound){.op = STRATEGY_EQ};
+    if (!read_subject(r, e, out) || !out->column)
+        return false;
+    out->value = expr_const_bool(r->p->arena, truth);
+    return true;
+}
+
+static bool read_bound(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    uint32_t half = term->n_args / 2;
+    enum opclass_strategy op = STRATEGY_NONE;
+    *out = (struct bound){.op = STRATEGY_EQ};
+    switch (term->op) {
+    case EXPR_IN:
+        return read_in(r, term, out);
+    case EXPR_ANY_ARRAY:
+        return read_any(r, term, out);
+    case EXPR_COLUMN:
+        return read_truth(r, term, true, out);
+    case EXPR_NOT:
+        return read_truth(r, term->args[0], false, out);
+    case EXPR_IS_NULL: /* a row of nulls is one too */
+        return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
+               !type_is_record(out->subject->type);
+    case EXPR_ROW_COMPARE:
+        op = (enum opclass_strategy)term->sub;
+        return read_rows(r, term->args, op, term->args + half, half, out) ||
+               read_rows(r, term->args + half, flip_strategy(op), term->args, half, out);
+    case EXPR_FUNC:
+        op = term->oper && term->n_args == 2 ? oper_strategy(term->oper) : STRATEGY_NONE;
+        return op != STRATEGY_NONE &&
+               (read_pair(r, term->args[0], op, term->args[1], out) ||
+                read_pair(r, term->args[1], flip_strategy(op), term->args[0], out));
+    default:
+        return false;
+    }
+}
+
+/* A value that only nearly converts; equality is a range around it. */
+static uint32_t read_near(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
+                                   ? oper_strategy(term->oper)
+                                   : STRATEGY_NONE;
+    uint32_t n = 0;
+    for (int side = 0; op != STRATEGY_NONE && side < 2 && n == 0; side++, op = flip_strategy(op)) {
+        struct bound b = {.loose = true, .may_fail = true};
+        struct expr *value = term->args[1 - side];
+        if (!read_subject(r, term->args[side], &b) || b.collation || !is_value(r, value))
+            continue;
+        for (int high = 0; high < 2; high++) {
+            b.op = high ? STRATEGY_LE : STRATEGY_GE;
+            bool has_side = high ? op <= STRATEGY_EQ : op >= STRATEGY_EQ;
+            if (has_side && (b.value = fit_loosely(r->p, value, b.subject, high)))
+                out[n++] = b;
+        }
+    }
+    return n;
+}
+
+/* ---- OR ---- */
+
+/* Does the arm keep the subject of `side` on that side of its value, or at it? */
+static bool stays_within(const struct reader *r, struct expr *arm, const struct bound *side)
+{
+    struct expr **terms = arm->op == EXPR_AND ? arm->args : &arm;
+    for (uint32_t i = 0; i < (arm->op == EXPR_AND ? arm->n_args : 1); i++) {
+        struct bound b;
+        if (terms[i]->op == EXPR_FUNC && read_bound(r, terms[i], &b) &&
+            (b.op == STRATEGY_EQ || (b.op < STRATEGY_EQ) == (side->op < STRATEGY_EQ)) &&
+            b.collation == side->collation && expr_equal(b.subject, side->subject) &&
+            expr_equal(b.value, side->value))
+            return true;
+    }
+    return false;
+}
+
+/* a < x OR (a = x AND b > y), a next page by keys of mixed directions, is within a <= x. */
+static bool read_either(const struct reader *r, const struct expr *term, struct bound *out)
+{
+    uint32_t n = term->op == EXPR_OR && term->n_args <= ROW_PARTS_MAX ? term->n_args : 0;
+    for (uint32_t i = 0; i < n; i++) {
+        bool all = term->args[i]->op == EXPR_FUNC && read_bound(r, term->args[i], out) &&
+                   out->op != STRATEGY_EQ;
+        for (uint32_t k = 0; all && k < n; k++)
+            all = stays_within(r, term->args[k], out);
+        if (!all)
+            continue;
+        out->op = out->op < STRATEGY_EQ ? STRATEGY_LE : STRATEGY_GE;
+        return out->loose = true;
+    }
+    return false;
+}
+
+/* ---- beginnings of texts ---- */
+
+/* What every text that matches begins with. */
+static void put_beginning(const struct expr *term, struct buf *out)
+{
+    const struct bytes_view *pattern = &expr_bare(term->args[1])->value.u.bytes;
+    const uint8_t *at = view_data(pattern), *end = at + pattern->len;
+    bool like = term->func == FUNC_TEXTLIKE;
+    for (; at < end && out->len <= BEGINNING_MAX; at++) {
+        if (like && (*at == '%' || *at == '_' || (*at == '\\' && ++at == end)))
+            break;
+        buf_put_u8(out, *at);
+    }
+}
+
+static struct expr *text_const(struct planner *p, const struct buf *text)
+{
+    struct datum d =
+        datum_bytes(arena_memdup(p->arena, text->data, text->len), (uint32_t)text->len);
+    return expr_const(p->arena, TYPE_TEXT, -1, &d);
+}
+
+/* Texts lie in the order of their bytes. */
+uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
+{
+    if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
+        return 0;
+    const struct expr *pattern = expr_bare(term->args[1]);
+    struct buf text = {0};
+    uint32_t n = 0;
+    if (pattern->op != EXPR_CONST || pattern->value.null)
+        return 0;
+    put_beginning(term, &text);
+    text.len = utf8_cut(text.data, text.len, BEGINNING_MAX);
+    if (text.len)
+        ends[n++] = text_const(p, &text);
+    /* The last character has no successor as long as itself. */
+    while (text.len && (text.data[text.len - 1] == 0x7f || text.data[text.len - 1] == 0xbf))
+        text.len = utf8_cut(text.data, text.len, text.len - 1);
+    if (text.len) {
+        text.data[text.len - 1]++;
+        ends[n++] = text_const(p, &text);
+    }
+    buf_done(&text);
+    return n;
+}
+
+static uint32_t read_beginning(const struct reader *r, const struct expr *term, struct bound out[2])
+{
+    struct expr *ends[2];
+    uint32_t n = find_text_range(r->p, term, ends);
+    if (!n)
+        return 0;
+    out[0] = (struct bound){.op = STRATEGY_GE, .loose = true};
+    if (!read_subject(r, term->args[0], out) ||
+        (out->subject->type != TYPE_TEXT && out->subject->type != TYPE_VARCHAR))
+        return 0;
+    out[0].value = ends[0];
+    if (n == 2) {
+        out[1] = out[0];
+        out[1].op = STRATEGY_LT;
+        out[1].value = ends[1];
+    }
+    return n;
+}
+
+/* ---- all terms ---- */
+
+static void read_terms(struct planner *p, struct search *s, const struct relset *left)
+{
+    const struct cat_relation *table = s->rel->object->relation;
+    struct reader r = {.p = p, .s = s, .left = left};
+    for (uint32_t i = 0; i < table->n_indexes; i++)
+        r.has_expressions |= index_has_expressions(&table->indexes[i]);
+    s->bounds = arena_array(p->arena, struct bound, 2 * s->n_terms + 1);
+    for (uint32_t t = 0; t < s->n_terms; t++) {
+        struct bound *b = &s->bounds[s->n_bounds];
+        bool is_one = read_bound(&r, s->terms[t], b) || read_either(&r, s->terms[t], b);
+        uint32_t n = is_one ? 1 : read_beginning(&r, s->terms[t], b);
+        if (n == 0 && !left)
+            n = read_near(&r, s->terms[t], b);
+        if (left && (b->op != STRATEGY_EQ || b->values || b->each))
+            continue;
+        for (uint32_t i = 0; i < n; i++)
+            s->bounds[s->n_bounds++].term = t;
+    }
+}
+
+void read_bounds(struct planner *p, struct search *s)
+{
+    read_terms(p, s, NULL);
+}
+
+void read_join_bounds(struct planner *p, struct search *s, const struct relset *left)
+{
+    read_terms(p, s, left);
+}

@@ -1,0 +1,167 @@
+/* access_value.c: a value that is compared with a key part, as a value of the part's own type.
+ *
+ * Some convert without loss of meaning. Others only keep their order, as a numeric that is rounded
+ * to the column's scale: a bound of such a value, taken inclusively, lets through all that the term
+ * does.
+ */
+#include "planner/opt/node/access_term.h"
+
+#include "types/type/numeric/numeric.h"
+
+static bool is_int_type(uint32_t t)
+{
+    return t == TYPE_INT2 || t == TYPE_INT4 || t == TYPE_INT8;
+}
+
+static bool is_text_type(uint32_t t)
+{
+    return t == TYPE_TEXT || t == TYPE_VARCHAR;
+}
+
+struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
+{
+    /* A numeric constant may have more digits than the column's scale: its key bytes would lie.
+     * Such terms stay filters. */
+    if (type == TYPE_NUMERIC)
+        return NULL;
+    if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
+        return value;
+    if (!is_int_type(value->type) || !is_int_type(type))
+        return NULL;
+    if (value->op == EXPR_CONST && !value->value.null) {
+        struct datum d;
+        return type_resize_integer(value->type, &value->value, type, &d)
+                   ? expr_const(p->arena, type, -1, &d)
+                   : NULL;
+    }
+    bool widens = type == TYPE_INT8 || (type == TYPE_INT4 && value->type == TYPE_INT2);
+    struct expr *out = NULL;
+    struct err ignored;
+    if (!widens || coerce_to(p->b, value, type, -1, COERCE_IMPLICIT, &out, &ignored) != 0)
+        return NULL;
+    return out;
+}
+
+/* NULL stays NULL here and below, and is what a failure gives. */
+static struct expr *cast(struct planner *p, struct expr *e, uint32_t type, int32_t typmod)
+{
+    struct err ignored;
+    return e && !coerce_to(p->b, e, type, typmod, COERCE_EXPLICIT, &e, &ignored) ? e : NULL;
+}
+
+static struct expr *operate(struct planner *p, struct expr *a, const char *oper, struct expr *b)
+{
+    struct err ignored;
+    return a && b && !resolve_oper_name(p->b, oper, a, b, NULL, &a, &ignored) ? a : NULL;
+}
+
+static struct expr *int8_const(struct planner *p, int64_t value)
+{
+    struct datum d = datum_i64(value);
+    return expr_const(p->arena, TYPE_INT8, -1, &d);
+}
+
+/* An integer that the type has no room for equals nothing, as a null does. */
+static struct expr *narrow_or_null(struct planner *p, struct expr *value, uint32_t type)
+{
+    int64_t most = type == TYPE_INT2 ? INT16_MAX : INT32_MAX;
+    struct expr *fits[] = {operate(p, value, ">=", int8_const(p, -most - 1)),
+                           operate(p, value, "<=", int8_const(p, most))};
+    struct expr *e = expr_new(p->arena, EXPR_CASE, type, -1, 2);
+    e->args[1] = cast(p, value, type, -1);
+    e->args[0] = fits[0] && fits[1] ? expr_and(p->arena, fits, 2) : NULL;
+    return e->args[0] && e->args[1] ? e : NULL;
+}
+
+static struct expr *fold(struct planner *p, struct expr *e)
+{
+    struct err ignored;
+    return e && !expr_fold(p->arena, e, p->opt->env, false, &e, &ignored) && e->op == EXPR_CONST &&
+                   !e->value.null
+               ? e
+               : NULL;
+}
+
+/* A constant that loses nothing in the narrower type: a midnight, a numeric of few digits. */
+static struct expr *narrow_constant(struct planner *p, struct expr *value,
+                                    const struct expr *subject)
+{
+    if (value->op != EXPR_CONST)
+        return NULL;
+    struct expr *narrow = fold(p, cast(p, value, subject->type, subject->typmod));
+    struct expr *same = fold(p, operate(p, narrow, "=", value));
+    return same && same->value.u.b ? narrow : NULL;
+}
+
+/* Is every value of it one that a numeric column's scaled integer holds, unrounded? */
+static bool fits_scale(const struct expr *value, const struct expr *subject)
+{
+    enum { INT4_DIGITS = 10, FUNC_INT4_NUMERIC = 1740, FUNC_INT2_NUMERIC = 1782 };
+    struct type_storage to = type_storage(TYPE_NUMERIC, subject->typmod);
+    int32_t room = to.kind == PHYS_INT64 ? NUMERIC_DEC64_DIGITS : NUMERIC_DEC128_DIGITS;
+    if (value->op == EXPR_FUNC)
+        return (value->func == FUNC_INT4_NUMERIC || value->func == FUNC_INT2_NUMERIC) &&
+               INT4_DIGITS + to.dec_scale <= room;
+    if ((value->op != EXPR_COLUMN && value->op != EXPR_OUTER) || value->typmod < 4)
+        return false;
+    int32_t scale = numeric_typmod_scale(value->typmod);
+    return scale <= to.dec_scale &&
+           numeric_typmod_precision(value->typmod) - scale + to.dec_scale <= room;
+}
+
+struct expr *fit_exactly(struct planner *p, struct expr *value, const struct expr *subject,
+                         bool equal)
+{
+    uint32_t from = value->type, to = subject->type;
+    struct expr *fitted = fit_value(p, value, to);
+    if (fitted)
+        return fitted;
+    if (is_int_type(from) && is_int_type(to))
+        return equal && !(expr_traits(value) & EXPR_HAS_SUBQUERY) ? narrow_or_null(p, value, to)
+                                                                  : cast(p, value, to, -1);
+    /* Without a scale every numeric has its key bytes. */
+    if (from == TYPE_NUMERIC && to == TYPE_NUMERIC)
+        return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE ||
+                       fits_scale(value, subject)
+                   ? value
+                   : narrow_constant(p, value, subject);
+    if (from == TYPE_TIMESTAMP && to == TYPE_DATE)
+        return narrow_constant(p, value, subject);
+    bool widens = (from == TYPE_DATE && (to == TYPE_TIMESTAMP || to == TYPE_TIMESTAMPTZ)) ||
+                  (from == TYPE_TIMESTAMP && to == TYPE_TIMESTAMPTZ) ||
+                  (from == TYPE_FLOAT4 && to == TYPE_FLOAT8);
+    return widens ? cast(p, value, to, -1) : NULL;
+}
+
+/* The earliest or latest time on the session's clocks that can mean this moment: they may be put
+ * forward or back around it. */
+static struct expr *clock_time(struct planner *p, struct expr *moment, bool latest)
+{
+    static const char text[] = "24:00";
+    struct datum d;
+    struct err ignored;
+    if (type_in(&type_env_default, TYPE_INTERVAL, -1, text, sizeof text - 1, p->arena, &d,
+                &ignored))
+        return NULL;
+    struct expr *day = expr_const(p->arena, TYPE_INTERVAL, -1, &d);
+    struct expr *e = expr_new(p->arena, latest ? EXPR_GREATEST : EXPR_LEAST, TYPE_TIMESTAMP, -1, 3);
+    e->args[0] = cast(p, moment, TYPE_TIMESTAMP, -1);
+    e->args[1] = operate(p, cast(p, operate(p, moment, "-", day), TYPE_TIMESTAMP, -1), "+", day);
+    e->args[2] = operate(p, cast(p, operate(p, moment, "+", day), TYPE_TIMESTAMP, -1), "-", day);
+    return e->args[0] && e->args[1] && e->args[2] ? e : NULL;
+}
+
+struct expr *fit_loosely(struct planner *p, struct expr *value, const struct expr *subject,
+                         bool is_high)
+{
+    uint32_t from = value->type, to = subject->type;
+    if (from == TYPE_TIMESTAMPTZ && (to == TYPE_TIMESTAMP || to == TYPE_DATE))
+        return expr_traits(value) & EXPR_HAS_SUBQUERY
+                   ? NULL
+                   : cast(p, clock_time(p, value, is_high), to, -1);
+    if (from == TYPE_NUMERIC && to == TYPE_NUMERIC)
+        return cast(p, value, to, subject->typmod);
+    bool narrows =
+        (from == TYPE_TIMESTAMP && to == TYPE_DATE) || (from == TYPE_FLOAT8 && to == TYPE_FLOAT4);
+    return narrows ? cast(p, value, to, -1) : NULL;
+}

@@ -1,0 +1,510 @@
+/* estimate.c: how many rows, how many values, how wide: expressions over the relations' statistics.
+ *
+ * Conditions on different columns are independent unless the sample says otherwise; two bounds on
+ * one column are one range. A predicate over one column that no formula knows (LIKE, a function) is
+ * tried on the column's most common values and the bounds of its histogram.
+ */
+#include "planner/opt/node/estimate.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "planner/bind/leakproof.h"
+#include "planner/catalog/privilege/policy.h"
+#include "planner/opt/node/access_term.h"
+#include "types/expr/imply.h"
+#include "types/type/array.h"
+
+enum { ROWS_UNKNOWN = 1000, TRIED_VALUES_MAX = 32 };
+
+/* ---- relations and columns ---- */
+
+const struct known *rel_known(struct planner *p, const struct rel *rel)
+{
+    struct known *k = &p->known[rel->number];
+    if (k->asked)
+        return k;
+    k->asked = true;
+    k->rows = ROWS_UNKNOWN;
+    const struct kv_schema *schema = rel->object ? rel->object->relation->schema : NULL;
+    if (!schema)
+        return k;
+    if (p->opt->size_est) {
+        uint64_t rows = 0, bytes = 0;
+        p->opt->size_est(p->opt->ctx, schema, &rows, &bytes);
+        k->rows = rows ? (double)rows : 1;
+        k->bytes = (double)bytes;
+    }
+    if (p->opt->stats)
+        k->stats = p->opt->stats(p->opt->ctx, rel->object);
+    return k;
+}
+
+static const struct expr *strip(const struct expr *e)
+{
+    for (e = expr_bare(e); e->op == EXPR_COERCE_LENGTH && !e->sub;)
+        e = expr_bare(e->args[0]);
+    return e;
+}
+
+/* The table column that an expression is, through subqueries; NULL = it is none. The first arm of
+ * a set operation stands for all of them. */
+static const struct rel_column *base_column(struct planner *p, const struct expr *e,
+                                            const struct rel **rel)
+{
+    for (int depth = 0; depth < 16; depth++) {
+        e = strip(e);
+        if (e->op != EXPR_COLUMN || e->rel >= p->b->n_rels)
+            return NULL;
+        const struct rel *r = p->b->rels[e->rel];
+        *rel = r;
+        if (r->kind == REL_TABLE && e->index < r->n_columns)
+            return &r->columns[e->index];
+        const struct query *q = r->kind == REL_CTE ? r->cte->query : r->query;
+        while (q && q->set && q->n_arms)
+            q = q->arms[0];
+        if (!q || q->command != PLAN_SELECT || e->index >= q->n_targets)
+            return NULL;
+        e = q->targets[e->index].expr;
+    }
+    return NULL;
+}
+
+static bool is_unique(const struct cat_relation *r, int32_t attnum)
+{
+    for (uint32_t i = 0; i < r->n_indexes; i++)
+        if ((r->indexes[i].primary || r->indexes[i].unique) && r->indexes[i].valid &&
+            !r->indexes[i].predicate && r->indexes[i].n_keys == 1 &&
+            r->indexes[i].keys[0].attnum == attnum)
+            return true;
+    return false;
+}
+
+static const struct stat_column *column_stats(struct planner *p, const struct rel *rel,
+                                              const struct rel_column *c, struct stat_column *room)
+{
+    const struct known *k = rel_known(p, rel);
+    const struct stat_column *s = stat_column_of(k->stats, c->attnum);
+    if (s && s->type != c->type)
+        s = NULL; /* the column's type changed since */
+    if (!is_unique(rel->object->relation, c->attnum))
+        return s;
+    *room = s ? *s : (struct stat_column){.attnum = c->attnum, .type = c->type};
+    room->distinct = -(1 - room->null_frac);
+    return room;
+}
+
+bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out)
+{
+    const struct rel_column *c = base_column(p, e, &out->rel);
+    if (!c || out->rel->object->relation->system)
+        return false;
+    struct stat_column room;
+    const struct stat_column *s = column_stats(p, out->rel, c, &room);
+    out->stats = s ? *s : (struct stat_column){.attnum = c->attnum, .type = c->type};
+    out->rows = rel_known(p, out->rel)->rows;
+    out->distinct = stat_distinct(s, out->rows, out->rows);
+    return true;
+}
+
+/* The number of arms of a set operation that has a constant in this column in its first arm: such a
+ * column usually tells the arms apart. 0: it is another kind of column. */
+static uint32_t count_tagged_arms(const struct planner *p, const struct expr *column)
+{
+    const struct rel *r = bind_rel(p->b, column->rel);
+    const struct query *q = !r ? NULL : r->kind == REL_CTE ? r->cte->query : r->query;
+    uint32_t n = 1;
+    for (; q && q->set && q->n_arms; q = q->arms[0])
+        n += q->n_arms - 1;
+    return n > 1 && column->index < q->n_targets &&
+                   !(expr_traits(q->targets[column->index].expr) & ~(uint32_t)EXPR_FALLIBLE)
+               ? n
+               : 0;
+}
+
+struct distinct_of {
+    struct planner *p;
+    double rows, n;
+};
+
+static bool multiply_distinct(const struct expr *e, void *arg, bool *stop)
+{
+    struct distinct_of *d = arg;
+    const struct rel *rel;
+    struct stat_column room;
+    if (e->op == EXPR_AGG || e->op == EXPR_WINDOW || e->op == EXPR_SUBQUERY) {
+        d->n = d->rows;
+        *stop = true;
+        return false;
+    }
+    if (e->op != EXPR_COLUMN)
+        return true;
+    const struct rel_column *c = base_column(d->p, e, &rel);
+    if (!c || rel->object->relation->system) {
+        uint32_t n_arms = count_tagged_arms(d->p, e);
+        d->n *= n_arms ? n_arms : STAT_DEFAULT_DISTINCT;
+        return true;
+    }
+    double all = rel_known(d->p, rel)->rows;
+    d->n *= stat_distinct(column_stats(d->p, rel, c, &room), all, d->rows < all ? d->rows : all);
+    return true;
+}
+
+double exprs_distinct(struct planner *p, struct expr *const *es, uint32_t n, double rows)
+{
+    struct distinct_of d = {.p = p, .rows = rows, .n = 1};
+    for (uint32_t i = 0; i < n && d.n < rows; i++)
+        expr_walk(es[i], multiply_distinct, &d);
+    double together = columns_distinct(p, es, n);
+    d.n = together > 0 && together < d.n ? together : d.n;
+    return d.n < 1 ? 1 : d.n > rows && rows >= 1 ? rows : d.n;
+}
+
+/* ---- widths ---- */
+
+double expr_width(struct planner *p, const struct expr *e)
+{
+    enum { BYTES_UNKNOWN = 32 };
+    struct type_storage st = type_storage(e->type, e->typmod);
+    if (st.kind && st.kind != PHYS_BYTES && st.kind < PHYS_KIND_COUNT)
+        return phys_width[st.kind];
+    const struct rel *rel;
+    const struct rel_column *c = base_column(p, e, &rel);
+    const struct stat_column *s = c && !rel->object->relation->system
+                                      ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
+                                      : NULL;
+    if (s && s->width > 0)
+        return s->width;
+    const struct type_info *t = type_info(e->type);
+    if (t && t->len > 0)
+        return t->len;
+    bool limited = (e->type == TYPE_VARCHAR || e->type == TYPE_BPCHAR) && e->typmod > 4;
+    return limited && e->typmod < BYTES_UNKNOWN ? e->typmod : BYTES_UNKNOWN;
+}
+
+/* ---- one condition ---- */
+
+const struct datum *known_value(struct planner *p, const struct expr *e, uint32_t type)
+{
+    e = strip(e);
+    if (e->op != EXPR_CONST && !(expr_traits(e) & (EXPR_HAS_COLUMN | EXPR_HAS_PARAM))) {
+        struct expr *now = (struct expr *)e; /* what now() - interval '1 day' is today */
+        struct err ignored;
+        if (!expr_fold(p->arena, now, p->opt->env, true, &now, &ignored))
+            e = now;
+    }
+    if (e->op != EXPR_CONST)
+        return NULL;
+    if (e->value.null || e->type == type)
+        return &e->value;
+    struct expr subject = {.type = type, .typmod = -1};
+    struct expr *fitted = fit_exactly(p, (struct expr *)e, &subject, false);
+    struct err ignored;
+    if (!fitted)
+        fitted = fit_loosely(p, (struct expr *)e, &subject, false);
+    if (!fitted || expr_fold(p->arena, fitted, p->opt->env, true, &fitted, &ignored))
+        return NULL;
+    return fitted->op == EXPR_CONST ? &fitted->value : NULL;
+}
+
+bool read_comparison(struct planner *p, const struct expr *e, struct comparison *out)
+{
+    if (e->op != EXPR_FUNC || !e->oper || e->n_args != 2)
+        return false;
+    *out = (struct comparison){.op = oper_strategy(e->oper)};
+    const struct oper_info *o = oper_info(e->oper);
+    if (out->op == STRATEGY_NONE && o && o->negator && oper_strategy(o->negator) == STRATEGY_EQ) {
+        out->op = STRATEGY_EQ;
+        out->negated = true;
+    }
+    if (out->op == STRATEGY_NONE)
+        return false;
+    for (int side = 0; side < 2; side++) {
+        const struct expr *value = e->args[1 - side];
+        const struct rel_column *c = base_column(p, e->args[side], &out->rel);
+        if (!c || out->rel->object->relation->system || (expr_traits(value) & EXPR_HAS_COLUMN))
+            continue;
+        out->column = c;
+        out->value = value;
+        out->known = known_value(p, value, c->type);
+        if (side == 1)
+            out->op = flip_strategy(out->op);
+        return true;
+    }
+    return false;
+}
+
+static double comparison_share(struct planner *p, const struct comparison *c)
+{
+    struct stat_column room;
+    const struct stat_column *s = column_stats(p, c->rel, c->column, &room);
+    double rows = rel_known(p, c->rel)->rows, nulls = s ? s->null_frac : 0, share;
+    switch (c->op) {
+    case STRATEGY_EQ:
+        share = stat_equal(s, rows, c->known);
+        if (!s && share * rows < 1)
+            share = 1 / rows;
+        return c->negated ? 1 - nulls - share : share;
+    case STRATEGY_LT:
+    case STRATEGY_LE:
+        return stat_less(s, c->known, c->op == STRATEGY_LE);
+    default:
+        if (!s || !c->known || c->known->null)
+            return c->known && c->known->null ? 0 : STAT_DEFAULT_RANGE;
+        return 1 - nulls - stat_less(s, c->known, c->op == STRATEGY_GT);
+    }
+}
+
+/* ---- predicates no formula knows ---- */
+
+struct probe {
+    const struct expr *column;
+    const struct datum *value;
+    struct planner *p;
+};
+
+static struct expr *put_value(struct expr *e, void *arg, struct err *err)
+{
+    struct probe *b = arg;
+    return e->op == EXPR_COLUMN ? expr_const(b->p->arena, e->type, e->typmod, b->value) : e;
+}
+
+static bool is_true_for(struct probe *b, struct expr *e, const struct datum *value)
+{
+    struct err ignored;
+    b->value = value;
+    struct expr *out;
+    return expr_rewrite(b->p->arena, e, put_value, b, &out, &ignored) == 0 &&
+           expr_fold(b->p->arena, out, b->p->opt->env, false, &out, &ignored) == 0 &&
+           out->op == EXPR_CONST && !out->value.null && out->value.u.b;
+}
+
+static bool same_column(const struct expr *e, void *arg, bool *stop)
+{
+    struct probe *b = arg;
+    if (e->op != EXPR_COLUMN)
+        return true;
+    *stop = b->column && (b->column->rel != e->rel || b->column->index != e->index);
+    b->column = *stop ? NULL : e;
+    return true;
+}
+
+/* Of a term that no bound of the histogram fulfils: a quarter of a bucket. Texts with one beginning
+ * lie within a bucket. Its bytes say how wide that range is, but too little, for most of them never
+ * occur; so the middle of the two is taken. */
+static double unseen_share(struct planner *p, const struct expr *e, const struct stat_column *s,
+                           double rest, double rows)
+{
+    struct expr *ends[2];
+    double quarter = rest / s->n_bounds / 4;
+    if ((s->type != TYPE_TEXT && s->type != TYPE_VARCHAR) || find_text_range(p, e, ends) < 2 ||
+        strip(e->args[0])->op != EXPR_COLUMN)
+        return quarter;
+    double range = stat_less(s, &ends[1]->value, false) - stat_less(s, &ends[0]->value, false);
+    return fmin(sqrt(quarter * fmax(range, 1 / stat_distinct(s, rows, rows))), quarter);
+}
+
+/* Share of the rows for which the term is true, by its column's statistics; < 0 = cannot tell. */
+static double try_values(struct planner *p, struct expr *e)
+{
+    struct probe b = {.p = p};
+    const struct rel *rel;
+    if (!(expr_traits(e) & EXPR_HAS_COLUMN) || (expr_traits(e) & TRAITS_NOT_TRIED))
+        return -1;
+    expr_walk(e, same_column, &b);
+    const struct rel_column *c = b.column ? base_column(p, b.column, &rel) : NULL;
+    const struct stat_column *s = c && !rel->object->relation->system
+                                      ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
+                                      : NULL;
+    if (!s || s->type != b.column->type || s->n_common + s->n_bounds < 2)
+        return -1;
+    if (!term_is_leakproof(e) && !statistics_are_visible(p->b->view, rel->object, c->attnum))
+        return -1;
+    double share = 0, common = 0, hits = 0;
+    for (uint32_t i = 0; i < s->n_common; i++) {
+        common += (double)s->common_frac[i];
+        if (is_true_for(&b, e, &s->common[i]))
+            share += (double)s->common_frac[i];
+    }
+    for (uint32_t i = 0; i < s->n_bounds; i++)
+        hits += is_true_for(&b, e, &s->bounds[i]);
+    double rest = 1 - s->null_frac - common;
+    if (s->n_bounds && rest > 0)
+        share += hits > 0 ? rest * hits / s->n_bounds
+                          : unseen_share(p, e, s, rest, rel_known(p, rel)->rows);
+    return share;
+}
+
+static double probe_share(struct planner *p, struct expr *e)
+{
+    enum { KEPT = sizeof p->probed / sizeof *p->probed };
+    for (uint32_t i = 0; i < KEPT; i++)
+        if (p->probed[i].term == e)
+            return p->probed[i].share;
+    uint32_t at = p->n_probed++ % KEPT;
+    p->probed[at].term = e;
+    return p->probed[at].share = try_values(p, e);
+}
+
+/* ---- terms ---- */
+
+static double either_share(struct planner *p, const struct expr *e)
+{
+    double none = 1;
+    for (uint32_t i = 0; i < e->n_args; i++)
+        none *= 1 - term_selectivity(p, e->args[i]);
+    return 1 - none;
+}
+
+static double in_share(struct planner *p, struct expr *e)
+{
+    const struct rel *rel;
+    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    double share = 0, nulls = 0;
+    if (!c || rel->object->relation->system) {
+        share = e->n_args <= TRIED_VALUES_MAX ? probe_share(p, e) : -1;
+        if (share >= 0)
+            return share;
+        share = STAT_DEFAULT_EQUAL * (e->n_args - 1);
+    } else {
+        struct stat_column room;
+        const struct stat_column *s = column_stats(p, rel, c, &room);
+        nulls = s ? s->null_frac : 0;
+        for (uint32_t i = 1; i < e->n_args; i++)
+            share += stat_equal(s, rel_known(p, rel)->rows, known_value(p, e->args[i], c->type));
+    }
+    share = share < 1 - nulls ? share : 1 - nulls;
+    return e->sub ? 1 - nulls - share : share;
+}
+
+static double any_share(struct planner *p, struct expr *e)
+{
+    enum { ITEMS_ASKED_MAX = 200 };
+    const struct rel *rel;
+    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    bool is_equal = !e->sub && e->oper && oper_strategy(e->oper) == STRATEGY_EQ;
+    double share = 0, n = count_items(e->args[1]);
+    if (!is_equal || !c || rel->object->relation->system) {
+        share = probe_share(p, e);
+        return share >= 0 ? share : is_equal ? STAT_DEFAULT_EQUAL * n : 0.5;
+    }
+    struct stat_column room;
+    const struct stat_column *s = column_stats(p, rel, c, &room);
+    const struct expr *array = e->args[1];
+    double rows = rel_known(p, rel)->rows;
+    struct array items;
+    struct datum item;
+    if (array->op != EXPR_CONST || array->value.null || n > ITEMS_ASKED_MAX ||
+        !array_open(&array->value.u.bytes, &items))
+        return n * stat_equal(s, rows, NULL);
+    while (array_next(&items, &item))
+        share += stat_equal(s, rows,
+                            known_value(p, expr_const(p->arena, items.elem, -1, &item), c->type));
+    return share;
+}
+
+static double null_share(struct planner *p, const struct expr *e)
+{
+    const struct rel *rel;
+    const struct rel_column *c = base_column(p, e->args[0], &rel);
+    const struct stat_column *s = c && !rel->object->relation->system
+                                      ? stat_column_of(rel_known(p, rel)->stats, c->attnum)
+                                      : NULL;
+    double nulls = s ? s->null_frac : STAT_DEFAULT_EQUAL;
+    return e->sub ? 1 - nulls : nulls;
+}
+
+static double function_share(struct planner *p, struct expr *e)
+{
+    struct comparison c;
+    if (read_comparison(p, e, &c))
+        return comparison_share(p, &c);
+    double share = probe_share(p, e);
+    if (share >= 0)
+        return share;
+    enum opclass_strategy s = e->oper ? oper_strategy(e->oper) : STRATEGY_NONE;
+    const struct oper_info *o = e->oper ? oper_info(e->oper) : NULL;
+    bool differs = o && o->negator && oper_strategy(o->negator) == STRATEGY_EQ;
+    if (s == STRATEGY_EQ || differs) { /* of two columns, or of computed values */
+        double distinct = 1;
+        for (uint32_t i = 0; i < e->n_args; i++) {
+            double d = exprs_distinct(p, &e->args[i], 1, HUGE_VAL);
+            distinct = d > distinct ? d : distinct;
+        }
+        return differs ? 1 - 1 / (distinct + 1) : 1 / distinct;
+    }
+    return s == STRATEGY_NONE && e->oper ? STAT_DEFAULT_MATCH * 10 : STAT_DEFAULT_RANGE;
+}
+
+double term_selectivity(struct planner *p, struct expr *e)
+{
+    double share;
+    switch (e->op) {
+    case EXPR_CONST:
+        return !e->value.null && e->value.u.b ? 1 : 0;
+    case EXPR_AND:
+        return terms_selectivity(p, e->args, e->n_args);
+    case EXPR_OR:
+        share = either_share(p, e);
+        break;
+    case EXPR_NOT:
+        share = 1 - term_selectivity(p, e->args[0]);
+        break;
+    case EXPR_IS_NULL:
+        share = null_share(p, e);
+        break;
+    case EXPR_IN:
+        share = in_share(p, e);
+        break;
+    case EXPR_ANY_ARRAY:
+        share = any_share(p, e);
+        break;
+    case EXPR_FUNC:
+        share = function_share(p, e);
+        break;
+    default:
+        share = probe_share(p, e);
+        share = share < 0 ? 0.5 : share;
+        break;
+    }
+    return share > 0 ? share < 1 ? share : 1 : 0;
+}
+
+/* A lower and an upper bound of one column are one range: what both keep is their sum less one. */
+static bool take_range(struct planner *p, struct expr *const *terms, uint32_t n, uint32_t at,
+                       bool *taken, double *share)
+{
+    struct comparison a, b;
+    if (!read_comparison(p, terms[at], &a) || a.op == STRATEGY_EQ)
+        return false;
+    bool upper = a.op == STRATEGY_LT || a.op == STRATEGY_LE;
+    for (uint32_t i = at + 1; i < n; i++) {
+        if (taken[i] || !read_comparison(p, terms[i], &b) || b.op == STRATEGY_EQ ||
+            b.column != a.column || upper == (b.op == STRATEGY_LT || b.op == STRATEGY_LE))
+            continue;
+        taken[i] = true;
+        struct stat_column room;
+        const struct stat_column *s = column_stats(p, a.rel, a.column, &room);
+        double both =
+            comparison_share(p, &a) + comparison_share(p, &b) - 1 + (s ? s->null_frac : 0);
+        double least = 1 / (rel_known(p, a.rel)->rows + 1);
+        *share = !s || !a.known || !b.known ? STAT_DEFAULT_BETWEEN : both > least ? both : least;
+        return true;
+    }
+    return false;
+}
+
+double terms_selectivity(struct planner *p, struct expr *const *terms, uint32_t n)
+{
+    bool *taken = arena_array(p->arena, bool, n + 1);
+    double share = 1, least = 1, one;
+    for (uint32_t i = 0; i < n; i++) {
+        if (taken[i])
+            continue;
+        if (!take_range(p, terms, n, i, taken, &one))
+            one = term_selectivity(p, terms[i]);
+        share *= one;
+        least = one < least ? one : least;
+    }
+    return n > 1 ? fmin(share * terms_dependence(p, terms, n), least) : share;
+}

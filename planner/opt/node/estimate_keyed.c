@@ -1,0 +1,135 @@
+/* estimate_keyed.c: which of another table's common keys the conditions on a table pick. */
+#include <assert.h>
+#include <math.h>
+
+#include "planner/catalog/privilege/policy.h"
+#include "planner/cost/choice.h"
+#include "planner/opt/node/cost_inputs.h"
+#include "planner/opt/node/estimate.h"
+#include "planner/stat/stat_keyed.h"
+
+/* A key counts that has SKEW_LEAST times the average of rows, and ROWS_LEAST of them. The rest
+ * bounds the time that planning takes. */
+enum { SKEW_LEAST = 3, ROWS_LEAST = 200, KEYS_MAX = 24, TERMS_MAX = 8, NODES_MAX = 32 };
+
+struct trial {
+    struct planner *p;
+    const struct rel *rel;
+    const struct stat_keyed *rows; /* NULL: not asked for yet */
+    uint64_t known;                /* keys whose rows have all values that the terms read */
+    uint32_t key, n_nodes;
+    bool fails;
+};
+
+static const struct stat_keyed_column *keyed_column(const struct trial *t, const struct expr *e)
+{
+    for (uint32_t i = 0; i < t->rows->n_columns; i++) {
+        const struct stat_keyed_column *c = &t->rows->columns[i];
+        if (c->attnum == t->rel->columns[e->index].attnum && c->type == e->type)
+            return c;
+    }
+    return NULL;
+}
+
+/* An estimate must not tell what a row holds that its reader may not see. */
+static bool check_node(const struct expr *e, void *arg, bool *stop)
+{
+    struct trial *t = arg;
+    t->fails |= ++t->n_nodes > NODES_MAX;
+    if (e->op == EXPR_COLUMN)
+        t->fails |= e->rel != t->rel->number || e->index >= t->rel->n_columns ||
+                    !statistics_are_visible(t->p->b->view, t->rel->object,
+                                            t->rel->columns[e->index].attnum);
+    *stop = t->fails;
+    return true;
+}
+
+static bool note_column(const struct expr *e, void *arg, bool *stop)
+{
+    struct trial *t = arg;
+    if (e->op == EXPR_COLUMN) {
+        const struct stat_keyed_column *c = keyed_column(t, e);
+        t->known &= c ? c->known : 0;
+    }
+    return true;
+}
+
+static struct expr *put_row(struct expr *e, void *arg, struct err *err)
+{
+    struct trial *t = arg;
+    if (e->op != EXPR_COLUMN)
+        return e;
+    const struct stat_keyed_column *c = keyed_column(t, e);
+    assert(c); /* or no key would be known */
+    struct expr *value = expr_const(t->p->arena, e->type, e->typmod, &c->values[t->key]);
+    value->collation = e->collation;
+    return value;
+}
+
+static bool passes(struct trial *t, struct expr *const *terms, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        struct err ignored;
+        struct expr *e;
+        if (expr_rewrite(t->p->arena, terms[i], put_row, t, &e, &ignored) ||
+            expr_fold(t->p->arena, e, t->p->opt->env, false, &e, &ignored) || e->op != EXPR_CONST ||
+            e->value.null || !e->value.u.b)
+            return false;
+    }
+    return true;
+}
+
+static bool may_try(struct trial *t, struct expr *const *terms, uint32_t n)
+{
+    for (uint32_t i = 0; i < n && !t->fails; i++) {
+        t->fails = expr_traits(terms[i]) & TRAITS_NOT_TRIED;
+        expr_walk(terms[i], check_node, t);
+    }
+    return !t->fails;
+}
+
+static uint32_t count_heavy(const struct column_facts *f)
+{
+    uint32_t n = 0;
+    double least = fmax(SKEW_LEAST / f->distinct, ROWS_LEAST / f->rows);
+    while (n < f->stats.n_common && n < KEYS_MAX && (double)f->stats.common_frac[n] >= least)
+        n++;
+    return n;
+}
+
+double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring)
+{
+    struct column_facts one, many;
+    struct trial t = {.p = p, .rel = picked->rel, .known = UINT64_MAX};
+    if (!p->opt->judge || !picked->n_terms || picked->n_terms > TERMS_MAX ||
+        !is_integer_key(referring) || !column_facts_of(p, picked->key, &one) ||
+        one.rel != picked->rel || one.stats.distinct > -1 || one.rows > STAT_KEYED_ROWS_MAX ||
+        rel_known(p, one.rel)->bytes > STAT_KEYED_BYTES_MAX ||
+        !column_facts_of(p, referring, &many) || many.stats.type != one.stats.type)
+        return 0;
+    struct stat_keys keys = {one.rel->object, one.stats.attnum, count_heavy(&many)};
+    if (!keys.n || !may_try(&t, picked->terms, picked->n_terms) ||
+        !statistics_are_visible(p->b->view, one.rel->object, one.stats.attnum) ||
+        !statistics_are_visible(p->b->view, many.rel->object, many.stats.attnum))
+        return 0;
+    for (uint32_t k = 0; k < keys.n; k++)
+        keys.keys[k] = many.stats.common[k];
+    t.rows = p->opt->judge->keyed(p->opt->ctx, &keys);
+    if (!t.rows)
+        return 0;
+    for (uint32_t i = 0; i < picked->n_terms; i++)
+        expr_walk(picked->terms[i], note_column, &t);
+    double met = 0, rest = 1 - many.stats.null_frac, others = one.rows, left = picked->rows;
+    for (; t.key < keys.n; t.key++) {
+        if (!(t.known >> t.key & 1))
+            continue;
+        double its = (double)many.stats.common_frac[t.key];
+        bool is_picked = passes(&t, picked->terms, picked->n_terms);
+        met += is_picked ? its : 0;
+        left -= is_picked;
+        rest -= its;
+        others--;
+    }
+    met += fmax(rest, 0) * fmin(fmax(left, 0) / fmax(others, 1), 1);
+    return fmax(met, 1 / many.rows) / picked->rows;
+}

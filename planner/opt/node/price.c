@@ -1,0 +1,88 @@
+/* price.c: the cost of a node, from what it does to a row (cost_inputs.c) and its rows.
+ *
+ * The formulas are planner/cost's; here is only what the search must know to ask them. A node is
+ * priced once its rows and everything it computes are set; again when something changed.
+ */
+#include <math.h>
+
+#include "base/hash.h"
+#include "planner/cost/cost.h"
+#include "planner/opt/node/cost_inputs.h"
+
+double price_noise(const struct planner *p, uint64_t way)
+{
+    enum { DOUBLINGS = 4, STEPS = 1024 };
+    if (!p->opt->seed)
+        return 1;
+    return exp2(((double)(hash_combine(p->opt->seed, way) % STEPS) * 2 / STEPS - 1) * DOUBLINGS);
+}
+
+/* Under SERIALIZABLE whoever writes a row that was covered may have to run again. A read of more
+ * rows than a transaction keeps marks for is not narrow by any way: there time alone decides. */
+double price_marks(const struct planner *p, double rows)
+{
+    enum { ROW_US = 100, ROWS_MAX = 512 };
+    return p->opt->serializable ? fmin(rows, ROWS_MAX) * ROW_US : 0;
+}
+
+double rows_covered(const struct pnode *n)
+{
+    while (n->child[0] && n->kind != PLAN_OP_KEY_SCAN)
+        n = n->child[0];
+    return n->scanned;
+}
+
+/* The rows that an index leads to lie all over their table: each misses the processor's caches in
+ * the filter, the block index and every column. The formulas are fitted to tables that the caches
+ * hold; this is what a row takes more for each doubling beyond. */
+static double price_scattered(struct planner *p, const struct pnode *n)
+{
+    enum { CACHED_BYTES = 16 << 20, DOUBLINGS_MAX = 5 };
+    const double row_us = 0.8;
+    if (n->kind != PLAN_OP_LOOKUP_JOIN || !(n->through || n->child[0]->rel == n->rel))
+        return 0;
+    double caches = (double)(n->through ? n->work.through : n->work.storage).bytes / CACHED_BYTES;
+    return caches > 1 ? n->scanned * row_us * fmin(log2(caches), DOUBLINGS_MAX) : 0;
+}
+
+/* The formulas charge a hash join's terms for the rows it gives. A subquery among them is too dear
+ * to overlook the pairs that it turns down. */
+static double price_turned_down(struct planner *p, const struct pnode *n)
+{
+    if (n->kind != PLAN_OP_HASH_JOIN || n->work.terms < SUBQUERY_TERMS)
+        return 0;
+    double most = fmax(n->child[0]->rows, n->child[1]->rows);
+    double share = terms_selectivity(p, n->terms, n->n_terms);
+    bool known = n->join_type != PLAN_JOIN_ANTI && n->rows < most * share;
+    double pairs = known ? n->rows / share : most;
+    return fmax(pairs - n->rows, 0) * n->work.terms * cost_constant_on(&p->opt->machine, COST_TERM);
+}
+
+void node_price(struct planner *p, struct pnode *n)
+{
+    const struct pnode *l = n->child[0], *r = n->child[1];
+    struct cost_time run, build;
+    node_work(p, n);
+    struct cost_rows rows = {
+        .in = {l ? l->rows : 0, r ? r->rows : 0},
+        .in_width = {l ? (double)l->work.live : 0, r ? (double)r->work.live : 0},
+        .scanned = (double)n->work.scanned,
+        .sifted = (double)n->work.sifted,
+        .asked = (double)n->work.asked,
+        .out = n->rows};
+    cost_op(&p->opt->machine, n->kind, &n->work, &rows, &run, &build);
+    n->startup = cost_sum(&build);
+    n->cost = n->startup + cost_sum(&run) + price_scattered(p, n) + price_turned_down(p, n);
+    for (int i = 0; i < 2 && n->child[i]; i++) {
+        double times = n->kind == PLAN_OP_APPLY && i == 1 ? l->rows : 1;
+        n->cost += times * n->child[i]->cost;
+        n->startup += cost_is_breaker(n->kind, i) ? n->child[i]->cost : n->child[i]->startup;
+    }
+}
+
+/* Only the first rows are asked for: what comes before the first is paid in full. */
+double cost_of_part(const struct pnode *n, double rows)
+{
+    double share = n->rows > rows ? rows / n->rows : 1;
+    return n->startup + (n->cost - n->startup) * share;
+}

@@ -1,0 +1,63 @@
+#include "planner/opt/parameterized_path.h"
+
+#include "planner/catalog/system_table.h"
+#include "planner/opt/partitioned.h"
+
+enum { TABLES_MAX = 64 }; /* each way to join it makes a plan */
+
+static uint32_t count_arms(const struct planner *p, const struct query *q, uint32_t depth)
+{
+    enum { DEPTH_MAX = 8, NEVER = TABLES_MAX + 1 };
+    const struct join_node *from = q->from;
+    uint32_t n = 0;
+    if (q->n_params || q->n_ctes || q->reads_varying || q->limit || q->offset || q->may_lock ||
+        depth == DEPTH_MAX)
+        return NEVER;
+    for (uint32_t i = 0; i < q->n_arms && n < NEVER; i++)
+        n += count_arms(p, q->arms[i], depth + 1);
+    if (q->set)
+        return n;
+    while (from && !from->is_leaf && !from->right)
+        from = from->left;
+    const struct rel *rel = from && from->is_leaf ? p->b->rels[from->rel] : NULL;
+    return rel && rel->kind == REL_TABLE && !rel->partitioned ? 1 : NEVER;
+}
+
+uint32_t count_tables_again(const struct planner *p, const struct rel *rel)
+{
+    uint32_t n = 0;
+    if (rel->lock)
+        return 0;
+    if (rel->kind == REL_TABLE && rel->object->relation->system)
+        return system_table_has_keys(rel->object->oid);
+    if (rel->kind == REL_SUBQUERY &&
+        !(query_traits(p->b, rel->query) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)))
+        n = count_arms(p, rel->query, 0);
+    for (const struct partition_node *part = rel->read; part && n <= TABLES_MAX; part = part->next)
+        n++;
+    return n <= TABLES_MAX ? n : 0;
+}
+
+/* As far as conditions move into it. */
+static struct query *copy_query(struct planner *p, const struct query *q)
+{
+    struct query *copy = arena_memdup(p->arena, q, sizeof *q);
+    copy->arms = arena_array(p->arena, struct query *, q->n_arms + 1);
+    for (uint32_t i = 0; i < q->n_arms; i++)
+        copy->arms[i] = copy_query(p, q->arms[i]);
+    return copy;
+}
+
+int plan_again(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
+               struct pnode **out, struct err *err)
+{
+    struct rel before = *rel;
+    struct known known = p->known[rel->number];
+    struct join_node leaf = {.is_leaf = true, .rel = rel->number};
+    if (rel->query)
+        rel->query = copy_query(p, rel->query);
+    int rc = plan_from(p, &leaf, terms, n_terms, NULL, 0, out, err);
+    *rel = before;
+    p->known[rel->number] = known;
+    return rc;
+}

@@ -1,0 +1,174 @@
+#include "planner/opt/subquery_cache.h"
+
+#include "base/config/optimization.h"
+#include "planner/opt/join_int.h"
+
+enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
+
+/* Microseconds to give a row again. */
+#define ROW_GIVEN 0.02
+
+struct terms {
+    struct expr **items;
+    uint32_t n, cap;
+};
+
+struct split {
+    struct planner *p;
+    struct terms all;  /* asked of the rows of all keys */
+    struct terms late; /* of those of one */
+    struct expr *values[KEYS_MAX], *keys[KEYS_MAX];
+    uint32_t n_keys;
+    bool is_refused;
+};
+
+static bool read_key(struct split *s, struct expr *term)
+{
+    if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 || s->n_keys == KEYS_MAX ||
+        oper_strategy(term->oper) != STRATEGY_EQ)
+        return false;
+    int outer = expr_traits(term->args[0]) & EXPR_HAS_OUTER ? 0 : 1;
+    struct expr *value = term->args[outer], *key = term->args[1 - outer];
+    if ((expr_traits(key) & (EXPR_HAS_OUTER | EXPR_HAS_COLUMN)) != EXPR_HAS_COLUMN ||
+        (expr_traits(value) & (EXPR_HAS_OUTER | EXPR_HAS_COLUMN)) != EXPR_HAS_OUTER)
+        return false;
+    if (value->type != key->type) {
+        struct expr *fitted = fit_value(s->p, value, key->type);
+        key = fitted ? key : fit_value(s->p, key, value->type);
+        value = fitted ? fitted : value;
+    }
+    if (!key || (expr_traits(key) & EXPR_FALLIBLE))
+        return false;
+    s->values[s->n_keys] = value;
+    s->keys[s->n_keys++] = key;
+    return true;
+}
+
+/* The rows of all keys are more than anybody might have asked for: none of them may fail. False:
+ * the term is not for those. */
+static bool split_term(struct split *s, struct expr *term)
+{
+    uint32_t traits = expr_traits(term);
+    s->is_refused |= (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY)) != 0;
+    if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
+        return true;
+    if ((traits & (EXPR_WAITS | EXPR_HAS_HOST)) || !read_key(s, term))
+        split_terms(s->p->arena, term, &s->late.items, &s->late.n, &s->late.cap);
+    return false;
+}
+
+static bool is_constant(const struct planner *p, const struct rel *rel)
+{
+    if (rel->kind != REL_CTE)
+        return rel->kind == REL_TABLE && !rel->lock && !rel->object->relation->system;
+    const struct query *q = rel->cte->query;
+    uint32_t shows = EXPR_HAS_VOLATILE | (q->has_agg ? 0 : EXPR_FALLIBLE);
+    return !cte_varies(rel->cte) && !rel->cte->recursive && !(query_traits(p->b, q) & shows);
+}
+
+/* A copy without the conditions that are not for all keys. fixed: they cannot leave it. */
+static struct join_node *split_join(struct split *s, const struct join_node *j, bool fixed)
+{
+    struct terms on = {0};
+    uint32_t kept = 0;
+    if (!j)
+        return NULL;
+    struct join_node *copy = arena_memdup(s->p->arena, j, sizeof *j);
+    s->is_refused |= j->is_leaf && !is_constant(s->p, s->p->b->rels[j->rel]);
+    if (j->is_leaf)
+        return copy;
+    bool is_inner = j->type == PLAN_JOIN_INNER;
+    copy->left = split_join(s, j->left, fixed || j->type == PLAN_JOIN_FULL);
+    copy->right = split_join(s, j->right, fixed || !is_inner);
+    split_terms(s->p->arena, j->on, &on.items, &on.n, &on.cap);
+    for (uint32_t i = 0; i < on.n; i++)
+        if (split_term(s, on.items[i]))
+            on.items[kept++] = on.items[i];
+    s->is_refused |= kept < on.n && (fixed || !is_inner);
+    copy->on = kept ? expr_and(s->p->arena, on.items, kept) : NULL;
+    return copy;
+}
+
+/* Under SERIALIZABLE all rows would count as read. */
+static bool may_keep(const struct planner *p, const struct query *q)
+{
+    return q->n_params && q->from && !q->locks && !q->reads_varying && p->opt->unnest &&
+           !p->opt->serializable && !p->b->has_guards && p->b->n_rels <= SEARCH_MAX;
+}
+
+/* In the order that one key's rows have, whatever that between the keys is. */
+static int plan_all(struct split *s, struct join_node *from, const struct pnode *one,
+                    struct pnode **out, struct err *err)
+{
+    struct planner *p = s->p;
+    uint32_t n = one->n_order ? s->n_keys + one->n_order : 0;
+    struct expr_order *order = arena_array(p->arena, struct expr_order, n + 1);
+    for (uint32_t i = 0; i < n; i++)
+        order[i] =
+            i < s->n_keys ? (struct expr_order){.expr = s->keys[i]} : one->order[i - s->n_keys];
+    struct expr *limit = p->limit, *offset = p->offset;
+    p->limit = p->offset = NULL;
+    int rc = plan_from(p, from, s->all.items, s->all.n, order, n, out, err);
+    p->limit = limit;
+    p->offset = offset;
+    if (!rc && !node_ordered_by(*out, order, n))
+        *out = node_sort(p, *out, one->order, one->n_order, NULL, NULL);
+    return rc;
+}
+
+static bool is_order_safe(const struct pnode *n)
+{
+    uint32_t traits = 0;
+    for (uint32_t i = 0; i < n->n_order; i++)
+        traits |= expr_traits(n->order[i].expr);
+    return !(traits & (EXPR_FALLIBLE | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
+}
+
+/* What both give has all that is read of the relations. */
+static struct pnode *make_kept(struct split *s, struct pnode *all, struct pnode *one)
+{
+    struct planner *p = s->p;
+    struct expr **outs = arena_array(p->arena, struct expr *, one->n_outs + 1);
+    uint32_t n_outs = 0;
+    for (uint32_t i = 0; i < one->n_outs; i++)
+        if (node_find(all, one->outs[i]) >= 0)
+            outs[n_outs++] = one->outs[i];
+    struct pnode *n = node_new(p, PLAN_OP_KEPT, node_project(p, one, outs, n_outs), NULL);
+    n->child[1] = n->child[0];
+    n->child[0] = node_with(p, node_project(p, all, outs, n_outs), s->keys, s->n_keys);
+    n->left_keys = arena_memdup(p->arena, s->keys, sizeof s->keys);
+    n->right_keys = arena_memdup(p->arena, s->values, sizeof s->values);
+    n->n_keys = s->n_keys;
+    n->terms = s->late.items;
+    n->n_terms = s->late.n;
+    node_work(p, n);
+    n->cost = n->child[1]->cost;
+    n->startup = n->child[1]->startup;
+    return n;
+}
+
+static bool is_worth_it(struct split *s, const struct pnode *all, const struct pnode *one)
+{
+    double rows_a_key = all->rows / exprs_distinct(s->p, s->keys, s->n_keys, all->rows);
+    return all->rows * (double)all->work.width < BYTES_MAX &&
+           OPTIMIZATION_CHOOSES(subquery_cache, rows_a_key * ROW_GIVEN < one->cost);
+}
+
+int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
+              struct pnode **rows, struct err *err)
+{
+    struct split s = {.p = p};
+    struct pnode *all;
+    if (!may_keep(p, q) || !is_order_safe(*rows))
+        return 0;
+    struct join_node *from = split_join(&s, q->from, false);
+    for (uint32_t i = 0; i < n_terms; i++)
+        if (split_term(&s, terms[i]))
+            split_terms(p->arena, terms[i], &s.all.items, &s.all.n, &s.all.cap);
+    if (s.is_refused || !s.n_keys)
+        return 0;
+    int rc = plan_all(&s, from, *rows, &all, err);
+    if (!rc && is_worth_it(&s, all, *rows))
+        *rows = make_kept(&s, all, *rows);
+    return rc;
+}

@@ -1,0 +1,409 @@
+#include "server/sql/ddl/common/ddl_access.h"
+
+#include <string.h>
+
+#include "planner/bind/bind_access.h"
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/routine.h"
+#include "server/sql/session/audit.h"
+#include "storage/kv_cluster_version.h"
+
+/* ---- objects by their names ---- */
+
+bool ddl_may_create_roles(const struct ddl *d)
+{
+    return d->s->who.is_superuser || role_attributes(d->view, d->s->role_oid)->create_role;
+}
+
+int ddl_need_role(struct ddl *d, const struct cat_object *role, bool own_too, struct err *err)
+{
+    if (role->role->superuser)
+        return session_require(d->s, d->s->who.is_superuser, err,
+                               "must be superuser to alter superusers");
+    return session_require(d->s,
+                           ddl_may_create_roles(d) || (own_too && role->oid == d->s->role_oid), err,
+                           "permission denied");
+}
+
+int ddl_check_role_name(const char *name, struct err *err)
+{
+    if (strncmp(name, "pg_", 3) != 0)
+        return 0;
+    err_set(err, ERR_RESERVED_NAME, "role name \"%s\" is reserved", name);
+    return err_detail(err, "Role names starting with \"pg_\" are reserved.");
+}
+
+int ddl_check_role_rename(struct ddl *d, const struct cat_object *role, const char *name,
+                          struct err *err)
+{
+    if (role->oid == d->s->session_role_oid || role->oid == d->s->role_oid)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s user cannot be renamed",
+                       role->oid == d->s->session_role_oid ? "session" : "current");
+    return ddl_check_role_name(role->name, err) || ddl_check_role_name(name, err) ? err->code : 0;
+}
+
+static int need_owner(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    struct acl_subject subject;
+    if (obj->role)
+        return ddl_need_role(d, obj, false, err);
+    if (obj->class_oid != CLASS_RELATION && obj->parent_oid &&
+        obj->parent_oid == obj->namespace_oid)
+        obj = catalog_view_object(d->view, obj->parent_oid); /* a trigger, rule or policy */
+    if (!obj || role_acts_as(d->view, d->s->role_oid, obj->owner))
+        return 0;
+    const char *noun = acl_subject_of(d->view, obj, &subject) ? subject.noun : "object";
+    return session_require(d->s, false, err, "must be owner of %s %s", noun, obj->name);
+}
+
+int ddl_need(struct ddl *d, const struct cat_object *obj, uint32_t needs, struct err *err)
+{
+    if (d->s->who.is_superuser || needs == DDL_NEEDS_NOTHING)
+        return 0;
+    if (needs != DDL_NEEDS_OWNER)
+        return session_need(d->s, ACL_OF_TABLE, obj->oid, needs, err);
+    /* A schema's owner may drop what others have put there. */
+    const struct cat_object *schema =
+        d->drops ? catalog_view_object(d->view, obj->namespace_oid) : NULL;
+    if (schema && schema->class_oid == CLASS_NAMESPACE &&
+        role_acts_as(d->view, d->s->role_oid, schema->owner))
+        return 0;
+    return need_owner(d, obj, err);
+}
+
+int ddl_need_columns(struct ddl *d, const struct cat_object *table, const int32_t *attnums,
+                     uint32_t n, uint32_t privilege, struct err *err)
+{
+    struct acl_subject subject;
+    bool allowed = acl_subject_of(d->view, table, &subject);
+    for (uint32_t i = 0; i < n && allowed; i++)
+        allowed = acl_column_rights(d->view, d->s->role_oid, &subject, attnums[i]) & privilege;
+    return allowed ? 0 : ddl_need(d, table, privilege, err);
+}
+
+static uint32_t find_needs(const struct ast_node *stmt)
+{
+    enum { CHANGES = ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE };
+    if (!ast_is(lock_stmt, stmt))
+        return ast_is(truncate_stmt, stmt) ? ACL_TRUNCATE : DDL_NEEDS_NOTHING;
+    int mode = (int)ast_to(lock_stmt, stmt)->mode;
+    return mode == KV_ACCESS_SHARE    ? ACL_SELECT
+           : mode == KV_ROW_EXCLUSIVE ? ACL_INSERT | CHANGES
+                                      : CHANGES;
+}
+
+uint32_t ddl_needs_of(const struct ddl *d, const struct ast_range_var *rv)
+{
+    return rv->node.end ? d->needs : DDL_NEEDS_NOTHING;
+}
+
+int ddl_need_locks_below(struct ddl *d, const struct cat_object *view, struct err *err)
+{
+    const struct cat_relation *r = view->relation;
+    uint32_t role = bind_view_is_invokers(view) ? d->s->role_oid : view->owner;
+    struct acl_subject below;
+    for (uint32_t i = 0; d->needs && r->kind == 'v' && i < r->n_depends; i++) {
+        /* What an inner view reads is asked of that one's owner. */
+        if (!strstr(r->view_query, arena_printf(d->arena, "\"\x01%u\"", r->depends[i])))
+            continue;
+        if (!acl_subject_find(d->view, ACL_OF_TABLE, r->depends[i], &below) || below.is_built_in ||
+            below.kind != ACL_OF_TABLE || (acl_rights(d->view, role, &below) & d->needs))
+            continue;
+        acl_refuse(d->view, role, &below, d->needs, err);
+        if (session_refuse(d->s, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_act_as_owner(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    if (table->owner == d->s->role_oid && !d->s->who.acting_oid)
+        return 0;
+    session_act_as(d->s, table->owner);
+    return session_view_refresh(d->task, d->s, err);
+}
+
+/* ---- statements ---- */
+
+int ddl_need_member(struct ddl *d, uint32_t role, struct err *err)
+{
+    const char *name = role_name(d->view, role);
+    return session_require(d->s, role_is_member(d->view, d->s->role_oid, role), err,
+                           "must be member of role \"%s\"", name ? name : "");
+}
+
+int ddl_need_create_db(struct ddl *d, const char *what, struct err *err)
+{
+    bool may = d->s->who.is_superuser || role_attributes(d->view, d->s->role_oid)->create_db;
+    return session_require(d->s, may, err, "permission denied to %s database", what);
+}
+
+/* To put something into a schema takes CREATE, not USAGE. */
+static const struct ast_range_var *find_created(const struct ast_node *stmt)
+{
+    switch (ast_tag_of(stmt)) {
+    case AST_create_stmt:
+        return ast_to(create_stmt, stmt)->relation;
+    case AST_view_stmt:
+        return ast_to(view_stmt, stmt)->relation;
+    case AST_create_seq_stmt:
+        return ast_to(create_seq_stmt, stmt)->relation;
+    case AST_create_table_as:
+        return ast_to(create_table_as, stmt)->into->relation;
+    default:
+        return NULL;
+    }
+}
+
+/* parts: how many a name has that begins with its schema. */
+static int need_schema_of(struct ddl *d, const struct ast_list *names, uint32_t parts,
+                          struct err *err)
+{
+    uint32_t n = ast_count(names);
+    if (n < parts || !ast_is(string, names->items[n - parts]))
+        return 0;
+    uint32_t schema = catalog_view_namespace(d->view, ast_string_at(names, n - parts));
+    return session_need(d->s, ACL_OF_SCHEMA, schema, ACL_USAGE, err);
+}
+
+/* What DROP and COMMENT ON name by lists of strings. */
+static int need_listed_schema(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
+                              struct err *err)
+{
+    if (!ast_is(node_list, name))
+        return 0;
+    const struct ast_list *names = ast_to(node_list, name)->items;
+    bool is_part = kind == AST_OBJ_COLUMN || kind == AST_OBJ_TABCONSTRAINT ||
+                   kind == AST_OBJ_TRIGGER || kind == AST_OBJ_RULE || kind == AST_OBJ_POLICY;
+    return need_schema_of(d, names, is_part ? 3 : 2, err);
+}
+
+static int check_rename(struct ddl *d, const struct ast_rename_stmt *stmt, struct err *err)
+{
+    if (stmt->kind == AST_OBJ_SCHEMA)
+        return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
+    if (stmt->kind == AST_OBJ_DATABASE)
+        return ddl_need_create_db(d, "rename", err);
+    return need_listed_schema(d, stmt->kind, stmt->object, err);
+}
+
+int ddl_access_begin(struct ddl *d, const struct ast_node *stmt, struct err *err)
+{
+    d->needs = find_needs(stmt);
+    if (d->s->who.is_superuser)
+        return 0;
+    d->drops = ast_is(drop_stmt, stmt);
+    int rc = session_need_schemas(d->s, stmt, find_created(stmt), err);
+    switch (rc ? AST_TAG_COUNT : ast_tag_of(stmt)) {
+    case AST_create_schema_stmt:
+    case AST_create_extension_stmt:
+        return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
+    case AST_create_database_stmt:
+        return ddl_need_create_db(d, "create", err);
+    case AST_rename_stmt:
+        return check_rename(d, ast_to(rename_stmt, stmt), err);
+    case AST_alter_owner_stmt:
+        return need_listed_schema(d, ast_to(alter_owner_stmt, stmt)->kind,
+                                  ast_to(alter_owner_stmt, stmt)->object, err);
+    case AST_alter_schema_stmt:
+        return need_listed_schema(d, ast_to(alter_schema_stmt, stmt)->kind,
+                                  ast_to(alter_schema_stmt, stmt)->object, err);
+    case AST_alter_domain_stmt:
+        return need_schema_of(d, ast_to(alter_domain_stmt, stmt)->name, 2, err);
+    case AST_alter_enum_stmt:
+        return need_schema_of(d, ast_to(alter_enum_stmt, stmt)->name, 2, err);
+    case AST_comment_stmt:
+        return need_listed_schema(d, ast_to(comment_stmt, stmt)->kind,
+                                  ast_to(comment_stmt, stmt)->object, err);
+    case AST_drop_stmt: {
+        const struct ast_drop_stmt *drop = ast_to(drop_stmt, stmt);
+        for (uint32_t i = 0; !rc && i < ast_count(drop->objects); i++)
+            rc = need_listed_schema(d, drop->kind, drop->objects->items[i], err);
+        return rc;
+    }
+    default:
+        return rc;
+    }
+}
+
+static bool is_about_roles(const struct ast_node *stmt)
+{
+    switch (ast_tag_of(stmt)) {
+    case AST_create_role_stmt:
+    case AST_alter_role_stmt:
+    case AST_alter_role_set_stmt:
+    case AST_drop_role_stmt:
+    case AST_grant_stmt:
+    case AST_grant_role_stmt:
+    case AST_alter_default_privileges_stmt:
+    case AST_drop_owned_stmt:
+    case AST_reassign_owned_stmt:
+    case AST_policy_stmt:
+    case AST_alter_system_stmt:
+        return true;
+    case AST_drop_stmt:
+        return ast_to(drop_stmt, stmt)->kind == AST_OBJ_POLICY;
+    default:
+        return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_ROLE;
+    }
+}
+
+void ddl_note_changed(struct ddl *d, uint32_t oid)
+{
+    enum { NOTED_BYTES_MAX = 256 };
+    for (size_t at = 0; at < d->changed.len; at += sizeof oid)
+        if (memcmp(d->changed.data + at, &oid, sizeof oid) == 0)
+            return;
+    if (d->changed.len < NOTED_BYTES_MAX)
+        buf_put(&d->changed, &oid, sizeof oid);
+}
+
+void ddl_access_end(struct ddl *d, const struct ast_node *stmt, int rc, const struct err *err)
+{
+    bool has_text = d->text && stmt->start < stmt->end && stmt->end <= strlen(d->text);
+    session_act_as(d->s, d->acting);
+    if (ast_is(vacuum_stmt, stmt) || rc == ERR_SERIALIZATION_FAILURE)
+        return;
+    uint8_t class = ast_is(lock_stmt, stmt) ? AUDIT_WRITE | AUDIT_DDL
+                    : is_about_roles(stmt)  ? AUDIT_ROLE
+                                            : AUDIT_DDL;
+    audit_statement(
+        d->s, &(struct audit_statement){.class = class,
+                                        .command = d->result->tag,
+                                        .text = has_text ? d->text + stmt->start : "",
+                                        .len = has_text ? stmt->end - stmt->start : 0,
+                                        .objects = (const void *)d->changed.data,
+                                        .n_objects = (uint32_t)(d->changed.len / sizeof(uint32_t)),
+                                        .failure = rc ? err : NULL});
+}
+
+/* ---- objects as they are stored ---- */
+
+int ddl_use_role(struct ddl *d, uint32_t oid, struct err *err)
+{
+    if (oid < CATALOG_OID_FIRST)
+        return 0;
+    int rc = ddl_lock_object(d, oid, KV_ACCESS_SHARE, err);
+    if (!rc && !catalog_view_object(d->view, oid))
+        rc = err_set(err, ERR_UNDEFINED_OBJECT, "role %u was concurrently dropped", oid);
+    return rc;
+}
+
+int ddl_need_level(struct ddl *d, const char *what, struct err *err)
+{
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, what, err);
+}
+
+/* What ALTER DEFAULT PRIVILEGES has said for the owner, in all schemas and in this one. */
+static int give_defaults(struct ddl *d, struct cat_object *new, struct err *err)
+{
+    struct acl_subject subject;
+    char name[ACL_NAME_BYTES];
+    if (new->n_acls || !acl_subject_of(d->view, new, &subject))
+        return 0;
+    acl_default_name(new->owner, subject.kind, name);
+    const struct acl *global =
+        acl_stored(catalog_view_named(d->view, CLASS_DEFAULT_ACL, 0, name), 0);
+    const struct acl *local =
+        new->namespace_oid
+            ? acl_stored(catalog_view_named(d->view, CLASS_DEFAULT_ACL, new->namespace_oid, name),
+                         0)
+            : NULL;
+    struct acl plain = acl_default(subject.kind, new->owner, d->arena), acl = {0};
+    const struct acl *parts[] = {global ? global : &plain, local};
+    for (size_t k = 0; k < 2; k++)
+        for (uint32_t i = 0; parts[k] && i < parts[k]->n; i++)
+            acl_add(&acl, &parts[k]->items[i], d->arena);
+    acl_sort(&acl);
+    /* A schema of that name without a list would be taken for a database's first one. */
+    bool is_public = subject.kind == ACL_OF_SCHEMA && strcmp(new->name, "public") == 0;
+    if (acl_equal(&acl, &plain) && !is_public)
+        return 0;
+    acl_store(new, 0, &acl);
+    for (uint32_t i = 0; i < acl.n; i++)
+        if (ddl_use_role(d, acl.items[i].grantee, err))
+            return err->code;
+    return 0;
+}
+
+static int need_column_types(struct ddl *d, const struct cat_relation *old,
+                             const struct cat_relation *new, struct err *err)
+{
+    for (uint32_t i = 0; i < new->n_columns; i++) {
+        const struct cat_column *c = &new->columns[i];
+        const struct cat_column *was = old && i < old->n_columns ? &old->columns[i] : NULL;
+        bool is_kept = c->dropped || (was && cat_column_declared(was) == cat_column_declared(c));
+        if (!is_kept && session_need(d->s, ACL_OF_TYPE, cat_column_declared(c), ACL_USAGE, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static int need_for_function(struct ddl *d, const struct cat_function *old,
+                             const struct cat_function *new, struct err *err)
+{
+    struct session *s = d->s;
+    int rc = session_require(
+        s, !new->leakproof || (old && old->leakproof && strcmp(old->source, new->source) == 0), err,
+        "only superuser can define a leakproof function");
+    for (uint32_t i = 0; !rc && i < new->n_settings; i++) {
+        const char *name =
+            arena_strndup(d->arena, new->settings[i], strcspn(new->settings[i], "="));
+        bool is_kept =
+            old && i < old->n_settings && strcmp(old->settings[i], new->settings[i]) == 0;
+        rc = is_kept ? 0 : session_need_setting(s, name, err);
+    }
+    if (rc || (old && strcmp(old->source, new->source) == 0))
+        return rc;
+    for (uint32_t i = 0; !rc && i < new->n_params; i++)
+        rc = session_need(s, ACL_OF_TYPE, new->params[i].type, ACL_USAGE, err);
+    if (rc || session_need(s, ACL_OF_TYPE, new->result, ACL_USAGE, err) ||
+        session_need(s, ACL_OF_FUNCTION, new->calls, ACL_EXECUTE, err) ||
+        session_need(s, ACL_OF_FUNCTION, new->final, ACL_EXECUTE, err))
+        return err->code;
+    return new->calls ? 0 : session_need(s, ACL_OF_LANGUAGE, new->language, ACL_USAGE, err);
+}
+
+static int need_for_parts(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
+                          struct err *err)
+{
+    struct session *s = d->s;
+    if (new->relation)
+        return need_column_types(d, old ? old->relation : NULL, new->relation, err);
+    if (new->function)
+        return need_for_function(d, old ? old->function : NULL, new->function, err);
+    if (new->trigger && (!old || old->trigger->function != new->trigger->function))
+        return session_need(s, ACL_OF_FUNCTION, new->trigger->function, ACL_EXECUTE, err);
+    if (old)
+        return 0;
+    if (new->type &&new->type->kind == 'd')
+        return session_need(s, ACL_OF_TYPE, cat_column_declared(&new->type->base), ACL_USAGE, err);
+    bool may_name_owner =
+        new->class_oid == CLASS_DATABASE ||
+        (new->class_oid == CLASS_NAMESPACE &&new->db_oid == s->db_oid &&new->oid != s->temp.oid);
+    return may_name_owner ? ddl_need_member(d, new->owner, err) : 0;
+}
+
+int ddl_access_admit(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                     struct err *err)
+{
+    if (d->restores_all)
+        return 0;
+    int rc = d->s->who.is_superuser ? 0 : need_for_parts(d, old, new, err);
+    if (!rc && !d->s->who.is_superuser && old && old->relation && strcmp(old->name, new->name) != 0)
+        rc = session_need(d->s, ACL_OF_SCHEMA, new->namespace_oid,
+                          temp_is_own(d->view, old->oid) ? ACL_USAGE : ACL_CREATE, err);
+    if (!rc && (!old || old->owner != new->owner))
+        rc = ddl_use_role(d, new->owner, err);
+    if (!rc && old && role_predefined(old->oid))
+        rc = err_set(err, ERR_RESERVED_NAME, "role name \"%s\" is reserved", old->name);
+    bool is_renamed = old && strcmp(old->name, new->name) != 0;
+    if (!rc && is_renamed && new->class_oid == CLASS_NAMESPACE &&
+        !new->n_acls &&strcmp(new->name, "public") == 0) {
+        struct acl plain = acl_default(ACL_OF_SCHEMA, new->owner, d->arena);
+        acl_store(new, 0, &plain);
+    }
+    return rc || old ? rc : give_defaults(d, new, err);
+}

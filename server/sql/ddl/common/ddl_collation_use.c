@@ -1,0 +1,122 @@
+/* ddl_collation_use.c: what collations mean for the tables and indexes that name them. */
+#include "server/sql/ddl/common/ddl_collation_use.h"
+
+#include <string.h>
+
+#include "planner/catalog/catalog_type.h"
+#include "storage/kv_cluster_version.h"
+
+void ddl_stamp_keys(struct ddl *d, const struct cat_index *index)
+{
+    for (uint32_t k = 0; index && k < index->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (!collation_orders_key(&index->keys[k]))
+            continue;
+        collation_rules(d->view, index->keys[k].collation, rules);
+        index->keys[k].sort_version = collator_key_version(rules);
+    }
+}
+
+enum key_stamp ddl_compare_stamps(const struct catalog_view *view, const struct cat_index *index)
+{
+    enum key_stamp worst = KEY_STAMP_CURRENT;
+    for (uint32_t k = 0; index && index->form == INDEX_ORDERED && k < index->n_keys; k++) {
+        char rules[COLLATOR_RULES_MAX];
+        if (!collation_orders_key(&index->keys[k]))
+            continue;
+        collation_rules(view, index->keys[k].collation, rules);
+        if (!collator_accepts(rules, index->keys[k].sort_version))
+            return KEY_STAMP_OTHER;
+        if (index->keys[k].sort_version != collator_key_version(rules))
+            worst = KEY_STAMP_WITHOUT_HASH;
+    }
+    return worst;
+}
+
+void ddl_keep_stamps(const struct cat_relation *from, struct cat_relation *to)
+{
+    for (uint32_t i = 0; i < to->n_indexes; i++)
+        for (uint32_t k = 0; k < to->indexes[i].n_keys; k++)
+            to->indexes[i].keys[k].sort_version = from->indexes[i].keys[k].sort_version;
+}
+
+static bool is_recent(uint32_t collation)
+{
+    return collation >= CATALOG_OID_FIRST;
+}
+
+static bool names_icu(const char *bound)
+{
+    return bound && strstr(bound, "-x-icu\"");
+}
+
+static bool has_recent_column(const struct cat_column *c)
+{
+    return is_recent(c->collation) || names_icu(c->default_expr) || names_icu(c->generated_expr);
+}
+
+static bool has_recent(const struct cat_relation *r)
+{
+    bool any = names_icu(r->view_query);
+    for (uint32_t i = 0; i < r->n_columns; i++)
+        any |= has_recent_column(&r->columns[i]);
+    for (uint32_t i = 0; i < r->n_constraints; i++)
+        any |= names_icu(r->constraints[i].check_expr);
+    for (uint32_t i = 0; i < r->partition_key.n; i++)
+        any |= names_icu(r->partition_key.items[i]);
+    for (const struct cat_index *x = r->indexes; x && x < r->indexes + r->n_indexes; x++) {
+        any |= names_icu(x->predicate);
+        for (uint32_t k = 0; k < x->n_keys; k++)
+            any |= is_recent(x->keys[k].collation) || names_icu(x->keys[k].expr);
+    }
+    return any;
+}
+
+/* Only sort keys find equal what a nondeterministic collation does. */
+static int check_loose_keys(struct ddl *d, const struct cat_index *x, struct err *err)
+{
+    for (const struct cat_key_part *key = x->keys; key < x->keys + x->n_keys; key++)
+        if (collation_is_loose(d->view, key->collation) &&
+            (!collation_orders_key(key) || x->form != INDEX_ORDERED || key->oper))
+            return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                           "nondeterministic collations are not supported for an index like \"%s\"",
+                           x->name);
+    return 0;
+}
+
+static int check_foreign_key(struct ddl *d, const struct cat_object *table,
+                             const struct cat_constraint *c, struct err *err)
+{
+    const struct cat_object *parent =
+        c->ref_table == table->oid ? table : catalog_view_object(d->view, c->ref_table);
+    for (uint32_t i = 0; parent && i < c->n_columns && i < c->n_ref_columns; i++) {
+        const struct cat_column *x = cat_column_at(table->relation, c->columns[i]),
+                                *y = cat_column_at(parent->relation, c->ref_columns[i]);
+        if (!x || !y || x->collation == y->collation ||
+            !(collation_is_loose(d->view, x->collation) ||
+              collation_is_loose(d->view, y->collation)))
+            continue;
+        err_set(err, ERR_COLLATION_MISMATCH, "foreign key constraint \"%s\" cannot be implemented",
+                c->name);
+        return err_detail(err,
+                          "Key columns \"%s\" and \"%s\" must have the same collation, as one of "
+                          "them is nondeterministic.",
+                          x->name, y->name);
+    }
+    return 0;
+}
+
+int ddl_check_collations(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct cat_relation *r = obj->relation;
+    int rc = 0;
+    if (obj->class_oid == CLASS_COLLATION || (r && has_recent(r)) ||
+        (obj->type && has_recent_column(&obj->type->base)))
+        rc = kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store a collation", err);
+    for (uint32_t i = 0; !rc && r && i < r->n_indexes; i++)
+        rc = check_loose_keys(d, &r->indexes[i], err);
+    for (uint32_t i = 0; !rc && r && i < r->n_constraints; i++)
+        if (r->constraints[i].kind == 'f')
+            rc = check_foreign_key(d, obj, &r->constraints[i], err);
+    return rc;
+}

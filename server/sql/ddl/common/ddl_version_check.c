@@ -1,0 +1,198 @@
+#include "server/sql/ddl/common/ddl_version_check.h"
+
+#include "parser/parser.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/extended_statistics.h"
+#include "planner/catalog/deparse/rule.h"
+#include "planner/catalog/privilege/policy.h"
+#include "planner/catalog/routine.h"
+#include "planner/catalog/text_search.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
+#include "types/func/func.h"
+#include "types/type/type_module.h"
+
+struct oid_range {
+    uint16_t first, last;
+};
+
+static bool is_among(uint32_t oid, const struct oid_range *ranges, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (oid >= ranges[i].first && oid <= ranges[i].last)
+            return true;
+    return false;
+}
+
+static bool is_of_level_5(uint32_t oid)
+{
+    static const struct oid_range ranges[] = {
+#include "server/sql/ddl/common/ddl_version_5.def"
+    };
+    return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
+}
+
+static bool came_with_level_9(uint32_t oid)
+{
+    static const struct oid_range ranges[] = {
+        {715, 715},   {817, 817},   {952, 958},   {964, 964},   {1004, 1004},  {1265, 1265},
+        {1292, 1292}, {2790, 2796}, {2939, 2942}, {2945, 2948}, {3170, 3172},  {3415, 3415},
+        {3457, 3460}, {5055, 5058}, {5060, 5060}, {5062, 5065}, {12770, 12770}};
+    return is_among(oid, ranges, sizeof ranges / sizeof *ranges);
+}
+
+/* By name: a new overload of an old one has arguments of new types, which are named somewhere. */
+static uint32_t level_of_function(const char *name)
+{
+    uint32_t first, n = func_find(name, strlen(name), &first), level = n ? KV_LEVEL_LARGE : 0;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t oid = func_by_name(first + i)->oid;
+        if (is_of_level_5(oid))
+            return 0;
+        if (!came_with_level_9(oid))
+            level = KV_LEVEL_OBJECTS;
+    }
+    return level;
+}
+
+static uint32_t level_of_type(const char *name)
+{
+    const struct type_info *type = type_by_name(name, strlen(name));
+    if (type && (type->oid == TYPE_PG_SNAPSHOT || type->oid == TYPE_TXID_SNAPSHOT))
+        return KV_LEVEL_LARGE;
+    return type && type_is_recent(type->oid) ? KV_LEVEL_OBJECTS : 0;
+}
+
+/* The newest thing in some texts. */
+struct newest {
+    struct ddl *d;
+    uint32_t level; /* 0: level 5 knows all */
+    const char *name;
+};
+
+static int note_level(struct ast_node *node, void *arg)
+{
+    struct newest *newest = arg;
+    bool is_call = ast_is(func_call, node);
+    uint32_t level = KV_LEVEL_OBJECTS;
+    const char *name = NULL;
+    if (ast_is(range_table_sample, node)) {
+        name = "TABLESAMPLE";
+    } else if (ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_BIT) {
+        name = "a bit string";
+    } else if (is_call || ast_is(type_name, node)) {
+        const struct ast_list *names =
+            is_call ? ast_to(func_call, node)->name : ast_to(type_name, node)->names;
+        name = ast_string_at(names, ast_count(names) - 1);
+        level = is_call ? level_of_function(name) : level_of_type(name);
+    }
+    if (name && level > newest->level)
+        *newest = (struct newest){newest->d, level, name};
+    return 0;
+}
+
+static int read_expression(struct newest *newest, const char *bound, struct err *err)
+{
+    struct ast_node *tree;
+    if (!bound)
+        return 0;
+    if (parse_expression(bound, strlen(bound), newest->d->arena, &tree, err))
+        return err->code;
+    ast_walk(tree, newest->d->arena, note_level, newest);
+    return 0;
+}
+
+static int read_statement(struct newest *newest, const char *bound, struct err *err)
+{
+    struct parse_result parsed;
+    if (!bound)
+        return 0;
+    if (parse_sql(bound, strlen(bound), newest->d->arena, NULL, &parsed, err))
+        return err->code;
+    ast_walk(parsed.statements[0].node, newest->d->arena, note_level, newest);
+    return 0;
+}
+
+static int read_checks(struct newest *newest, const struct cat_constraint *all, uint32_t n,
+                       struct err *err)
+{
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < n; i++)
+        rc = read_expression(newest, all[i].check_expr, err);
+    return rc;
+}
+
+static int read_relation(struct newest *newest, const struct cat_relation *r, struct err *err)
+{
+    int rc = read_statement(newest, r->view_query, err);
+    for (uint32_t i = 0; !rc && i < r->n_columns; i++)
+        if (!(rc = read_expression(newest, r->columns[i].default_expr, err)))
+            rc = read_expression(newest, r->columns[i].generated_expr, err);
+    for (uint32_t i = 0; !rc && i < r->n_indexes; i++) {
+        rc = read_expression(newest, r->indexes[i].predicate, err);
+        for (uint32_t k = 0; !rc && k < r->indexes[i].n_keys; k++)
+            rc = read_expression(newest, r->indexes[i].keys[k].expr, err);
+    }
+    return rc ? rc : read_checks(newest, r->constraints, r->n_constraints, err);
+}
+
+/* A routine's body is not looked at: what it names need not exist before it runs. */
+static int read_object(struct newest *newest, const struct cat_object *obj, struct err *err)
+{
+    if (obj->relation)
+        return read_relation(newest, obj->relation, err);
+    if (obj->trigger)
+        return read_expression(newest, obj->trigger->when, err);
+    if (obj->type)
+        return read_expression(newest, obj->type->base.default_expr, err)
+                   ? err->code
+                   : read_checks(newest, obj->type->constraints, obj->type->n_constraints, err);
+    if (obj->policy)
+        return read_statement(newest, obj->policy->using_query, err)
+                   ? err->code
+                   : read_statement(newest, obj->policy->check_query, err);
+    int rc = obj->rule ? read_expression(newest, obj->rule->condition, err) : 0;
+    for (uint32_t i = 0; !rc && obj->rule && i < obj->rule->actions.n; i++)
+        rc = read_statement(newest, obj->rule->actions.items[i], err);
+    for (uint32_t i = 0; !rc && obj->function && i < obj->function->n_params; i++)
+        rc = read_expression(newest, obj->function->params[i].default_expr, err);
+    return rc;
+}
+
+static bool is_of_level_9(const struct cat_column *c)
+{
+    uint32_t type = array_element_type(c->type_oid) ? array_element_type(c->type_oid) : c->type_oid;
+    return type == TYPE_PG_SNAPSHOT || type == TYPE_TXID_SNAPSHOT || type == TYPE_TID;
+}
+
+int ddl_level_check_kind(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    bool is_new = obj->class_oid == CLASS_TS_CONFIG || obj->class_oid == CLASS_TS_DICT ||
+                  obj->class_oid == CLASS_COLUMN_GROUP ||
+                  (obj->type && is_of_level_9(&obj->type->base));
+    for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
+        is_new |= is_of_level_9(&obj->relation->columns[i]);
+    if (!is_new)
+        return 0;
+    const char *what = arena_printf(d->arena, "store \"%s\"", obj->name);
+    return kv_level_known(d->task, d->s->node->kv, KV_LEVEL_LARGE, what, err);
+}
+
+int ddl_level_check_texts(struct ddl *d, const struct cat_object *obj, struct err *err)
+{
+    const struct store *store = d->s->node->store;
+    const struct cat_relation *r = obj->relation;
+    struct newest newest = {d};
+    for (uint32_t i = 0; r && i < r->n_columns; i++)
+        if ((r->columns[i].type_oid == TYPE_XML || r->columns[i].type_oid == TYPE_XML_ARRAY) &&
+            kv_level_known(d->task, d->s->node->kv, KV_LEVEL_GRANTS, "store xml", err))
+            return err->code;
+    if (!store || store_level(store) >= KV_LEVEL_LARGE)
+        return 0;
+    if (read_object(&newest, obj, err))
+        return err->code;
+    if (!newest.level)
+        return 0;
+    const char *what = arena_printf(d->arena, "store an expression with %s", newest.name);
+    return kv_level_known(d->task, d->s->node->kv, newest.level, what, err);
+}

@@ -1,0 +1,78 @@
+/* ddl_index_alter.c: ALTER INDEX and ALTER TABLE ... ALTER CONSTRAINT: what changes no row. */
+#include <string.h>
+
+#include "server/sql/ddl/index/ddl_index.h"
+
+/* No statistics are kept of expressions, so the size of their sample is only checked. */
+static int check_statistics(struct ddl *d, const struct cat_object *table,
+                            const struct cat_index *x, const struct ast_alter_table_cmd *cmd,
+                            struct err *err)
+{
+    const char **names = index_column_names(table->relation, x, d->arena);
+    uint32_t at = 0, n = x->n_keys + x->n_include;
+    while (at < n && (cmd->name ? strcmp(names[at], cmd->name) != 0 : at + 1 != cmd->num))
+        at++;
+    if (cmd->value < -1)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE, "statistics target %d is too low",
+                       (int)cmd->value);
+    if (at == n && cmd->name)
+        return err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" of relation \"%s\" does not exist",
+                       cmd->name, x->name);
+    if (at == n)
+        return err_set(err, ERR_UNDEFINED_COLUMN,
+                       "column number %d of relation \"%s\" does not exist", (int)cmd->num,
+                       x->name);
+    if (at < x->n_keys && !x->keys[at].attnum)
+        return 0;
+    return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                   "cannot alter statistics on %s column \"%s\" of index \"%s\"",
+                   at < x->n_keys ? "non-expression" : "included", names[at], x->name);
+}
+
+int ddl_alter_index(struct ddl *d, const struct ast_alter_table_stmt *stmt, struct err *err)
+{
+    const struct cat_object *table;
+    uint32_t at;
+    int rc = ddl_find_index(d, stmt->relation, KV_SHARE_UPDATE_EXCLUSIVE, &table, &at, err);
+    if (!rc && !table && stmt->missing_ok)
+        session_notice(d->s, "NOTICE", ERR_OK, "relation \"%s\" does not exist, skipping",
+                       stmt->relation->name);
+    if (rc || !table)
+        return rc || stmt->missing_ok ? rc : ddl_refuse_index(d, stmt->relation, err);
+    struct cat_object *copy = cat_object_copy(table);
+    for (uint32_t i = 0; i < ast_count(stmt->cmds) && !rc; i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, stmt->cmds->items[i]);
+        if (cmd->kind == AST_AT_SET_STATISTICS)
+            rc = check_statistics(d, table, &table->relation->indexes[at], cmd, err);
+        else if (cmd->kind != AST_AT_SET_OPTIONS && cmd->kind != AST_AT_RESET_OPTIONS)
+            rc = session_unsupported(err, "this form of ALTER INDEX");
+        else
+            rc = ddl_index_set_options(d, copy, &copy->relation->indexes[at], cmd->options,
+                                       cmd->kind == AST_AT_RESET_OPTIONS, err);
+    }
+    if (!rc)
+        return ddl_put(d, table, copy, err);
+    cat_object_unref(copy);
+    return rc;
+}
+
+int ddl_alter_constraint(struct ddl *d, const struct cat_object *old,
+                         const struct ast_alter_table_cmd *cmd, struct err *err)
+{
+    const struct ast_constraint *wish = ast_to(constraint, cmd->def);
+    const struct cat_relation *r = old->relation;
+    uint32_t at = 0;
+    while (at < r->n_constraints && strcmp(r->constraints[at].name, cmd->name) != 0)
+        at++;
+    if (at == r->n_constraints)
+        return err_set(err, ERR_UNDEFINED_OBJECT,
+                       "constraint \"%s\" of relation \"%s\" does not exist", cmd->name, old->name);
+    if (r->constraints[at].kind != 'f')
+        return err_set(err, ERR_WRONG_OBJECT_TYPE,
+                       "constraint \"%s\" of relation \"%s\" is not a foreign key constraint",
+                       cmd->name, old->name);
+    struct cat_object *copy = cat_object_copy(old);
+    copy->relation->constraints[at].deferrable = wish->deferrable;
+    copy->relation->constraints[at].initially_deferred = wish->initially_deferred;
+    return ddl_put(d, old, copy, err);
+}

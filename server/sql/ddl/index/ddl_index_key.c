@@ -1,0 +1,256 @@
+/* ddl_index_key.c: the keys of an index and its predicate: expressions, operator classes. */
+#include <string.h>
+
+#include "parser/parser.h"
+#include "planner/catalog/catalog_extension.h"
+#include "planner/catalog/catalog_type.h"
+#include "planner/catalog/deparse/bound_sql.h"
+#include "server/sql/ddl/index/ddl_index.h"
+#include "types/func/func.h"
+
+/* ---- operator classes ---- */
+
+/* The class by which a value that is not taken apart is ordered. */
+static const struct opclass_info *find_scalar_class(uint32_t method, uint32_t type)
+{
+    const struct type_info *t = type_info(type);
+    if (!t || !(t->flags & TYPE_ORDERED))
+        return NULL;
+    const struct opclass_info *class =
+        opclass_default(method == INDEX_HASH ? INDEX_HASH : INDEX_BTREE, type);
+    if (!class || method == INDEX_BTREE || method == INDEX_HASH)
+        return class;
+    if (method == INDEX_SPGIST)
+        return class->type == TYPE_TEXT ? class : NULL;
+    return class->type == TYPE_ANYARRAY || class->type == TYPE_JSONB ? NULL : class;
+}
+
+static bool is_accepted(const struct opclass_info *class, uint32_t type)
+{
+    const struct cast_info *cast = cast_find(type, class->type);
+    return type == class->type || (cast && cast->method == 'b') ||
+           class == opclass_default(class->method, type);
+}
+
+int ddl_index_check_key(struct ddl *d, const struct cat_index *x, const struct cat_key_part *key,
+                        struct err *err)
+{
+    uint32_t method = index_method(x), type = key->type_oid;
+    const struct item_class *items = item_class_by_oid(key->opclass);
+    const struct opclass_info *class = opclass_by_oid(key->opclass);
+    if (items ? !item_class_accepts(items, type) : class && !is_accepted(class, type))
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "operator class \"%s\" does not accept data type %s",
+                       items ? items->name : class->name, type_name(type, d->arena));
+    uint32_t extension = index_extension(x, (uint32_t)(key - x->keys));
+    if (items || item_class_default(method, type) ||
+        (find_scalar_class(method, type) && catalog_type_is_ordered(d->view, type) &&
+         (!extension || catalog_extension(d->view, extension))))
+        return 0;
+    err_set(err, ERR_UNDEFINED_OBJECT,
+            "data type %s has no default operator class for access method \"%s\"",
+            type_name(type, d->arena), index_method_info(method)->name);
+    return err_hint(err, "You must specify an operator class for the index or define a default "
+                         "operator class for the data type.");
+}
+
+/* int4_ops, gist_int4_ops, int4_minmax_ops: the default classes of scalars. */
+static bool is_scalar_class(struct ddl *d, uint32_t method, uint32_t type, const char *name)
+{
+    const struct opclass_info *class = find_scalar_class(method, type);
+    if (!class)
+        return false;
+    int stem = (int)(strlen(class->name) - strlen("_ops"));
+    return strcmp(name, arena_printf(d->arena, "%s%.*s%s_ops", method == INDEX_GIST ? "gist_" : "",
+                                     stem, class->name, method == INDEX_BRIN ? "_minmax" : "")) ==
+           0;
+}
+
+/* Texts lie in the order of their bytes, so a class that orders by something else than the default
+ * one has nothing to change: its name is kept. */
+static int find_class(struct ddl *d, uint32_t method, const struct ast_list *names,
+                      struct cat_key_part *key, struct err *err)
+{
+    uint32_t n = ast_count(names);
+    const char *name = ast_string_at(names, n - 1),
+               *schema = n > 1 ? ast_string_at(names, n - 2) : NULL;
+    const struct opclass_info *classes = opclass_table(&n);
+    for (uint32_t i = 0; i < n; i++) {
+        if (classes[i].method != method || strcmp(classes[i].name, name) != 0 ||
+            !catalog_builtin_is_in(d->view, classes[i].oid, schema))
+            continue;
+        key->opclass = &classes[i] == opclass_default(method, key->type_oid) ? 0 : classes[i].oid;
+        return 0;
+    }
+    const struct item_class *items = item_class_table(&n);
+    for (uint32_t i = 0; i < n; i++) {
+        if (items[i].method != method || strcmp(items[i].name, name) != 0 ||
+            !catalog_builtin_is_in(d->view, items[i].oid, schema))
+            continue;
+        key->opclass = &items[i] == item_class_default(method, key->type_oid) ? 0 : items[i].oid;
+        return 0;
+    }
+    if (is_scalar_class(d, method, key->type_oid, name))
+        return 0;
+    if (method == INDEX_BRIN && (strstr(name, "_bloom_ops") || strstr(name, "_multi_ops")))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED, "operator class \"%s\" is not supported",
+                       name);
+    return err_set(err, ERR_UNDEFINED_OBJECT,
+                   "operator class \"%s\" does not exist for access method \"%s\"", name,
+                   index_method_info(method)->name);
+}
+
+void ddl_index_set_form(struct cat_index *x)
+{
+    bool inverted = x->method == INDEX_GIN;
+    for (uint32_t k = 0; k < x->n_keys; k++)
+        inverted |= index_item_class(x, k) != 0;
+    x->form = x->method == INDEX_BRIN ? INDEX_EMPTY : inverted ? INDEX_INVERTED : INDEX_ORDERED;
+}
+
+/* ---- expressions ---- */
+
+/* What binding has not marked as a column of the table: a system column, the whole row. */
+static int find_other_name(struct ast_node *node, void *arg)
+{
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (fields && (!ast_is(string, fields->items[0]) || ast_string_at(fields, 0)[0] != 1))
+        *(bool *)arg = true;
+    return 0;
+}
+
+static int bind_part(struct ddl *d, struct cat_object *table, const struct ast_node *node,
+                     bool predicate, const char **bound, struct expr **tree, struct err *err)
+{
+    bool other = false;
+    int rc = bind_table_expr(&d->po, node, table, predicate ? TYPE_BOOL : 0,
+                             predicate ? "WHERE" : "INDEX", d->arena, bound, tree, err);
+    if (rc)
+        return rc;
+    ast_walk((struct ast_node *)node, d->arena, find_other_name, &other);
+    if (other)
+        return session_unsupported(err, "index creation on system columns or whole rows");
+    *bound = arena_strdup(table->arena, *bound);
+    return 0;
+}
+
+int ddl_index_set_predicate(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                            const struct ast_node *where, struct err *err)
+{
+    struct expr *tree;
+    return where ? bind_part(d, table, where, true, &x->predicate, &tree, err) : 0;
+}
+
+static void take_column(struct cat_key_part *key, const struct cat_column *c)
+{
+    key->attnum = c->attnum;
+    key->type_oid = c->type_oid;
+    key->typmod = c->typmod;
+    key->collation = c->collation;
+}
+
+static int take_expression(struct ddl *d, struct cat_object *table, struct cat_key_part *key,
+                           const struct ast_node *node, struct err *err)
+{
+    struct expr *tree;
+    int rc = bind_part(d, table, node, false, &key->expr, &tree, err);
+    if (rc)
+        return rc;
+    key->type_oid = tree->type;
+    key->typmod = tree->typmod;
+    key->collation = tree->collation;
+    for (uint32_t i = 0; tree->op == EXPR_COLUMN && i < table->relation->n_columns; i++) {
+        if (!bound_uses(key->expr, table->relation->columns[i].attnum))
+            continue;
+        take_column(key, &table->relation->columns[i]); /* it was only in brackets */
+        key->expr = NULL;
+    }
+    return ddl_check_type(d, "expr", key->type_oid, err);
+}
+
+/* ---- keys ---- */
+
+static int take_order(const struct cat_index *x, struct cat_key_part *key,
+                      const struct ast_index_elem *e, struct err *err)
+{
+    const struct index_method_info *method = index_method_info(index_method(x));
+    if (!method->can_order && (e->dir != AST_SORT_DEFAULT || e->nulls != AST_NULLS_DEFAULT))
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "access method \"%s\" does not support %s options", method->name,
+                       e->dir != AST_SORT_DEFAULT ? "ASC/DESC" : "NULLS FIRST/LAST");
+    key->desc = e->dir == AST_SORT_DESC;
+    key->nulls_first = e->nulls == AST_NULLS_FIRST || (e->nulls == AST_NULLS_DEFAULT && key->desc);
+    return 0;
+}
+
+int ddl_index_add_key(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                      const struct ast_index_elem *e, struct err *err)
+{
+    struct cat_key_part *key = &x->keys[x->n_keys++];
+    const struct cat_column *c = e->expr ? NULL : cat_column_named(table->relation, e->name);
+    const struct ast_node *expr = e->expr;
+    const struct ast_list *collation = e->collation;
+    for (; expr && ast_is(collate_clause, expr); expr = ast_to(collate_clause, expr)->arg)
+        collation = collation ? collation : ast_to(collate_clause, expr)->name;
+    int rc = 0;
+    if (expr)
+        rc = take_expression(d, table, key, expr, err);
+    else if (c)
+        take_column(key, c);
+    else
+        rc = err_set(err, ERR_UNDEFINED_COLUMN, "column \"%s\" does not exist", e->name);
+    if (!rc && ast_count(collation))
+        rc = ddl_collation(d, collation, key->type_oid, &key->collation, err);
+    if (!rc && ast_count(e->opclass))
+        rc = find_class(d, index_method(x), e->opclass, key, err);
+    if (!rc)
+        rc = ddl_index_check_key(d, x, key, err);
+    if (!rc)
+        rc = ddl_index_set_class_options(d, table, x, e->opclass_options, err);
+    return rc ? rc : take_order(x, key, e, err);
+}
+
+/* ---- other types ---- */
+
+static int read_again(struct ddl *d, const struct cat_object *table, const char *bound,
+                      struct ast_node **out, struct err *err)
+{
+    const char *sql;
+    int rc = bound_to_sql(d->view, bound, table->oid, false, d->arena, &sql, err);
+    return rc ? rc : parse_expression(sql, strlen(sql), d->arena, out, err);
+}
+
+static int retype_index(struct ddl *d, struct cat_object *table, struct cat_index *x,
+                        int32_t attnum, struct err *err)
+{
+    struct ast_node *node = NULL;
+    int rc = 0;
+    for (uint32_t k = 0; k < x->n_keys && !rc; k++) {
+        struct cat_key_part *key = &x->keys[k];
+        if (key->attnum == attnum)
+            take_column(key, cat_column_at(table->relation, attnum));
+        else if (bound_uses(key->expr, attnum) &&
+                 !(rc = read_again(d, table, key->expr, &node, err)))
+            rc = take_expression(d, table, key, node, err);
+        if (!rc)
+            rc = ddl_index_check_key(d, x, key, err);
+    }
+    if (!rc && bound_uses(x->predicate, attnum) &&
+        !(rc = read_again(d, table, x->predicate, &node, err)))
+        rc = ddl_index_set_predicate(d, table, x, node, err);
+    ddl_index_set_form(x);
+    return rc ? rc : ddl_retype_operators(d, x, err);
+}
+
+int ddl_index_retype(struct ddl *d, struct cat_object *table, int32_t attnum, struct err *err)
+{
+    struct cat_relation *r = table->relation;
+    int rc = 0;
+    for (uint32_t i = 0; i < r->n_indexes && !rc; i++)
+        if (index_uses(&r->indexes[i], attnum))
+            rc = retype_index(d, table, &r->indexes[i], attnum, err);
+    if (rc)
+        err->position = 0; /* in a text that the client has not seen */
+    return rc;
+}

@@ -1,0 +1,472 @@
+/* ddl_partition_propagate.c: a partition or an heir follows its parent. What the parent has lost or
+ * got is found by comparing its two forms, and is done to the partition by the statement that a
+ * user would write. */
+#include <string.h>
+
+#include "planner/catalog/deparse/system_def.h"
+#include "server/sql/ddl/partition/ddl_inherit.h"
+
+/* Heirs that several ways lead to, and that the statement has reached by one. */
+struct reached {
+    struct reached *next;
+    uint32_t oid;
+};
+
+struct following {
+    struct ddl *d;
+    ddl_command *command;
+    const struct cat_object *old, *new; /* the parent; old NULL: all that it has is new */
+    uint32_t oid;                       /* the partition */
+    struct reached **reached;
+    bool is_heir, was_reached;
+};
+
+static int follow_below(struct following f, const struct ast_node *stmt, struct err *err);
+
+struct ast_range_var *ddl_partition_name(struct ddl *d, const struct cat_object *table)
+{
+    struct ast_range_var *rv = ast_new(d->arena, range_var);
+    rv->schema = catalog_view_namespace_name(d->view, table->namespace_oid);
+    rv->name = table->name;
+    return rv;
+}
+
+static const struct cat_object *partition_now(const struct following *f)
+{
+    return catalog_view_object(f->d->view, f->oid);
+}
+
+/* The partition's own partitions follow in turn. */
+static int run(const struct following *f, const struct ast_node *stmt, struct err *err)
+{
+    struct ddl *d = f->d;
+    const struct cat_object *before = partition_now(f);
+    const char *text = d->text;
+    struct command_result said = *d->result;
+    d->text = d->po.text = NULL; /* positions in it mean nothing here */
+    int rc = f->command(d, ast_copy(d->arena, stmt), err);
+    if (!rc && f->is_heir)
+        rc = ddl_inherit_mark_new(d, before, err);
+    if (!rc)
+        rc = follow_below((struct following){d, f->command, before, .reached = f->reached}, stmt,
+                          err);
+    d->text = d->po.text = text;
+    *d->result = said;
+    return rc;
+}
+
+/* Frees the text. */
+static int parse_one(struct ddl *d, struct buf *sql, struct ast_node **out, struct err *err)
+{
+    struct parse_result parsed;
+    const char *text = arena_strdup(d->arena, buf_text(sql));
+    buf_done(sql);
+    int rc = parse_sql(text, strlen(text), d->arena, NULL, &parsed, err);
+    if (!rc)
+        *out = parsed.statements[0].node;
+    return rc;
+}
+
+static int run_text(const struct following *f, struct buf *sql, struct err *err)
+{
+    struct ast_node *stmt;
+    int rc = parse_one(f->d, sql, &stmt, err);
+    return rc ? rc : run(f, stmt, err);
+}
+
+static void begin_alter(const struct following *f, const char *what, struct buf *sql)
+{
+    buf_put_text(sql, "ALTER TABLE ");
+    system_def_relation(f->d->view, partition_now(f), true, sql);
+    buf_printf(sql, " %s ", what);
+}
+
+/* ---- indexes and constraints ---- */
+
+static const struct cat_constraint *constraint_of(const struct cat_object *table, uint32_t oid)
+{
+    for (uint32_t i = 0; table && i < table->relation->n_constraints; i++)
+        if (table->relation->constraints[i].oid == oid)
+            return &table->relation->constraints[i];
+    return NULL;
+}
+
+static bool has_index(const struct cat_object *table, uint32_t oid)
+{
+    for (uint32_t i = 0; table && i < table->relation->n_indexes; i++)
+        if (table->relation->indexes[i].oid == oid)
+            return true;
+    return false;
+}
+
+static bool has_constraint_named(const struct cat_object *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->relation->n_constraints; i++)
+        if (strcmp(table->relation->constraints[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Checks are called as their parent's; a foreign key is valid when its parent's becomes so. */
+static int keep_constraint(const struct following *f, const struct cat_constraint *was,
+                           const struct cat_constraint *own, struct err *err)
+{
+    const struct cat_constraint *is = constraint_of(f->new, was->oid);
+    bool renamed = is && is->kind == 'c' && strcmp(is->name, was->name) != 0;
+    struct buf sql = {0};
+    if (is && is->kind == 'f' &&
+        (is->deferrable != own->deferrable || is->initially_deferred != own->initially_deferred)) {
+        begin_alter(f, "ALTER CONSTRAINT", &sql);
+        system_def_name(&sql, own->name);
+        buf_put_text(&sql, is->deferrable ? " DEFERRABLE" : " NOT DEFERRABLE");
+        buf_put_text(&sql, is->initially_deferred ? " INITIALLY DEFERRED" : "");
+        return run_text(f, &sql, err);
+    }
+    if (f->is_heir && !is &&
+        (!own->inherited || inherit_count_constraint(f->d->view, partition_now(f), own)))
+        return 0;
+    if (is && !renamed && (!is->validated || own->validated || !strchr("cf", is->kind)))
+        return 0;
+    begin_alter(f,
+                !is       ? "DROP CONSTRAINT"
+                : renamed ? "RENAME CONSTRAINT"
+                          : "VALIDATE CONSTRAINT",
+                &sql);
+    system_def_name(&sql, own->name);
+    if (renamed) {
+        buf_put_text(&sql, " TO ");
+        system_def_name(&sql, is->name);
+    }
+    return run_text(f, &sql, err);
+}
+
+static int follow_old_parts(const struct following *f, struct err *err)
+{
+    const struct cat_object *table = partition_now(f); /* as it matches the old parent */
+    const struct cat_relation *r = f->old->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        const struct cat_constraint *own =
+            partition_match_constraint(f->old, &r->constraints[i], table);
+        if (own && (!f->is_heir || inherit_passes(&r->constraints[i])))
+            rc = keep_constraint(f, &r->constraints[i], own, err);
+    }
+    for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++) {
+        bool goes = !f->is_heir && !x->constraint_oid && !has_index(f->new, x->oid);
+        const struct cat_index *own = goes ? partition_match_index(f->old, x, table) : NULL;
+        struct buf sql = {0};
+        if (!own)
+            continue;
+        buf_put_text(&sql, "DROP INDEX ");
+        system_def_name(&sql, catalog_view_namespace_name(f->d->view, table->namespace_oid));
+        buf_put_text(&sql, ".");
+        system_def_name(&sql, own->name);
+        rc = run_text(f, &sql, err);
+    }
+    return rc;
+}
+
+static int add_constraint(const struct following *f, const struct cat_constraint *c,
+                          struct err *err)
+{
+    struct buf sql = {0};
+    begin_alter(f, "ADD", &sql);
+    if (c->kind == 'c' || (c->kind == 'f' && !has_constraint_named(partition_now(f), c->name))) {
+        buf_put_text(&sql, "CONSTRAINT ");
+        system_def_name(&sql, c->name);
+        buf_put_text(&sql, " ");
+    }
+    if (!system_def_constraint(f->d->view, f->new, c, &sql, err))
+        return run_text(f, &sql, err);
+    buf_done(&sql);
+    return err->code;
+}
+
+static int add_index(const struct following *f, const struct cat_index *x, struct err *err)
+{
+    struct buf sql = {0};
+    struct ast_node *stmt;
+    if (system_def_index(f->d->view, f->new, x, 0, true, &sql, err)) {
+        buf_done(&sql);
+        return err->code;
+    }
+    if (parse_one(f->d, &sql, &stmt, err))
+        return err->code;
+    ast_to(index_stmt, stmt)->name = NULL;
+    ast_to(index_stmt, stmt)->relation = ddl_partition_name(f->d, partition_now(f));
+    return run(f, stmt, err);
+}
+
+static int add_new_parts(const struct following *f, struct err *err)
+{
+    const struct cat_relation *r = f->new->relation;
+    int rc = 0;
+    for (uint32_t i = 0; !rc && i < r->n_constraints; i++) {
+        const struct cat_constraint *c = &r->constraints[i];
+        if (!constraint_of(f->old, c->oid) && (!f->is_heir || inherit_passes(c)) &&
+            !partition_match_constraint(f->new, c, partition_now(f)))
+            rc = add_constraint(f, c, err);
+    }
+    for (const struct cat_index *x = r->indexes; !rc && x && x < r->indexes + r->n_indexes; x++)
+        if (!f->is_heir && !x->constraint_oid && !has_index(f->old, x->oid) &&
+            !partition_match_index(f->new, x, partition_now(f)))
+            rc = add_index(f, x, err);
+    return rc;
+}
+
+/* An heir does not get its parent's primary key, but what that has made NOT NULL. */
+static int add_not_null(const struct following *f, struct err *err)
+{
+    const struct cat_relation *r = f->new->relation;
+    for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
+        const struct cat_column *was = cat_column_at(f->old->relation, c->attnum),
+                                *own = cat_column_named(partition_now(f)->relation, c->name);
+        struct buf sql = {0};
+        if (!c->not_null || (was && was->not_null) || !own || own->not_null)
+            continue;
+        begin_alter(f, "ALTER", &sql);
+        system_def_name(&sql, c->name);
+        buf_put_text(&sql, " SET NOT NULL");
+        if (run_text(f, &sql, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int ddl_partition_complete(struct ddl *d, ddl_command *command, uint32_t oid, struct err *err)
+{
+    const struct cat_object *parent = partition_parent(d->view, catalog_view_object(d->view, oid));
+    struct reached *reached = NULL;
+    return add_new_parts(&(struct following){d, command, NULL, parent, oid, &reached}, err);
+}
+
+/* ---- columns ---- */
+
+/* As the parent has it now: a serial draws from the parent's sequence, constraints come later. */
+static int define_column(const struct following *f, struct ast_alter_table_cmd **cmd,
+                         struct err *err)
+{
+    struct ddl *d = f->d;
+    const char *name = ast_to(column_def, (*cmd)->def)->name;
+    const struct cat_column *c = cat_column_named(f->new->relation, name);
+    struct ast_list *columns;
+    if (c && c->identity)
+        return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                       "cannot recursively add identity column to table that has child tables");
+    if (ddl_like_all(d, ddl_partition_name(d, f->new), false, &columns, err))
+        return err->code;
+    *cmd = arena_memdup(d->arena, *cmd, sizeof **cmd);
+    for (uint32_t i = 0; i < ast_count(columns); i++)
+        if (ast_is(column_def, columns->items[i]) &&
+            strcmp(ast_to(column_def, columns->items[i])->name, name) == 0)
+            (*cmd)->def = columns->items[i];
+    return 0;
+}
+
+static bool is_about_column(const struct ast_alter_table_cmd *cmd)
+{
+    switch (cmd->kind) {
+    case AST_AT_ADD_COLUMN:
+    case AST_AT_DROP_COLUMN:
+    case AST_AT_ALTER_TYPE:
+    case AST_AT_SET_DEFAULT:
+    case AST_AT_DROP_DEFAULT:
+    case AST_AT_SET_NOT_NULL:
+    case AST_AT_DROP_NOT_NULL:
+    case AST_AT_DROP_EXPRESSION:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* A column stays with an heir that has it for its own sake, or another parent's. */
+static bool loses_column(const struct following *f, const char *name)
+{
+    const struct cat_object *heir = partition_now(f);
+    const struct cat_column *was = cat_column_named(f->old->relation, name),
+                            *own = cat_column_named(heir->relation, name);
+    uint32_t comes_again = cat_column_named(f->new->relation, name) != NULL;
+    return was && cat_column_at(f->new->relation, was->attnum)->dropped && own && own->inherited &&
+           inherit_count_column(f->d->view, heir, name) == comes_again;
+}
+
+static int concerns_heir(const struct following *f, const struct ast_alter_table_cmd *cmd,
+                         bool *concerns, struct err *err)
+{
+    *concerns = cmd->kind == AST_AT_DROP_COLUMN ? loses_column(f, cmd->name) : !f->was_reached;
+    if (cmd->kind != AST_AT_ADD_COLUMN)
+        return 0;
+    const char *name = ast_to(column_def, cmd->def)->name;
+    const struct cat_object *heir = partition_now(f);
+    const struct cat_column *c = cat_column_named(f->new->relation, name);
+    bool is_new = c && !cat_column_at(f->old->relation, c->attnum);
+    *concerns = is_new && (!cat_column_named(heir->relation, name) || loses_column(f, name));
+    if (!is_new || *concerns)
+        return 0;
+    if (ddl_inherit_check_type(c, heir, err))
+        return err->code;
+    session_notice(f->d->s, "NOTICE", ERR_OK,
+                   "merging definition of column \"%s\" for child \"%s\"", name, heir->name);
+    return 0;
+}
+
+static int follow_columns(const struct following *f, const struct ast_node *stmt, struct err *err)
+{
+    struct arena *arena = f->d->arena;
+    struct ast_range_var *name = ddl_partition_name(f->d, partition_now(f));
+    if (ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->kind == AST_OBJ_COLUMN) {
+        struct ast_rename_stmt own = *ast_to(rename_stmt, stmt);
+        own.relation = name;
+        return f->was_reached ? 0 : run(f, &own.node, err);
+    }
+    if (!ast_is(alter_table_stmt, stmt))
+        return 0;
+    const struct ast_list *cmds = ast_to(alter_table_stmt, stmt)->cmds;
+    struct ast_alter_table_stmt own = *ast_to(alter_table_stmt, stmt);
+    own.relation = name;
+    own.cmds = NULL;
+    for (uint32_t i = 0; i < ast_count(cmds); i++) {
+        struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
+        bool concerns = is_about_column(cmd);
+        if (concerns && f->is_heir && concerns_heir(f, cmd, &concerns, err))
+            return err->code;
+        if (concerns && cmd->kind == AST_AT_ADD_COLUMN && define_column(f, &cmd, err))
+            return err->code;
+        if (concerns)
+            own.cmds = ast_list_add(arena, own.cmds, cmd);
+    }
+    return own.cmds ? run(f, &own.node, err) : 0;
+}
+
+/* What an heir has decides what is done to it: so it is locked before it is looked at. */
+static bool looks_at_heirs(const struct ast_node *stmt)
+{
+    const struct ast_list *cmds =
+        ast_is(alter_table_stmt, stmt) ? ast_to(alter_table_stmt, stmt)->cmds : NULL;
+    for (uint32_t i = 0; i < ast_count(cmds); i++) {
+        const struct ast_alter_table_cmd *cmd = ast_to(alter_table_cmd, cmds->items[i]);
+        if (is_about_column(cmd) || cmd->kind == AST_AT_DROP_CONSTRAINT ||
+            (cmd->kind == AST_AT_ADD_CONSTRAINT &&
+             ast_to(constraint, cmd->def)->kind != AST_CONSTR_FOREIGN))
+            return true;
+    }
+    return ast_is(rename_stmt, stmt) && ast_to(rename_stmt, stmt)->sub_name;
+}
+
+static void reach(struct following *f, const struct cat_object *table)
+{
+    f->oid = table->oid;
+    f->is_heir = is_heir(table);
+    f->was_reached = false;
+    if (table->relation->n_parents < 2)
+        return;
+    for (const struct reached *r = *f->reached; r; r = r->next)
+        f->was_reached |= r->oid == table->oid;
+    struct reached *one = arena_new(f->d->arena, struct reached);
+    *one = (struct reached){*f->reached, table->oid};
+    *f->reached = one;
+}
+
+static int follow_below(struct following f, const struct ast_node *stmt, struct err *err)
+{
+    struct ddl *d = f.d;
+    const struct cat_object *old = f.old;
+    f.new = catalog_view_object(d->view, old->oid);
+    const struct cat_object *partition;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && f.new != old && (partition = inherit_next(d->view, f.new, &at));) {
+        reach(&f, partition);
+        rc = task_check(d->task, err);
+        if (!rc && f.is_heir && looks_at_heirs(stmt))
+            rc = ddl_lock_object(d, f.oid, KV_ACCESS_EXCLUSIVE, err);
+        if (!rc && !partition_now(&f))
+            continue;
+        if (!rc)
+            rc = follow_old_parts(&f, err);
+        if (!rc)
+            rc = follow_columns(&f, stmt, err);
+        if (!rc)
+            rc = add_new_parts(&f, err);
+        if (!rc && f.is_heir)
+            rc = add_not_null(&f, err);
+    }
+    return rc;
+}
+
+int ddl_partition_follow(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                         const struct ast_node *stmt, struct err *err)
+{
+    struct reached *reached = NULL;
+    return follow_below((struct following){d, command, old, .reached = &reached}, stmt, err);
+}
+
+int ddl_partition_follow_drops(struct ddl *d, ddl_command *command, const struct cat_object *old,
+                               struct err *err)
+{
+    struct reached *reached = NULL;
+    struct following f = {d, command, old, .reached = &reached};
+    const struct cat_object *partition;
+    f.new = catalog_view_object(d->view, old->oid);
+    for (uint64_t at = 0; (partition = inherit_next(d->view, f.new, &at));) {
+        reach(&f, partition);
+        if (task_check(d->task, err) || (partition_now(&f) && follow_old_parts(&f, err)))
+            return err->code;
+    }
+    return 0;
+}
+
+/* ---- what a partition must keep ---- */
+
+static int check_columns_kept(const struct cat_object *parent, const struct cat_object *old,
+                              const struct cat_object *new, struct err *err)
+{
+    for (uint32_t i = 0; i < new->relation->n_columns; i++) {
+        const struct cat_column *is = &new->relation->columns[i],
+                                *was = cat_column_at(old->relation, is->attnum);
+        if (!was)
+            return err_set(err, ERR_WRONG_OBJECT_TYPE, "cannot add column to a partition");
+        const struct cat_column *above = cat_column_named(parent->relation, was->name);
+        if (was->dropped || !above)
+            continue;
+        const char *verb = is->dropped                        ? "drop"
+                           : strcmp(is->name, was->name) != 0 ? "rename"
+                           : is->type_oid != was->type_oid || is->typmod != was->typmod ||
+                                   !is->generated_expr != !was->generated_expr
+                               ? "alter"
+                               : NULL;
+        if (verb)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION, "cannot %s inherited column \"%s\"",
+                           verb, was->name);
+        if (above->not_null && was->not_null && !is->not_null)
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "column \"%s\" is marked NOT NULL in parent table", is->name);
+    }
+    return 0;
+}
+
+int ddl_partition_check_kept(struct ddl *d, const struct cat_object *old, struct err *err)
+{
+    const struct cat_object *new = catalog_view_object(d->view, old->oid),
+                            *parent = partition_parent(d->view, new);
+    if (!parent || check_columns_kept(parent, old, new, err))
+        return parent ? err->code : 0;
+    const struct cat_relation *r = parent->relation;
+    for (uint32_t i = 0; i < r->n_constraints; i++) {
+        const struct cat_constraint *own =
+            partition_match_constraint(parent, &r->constraints[i], old);
+        if (own && !partition_match_constraint(parent, &r->constraints[i], new))
+            return err_set(err, ERR_INVALID_TABLE_DEFINITION,
+                           "cannot %s inherited constraint \"%s\" of relation \"%s\"",
+                           constraint_of(new, own->oid) ? "rename" : "drop", own->name, old->name);
+    }
+    for (uint32_t i = 0; i < r->n_indexes; i++) {
+        const struct cat_index *own = partition_match_index(parent, &r->indexes[i], old);
+        if (!own || partition_match_index(parent, &r->indexes[i], new))
+            continue;
+        err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
+                "cannot drop index %s because index %s requires it", own->name, r->indexes[i].name);
+        return err_hint(err, "You can drop index %s instead.", r->indexes[i].name);
+    }
+    return 0;
+}

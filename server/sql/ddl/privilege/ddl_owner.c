@@ -1,0 +1,73 @@
+/* ddl_owner.c: OWNER TO, for objects of every kind. */
+#include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/common/ddl_access.h"
+
+static int check_gift(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    struct acl_subject schema;
+    if (d->s->who.is_superuser)
+        return 0;
+    if (ddl_need_member(d, owner, err))
+        return err->code;
+    if (obj->class_oid == CLASS_DATABASE)
+        return ddl_need_create_db(d, "change owner of", err);
+    if (obj->class_oid == CLASS_NAMESPACE)
+        return session_need(d->s, ACL_OF_DATABASE, d->s->db_oid, ACL_CREATE, err);
+    if (temp_is_own(d->view, obj->oid) ||
+        !acl_subject_find(d->view, ACL_OF_SCHEMA, obj->namespace_oid, &schema) ||
+        (acl_rights(d->view, owner, &schema) & ACL_CREATE))
+        return 0;
+    acl_refuse(d->view, owner, &schema, ACL_CREATE, err);
+    return session_refuse(d->s, err);
+}
+
+static int put_owner(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    struct cat_object *copy = cat_object_copy(obj);
+    copy->owner = owner;
+    for (uint32_t i = 0; i < copy->n_acls; i++)
+        acl_change_owner(&copy->acls[i], obj->owner, owner, copy->arena);
+    return ddl_put(d, obj, copy, err);
+}
+
+int ddl_hand_over(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    const struct cat_sequence *sequence = obj->relation ? obj->relation->sequence : NULL;
+    const struct cat_object *part =
+        sequence ? catalog_view_object(d->view, sequence->owner_table) : NULL;
+    if (owner == obj->owner)
+        return 0;
+    if (part && part->owner != owner) {
+        err_set(err, ERR_FEATURE_NOT_SUPPORTED, "cannot change owner of sequence \"%s\"",
+                obj->name);
+        return err_detail(err, "Sequence \"%s\" is linked to table \"%s\".", obj->name, part->name);
+    }
+    uint32_t oid = obj->oid;
+    int rc = 0;
+    if (owner != OID_ROLE_CAIRN && owner < CATALOG_OID_FIRST)
+        rc = ddl_need_level(d, "give an object to a predefined role", err);
+    if (!rc)
+        rc = put_owner(d, obj, owner, err);
+    for (uint64_t at = 0; !rc && (part = catalog_view_next_dependant(d->view, oid, &at));) {
+        bool is_linked =
+            part->relation
+                ? part->relation->sequence && part->relation->sequence->owner_table == oid
+                : part->parent_oid == oid && part->owner && part->class_oid != CLASS_DEFAULT_ACL;
+        if (is_linked && part->owner != owner)
+            rc = put_owner(d, part, owner, err);
+    }
+    return rc;
+}
+
+int ddl_give(struct ddl *d, const struct cat_object *obj, uint32_t owner, struct err *err)
+{
+    int rc = owner == obj->owner ? 0 : check_gift(d, obj, owner, err);
+    return rc ? rc : ddl_hand_over(d, obj, owner, err);
+}
+
+int ddl_take(struct ddl *d, uint32_t oid, const struct cat_object **out, struct err *err)
+{
+    int rc = ddl_own(d, oid, err);
+    *out = rc ? NULL : catalog_view_object(d->view, oid);
+    return rc;
+}

@@ -1,0 +1,157 @@
+/* ddl_aggregate_operator.c: what CREATE AGGREGATE and CREATE OPERATOR say in their list of
+ * attributes. */
+#include <string.h>
+#include <strings.h>
+
+#include "parser/ast_print.h"
+#include "planner/bind/variable.h"
+#include "planner/catalog/catalog_type.h"
+#include "server/sql/ddl/routine/ddl_routine.h"
+
+/* Old texts say sfunc1, stype1 and initcond1. */
+static struct ast_node *attribute(const struct ast_create_function_stmt *stmt, const char *name)
+{
+    size_t len = strlen(name);
+    for (uint32_t i = 0; i < ast_count(stmt->options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, stmt->options->items[i]);
+        if (strncmp(e->name, name, len) == 0 && (!e->name[len] || strcmp(e->name + len, "1") == 0))
+            return e->arg;
+    }
+    return NULL;
+}
+
+static int refuse(struct err *err, const char *message)
+{
+    return err_set(err, ERR_INVALID_FUNCTION_DEFINITION, "%s", message);
+}
+
+/* The grammar reads the name of a function as that of a type. */
+static int name_in(struct ddl *d, struct ast_node *arg, struct ast_type_name **out, struct err *err)
+{
+    if (ast_is(type_name, arg)) {
+        *out = ast_to(type_name, arg);
+        return 0;
+    }
+    if (!ast_is(string, arg))
+        return err_set(err, ERR_SYNTAX_ERROR, "the argument of an attribute must be a name");
+    const char *text = ast_to(string, arg)->text;
+    return parse_type_name(text, strlen(text), d->arena, out, err);
+}
+
+int ddl_defined_params(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                       struct ast_list **out, struct err *err)
+{
+    struct ast_node *said[] = {attribute(stmt, stmt->is_operator ? "leftarg" : "basetype"),
+                               stmt->is_operator ? attribute(stmt, "rightarg") : NULL};
+    *out = stmt->params;
+    if (stmt->is_operator && !said[1])
+        return refuse(err, "operator right argument type must be specified");
+    if (stmt->params && said[0])
+        return refuse(err, "basetype is redundant with aggregate input type specification");
+    for (size_t i = 0; i < 2; i++) {
+        struct ast_func_param *param = ast_new(d->arena, func_param);
+        if (!said[i] ||
+            (ast_is(string, said[i]) && strcasecmp(ast_to(string, said[i])->text, "any") == 0))
+            continue;
+        if (name_in(d, said[i], &param->type, err))
+            return err->code;
+        *out = ast_list_add(d->arena, *out, &param->node);
+    }
+    return 0;
+}
+
+static int find_function(struct ddl *d, struct ast_node *said, const uint32_t *types, uint32_t n,
+                         struct cat_object *obj, struct function_found *out, struct err *err)
+{
+    struct ast_type_name *name = NULL;
+    if (name_in(d, said, &name, err) || !name ||
+        bind_function_of_types(&d->po, name->names, types, n, d->arena, out, err))
+        return err->code;
+    cat_uses_add(obj, out->oid);
+    return 0;
+}
+
+static int define_operator(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                           const uint32_t *types, struct cat_object *obj, struct err *err)
+{
+    struct ast_node *said = attribute(stmt, "function");
+    struct function_found found;
+    said = said ? said : attribute(stmt, "procedure");
+    if (!said)
+        return refuse(err, "operator function must be specified");
+    if (find_function(d, said, types, obj->function->n_params, obj, &found, err))
+        return err->code;
+    obj->function->calls = found.oid;
+    obj->function->result = found.result;
+    return 0;
+}
+
+static int check_state(const struct cat_function *f, uint32_t state, struct err *err)
+{
+    bool follows = !routine_type_is_polymorphic(state);
+    for (uint32_t i = 0; i < f->n_params; i++)
+        follows |= routine_type_is_polymorphic(f->params[i].type);
+    if (state == TYPE_INTERNAL)
+        return session_unsupported(err, "an aggregate whose state is of type internal");
+    return follows ? 0 : refuse(err, "cannot determine transition data type");
+}
+
+/* types: room for that of the state, then those of the arguments. */
+static int define_aggregate(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                            uint32_t *types, struct cat_object *obj, struct err *err)
+{
+    struct cat_function *f = obj->function;
+    struct ast_node *state = attribute(stmt, "stype"), *step = attribute(stmt, "sfunc");
+    struct ast_node *final = attribute(stmt, "finalfunc"), *initial = attribute(stmt, "initcond");
+    struct ast_type_name *name = NULL;
+    struct function_found found;
+    int32_t typmod;
+    if (!state || !step)
+        return refuse(err, state ? "aggregate sfunc must be specified"
+                                 : "aggregate stype must be specified");
+    for (uint32_t i = 0; i < ast_count(stmt->options); i++)
+        if (strcmp(ast_to(def_elem, stmt->options->items[i])->name, "finalfunc_extra") == 0)
+            return session_unsupported(err, "FINALFUNC_EXTRA");
+    if (name_in(d, state, &name, err) ||
+        bind_declared_type(&d->po, name, d->arena, &types[0], &typmod, err))
+        return err->code;
+    if (check_state(f, types[0], err) ||
+        find_function(d, step, types, f->n_params + 1, obj, &found, err))
+        return err->code;
+    if (catalog_type_base(d->view, found.result, NULL) !=
+            catalog_type_base(d->view, types[0], NULL) &&
+        !(routine_type_is_polymorphic(found.result) && routine_type_is_polymorphic(types[0])))
+        return err_set(err, ERR_DATATYPE_MISMATCH,
+                       "return type of transition function is not that of the state");
+    if (found.strict && !initial && (!f->n_params || types[0] != types[1]))
+        return refuse(err, "must not omit initial value when transition function is strict and "
+                           "transition type is not compatible with input type");
+    f->calls = found.oid;
+    f->result = f->state_type = types[0];
+    cat_uses_add(obj, types[0]);
+    if (initial)
+        f->initial =
+            arena_strdup(obj->arena, ast_is(string, initial) ? ast_to(string, initial)->text
+                                                             : ast_print(d->arena, initial));
+    if (final && find_function(d, final, types, 1, obj, &found, err))
+        return err->code;
+    f->final = final ? found.oid : 0;
+    f->result = final ? found.result : f->result;
+    return 0;
+}
+
+int ddl_defined_body(struct ddl *d, const struct ast_create_function_stmt *stmt,
+                     struct cat_object *obj, struct err *err)
+{
+    struct cat_function *f = obj->function;
+    uint32_t *types = arena_array(d->arena, uint32_t, f->n_params + 2);
+    for (uint32_t i = 0; i < f->n_params; i++) {
+        if (f->params[i].mode != 'i' && f->params[i].mode != 'v')
+            return session_unsupported(err, "an aggregate with OUT parameters");
+        types[i + 1] = f->params[i].type;
+    }
+    f->volatility = 'i';
+    f->source = "";
+    return stmt->is_operator ? define_operator(d, stmt, types + 1, obj, err)
+                             : define_aggregate(d, stmt, types, obj, err);
+}

@@ -1,0 +1,338 @@
+/* ddl_reshard.c: a table gets other tablets while it is read and written (resharding.md).
+ *
+ *     SHARE UPDATE EXCLUSIVE   new storages; all rows; then what was committed meanwhile, in rounds
+ *     ACCESS EXCLUSIVE         asked for with little patience, so that few queue up behind it
+ *                              the last round; the old storages go with the commit
+ *
+ * Indexes are copied entry by entry like the table, whatever their kind.
+ */
+#include "server/sql/ddl/rows/ddl_reshard.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner/catalog/physical.h"
+#include "server/sql/ddl/common/ddl_collation_use.h"
+#include "server/sql/ddl/common/ddl_int.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/kv_reshard.h"
+#include "storage/kv_temp.h"
+#include "storage/placement/controller.h"
+#include "storage/tablet/place.h"
+#include "storage/tablet/store.h"
+
+enum {
+    GROWTH = 4,             /* a table is copied once for each such factor of its size */
+    WORTH_MOVING = 8,       /* from this part of a tablet's limit on it follows new groups */
+    SHORT_ROUND_MS = 100,   /* the next would be as short: time to ask for the table */
+    ROUNDS_MAX = 8,         /* or writers are as fast as the copy, and have to wait for it */
+    PATIENCE_MS = 100,      /* for the table's users, at the first try */
+    PATIENCE_OWN_MS = 400,  /* at most, where no client has asked for it */
+    PAUSE_PER_PATIENCE = 4, /* between tries */
+    TRIES_OWN = 20,
+    REST_MS_MAX = 500, /* after a page: who waits for the table waits so much longer */
+};
+#define MS UINT64_C(1000000)
+
+/* ---- how many, and where ---- */
+
+static uint64_t size_limit(const struct sql_node *node)
+{
+    return (uint64_t)node->defaults->s.tablet_size_max * 1024;
+}
+
+bool ddl_may_spread(const struct cat_object *obj)
+{
+    const struct cat_relation *r = obj->relation;
+    return r && r->kind == 'r' && !r->system && !r->view_query && r->schema;
+}
+
+bool ddl_is_worth_moving(const struct sql_node *node, uint64_t bytes)
+{
+    return size_limit(node) && bytes > size_limit(node) / WORTH_MOVING;
+}
+
+uint16_t ddl_tablets_ordered(const struct cat_relation *r)
+{
+    static const char name[] = "tablets=";
+    for (uint32_t i = 0; i < r->n_options; i++)
+        if (strncmp(r->options[i], name, sizeof name - 1) == 0)
+            return (uint16_t)strtoul(r->options[i] + sizeof name - 1, NULL, 10);
+    return 0;
+}
+
+/* Tablets go round the groups: do they come back to the first before they have been to all? */
+static bool leaves_groups_out(const struct kv_schema *schema, uint32_t n_groups)
+{
+    for (uint32_t shard = 1; shard < schema->n_shards && shard < n_groups; shard++)
+        if (schema->groups[shard] == schema->groups[0])
+            return true;
+    return schema->n_shards < n_groups;
+}
+
+/* A multiple of the groups, with room to grow in each tablet. */
+static uint16_t count_for(uint64_t bytes, uint64_t limit, uint32_t n_groups)
+{
+    uint64_t wanted = bytes * GROWTH / limit / n_groups * n_groups + n_groups;
+    return (uint16_t)(wanted > DDL_TABLETS_MAX ? DDL_TABLETS_MAX / n_groups * n_groups : wanted);
+}
+
+uint16_t ddl_tablets_due(struct sql_node *node, const struct cat_relation *r, enum heat heat)
+{
+    uint64_t limit = size_limit(node), rows, bytes;
+    uint32_t n_groups = kv_spread_groups(node->kv), now = r->schema->n_shards;
+    uint16_t ordered = ddl_tablets_ordered(r);
+    if (ordered)
+        return ordered != now || leaves_groups_out(r->schema, now < n_groups ? now : n_groups)
+                   ? ordered
+                   : 0;
+    if (!limit)
+        return 0;
+    kv_size_est(node->kv, r->schema, &rows, &bytes);
+    uint16_t wanted = count_for(bytes, limit, n_groups);
+    /* Beyond three nodes one tablet leaves some of them without any of its bytes. */
+    bool is_narrow =
+        ddl_is_worth_moving(node, bytes) &&
+        (now == 1 ? n_groups > PLACE_REPLICAS : leaves_groups_out(r->schema, n_groups));
+    if (is_narrow || (heat == HEAT_HOT && leaves_groups_out(r->schema, n_groups)))
+        return wanted;
+    if (bytes > now * limit)
+        return wanted > now ? wanted : 0;
+    if (heat != HEAT_COLD)
+        return 0;
+    /* Only far below the sizes at which it would get more, so that none goes to and fro. */
+    if (!ddl_is_worth_moving(node, 2 * bytes))
+        return now > 1 ? 1 : 0;
+    return wanted * GROWTH <= now ? wanted : 0;
+}
+
+/* Beside the other tables of its database, so that a transaction over small ones is one entry;
+ * a database's first table where the fewest tables begin. */
+static uint32_t choose_group(struct ddl *d, const struct cat_object *table)
+{
+    uint32_t n = kv_spread_groups(d->s->node->kv), best = 0;
+    uint32_t *tables = arena_array(d->arena, uint32_t, n);
+    const struct cat_object *other;
+    for (uint64_t at = 0; (other = catalog_next(d->view->catalog, &at)); task_tick(d->task, 1)) {
+        const struct cat_relation *r = other->relation;
+        if (!r || r->system || !r->schema || kv_is_temp(r->storage))
+            continue;
+        if (other->db_oid == table->db_oid)
+            return r->schema->groups[0];
+        tables[(r->schema->groups[0] - KV_GROUP_FIRST) % n]++;
+    }
+    for (uint32_t i = 1; i < n; i++)
+        best = tables[i] < tables[best] ? i : best;
+    return KV_GROUP_FIRST + best;
+}
+
+void ddl_lay_out(struct ddl *d, const struct cat_object *table, struct kv_schema *schema)
+{
+    struct sql_node *node = d->s->node;
+    if (schema->home != schema->id) { /* the table's gates stand for its indexes */
+        schema->groups = arena_memdup(table->arena, table->relation->schema->groups,
+                                      schema->n_shards * sizeof *schema->groups);
+        return;
+    }
+    bool is_free = store_level(node->store) >= KV_LEVEL_SPREAD;
+    kv_spread_lay_out(node->kv, schema, is_free ? choose_group(d, table) : KV_GROUP_FIRST,
+                      table->arena);
+}
+
+/* ---- may the rows be taken as they are stored? ---- */
+
+static bool is_same_form(const struct kv_schema *a, const struct kv_schema *b)
+{
+    bool same = a->n_columns == b->n_columns && a->n_key == b->n_key;
+    for (uint32_t c = 0; same && c < a->n_columns; c++)
+        same = a->columns[c].id == b->columns[c].id && a->columns[c].kind == b->columns[c].kind &&
+               a->columns[c].dec_scale == b->columns[c].dec_scale;
+    for (uint32_t k = 0; same && k < a->n_key; k++)
+        same = a->key[k].column == b->key[k].column && a->key[k].desc == b->key[k].desc &&
+               a->key[k].nulls_first == b->key[k].nulls_first;
+    return same;
+}
+
+/* A copy sees what is committed: this transaction must not have changed or written the table. */
+static bool may_copy(struct ddl *d, const struct cat_object *table)
+{
+    const uint32_t harmless =
+        1u << KV_ACCESS_SHARE | 1u << KV_ROW_SHARE | 1u << KV_SHARE_UPDATE_EXCLUSIVE;
+    const struct cat_relation *r = table->relation;
+    bool may = catalog_find(d->view->catalog, table->oid) == table &&
+               !(object_modes_held(d->s->txn.locks, table->oid) & ~harmless) &&
+               kv_copy_is_possible(d->txn, r->schema) &&
+               is_same_form(r->schema, phys_schema(r, phys_primary(r), 0, 0, 1, 1, d->arena));
+    for (uint32_t i = 0; may && i < r->n_indexes; i++)
+        may = r->indexes[i].schema &&
+              is_same_form(r->indexes[i].schema,
+                           phys_schema(r, &r->indexes[i], 0, 0, 1, 1, d->arena));
+    return may;
+}
+
+/* ---- copying ---- */
+
+struct spreading {
+    struct ddl *d;
+    const struct cat_object *table;
+    struct kv_copy *copies; /* the table's, then its indexes' */
+    uint32_t n_copies;
+    bool is_locked;
+    mono_ns rested_at; /* in the first round of work that nobody has ordered; else 0 */
+};
+
+static int give_way(const struct spreading *p, struct err *err)
+{
+    return err_set(err, ERR_LOCK_NOT_AVAILABLE, "table \"%s\" is needed by others", p->table->name);
+}
+
+/* The lead of its groups would not move before this transaction has ended. */
+static int mind_leaders(const struct store *store, struct err *err)
+{
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (store_node_drains(store, node) && store_node_alive(store, node))
+            return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                           "node %u gives away what it leads", node);
+    return 0;
+}
+
+/* Whoever waits for a strong lock has all statements on the table queue up behind him: work that
+ * nobody has ordered ends then. And it leaves half of the time to others. */
+static int pace_own_work(struct task *task, void *arg, struct err *err)
+{
+    struct spreading *p = arg;
+    struct object_marks *marks = &p->d->s->node->locks->marks;
+    struct kv_txn_id self = kv_txn_id_of(p->d->txn);
+    struct object_mark met;
+    mono_ns now = env_mono_ns(task->env);
+    if (p->is_locked)
+        return 0;
+    if (object_marks_meet(marks, &self, p->table->oid, KV_SHARE_UPDATE_EXCLUSIVE, 0, now, &met))
+        return give_way(p, err);
+    if (mind_leaders(p->d->s->node->store, err))
+        return err->code;
+    if (!p->rested_at)
+        return 0;
+    uint64_t worked_ns = now - p->rested_at;
+    int rc = task_sleep(task, worked_ns < REST_MS_MAX * MS ? worked_ns : REST_MS_MAX * MS, err);
+    p->rested_at = env_mono_ns(task->env);
+    return rc;
+}
+
+static int copy_round(struct spreading *p, struct err *err)
+{
+    struct ddl *d = p->d;
+    struct kv_read read;
+    int rc = kv_read_latest(d->task, d->txn, &p->copies[0].from, 1, &read, err);
+    for (uint32_t i = 0; i < p->n_copies && !rc; i++)
+        rc = kv_copy_round(d->task, d->txn, &p->copies[i], read.read_ts, err);
+    p->rested_at = 0;
+    return rc;
+}
+
+static int catch_up(struct spreading *p, struct err *err)
+{
+    struct env *env = p->d->task->env;
+    for (uint32_t round = 0; round < ROUNDS_MAX; round++) {
+        mono_ns began = env_mono_ns(env);
+        int rc = copy_round(p, err);
+        if (rc || env_mono_ns(env) - began < SHORT_ROUND_MS * MS)
+            return rc;
+    }
+    return 0;
+}
+
+/* A client's own lock_timeout counts instead of the patience, and ends the statement. */
+static int try_lock(struct spreading *p, uint64_t patience_ms, struct err *err)
+{
+    struct ddl *d = p->d;
+    struct object_locks *locks = object_locks_need(d->s);
+    uint32_t n_locks = locks->n, seq = kv_savepoint(d->txn);
+    bool is_patient = !d->s->settings->s.lock_timeout;
+    locks->patience_ms = is_patient ? patience_ms : 0;
+    int rc = ddl_lock_object(d, p->table->oid, KV_ACCESS_EXCLUSIVE, err);
+    locks->patience_ms = 0;
+    p->is_locked = !rc;
+    if (rc != ERR_LOCK_NOT_AVAILABLE || !is_patient)
+        return rc;
+    err_clear(err);
+    if (kv_rollback_to(d->task, d->txn, seq, err))
+        return err->code;
+    kv_unlock_since(d->task, d->txn, seq);
+    object_unlock_to(d->task, d->s, n_locks);
+    return task_sleep(d->task, PAUSE_PER_PATIENCE * patience_ms * MS, err);
+}
+
+static int copy_all(struct spreading *p, struct err *err)
+{
+    bool is_own = p->d->s->is_background;
+    uint64_t patience_ms = PATIENCE_MS;
+    int rc = 0;
+    for (uint32_t tries = 0; !rc && !p->is_locked; tries++) {
+        rc = is_own && tries == TRIES_OWN ? give_way(p, err) : catch_up(p, err);
+        if (!rc)
+            rc = try_lock(p, patience_ms, err);
+        if (!is_own || patience_ms < PATIENCE_OWN_MS)
+            patience_ms *= 2;
+    }
+    return rc ? rc : copy_round(p, err);
+}
+
+static void add_copy(struct spreading *p, const struct kv_schema *from, const struct kv_schema *to)
+{
+    p->copies[p->n_copies++] = (struct kv_copy){
+        .from = from, .to = to, .pace = p->d->s->is_background ? pace_own_work : NULL, .arg = p};
+}
+
+static int move_rows(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+                     struct err *err)
+{
+    const struct cat_relation *from = old->relation, *to = new->relation;
+    struct spreading p = {.d = d,
+                          .table = old,
+                          .copies = arena_array(d->arena, struct kv_copy, from->n_indexes + 1),
+                          .rested_at = env_mono_ns(d->task->env)};
+    if (ddl_create_storages(d, new, true, err))
+        return err->code;
+    ddl_keep_stamps(from, new->relation);
+    add_copy(&p, from->schema, to->schema);
+    for (uint32_t i = phys_primary(from) ? 1 : 0; i < from->n_indexes; i++)
+        add_copy(&p, from->indexes[i].schema, to->indexes[i].schema);
+    return copy_all(&p, err) ? (int)err->code : ddl_drop_storages(d, old, err);
+}
+
+static bool names_tablets(const struct ast_list *options)
+{
+    for (uint32_t i = 0; i < ast_count(options); i++) {
+        const struct ast_def_elem *e = ast_to(def_elem, options->items[i]);
+        if (!e->name_space && strcmp(e->name, "tablets") == 0)
+            return true;
+    }
+    return false;
+}
+
+int ddl_spread(struct ddl *d, const struct cat_object *old, struct cat_object *new,
+               const struct ast_list *options, struct err *err)
+{
+    if (!names_tablets(options) || kv_is_temp(old->relation->storage)) /* which has one, here */
+        return 0;
+    struct cat_relation *r = new->relation;
+    enum heat heat = d->s->is_background
+                         ? steward_heat_of(d->s->node->steward, old->relation->schema->id)
+                         : HEAT_MILD;
+    uint16_t n = ddl_tablets_due(d->s->node, r, heat);
+    bool is_copied = may_copy(d, old);
+    if (d->s->is_background &&
+        (!is_copied || ddl_tablets_ordered(r) != ddl_tablets_ordered(old->relation)))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "table \"%s\" was changed meanwhile, or needs a REINDEX", old->name);
+    if (!n)
+        return 0;
+    if (kv_level_known(d->task, d->s->node->kv, KV_LEVEL_SPREAD, "change a table's tablets", err))
+        return err->code;
+    r->schema->n_shards = n; /* all that ddl_create_storages takes from it */
+    if (is_copied)
+        return move_rows(d, old, new, err);
+    int rc = ddl_lock_object(d, old->oid, KV_ACCESS_EXCLUSIVE, err);
+    return rc ? rc : ddl_rekey(d, old, new, err);
+}

@@ -1,0 +1,152 @@
+/* ddl_analyze.c: ANALYZE: statistics of a table, stored with its descriptor.
+ *
+ * They are part of the object: committed with the transaction, published to every node, and plans
+ * made without them are void. Writers go on meanwhile (SHARE UPDATE EXCLUSIVE).
+ *
+ * VACUUM takes the same lock and has nothing to do under it: storage cleans up after itself. */
+#include <string.h>
+
+#include "planner/catalog/catalog_temp.h"
+#include "server/sql/ddl/common/ddl_access.h"
+#include "server/sql/ddl/common/ddl_int.h"
+#include "server/sql/run/run.h"
+#include "server/sql/session/option.h"
+
+enum { ANALYZE_ROWS = 30000 };
+
+static int analyze_table(struct ddl *d, const struct cat_object *table, struct err *err)
+{
+    struct cat_object *copy = cat_object_copy(table);
+    if (bug_if(!copy, err))
+        return err->code;
+    struct stat_table *t = arena_new(copy->arena, struct stat_table);
+    int rc = session_sample_table(d->task, d->s, table, ANALYZE_ROWS, true, copy->arena, t, err);
+    if (rc) {
+        cat_object_unref(copy);
+        return rc;
+    }
+    t->analyzed = true;
+    copy->relation->statistics = t;
+    return ddl_put(d, table, copy, err);
+}
+
+static const char *name_work(const struct ddl *d)
+{
+    return d->result->build.vacuums ? "vacuum" : "analyze";
+}
+
+/* One that goes before its turn is passed over. */
+static int lock_and_analyze(struct ddl *d, uint32_t oid, struct err *err)
+{
+    const struct cat_object *table = catalog_view_object(d->view, oid);
+    if (!table)
+        return 0;
+    const struct cat_object *database = catalog_view_object(d->view, d->s->db_oid);
+    if (!session_acts_as(d->s, table->owner) &&
+        !(database && session_acts_as(d->s, database->owner))) {
+        session_notice(d->s, "WARNING", ERR_WARNING,
+                       "skipping \"%s\" --- only table or database owner can %s it", table->name,
+                       name_work(d));
+        return 0;
+    }
+    uint32_t seq = kv_savepoint(d->txn), n_locks = object_lock_count(d->s);
+    int rc = ddl_lock_object(d, oid, KV_SHARE_UPDATE_EXCLUSIVE, err);
+    if (rc == ERR_LOCK_NOT_AVAILABLE && d->nowait) {
+        kv_unlock_since(d->task, d->txn, seq); /* some of its gates may have closed */
+        object_unlock_to(d->task, d->s, n_locks);
+        session_notice(d->s, "WARNING", ERR_LOCK_NOT_AVAILABLE,
+                       "skipping %s of \"%s\" --- lock not available", name_work(d), table->name);
+        return 0;
+    }
+    table = rc ? NULL : catalog_view_object(d->view, oid);
+    return table && d->result->build.analyzes ? analyze_table(d, table, err) : rc;
+}
+
+int ddl_analyze_next(struct ddl *d, struct err *err)
+{
+    struct index_build *b = &d->result->build;
+    size_t at = b->n_analyzed * sizeof(uint32_t);
+    if (at == b->after.len) {
+        b->step = BUILD_NONE;
+        return 0;
+    }
+    d->nowait = b->skip_locked;
+    int rc = lock_and_analyze(d, load_le32(b->after.data + at), err);
+    if (!rc) /* else its turn comes again */
+        b->n_analyzed++;
+    return rc;
+}
+
+/* All columns are sampled, whichever are named. */
+static int check_columns(struct ddl *d, const struct cat_object *table,
+                         const struct ast_list *names, struct err *err)
+{
+    const struct cat_column *c;
+    if (names && !d->result->build.analyzes)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "ANALYZE option must be specified when a column list is provided");
+    for (uint32_t i = 0; i < ast_count(names); i++) {
+        if (ddl_find_column(d, table, ast_string_at(names, i), &c, err))
+            return err->code;
+        for (uint32_t k = 0; k < i; k++)
+            if (strcmp(ast_string_at(names, k), c->name) == 0)
+                return err_set(err, ERR_DUPLICATE_COLUMN,
+                               "column \"%s\" of relation \"%s\" appears more than once", c->name,
+                               table->name);
+    }
+    return 0;
+}
+
+static int list_tables(struct ddl *d, const struct ast_list *named, struct buf *oids,
+                       struct err *err)
+{
+    uint64_t at = 0;
+    const struct cat_object *table;
+    while (!ast_count(named) && (table = catalog_view_next(d->view, CLASS_RELATION, &at)))
+        if (table->relation->kind == 'r' && table->relation->schema &&
+            !temp_is_others(d->view, table->namespace_oid))
+            buf_put_le32(oids, table->oid);
+    for (uint32_t i = 0; i < ast_count(named); i++) {
+        const struct ast_range_var *rv = ast_to(vacuum_relation, named->items[i])->relation;
+        uint32_t n_locks = object_lock_count(d->s);
+        table = catalog_view_relation(d->view, rv->schema, rv->name);
+        if (table && !table->relation->schema) {
+            session_notice(d->s, "WARNING", ERR_WARNING,
+                           "skipping \"%s\" --- cannot %s non-tables or special system tables",
+                           rv->name, name_work(d));
+            continue;
+        }
+        /* Who may give the name to another table is waited for. */
+        int rc = table && d->nowait ? 0
+                                    : ddl_find_for(d, rv, "rm", KV_ACCESS_SHARE, false,
+                                                   DDL_NEEDS_NOTHING, &table, err);
+        if (rc || check_columns(d, table, ast_to(vacuum_relation, named->items[i])->columns, err))
+            return err->code;
+        buf_put_le32(oids, table->oid);
+        object_unlock_to(d->task, d->s, n_locks);
+    }
+    return 0;
+}
+
+int ddl_analyze(struct ddl *d, const struct ast_vacuum_stmt *stmt, struct err *err)
+{
+    struct index_build *b = &d->result->build;
+    struct err in_block;
+    ddl_tag(d, stmt->is_vacuum ? "VACUUM" : "ANALYZE");
+    d->nowait = b->skip_locked = option_is_on(stmt->options, "skip_locked");
+    b->vacuums = stmt->is_vacuum;
+    b->analyzes = !stmt->is_vacuum || option_is_on(stmt->options, "analyze");
+    buf_reset(&b->after);
+    int rc = stmt->is_vacuum ? session_forbid_block(d->s, "VACUUM", err) : 0;
+    if (!rc)
+        rc = list_tables(d, stmt->relations, &b->after, err);
+    /* Outside a block each has its own transaction: none is held while the next is waited for. */
+    if (!rc && b->after.len > sizeof(uint32_t) &&
+        !session_forbid_block(d->s, "ANALYZE", &in_block)) {
+        b->step = BUILD_ANALYZE;
+        return 0;
+    }
+    for (size_t at = 0; at < b->after.len && !rc; at += sizeof(uint32_t))
+        rc = lock_and_analyze(d, load_le32(b->after.data + at), err);
+    return rc;
+}

@@ -1,0 +1,13 @@
+/* ddl_column_group.h: CREATE STATISTICS (planner/catalog/deparse/extended_statistics.h). */
+#ifndef CAIRN_SERVER_SQL_DDL_TABLE_DDL_COLUMN_GROUP_H
+#define CAIRN_SERVER_SQL_DDL_TABLE_DDL_COLUMN_GROUP_H
+
+#include "server/sql/ddl/common/ddl_class.h"
+
+int ddl_create_column_group(struct ddl *d, const struct ast_create_stats_stmt *stmt,
+                            struct err *err) MUST_CHECK;
+/* Those that name a column go with it. */
+int ddl_drop_groups_of_column(struct ddl *d, uint32_t table_oid, int32_t attnum,
+                              struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,13 @@
+/* ddl_text_search.h: CREATE and ALTER TEXT SEARCH CONFIGURATION and DICTIONARY
+ * (planner/catalog/text_search.h). */
+#ifndef CAIRN_SERVER_SQL_DDL_TYPE_DDL_TEXT_SEARCH_H
+#define CAIRN_SERVER_SQL_DDL_TYPE_DDL_TEXT_SEARCH_H
+
+#include "server/sql/ddl/common/ddl_class.h"
+
+int ddl_define_search(struct ddl *d, const struct ast_define_stmt *stmt,
+                      struct err *err) MUST_CHECK;
+int ddl_alter_mapping(struct ddl *d, const struct ast_alter_mapping_stmt *stmt,
+                      struct err *err) MUST_CHECK;
+
+#endif

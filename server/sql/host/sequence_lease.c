@@ -1,0 +1,104 @@
+#include "server/sql/host/sequence_lease.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/runtime/env.h"
+#include "base/runtime/task.h"
+
+/* For a new leader to be found. The session waits so long at most, and cannot be cancelled. */
+#define KEEP_NS_MAX UINT64_C(10000000000)
+
+struct sequence_state sequence_state_of(const struct datum *columns)
+{
+    return (struct sequence_state){.last = columns[0].u.i64, .is_called = columns[1].u.b};
+}
+
+void sequence_state_put(struct sequence_state state, struct datum *columns)
+{
+    columns[0] = datum_i64(state.last);
+    columns[1] = (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = state.is_called};
+}
+
+static bool is_same(struct sequence_state a, struct sequence_state b)
+{
+    return a.last == b.last && a.is_called == b.is_called;
+}
+
+int sequence_loan_open(struct task *task, const struct row_update *row, struct sequence_loan **out,
+                       struct err *err)
+{
+    struct sequence_loan *loan = mem_zalloc(1, sizeof *loan);
+    struct datum columns[2];
+    bool found = false;
+    assert(!row->within && row->n_key == 2);
+    memcpy(loan->key, row->key, sizeof loan->key);
+    loan->update = *row;
+    loan->update.key = loan->key;
+    loan->update.options.client = NULL; /* it goes on while the session waits */
+    int rc = row_update_begin(task, &loan->update, columns, &found, err);
+    if (!rc && !found)
+        row_update_cancel(task, &loan->update);
+    if (rc || !found) {
+        free(loan);
+        *out = NULL;
+        return rc;
+    }
+    loan->state = loan->found = sequence_state_of(columns);
+    *out = loan;
+    return 0;
+}
+
+static bool write_back(struct task *task, struct sequence_loan *loan)
+{
+    struct row_update *u = &loan->update;
+    struct datum columns[2];
+    struct err ignored;
+    u->options.deadline_ns = env_mono_ns(task->env) + KEEP_NS_MAX;
+    u->options.lock_timeout_ns = SEQUENCE_LOAN_WAIT_NS;
+    kv_txn_set_deadline(u->txn, u->options.deadline_ns, u->options.lock_timeout_ns);
+    for (;;) {
+        bool again, found;
+        sequence_state_put(loan->state, columns);
+        if (row_update_end(task, u, columns, &again, &ignored))
+            return false;
+        if (!again)
+            return true;
+        if (env_mono_ns(task->env) > u->options.deadline_ns ||
+            row_update_begin(task, u, columns, &found, &ignored))
+            return false;
+        if (!found || !is_same(sequence_state_of(columns), loan->found)) {
+            row_update_cancel(task, u);
+            return false;
+        }
+    }
+}
+
+static void keep(struct task *task, void *arg)
+{
+    struct sequence_loan *loan = arg;
+    while (!loan->is_over && task_park(task, loan->until) == PARK_WOKEN)
+        continue;
+    loan->is_over = true;
+    loan->is_kept = write_back(task, loan);
+}
+
+void sequence_loan_start(struct task *task, struct sequence_loan *loan, uint64_t duration_ns)
+{
+    loan->until = env_mono_ns(task->env) + duration_ns;
+    loan->keeper = task_spawn_joinable(task_core(task), TASK_TXN, "sequence loan", keep, loan);
+}
+
+bool sequence_loan_end(struct task *task, struct sequence_loan *loan)
+{
+    if (!loan->is_over) {
+        loan->is_over = true;
+        task_wake(loan->keeper);
+    }
+    task_join(task, loan->keeper);
+    bool is_kept = loan->is_kept;
+    free(loan);
+    return is_kept;
+}

@@ -1,0 +1,171 @@
+#include "server/sql/notify/pending.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+
+enum { HELD_BYTES_MAX = 128 << 20 };
+
+struct held_copy {
+    struct list_node link;
+    struct held_txn *txn;
+};
+
+struct held_txn {
+    struct list_node link;
+    struct notes notes;
+    uint8_t *data;
+    size_t bytes; /* all that it takes */
+    mono_ns since;
+    bool ended, in_doubt, aborted;
+    uint32_t n_left;           /* cores that have not given it out yet */
+    struct held_copy copies[]; /* by core */
+};
+
+void held_init(struct held *h, struct runtime *runtime)
+{
+    *h = (struct held){.runtime = runtime};
+    h->cores = mem_zalloc(runtime->core_count, sizeof *h->cores);
+    for (uint32_t i = 0; i < runtime->core_count; i++) {
+        subscribers_init(&h->cores[i].subscribers);
+        list_init(&h->cores[i].inbox);
+    }
+    lock_init(&h->lock);
+    list_init(&h->queue);
+}
+
+static void free_txn(struct held_txn *t)
+{
+    free(t->data);
+    free(t);
+}
+
+static struct held_txn *first_txn(const struct held *h)
+{
+    struct list_node *first = list_first(&h->queue);
+    return first ? container_of(first, struct held_txn, link) : NULL;
+}
+
+void held_done(struct held *h)
+{
+    list_each_safe(struct held_txn, t, &h->queue, link) free_txn(t);
+    for (uint32_t i = 0; i < h->runtime->core_count; i++)
+        subscribers_done(&h->cores[i].subscribers);
+    free(h->cores);
+    lock_done(&h->lock);
+}
+
+static struct held_txn *find_txn(struct held *h, const struct kv_txn_id *id)
+{
+    list_each(struct held_txn, t, &h->queue,
+              link) if (memcmp(&t->notes.id, id, sizeof *id) == 0) return t;
+    return NULL;
+}
+
+int held_add(struct held *h, const uint8_t *data, size_t len, mono_ns now, struct err *err)
+{
+    size_t own = sizeof(struct held_txn) + h->runtime->core_count * sizeof(struct held_copy);
+    struct held_txn *t = mem_zalloc(1, own);
+    t->data = memcpy(mem_alloc(len + 1), data, len);
+    t->bytes = own + len;
+    t->since = now;
+    int rc = notes_decode(t->data, len, &t->notes, err);
+    lock_take(&h->lock);
+    bool is_new = !rc && !find_txn(h, &t->notes.id), fits = h->bytes + t->bytes <= HELD_BYTES_MAX;
+    if (is_new && fits) {
+        h->bytes += t->bytes;
+        list_push_back(&h->queue, &t->link);
+    }
+    lock_give(&h->lock);
+    if (!is_new || !fits)
+        free_txn(t);
+    if (is_new && !fits)
+        return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
+                       "too many notifications in the NOTIFY queue");
+    return rc;
+}
+
+/* Under the lock. */
+static void let_go(struct held *h, struct held_txn *t)
+{
+    h->bytes -= t->bytes;
+    free_txn(t);
+}
+
+/* One fiber at a time, for the order's sake; it takes along what comes meanwhile. */
+static void give_out(struct task *task, void *arg)
+{
+    struct held *h = arg;
+    struct held_core *core = &h->cores[task->core->index];
+    if (core->giving)
+        return;
+    core->giving = true;
+    lock_take(&h->lock);
+    for (struct list_node *at; (at = list_pop_front(&core->inbox));) {
+        struct held_txn *t = container_of(at, struct held_copy, link)->txn;
+        lock_give(&h->lock);
+        subscribers_give(task, &core->subscribers, t->notes, t->in_doubt);
+        lock_take(&h->lock);
+        if (--t->n_left == 0)
+            let_go(h, t);
+    }
+    lock_give(&h->lock);
+    core->giving = false;
+}
+
+/* Under the lock. True: the cores have something new. */
+static bool release_ended(struct held *h)
+{
+    bool any = false;
+    for (struct held_txn *t; (t = first_txn(h)) && t->ended;) {
+        list_remove(&t->link);
+        if (t->aborted) {
+            let_go(h, t);
+            continue;
+        }
+        any = true;
+        t->n_left = h->runtime->core_count;
+        for (uint32_t i = 0; i < t->n_left; i++) {
+            t->copies[i].txn = t;
+            list_push_back(&h->cores[i].inbox, &t->copies[i].link);
+        }
+    }
+    return any;
+}
+
+void held_end(struct task *task, struct held *h, const struct kv_txn_id *id,
+              enum notify_outcome outcome)
+{
+    lock_take(&h->lock);
+    struct held_txn *t = find_txn(h, id);
+    if (t && !t->ended) {
+        t->ended = true;
+        t->aborted = outcome == NOTIFY_ABORTED;
+        t->in_doubt = outcome == NOTIFY_UNKNOWN;
+    }
+    bool any = release_ended(h);
+    lock_give(&h->lock);
+    for (uint32_t i = 0; any && i < h->runtime->core_count; i++)
+        core_call(task, h->runtime->cores[i], TASK_TXN, give_out, h);
+}
+
+bool held_first(struct held *h, struct kv_txn_id *id, mono_ns *since)
+{
+    lock_take(&h->lock);
+    const struct held_txn *t = first_txn(h);
+    if (t) {
+        *id = t->notes.id;
+        *since = t->since;
+    }
+    lock_give(&h->lock);
+    return t != NULL;
+}
+
+double held_usage(struct held *h)
+{
+    lock_take(&h->lock);
+    uint64_t bytes = h->bytes;
+    lock_give(&h->lock);
+    return (double)bytes / HELD_BYTES_MAX;
+}

@@ -1,0 +1,277 @@
+/* embedded_sql.c: a piece of a routine's SQL as a frame keeps it: parsed, its variables made
+ * parameters, and compiled if it needs no plan. The routine's own parameters keep their numbers,
+ * for $n. */
+#include "server/sql/routine/embedded_sql.h"
+
+#include <string.h>
+
+#include "base/runtime/compute.h"
+
+struct finding {
+    struct frame *f;
+    const struct pl_sql *sql;
+    struct site *site;
+    struct planner_variables *variables;
+    uint32_t capacity; /* of the site's parameters and of the variables */
+    uint32_t highest;  /* $n */
+    struct err *err;
+};
+
+void site_drop(struct site *site)
+{
+    store_drop(site);
+    formula_destroy(site->formula);
+    if (site->prepared)
+        prepared_unref(site->prepared);
+    *site = (struct site){0};
+}
+
+/* ---- which variables it names ---- */
+
+static int count_names(struct ast_node *node, void *arg)
+{
+    struct finding *finding = arg;
+    finding->capacity +=
+        ast_is(column_ref, node) || ast_is(param_ref, node) || ast_is(current_of, node);
+    if (!ast_is(param_ref, node))
+        return 0;
+    int64_t number = ast_to(param_ref, node)->number;
+    if (number < 1 || number > finding->f->routine->pl.n_params) {
+        err_set(finding->err, ERR_UNDEFINED_PARAMETER, "there is no parameter $%lld",
+                (long long)number);
+        return -1;
+    }
+    if (number > finding->highest)
+        finding->highest = (uint32_t)number;
+    return 0;
+}
+
+/* A record that is not assigned yet, or lacks the field, is an error only if the name means it. It
+ * is a parameter all the same, so that the site is made anew when that changes. */
+static void add_variable(struct finding *finding, const struct ast_list *names, uint32_t var,
+                         const char *field_name, bool needs_shape)
+{
+    struct prepared *pr = finding->site->prepared;
+    struct slot *slot = &finding->f->slots[var];
+    int32_t field = field_name ? shape_field(slot->shape, field_name) : -1;
+    uint32_t trigger_row = var - finding->f->routine->pl.first_trigger_var;
+    if (field_name && field < 0 && finding->f->routine->is_trigger && trigger_row <= PL_TG_OLD &&
+        strcmp(field_name, "tableoid") == 0) {
+        slot = &finding->f->row_tableoids[trigger_row];
+        field_name = NULL;
+        needs_shape = false;
+    }
+    uint32_t param = field < 0 && var < finding->highest ? var : finding->highest;
+    const struct site_param *params = finding->site->params;
+    while (param >= finding->highest && param < pr->n_types &&
+           (params[param].slot != slot || params[param].field != field))
+        param++;
+    pr->n_types += param == pr->n_types;
+    const struct value *value = field < 0 ? &slot->value : &slot->fields[field].value;
+    pr->types[param] = value->type;
+    finding->site->params[param] =
+        (struct site_param){slot, field, var, slot->value.type, slot->shape, slot->fields};
+    struct planner_variable *v = &finding->variables->items[finding->variables->n++];
+    *v = (struct planner_variable){.names = names, .param = param, .typmod = value->typmod};
+    if (field < 0 && slot->shape) {
+        v->n_fields = slot->shape->n;
+        v->fields = slot->shape->columns;
+    }
+    if ((field_name && field < 0) || (needs_shape && !slot->shape)) {
+        struct err *problem = arena_new(&pr->arena, struct err);
+        refuse_field(finding->f, var, field_name, problem);
+        v->problem = problem;
+    }
+}
+
+static int find_variable(struct ast_node *node, void *arg)
+{
+    enum { NAMES_MAX = 3 }; /* label.record.field */
+    struct finding *finding = arg;
+    if (ast_is(param_ref, node))
+        add_variable(finding, NULL, (uint32_t)ast_to(param_ref, node)->number - 1, NULL, false);
+    const struct ast_list *fields =
+        ast_is(column_ref, node) ? ast_to(column_ref, node)->fields : NULL;
+    if (ast_is(current_of, node))
+        fields =
+            ast_name_list(&finding->site->prepared->arena, NULL, ast_to(current_of, node)->cursor);
+    const char *names[NAMES_MAX];
+    uint32_t n = 0, var;
+    while (n < ast_count(fields) && n < NAMES_MAX && ast_is(string, fields->items[n])) {
+        names[n] = ast_string_at(fields, n);
+        n++;
+    }
+    uint32_t used = n ? pl_find_var(finding->sql->scope, names, n, &var) : 0;
+    if (used && used == fields->count)
+        add_variable(finding, fields, var, NULL, false);
+    else if (used && used + 1 == fields->count && finding->f->slots[var].is_row)
+        add_variable(finding, fields, var, used < n ? names[used] : NULL, true);
+    return 0;
+}
+
+void site_add_tables(const struct frame *f, struct prepared *pr,
+                     struct planner_variables *variables)
+{
+    for (int i = 0; i < 2; i++) {
+        if (!f->tables[i].name)
+            continue;
+        variables->tables[i].name = arena_strdup(&pr->arena, f->tables[i].name);
+        variables->tables[i].param = pr->n_types;
+        pr->types[pr->n_types++] = f->tables[i].type;
+    }
+}
+
+/* Of the commands only those that hold a query or a call have parameters. */
+static bool takes_variables(const struct ast_node *node)
+{
+    return statement_is_plannable(node) || ast_is(select_stmt, node) || ast_is(call_stmt, node) ||
+           ast_is(explain_stmt, node) || ast_is(declare_cursor_stmt, node) ||
+           ast_is(merge_stmt, node) ||
+           (ast_is(create_table_as, node) &&
+            ast_to(create_table_as, node)->kind != AST_OBJ_MATVIEW);
+}
+
+static int find_variables(struct frame *f, const struct pl_sql *sql, struct site *site,
+                          struct err *err)
+{
+    struct prepared *pr = site->prepared;
+    struct planner_variables *variables = arena_new(&pr->arena, struct planner_variables);
+    struct finding finding = {f, sql, site, variables, .err = err};
+    if (!takes_variables(pr->node))
+        return 0;
+    if (ast_walk(pr->node, &f->scratch, count_names, &finding))
+        return err->code;
+    uint32_t most = finding.capacity + finding.highest + 3;
+    variables->items = arena_array(&pr->arena, struct planner_variable, most);
+    uint8_t conflict = f->routine->pl.conflict ? f->routine->pl.conflict : f->extra.conflict;
+    variables->prefer_variable = conflict == PL_CONFLICT_VARIABLE;
+    variables->prefer_column = conflict == PL_CONFLICT_COLUMN;
+    site->params = arena_array(&pr->arena, struct site_param, most);
+    site->values = arena_array(&pr->arena, struct datum, most);
+    pr->types = arena_array(&pr->arena, uint32_t, most);
+    for (; pr->n_types < finding.highest; pr->n_types++) {
+        pr->types[pr->n_types] = TYPE_TEXT;
+        site->values[pr->n_types] = null_of(TYPE_TEXT);
+    }
+    ast_walk(pr->node, &f->scratch, find_variable, &finding);
+    site_add_tables(f, pr, variables);
+    /* A cursor may outlive the frame, and be planned again. */
+    for (struct planner_variable *v = variables->items; v < variables->items + variables->n; v++) {
+        struct routine_column *fields =
+            arena_array(&pr->arena, struct routine_column, v->n_fields + 1);
+        for (uint32_t i = 0; i < v->n_fields; i++)
+            fields[i] = (struct routine_column){arena_strdup(&pr->arena, v->fields[i].name),
+                                                v->fields[i].type, v->fields[i].typmod};
+        v->fields = fields;
+    }
+    pr->variables = variables;
+    return 0;
+}
+
+/* ---- making and using ---- */
+
+/* A variable or a field is read where it lies; a whole record is put together by site_get. */
+static void bind_inputs(struct site *site)
+{
+    struct prepared *pr = site->prepared;
+    site->inputs = arena_array(&pr->arena, struct expr_input, pr->n_types + 1);
+    for (uint32_t i = 0; i < pr->n_types; i++) {
+        const struct site_param *p = &site->params[i];
+        const struct slot *slot = p->slot && p->field >= 0 ? &p->slot->fields[p->field] : p->slot;
+        site->inputs[i] = slot && !slot->is_row
+                              ? (struct expr_input){&slot->value.datum, slot->table}
+                              : (struct expr_input){&site->values[i]};
+    }
+}
+
+static int compile(struct frame *f, struct site *site, struct err *err)
+{
+    struct prepared *pr = site->prepared;
+    struct planner_options options;
+    frame_planner_options(f, &options);
+    options.n_param_types = pr->n_types;
+    options.param_types = pr->types;
+    options.variables = pr->variables;
+    bool computes = compute_open(f->task);
+    int rc = plan_expression(pr->node, &options, &pr->arena, &site->expr, &site->name, err);
+    if (!rc && site->expr) {
+        bind_inputs(site);
+        rc = formula_create(f, site->expr, site->inputs, &pr->arena, &site->formula, err);
+    }
+    compute_close(f->task, computes);
+    return rc;
+}
+
+static int make_site(struct frame *f, const struct pl_sql *sql, struct site *site, struct err *err)
+{
+    site_drop(site);
+    struct prepared *pr = site->prepared = prepared_create(f->s, "");
+    pr->whole = arena_strndup(&pr->arena, sql->text, sql->len);
+    pr->whole_len = sql->len;
+    pr->settled = pr->composed = true;
+    site->key = f->key;
+    int rc = prepared_need_ast(f->task, f->s, pr, err);
+    if (!rc && bug_if(pr->empty, err))
+        rc = err->code;
+    if (!rc)
+        rc = find_variables(f, sql, site, err);
+    if (!rc) {
+        pr->plannable = statement_is_plannable(pr->node);
+        rc = compile(f, site, err);
+    }
+    if (!rc)
+        return 0;
+    site_drop(site);
+    err->position = 0;
+    if (!f->routine->in_sql)
+        context_add(err, "SQL %s \"%s\"", sql->is_expression ? "expression" : "statement",
+                    sql->text + (sql->is_expression ? PL_SELECT_BYTES : 0));
+    return rc;
+}
+
+static bool site_holds(const struct frame *f, const struct site *site)
+{
+    if (!site->prepared || site->key != f->key)
+        return false;
+    for (const struct site_param *p = site->params; p < site->params + site->prepared->n_types; p++)
+        if (p->slot && (p->slot->value.type != p->type || p->slot->shape != p->shape ||
+                        p->slot->fields != p->fields))
+            return false;
+    return true;
+}
+
+/* *in_place: a formula needs none of this for the parameter. */
+static int read_parameter(struct frame *f, struct site *site, uint32_t i, bool *in_place,
+                          struct err *err)
+{
+    const struct site_param *p = &site->params[i];
+    struct slot *slot = p->field >= 0 ? &p->slot->fields[p->field] : p->slot;
+    uint32_t type = site->prepared->types[i], element = array_element_type(type);
+    bool whole = slot->is_row || (slot->table && (!site->formula || site->inputs[i].is_read_whole));
+    bool doubted = !f->typed_key && type_is_record(element ? element : type);
+    struct value value = slot->value;
+    if ((whole || doubted) && slot_get(f, slot, &value, err))
+        return err->code;
+    site->values[i] = value.datum;
+    *in_place &= !whole && !doubted;
+    return f->typed_key ? 0 : outdated_refuse(f, type, &value.datum, err);
+}
+
+int site_get(struct frame *f, const struct pl_sql *sql, struct site **out, struct err *err)
+{
+    struct site *site = *out = &f->sites[sql->number];
+    if (frame_sync(f, err) || (!site_holds(f, site) && make_site(f, sql, site, err)))
+        return err->code;
+    /* The view may have been made anew meanwhile, and mean the same. */
+    site->prepared->plan_stamp = f->stamp;
+    bool in_place = site->formula != NULL;
+    for (uint32_t i = 0; i < site->prepared->n_types; i++)
+        if (site->params[i].slot && read_parameter(f, site, i, &in_place, err))
+            return err->code;
+    site->epoch = in_place ? f->epoch : 0;
+    const struct planner_variables *variables = site->prepared->variables;
+    for (int i = 0; f->routine->is_trigger && variables && i < 2; i++)
+        if (variables->tables[i].name)
+            site->values[variables->tables[i].param] = f->tables[i].rows;
+    return 0;
+}

@@ -1,0 +1,74 @@
+#include "server/sql/session/txid_status.h"
+
+#include <stdlib.h>
+
+#include "base/hashmap.h"
+#include "base/lock.h"
+#include "base/mem.h"
+
+enum { FATE_BITS = 2 };
+
+struct txid_book {
+    struct lock lock;
+    struct intmap open;
+    uint64_t *ended; /* a ring of txid << FATE_BITS | fate; NULL until one has */
+    uint64_t n_ended;
+    uint64_t known_from;
+};
+
+struct txid_book *txid_book_create(uint64_t known_from)
+{
+    struct txid_book *book = mem_zalloc(1, sizeof *book);
+    lock_init(&book->lock);
+    intmap_init(&book->open);
+    book->known_from = known_from;
+    return book;
+}
+
+void txid_book_destroy(struct txid_book *book)
+{
+    if (!book)
+        return;
+    intmap_done(&book->open);
+    lock_done(&book->lock);
+    free(book->ended);
+    free(book);
+}
+
+void txid_book_begin(struct txid_book *book, uint64_t txid)
+{
+    lock_take(&book->lock);
+    intmap_put(&book->open, txid, book);
+    lock_give(&book->lock);
+}
+
+void txid_book_end(struct txid_book *book, uint64_t txid, enum txid_fate fate)
+{
+    lock_take(&book->lock);
+    intmap_remove(&book->open, txid);
+    if (!book->ended)
+        book->ended = mem_zalloc(TXID_BOOK_ENDED, sizeof *book->ended);
+    uint64_t *place = &book->ended[book->n_ended++ % TXID_BOOK_ENDED];
+    if (*place >> FATE_BITS >= book->known_from)
+        book->known_from = (*place >> FATE_BITS) + 1;
+    *place = txid << FATE_BITS | fate;
+    lock_give(&book->lock);
+}
+
+static enum txid_fate find_ended(const struct txid_book *book, uint64_t txid)
+{
+    for (uint64_t back = 1; back <= book->n_ended && back <= TXID_BOOK_ENDED; back++) {
+        uint64_t entry = book->ended[(book->n_ended - back) % TXID_BOOK_ENDED];
+        if (entry >> FATE_BITS == txid)
+            return (enum txid_fate)(entry % (1 << FATE_BITS));
+    }
+    return txid < book->known_from ? TXID_UNKNOWN : TXID_NOT_GIVEN;
+}
+
+enum txid_fate txid_book_find(struct txid_book *book, uint64_t txid)
+{
+    lock_take(&book->lock);
+    enum txid_fate fate = intmap_get(&book->open, txid) ? TXID_OPEN : find_ended(book, txid);
+    lock_give(&book->lock);
+    return fate;
+}

@@ -1,0 +1,168 @@
+#include "server/sql/statement/auto_reshard.h"
+
+#include "planner/catalog/catalog_temp.h"
+#include "planner/catalog/deparse/system_def.h"
+#include "server/sql/catalog/node_catalog.h"
+#include "server/sql/ddl/rows/ddl_reshard.h"
+#include "server/sql/statement/internal_session.h"
+#include "storage/kv_reshard.h"
+#include "storage/placement/controller.h"
+#include "storage/tablet/store.h"
+
+enum {
+    LOOK_MS = 2000,
+    LOOK_MS_MAX = 3600000, /* twice as long after each look at which something failed */
+    ROOM_PER_BYTE = 3,     /* a second copy, and its compactions */
+    REST_MS = 600000,
+    RESTING_MAX = 64,
+    TICK_TABLE = 20,
+};
+#define MS UINT64_C(1000000)
+
+/* Rows that were just copied lie in memory, at many times their size in files. So a table that was
+ * spread rests, unless its rows double or the groups become more. */
+struct rest {
+    uint32_t oid, n_groups;
+    uint64_t rows;
+    mono_ns until;
+};
+
+struct grower {
+    struct sql_node *node;
+    bool has_failed; /* at this look */
+    uint32_t n_spread;
+    struct rest rests[RESTING_MAX]; /* of the last so many */
+};
+
+static struct rest begin_rest(const struct grower *g, const struct cat_object *table)
+{
+    struct rest rest = {.oid = table->oid,
+                        .n_groups = kv_spread_groups(g->node->kv),
+                        .until = env_mono_ns(g->node->env) + REST_MS * MS};
+    uint64_t bytes;
+    kv_size_est(g->node->kv, table->relation->schema, &rest.rows, &bytes);
+    return rest;
+}
+
+static bool is_resting(const struct grower *g, const struct rest *now)
+{
+    for (const struct rest *r = g->rests; r < g->rests + RESTING_MAX; r++)
+        if (r->oid == now->oid && r->n_groups == now->n_groups && now->rows < 2 * r->rows &&
+            env_mono_ns(g->node->env) < r->until)
+            return true;
+    return false;
+}
+
+/* Alone there is nowhere to spread to; with a node missing, others have more urgent work. */
+static bool is_time(const struct sql_node *sql)
+{
+    const struct store *store = sql->store;
+    node_set counted = store_nodes_counted(store);
+    bool calm = store_leads_roster(store) && store_level(store) >= KV_LEVEL_SPREAD &&
+                node_set_count(counted) >= PLACE_REPLICAS && !store_nodes_leaving(store) &&
+                steward_is_at_rest(sql->steward);
+    for (uint32_t node = 0; calm && (node = node_set_next(counted, node));) {
+        struct store_report report = store_report_of(store, node);
+        calm = store_node_alive(store, node) && report.in_place && !report.disk_full;
+    }
+    return calm;
+}
+
+static uint64_t weigh_table(struct kv *kv, const struct cat_relation *r)
+{
+    uint64_t rows, sum, bytes;
+    kv_size_est(kv, r->schema, &rows, &sum);
+    for (const struct cat_index *x = r->indexes; x < r->indexes + r->n_indexes; x++) {
+        if (x->primary || !x->schema)
+            continue;
+        kv_size_est(kv, x->schema, &rows, &bytes);
+        sum += bytes;
+    }
+    return sum;
+}
+
+static int check_room(const struct sql_node *node, uint64_t bytes, struct err *err)
+{
+    if (steward_room(node->steward) / ROOM_PER_BYTE >= bytes)
+        return 0;
+    return err_set(err, ERR_DISK_FULL, "a node has no room for a second copy of the table");
+}
+
+/* *failure: of the statement. */
+static int give_order(struct task *task, struct sql_node *node, const char *schema,
+                      const struct cat_object *table, struct err *failure, struct err *err)
+{
+    struct buf sql = {0};
+    uint16_t ordered = ddl_tablets_ordered(table->relation);
+    buf_put_text(&sql, "ALTER TABLE ");
+    system_def_name(&sql, schema);
+    buf_put_text(&sql, ".");
+    system_def_name(&sql, table->name);
+    if (ordered)
+        buf_printf(&sql, " SET (tablets = %u)", ordered);
+    else
+        buf_put_text(&sql, " RESET (tablets)");
+    int rc = own_session_run_for(task, node, table->db_oid, buf_text(&sql), "0", failure, err);
+    buf_done(&sql);
+    return rc;
+}
+
+static int grow(struct task *task, struct grower *g, const struct catalog *catalog,
+                const struct cat_object *table, struct err *err)
+{
+    struct sql_node *node = g->node;
+    enum heat heat = steward_heat_of(node->steward, table->relation->schema->id);
+    uint16_t due = ddl_tablets_due(node, table->relation, heat);
+    if (!due)
+        return 0;
+    const struct cat_object *db = catalog_find(catalog, table->db_oid),
+                            *schema = catalog_find(catalog, table->namespace_oid);
+    uint64_t bytes = weigh_table(node->kv, table->relation);
+    struct rest rest = begin_rest(g, table);
+    struct err failure;
+    bool grows_by_size = due == ddl_tablets_due(node, table->relation, HEAT_MILD);
+    bool is_trifle = ddl_tablets_ordered(table->relation) && !ddl_is_worth_moving(node, bytes);
+    if (!db || !schema || temp_is_schema_name(schema->name) || is_trifle ||
+        (grows_by_size && is_resting(g, &rest)) || !is_time(node))
+        return 0;
+    if (!check_room(node, bytes, &failure) &&
+        give_order(task, node, schema->name, table, &failure, err))
+        return err->code;
+    g->has_failed |= failure.code != 0;
+    if (!failure.code)
+        g->rests[g->n_spread++ % RESTING_MAX] = rest;
+    if (failure.code)
+        log_event(node->log, LOG_WARN, "table_not_spread", LOG_TEXT("database", db->name),
+                  LOG_TEXT("table", table->name), LOG_ERR(&failure));
+    else
+        log_event(node->log, LOG_INFO, "table_spread", LOG_TEXT("database", db->name),
+                  LOG_TEXT("table", table->name), LOG_U64("bytes", bytes), LOG_U64("tablets", due));
+    return 0;
+}
+
+static int look(struct task *task, struct grower *g, struct err *err)
+{
+    uint64_t number;
+    struct catalog *catalog = node_catalog_get(g->node->catalog, &number);
+    const struct cat_object *obj;
+    int rc = 0;
+    for (uint64_t at = 0; !rc && (obj = catalog_next(catalog, &at));) {
+        task_tick(task, TICK_TABLE);
+        if (ddl_may_spread(obj))
+            rc = grow(task, g, catalog, obj, err);
+    }
+    catalog_unref(catalog);
+    return rc;
+}
+
+void grow_tables_run(struct task *task, void *arg)
+{
+    struct grower g = {.node = arg};
+    struct err err;
+    for (uint64_t ms = LOOK_MS; !task_sleep(task, ms * MS, &err);) {
+        g.has_failed = false;
+        if (is_time(g.node) && look(task, &g, &err))
+            return;
+        ms = !g.has_failed ? LOOK_MS : 2 * ms < LOOK_MS_MAX ? 2 * ms : LOOK_MS_MAX;
+    }
+}

@@ -1,0 +1,36 @@
+#include "storage/lsm/lsm_reencrypt.h"
+
+#include "base/crypto/encrypted_file.h"
+#include "storage/lsm/lsm_int.h"
+#include "storage/lsm/manifest_int.h"
+
+enum { PATH_BYTES = 600 };
+
+int lsm_renew_manifest(struct task *task, struct lsm_node *node, uint32_t key_number,
+                       struct err *err)
+{
+    return manifest_renew(task, lsm_node_manifest(node), key_number, err);
+}
+
+int lsm_renew_files(struct task *task, struct lsm_node *node, struct lsm_snapshot *snapshot,
+                    uint32_t key_number, struct err *err)
+{
+    size_t n;
+    const struct manifest_file *files = lsm_snapshot_files(snapshot, &n);
+    int code = 0;
+    for (size_t i = 0; i < n && !task_is_cancelled(task); i++) {
+        char path[PATH_BYTES];
+        manifest_file_path(lsm_node_manifest(node), files[i].number, path, sizeof path);
+        int failed = sealed_file_renew(task, path, key_number, err);
+        struct err again;
+        if (lsm_is_unreadable(failed)) /* the file's own reader notes damage, and has it mended */
+            (void)!lsm_file_verify(task, snapshot, files[i].number, &again);
+        code = failed ? failed : code;
+    }
+    return code ? code : task_check(task, err);
+}
+
+void lsm_renew_finish(struct task *task, struct lsm_node *node)
+{
+    sst_store_close_descriptors(task, node->store);
+}

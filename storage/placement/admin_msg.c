@@ -1,0 +1,59 @@
+#include "storage/placement/admin_msg.h"
+
+enum { ORDER_VERSION = 1 };
+
+void roster_order_put(struct buf *out, const struct roster_order *order)
+{
+    buf_put_u8(out, ORDER_VERSION);
+    buf_put_u8(out, order->verb);
+    buf_put_u8(out, order->dry_run);
+    buf_put_le32(out, order->node.id);
+    buf_put_le64(out, order->node.nonce);
+    store_text_put(out, order->node.rpc);
+    store_text_put(out, order->node.sql);
+    store_text_put(out, order->node.http);
+    store_text_put(out, order->dialled);
+    if (order->has_sequence)
+        buf_put_le64(out, order->sequence);
+}
+
+int roster_order_take(const void *msg, size_t len, struct roster_order *order, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(msg, len);
+    uint8_t version = buf_take_u8(&in);
+    *order = (struct roster_order){.verb = buf_take_u8(&in)};
+    order->dry_run = buf_take_u8(&in);
+    order->node.id = buf_take_le32(&in);
+    order->node.nonce = buf_take_le64(&in);
+    store_text_take(&in, order->node.rpc, STORE_ADDRESS_MAX);
+    store_text_take(&in, order->node.sql, STORE_ADDRESS_MAX);
+    store_text_take(&in, order->node.http, STORE_ADDRESS_MAX);
+    store_text_take(&in, order->dialled, STORE_ADDRESS_MAX);
+    order->has_sequence = buf_reader_left(&in) != 0;
+    order->sequence = order->has_sequence ? buf_take_le64(&in) : 0;
+    if (in.bad || version != ORDER_VERSION || !order->verb || order->verb >= ROSTER_VERBS_END)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed order about a node");
+    return 0;
+}
+
+void roster_outcome_put(struct buf *out, const struct roster_outcome *outcome)
+{
+    buf_put_le32(out, outcome->node);
+    buf_put_u8(out, outcome->changed);
+    buf_put_u8(out, outcome->done);
+    store_text_put(out, outcome->text);
+    if (outcome->expected_sequence)
+        buf_put_le64(out, outcome->expected_sequence);
+}
+
+int roster_outcome_take(const void *msg, size_t len, struct roster_outcome *outcome,
+                        struct err *err)
+{
+    struct buf_reader in = buf_reader_of(msg, len);
+    *outcome = (struct roster_outcome){.node = buf_take_le32(&in)};
+    outcome->changed = buf_take_u8(&in);
+    outcome->done = buf_take_u8(&in);
+    store_text_take(&in, outcome->text, sizeof outcome->text);
+    outcome->expected_sequence = buf_reader_left(&in) ? buf_take_le64(&in) : 0;
+    return in.bad ? err_set(err, ERR_PROTOCOL_VIOLATION, "malformed answer about a node") : 0;
+}

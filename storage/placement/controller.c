@@ -1,0 +1,456 @@
+#include "storage/placement/controller.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/rpc/rpc.h"
+#include "base/runtime/log.h"
+#include "storage/placement/admin_msg.h"
+#include "storage/placement/balancer.h"
+#include "storage/placement/node_stats.h"
+#include "storage/placement/placement.h"
+
+enum {
+    TEND_MS = 100,
+    BALANCE_MS = 1000,
+    /* Support that was promised has run out, and the locks of who lost it with it
+     * (transactions.md, S13). */
+    SPREAD_MS = 1700,
+    JOINED_LATELY_MS = 600000,
+    FIND_MS = 5000,
+    FIND_AGAIN_MS = 50,
+    SEQUENCE_TRIES = 8, /* More than two are needed only when other orders come in between. */
+};
+#define MS UINT64_C(1000000)
+
+struct steward {
+    struct rpc *rpc;
+    struct placement *placement;
+    const struct store_dir *dir;
+    struct store *_Atomic store; /* NULL: not started, or stopped */
+    _Atomic uint64_t patience_ms;
+    struct task *fiber, *balancing;
+    struct balancer *balancer;
+    /* Counted in its own turns, so that standing still itself makes nobody look dead. */
+    uint64_t silent_ms[STORE_NODES_MAX + 1];
+    mono_ns joined_at;        /* when it last let a node in; 0 = never */
+    uint32_t orders_taken;    /* The low half of the next sequence number. */
+    uint32_t ordered_version; /* The last roster that it proposed for an order. */
+    uint32_t spread_version;
+    mono_ns spread_at; /* since then a majority has had that version; 0 = not seen yet */
+};
+
+/* ---- deciding ---- */
+
+static void look(struct steward *s, struct store *store, struct roster_sight *sight)
+{
+    uint32_t version = s->dir->identity.roster.version;
+    uint64_t patience_ms = atomic_load(&s->patience_ms);
+    mono_ns now = env_mono_ns(store_env(store));
+    node_set current = 0, known = store_identity_known(&s->dir->identity);
+    *sight = (struct roster_sight){0};
+    sight->joined_lately = s->joined_at && now - s->joined_at < JOINED_LATELY_MS * MS;
+    for (uint32_t node = 0; (node = node_set_next(known, node));) {
+        struct store_report report = store_report_of(store, node);
+        node_set it = node_set_of(node);
+        if (!store_node_alive(store, node)) {
+            sight->dead |= patience_ms && s->silent_ms[node] >= patience_ms ? it : 0;
+            continue;
+        }
+        current |= report.roster_version == version ? it : 0;
+        sight->alive |= it;
+        sight->full |= report.disk_full ? it : 0;
+        sight->in_place |= report.in_place ? it & current : 0;
+        sight->leading |= report.leads ? it : it & ~current;
+        sight->epochs[node] = store_node_epoch(store, node);
+        sight->levels[node] = rpc_version_of(s->rpc, node).level;
+    }
+    sight->current = current;
+    if (s->spread_version != version)
+        s->spread_at = 0;
+    s->spread_version = version;
+    if (!s->spread_at && node_set_is_majority(current, store_identity_counted(&s->dir->identity)))
+        s->spread_at = now;
+    sight->has_spread = s->spread_at && now - s->spread_at >= SPREAD_MS * MS;
+}
+
+/* One that is down cannot be asked: it is turned away when it comes back with such a program. */
+static int check_versions(struct steward *s, node_set alive, uint8_t verb, struct err *err)
+{
+    bool finalizes = verb == ROSTER_FINALIZE; /* the steward of an older program does not know it */
+    uint32_t needed = finalizes                ? rpc_own_level(s->rpc)
+                      : verb == ROSTER_EXPLAIN ? STORE_SPREAD_LEVEL
+                                               : STORE_ROSTER_LEVEL;
+    const char *what = finalizes                ? "the upgrade cannot be finalised"
+                       : verb == ROSTER_EXPLAIN ? "nothing is evened out"
+                                                : "nodes cannot join, drain or leave";
+    for (uint32_t node = 0; (node = node_set_next(alive, node));) {
+        if (rpc_version_of(s->rpc, node).level >= needed)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "%s while node %u runs an older version of Cairn", what, node);
+        return err_hint(err, "Upgrade that node first.");
+    }
+    return 0;
+}
+
+static int refuse_for_now(struct err *err)
+{
+    err_set(err, ERR_CANNOT_CONNECT_NOW, "the cluster cannot decide now: group 1 has no leader");
+    return err_hint(err, "A majority of its nodes must be up; cairnctl status names the others.");
+}
+
+static int propose(struct task *task, struct store *store, const struct store_identity *next,
+                   const char *reason, struct err *err)
+{
+    bool taken = false;
+    if (store_roster_propose(task, store, next, &taken, err))
+        return err->code;
+    if (!taken)
+        return refuse_for_now(err);
+    log_event(task->env->log, LOG_INFO, "roster", LOG_U64("version", next->roster.version),
+              LOG_TEXT("reason", reason));
+    return 0;
+}
+
+static bool is_sequenced(const struct roster_order *order)
+{
+    return !order->dry_run && order->verb != ROSTER_EXPLAIN;
+}
+
+/* Obeys, or without an order takes the step that is due. */
+static int decide(struct task *task, struct steward *s, struct store *store,
+                  const struct roster_order *order, struct roster_outcome *out, struct err *err)
+{
+    struct roster_sight sight;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    *next = s->dir->identity;
+    look(s, store, &sight);
+    int rc = check_versions(s, sight.alive, order ? order->verb : 0, err);
+    if (order && order->verb == ROSTER_FINALIZE && store_bugs(store) & STORE_BUG_FINALIZE_UNASKED)
+        for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
+            sight.alive |= node_set_of(node);
+            sight.levels[node] = rpc_own_level(s->rpc);
+        }
+    if (!rc && order)
+        rc = roster_obey(next, &sight, order, out, err);
+    else if (!rc)
+        roster_tend(next, &sight, out);
+    bool proposes = !rc && out->changed && !(order && order->dry_run);
+    /* The roster of an earlier order may still be on its way through the log. An order that changes
+     * nothing competes for the same version, so the earlier one cannot take effect after it. */
+    if (!rc && order && is_sequenced(order) && !out->changed &&
+        s->ordered_version > next->roster.version) {
+        next->roster.version++;
+        proposes = true;
+    }
+    if (proposes && order)
+        s->ordered_version = next->roster.version;
+    if (proposes)
+        rc = propose(task, store, next, out->text, err);
+    free(next);
+    return rc;
+}
+
+static void run_steward(struct task *task, void *arg)
+{
+    struct steward *s = arg;
+    struct store *store = atomic_load(&s->store);
+    struct roster_outcome outcome;
+    struct err err;
+    while (!task_sleep(task, TEND_MS * MS, &err)) {
+        bool leads = store_leads_roster(store) && store_has_quorum(store);
+        for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));) {
+            bool silent = leads && !store_node_alive(store, node);
+            s->silent_ms[node] = silent ? s->silent_ms[node] + TEND_MS : 0;
+        }
+        if (store_leads_roster(store) && decide(task, s, store, NULL, &outcome, &err))
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
+    }
+}
+
+/* ---- evening out ---- */
+
+static int even_out(struct task *task, struct steward *s, struct store *store, struct err *err)
+{
+    struct roster_sight sight;
+    struct balance_step step;
+    struct roster_outcome outcome;
+    balancer_survey(task, s->balancer, store);
+    if (s->dir->identity.roster.version != store_roster_version(store))
+        return 0; /* the view would be of the one before */
+    look(s, store, &sight);
+    balancer_choose(s->balancer, store, &sight, &step);
+    if (step.kind == BALANCE_LEAD || step.kind == BALANCE_RELIEVE)
+        balancer_advise(task, s->balancer, &step);
+    if (step.kind != BALANCE_ADD && step.kind != BALANCE_COPY)
+        return 0;
+    struct store_identity *next = mem_alloc(sizeof *next);
+    *next = s->dir->identity;
+    roster_rebalance(next, &step, &outcome);
+    int rc = propose(task, store, next, outcome.text, err);
+    free(next);
+    return rc;
+}
+
+/* Beside the other fiber, which must not wait for surveys. */
+static void run_balancing(struct task *task, void *arg)
+{
+    struct steward *s = arg;
+    struct store *store = atomic_load(&s->store);
+    struct err err;
+    while (!task_sleep(task, BALANCE_MS * MS, &err)) {
+        if (!store_leads_roster(store))
+            balancer_forget(s->balancer);
+        else if (even_out(task, s, store, &err))
+            log_event(task->env->log, LOG_DEBUG, "roster_waits", LOG_ERR(&err));
+    }
+}
+
+static int on_survey(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                     struct err *err)
+{
+    struct steward *s = ctx;
+    struct store *store = atomic_load(&s->store);
+    if (!store || !in->from)
+        return err_set(err, ERR_CANNOT_CONNECT_NOW, "the store is not open");
+    return survey_serve(task, store, s->dir->path, in->msg, in->msg_len, out, err);
+}
+
+/* ---- orders ---- */
+
+struct obeying {
+    struct steward *steward;
+    struct roster_order order;
+    node_id from;
+    struct rpc_out *out;
+    struct err *err;
+    int rc;
+};
+
+/* Each sequence number is good for one order (membership.md, M7). It contains the leader's term,
+ * so no other leader, and no other boot of this one, expects it. Returns 0 if the order may be
+ * carried out, and otherwise the number that is expected. */
+static uint64_t take_sequence(struct steward *s, const struct roster_order *order, uint64_t term)
+{
+    uint64_t expected = term << 32 | s->orders_taken;
+    if (!is_sequenced(order))
+        return 0;
+    if (order->has_sequence && order->sequence != expected)
+        return expected;
+    s->orders_taken++;
+    return 0;
+}
+
+static void obey(struct task *task, void *arg)
+{
+    struct obeying *o = arg;
+    struct steward *s = o->steward;
+    struct store *store = atomic_load(&s->store);
+    struct roster_outcome outcome = {0};
+    uint64_t term = 0;
+    o->rc = store ? store_roster_refresh(task, store, &term, o->err) : 0;
+    bool leads = term != 0;
+    if (!o->rc && leads && o->order.verb == ROSTER_JOIN)
+        o->rc = placement_check_newcomer(task, s->placement, &o->order.node, o->err);
+    /* A newcomer that has dialled a node that is gone would take its address for ours. */
+    if (!o->rc && !(leads && node_set_has(store_nodes(store), o->from)))
+        o->rc = refuse_for_now(o->err);
+    outcome.expected_sequence = o->rc ? 0 : take_sequence(s, &o->order, term);
+    if (outcome.expected_sequence) {
+        roster_outcome_put(&o->out->msg, &outcome);
+        return;
+    }
+    if (!o->rc)
+        o->rc = decide(task, s, store, &o->order, &outcome, o->err);
+    if (o->rc)
+        return;
+    if (o->order.verb == ROSTER_EXPLAIN) {
+        struct roster_sight sight;
+        look(s, store, &sight);
+        balancer_explain(s->balancer, store, &sight, o->order.dry_run, &outcome, &o->out->payload);
+    }
+    roster_outcome_put(&o->out->msg, &outcome);
+    if (o->order.verb != ROSTER_JOIN)
+        return;
+    s->joined_at = env_mono_ns(task->env);
+    store_identity_encode(&s->dir->identity, &o->out->payload);
+}
+
+/* Sends the order, and again with the number that the steward expects. A late copy of the message
+ * has no sender that would do so. */
+static int call_steward(struct task *task, struct steward *s, node_id to,
+                        struct roster_order *order, struct rpc_reply *reply, struct err *err)
+{
+    for (int tries = 0; tries < SEQUENCE_TRIES; tries++) {
+        struct buf msg = {0};
+        struct roster_outcome outcome;
+        roster_order_put(&msg, order);
+        struct rpc_call call = {.to = to,
+                                .method = STORE_METHOD_ORDER,
+                                .cls = RPC_STATEMENT,
+                                .msg = msg.data,
+                                .msg_len = msg.len,
+                                .timeout_ns = FIND_MS * MS};
+        int rc = rpc_call(task, s->rpc, &call, reply, err);
+        buf_done(&msg);
+        if (rc)
+            return rc;
+        rc = roster_outcome_take(reply->msg, reply->msg_len, &outcome, err);
+        if (!rc && !outcome.expected_sequence)
+            return 0;
+        rpc_reply_done(reply);
+        if (rc)
+            return rc;
+        order->sequence = outcome.expected_sequence;
+    }
+    return refuse_for_now(err);
+}
+
+/* The nodes in turn, since group 1 may be on its way to others than those it belongs to. */
+static int pass_on(struct task *task, struct steward *s, const struct roster_order *given,
+                   struct rpc_reply *reply, struct err *err)
+{
+    mono_ns until = env_mono_ns(task->env) + FIND_MS * MS;
+    struct roster_order order = *given;
+    order.has_sequence = true;
+    order.sequence = 0;
+    const struct store *store;
+    while ((store = atomic_load(&s->store)) && env_mono_ns(task->env) < until) {
+        for (node_id to = 0; (to = node_set_next(store_nodes(store), to));) {
+            if (!store_node_alive(store, to))
+                continue;
+            int rc = check_versions(s, node_set_of(to), order.verb, err);
+            if (!rc)
+                rc = call_steward(task, s, to, &order, reply, err);
+            if (!placement_may_ask_again(rc))
+                return rc;
+        }
+        if (task_sleep(task, FIND_AGAIN_MS * MS, err))
+            return err->code;
+    }
+    return refuse_for_now(err);
+}
+
+/* A node has looked for the steward itself; an empty store, which has no id, cannot. */
+static int on_order(struct task *task, void *ctx, const struct rpc_in *in, struct rpc_out *out,
+                    struct err *err)
+{
+    struct obeying o = {.steward = ctx, .from = in->from, .out = out, .err = err};
+    int rc = roster_order_take(in->msg, in->msg_len, &o.order, err);
+    if (rc)
+        return rc;
+    if (in->from) {
+        core_call_cancelable(task, task_core(task)->runtime->cores[0], TASK_TXN, obey, &o);
+        return o.rc;
+    }
+    struct rpc_reply reply = {0};
+    rc = pass_on(task, o.steward, &o.order, &reply, err);
+    if (rc)
+        return rc;
+    buf_put(&out->msg, reply.msg, reply.msg_len);
+    buf_put(&out->payload, reply.payload, reply.payload_len);
+    rpc_reply_done(&reply);
+    return 0;
+}
+
+/* payload: may be NULL. */
+static int give_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                      struct roster_outcome *out, struct buf *payload, struct err *err)
+{
+    struct rpc_reply reply = {0};
+    int rc = pass_on(task, steward, order, &reply, err);
+    if (rc)
+        return rc;
+    rc = roster_outcome_take(reply.msg, reply.msg_len, out, err);
+    if (payload)
+        buf_put(payload, reply.payload, reply.payload_len);
+    rpc_reply_done(&reply);
+    return rc;
+}
+
+int steward_order(struct task *task, struct steward *steward, const struct roster_order *order,
+                  struct roster_outcome *out, struct err *err)
+{
+    return give_order(task, steward, order, out, NULL, err);
+}
+
+int steward_explain(struct task *task, struct steward *steward, bool plans,
+                    struct roster_outcome *out, struct buf *members, struct err *err)
+{
+    struct roster_order order = {.verb = ROSTER_EXPLAIN, .dry_run = plans};
+    return give_order(task, steward, &order, out, members, err);
+}
+
+/* ---- life ---- */
+
+struct steward *steward_create(struct rpc *rpc, struct placement *placement,
+                               const struct store_dir *dir)
+{
+    struct steward *s = mem_zalloc(1, sizeof *s);
+    s->rpc = rpc;
+    s->placement = placement;
+    s->dir = dir;
+    s->balancer = balancer_create(rpc, dir);
+    rpc_handle(rpc, STORE_METHOD_ORDER, "order", on_order, s);
+    rpc_handle(rpc, STORE_METHOD_SURVEY, "survey", on_survey, s);
+    return s;
+}
+
+void steward_start(struct task *task, struct steward *steward, struct store *store)
+{
+    atomic_store(&steward->store, store);
+    steward->fiber =
+        task_spawn_joinable(task_core(task), TASK_TXN, "steward", run_steward, steward);
+    steward->balancing =
+        task_spawn_joinable(task_core(task), TASK_TXN, "balancer", run_balancing, steward);
+}
+
+void steward_set_patience(struct steward *steward, uint64_t patience_ms)
+{
+    atomic_store(&steward->patience_ms, patience_ms);
+}
+
+void steward_set_delay(struct steward *steward, int64_t delay_ms)
+{
+    balancer_set_delay(steward->balancer, delay_ms);
+}
+
+void steward_set_heat(struct steward *steward, uint64_t per_second, int64_t cold_ms)
+{
+    balancer_set_heat(steward->balancer, per_second, cold_ms);
+}
+
+enum heat steward_heat_of(const struct steward *steward, uint64_t table)
+{
+    return balancer_heat_of(steward->balancer, table);
+}
+
+bool steward_is_at_rest(const struct steward *steward)
+{
+    return balancer_is_at_rest(steward->balancer);
+}
+
+uint64_t steward_room(const struct steward *steward)
+{
+    return balancer_room(steward->balancer);
+}
+
+void steward_stop(struct task *task, struct steward *steward)
+{
+    if (!steward->fiber)
+        return;
+    task_cancel(steward->fiber, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_cancel(steward->balancing, ERR_ADMIN_SHUTDOWN, "the node is stopping");
+    task_join(task, steward->fiber);
+    task_join(task, steward->balancing);
+    atomic_store(&steward->store, NULL);
+}
+
+void steward_destroy(struct steward *steward)
+{
+    if (steward)
+        balancer_destroy(steward->balancer);
+    free(steward);
+}

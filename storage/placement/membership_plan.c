@@ -1,0 +1,416 @@
+#include "storage/placement/membership_plan.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "storage/tablet/store.h"
+
+__attribute__((format(printf, 2, 3))) static void say(struct roster_outcome *out,
+                                                      const char *format, ...)
+{
+    size_t len = strlen(out->text);
+    va_list args;
+    va_start(args, format);
+    vsnprintf(out->text + len, sizeof out->text - len, format, args);
+    va_end(args);
+}
+
+/* The first roster stands nowhere: it follows from the number of nodes. */
+static void spell_out(struct store_identity *id)
+{
+    if (id->roster.version)
+        return;
+    struct store_group_config *groups = mem_zalloc(1 + id->n_data_groups, sizeof *groups);
+    place_groups(id->n_nodes, id->n_data_groups, groups);
+    id->roster.n_founders = id->n_nodes;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        id->roster.holders[i] = place_nodes_of(&groups[i]);
+    free(groups);
+}
+
+static node_set find_staying(const struct store_identity *id)
+{
+    return store_identity_known(id) & ~id->roster.leaving;
+}
+
+static uint32_t count_copies(const struct store_identity *id, uint32_t node)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        n += node_set_has(id->roster.holders[i], node);
+    return n;
+}
+
+/* One holder's word is not enough: it may not have heard of a change that was taken back since. */
+static bool is_settled(const struct store_identity *id, const struct roster_sight *sight)
+{
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        if (!node_set_is_majority(sight->in_place, id->roster.holders[i]))
+            return false;
+    return true;
+}
+
+/* ---- steps ---- */
+
+/* Of those that could take a copy of the group, the one with the fewest. 0: nobody. */
+static uint32_t choose_taker(const struct store_identity *id, const struct roster_sight *sight,
+                             node_set holders)
+{
+    node_set fit = find_staying(id) & sight->alive & ~sight->full & ~holders;
+    uint32_t best = 0;
+    for (uint32_t node = 0; (node = node_set_next(fit, node));)
+        if (!best || count_copies(id, node) < count_copies(id, best))
+            best = node;
+    return best;
+}
+
+static void move_copies(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out)
+{
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        node_set *holders = &id->roster.holders[i];
+        node_set unwanted = *holders & (id->roster.leaving | sight->dead);
+        node_set silent = unwanted & ~sight->alive;
+        uint32_t from = node_set_next(silent ? silent : unwanted, 0);
+        if (!from && node_set_count(*holders) == PLACE_REPLICAS)
+            continue;
+        uint32_t to = choose_taker(id, sight, *holders);
+        /* Two copies stop with either node: one becomes three at once. */
+        bool is_single = !from && node_set_count(*holders) == 1;
+        uint32_t also = is_single ? choose_taker(id, sight, *holders | node_set_of(to)) : 0;
+        if (!to || (is_single && !also))
+            continue;
+        *holders = (*holders & ~node_set_of(from)) | node_set_of(to) | node_set_of(also);
+        say(out, "%sgroup %u to node %u", out->changed ? "; " : "", i + 1, to);
+        if (also)
+            say(out, " and %u", also);
+        if (from)
+            say(out, ", %u %s", from,
+                node_set_has(id->roster.leaving, from) ? "leaves" : "is dead");
+        out->changed = true;
+    }
+}
+
+enum standing { ASIDE, SPARE, COUNTS, GONE };
+
+/* For the first of the nodes. False: there is none. */
+static bool set_standing(struct store_roster *r, node_set nodes, enum standing to,
+                         struct roster_outcome *out)
+{
+    static const char *const words[] = {[ASIDE] = "serves no more: its copies are elsewhere",
+                                        [SPARE] = "is a spare: no copy belongs there",
+                                        [COUNTS] = "counts: it has its copies",
+                                        [GONE] = "has left"};
+    uint32_t node = node_set_next(nodes, 0);
+    node_set it = node_set_of(node);
+    r->aside = (r->aside & ~it) | (to == ASIDE ? it : 0);
+    r->spare = (r->spare & ~it) | (to == SPARE ? it : 0);
+    r->gone |= to == GONE ? it : 0;
+    r->leaving &= ~r->gone;
+    if (node)
+        say(out, "node %u %s", node, words[to]);
+    return node != 0;
+}
+
+static bool uncount(struct store_roster *r, node_set nodes, struct roster_outcome *out)
+{
+    return set_standing(r, nodes & r->leaving, ASIDE, out) || set_standing(r, nodes, SPARE, out);
+}
+
+/* Those count who hold copies, so that the nodes have a majority when the groups have. The silent
+ * go before their successors come, the living after: neither way is a majority harder to get, and
+ * when a successor says `ready`, the next disk may be lost. */
+static bool recount(struct store_identity *id, const struct roster_sight *sight,
+                    struct roster_outcome *out)
+{
+    struct store_roster *r = &id->roster;
+    node_set counted = store_identity_counted(id), holding = 0, needless = 0;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        holding |= r->holders[i];
+    for (uint32_t node = 0; (node = node_set_next(counted & ~holding, node));)
+        if (node_set_is_majority(sight->alive, counted & ~node_set_of(node)))
+            needless |= node_set_of(node);
+    if (needless & ~sight->alive)
+        return is_settled(id, sight) && uncount(r, needless & ~sight->alive, out);
+    if (set_standing(r, sight->in_place & holding & ~counted, COUNTS, out) ||
+        set_standing(r, sight->in_place & r->aside & ~r->leaving, SPARE, out))
+        return true;
+    node_set going = r->leaving & ~holding;
+    return is_settled(id, sight) &&
+           (uncount(r, needless, out) || set_standing(r, going & r->spare, ASIDE, out) ||
+            set_standing(r, going & r->aside, GONE, out));
+}
+
+static bool open_groups(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out)
+{
+    if (!id->roster.n_closed || !is_settled(id, sight))
+        return false;
+    id->roster.n_closed = 0;
+    say(out, "%u data groups take tablets", id->n_data_groups);
+    return true;
+}
+
+void roster_rebalance(struct store_identity *id, const struct balance_step *step,
+                      struct roster_outcome *out)
+{
+    struct store_roster *r = &id->roster;
+    node_set ends = node_set_of(step->from) | node_set_of(step->to);
+    assert(id->level >= STORE_SPREAD_LEVEL);
+    spell_out(id);
+    if (step->kind == BALANCE_ADD) {
+        assert(step->group == id->n_data_groups + 2);
+        r->holders[++id->n_data_groups] = r->born[r->n_added++] = step->holders;
+        r->n_closed++;
+    } else {
+        r->holders[step->group - 1] ^= ends;
+        if (step->back)
+            r->holders[step->back - 1] ^= ends;
+    }
+    assert(node_set_count(r->holders[step->group - 1]) == PLACE_REPLICAS);
+    assert(!step->back || node_set_count(r->holders[step->back - 1]) == PLACE_REPLICAS);
+    r->version++;
+    *out = (struct roster_outcome){.changed = true};
+    say(out, "%s", step->text);
+}
+
+void roster_tend(struct store_identity *id, const struct roster_sight *sight,
+                 struct roster_outcome *out)
+{
+    assert(!(sight->dead & (sight->alive | id->roster.gone)) && !(sight->in_place & ~sight->alive));
+    *out = (struct roster_outcome){0};
+    spell_out(id);
+    move_copies(id, sight, out);
+    if (!out->changed && sight->has_spread && id->roster.version)
+        out->changed = recount(id, sight, out) || open_groups(id, sight, out);
+    id->roster.version += out->changed;
+}
+
+/* ---- orders ---- */
+
+/* As a container without a volume does, which would use up all numbers within a minute. */
+static bool keeps_joining(const struct store_identity *id, const char *address)
+{
+    enum { IN_A_ROW = 5 };
+    uint32_t n = 0;
+    while (n < id->n_nodes - id->roster.n_founders &&
+           strcmp(id->nodes[id->n_nodes - 1 - n].rpc, address) == 0)
+        n++;
+    return n >= IN_A_ROW;
+}
+
+/* What forgot its votes never votes under its old name: an empty store at a known address is a new
+ * node, and the old one leaves. */
+static int admit(struct store_identity *id, const struct roster_sight *sight,
+                 const struct roster_order *order, struct roster_outcome *out, struct err *err)
+{
+    node_set known = store_identity_known(id), before = 0;
+    out->done = true;
+    for (uint32_t node = 0; (node = node_set_next(known, node));) {
+        if (strcmp(id->nodes[node - 1].rpc, order->node.rpc) != 0)
+            continue;
+        out->node = node;
+        if (id->nodes[node - 1].nonce == order->node.nonce)
+            return 0;
+        before |= node_set_of(node);
+    }
+    if (id->n_nodes == STORE_NODES_MAX) {
+        err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED, "all %d node numbers of this cluster are used up",
+                STORE_NODES_MAX);
+        return err_hint(err, "Nodes that have left keep theirs. Restore into a new cluster.");
+    }
+    if (sight->joined_lately && keeps_joining(id, order->node.rpc))
+        return err_set(
+            err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+            "this node keeps coming back empty, and is let in once in ten minutes: is its "
+            "directory on a disk that lasts?");
+    if (node_set_count(known) == 1) { /* alone, its address was nobody's business */
+        memcpy(id->nodes[node_set_next(known, 0) - 1].rpc, order->dialled, STORE_ADDRESS_MAX);
+        before = 0;
+    }
+    say(out, "node %u joins at %s", id->n_nodes + 1, order->node.rpc);
+    if (before)
+        say(out, ", in the place of node %u", out->node);
+    id->nodes[id->n_nodes] = order->node;
+    out->node = id->nodes[id->n_nodes].id = id->n_nodes + 1;
+    id->n_nodes++;
+    id->roster.aside |= node_set_of(out->node);
+    id->roster.leaving |= before;
+    out->changed = true;
+    return 0;
+}
+
+/* Every group must go on without it: that is what a node is drained for. */
+static int drain(struct store_identity *id, const struct roster_sight *sight,
+                 struct roster_outcome *out, struct err *err)
+{
+    uint32_t node = out->node;
+    node_set rest = sight->alive & ~node_set_of(node);
+    if (!node_set_has(sight->alive, node))
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is down", node);
+    for (uint32_t other = 0; (other = node_set_next(rest, other));)
+        if (id->nodes[other - 1].drained_epoch == sight->epochs[other])
+            rest &= ~node_set_of(other);
+    bool is_spare = node_set_is_majority(rest, store_identity_counted(id));
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        is_spare &= node_set_is_majority(rest, id->roster.holders[i]);
+    if (!is_spare) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "without node %u no majority would be left", node);
+        return err_hint(err, "Bring back the nodes that are down or drained, or add some.");
+    }
+    out->changed = id->nodes[node - 1].drained_epoch != sight->epochs[node];
+    id->nodes[node - 1].drained_epoch = sight->epochs[node];
+    out->done = !out->changed && !node_set_has(sight->leading, node) && is_settled(id, sight);
+    if (out->done)
+        say(out, "node %u leads nothing and may be stopped", node);
+    else
+        say(out, "node %u gives away what it leads, once no copies are being moved", node);
+    return 0;
+}
+
+/* Below three nodes nobody takes its copies. */
+static int make_fewer(struct store_identity *id, uint32_t node, struct err *err)
+{
+    node_set rest = find_staying(id) & ~node_set_of(node), counted = store_identity_counted(id);
+    if (node_set_count(rest) >= PLACE_REPLICAS)
+        return 0;
+    /* Where one node is still becoming three, that may be given up. */
+    bool has_three = node_set_count(id->roster.holders[0]) == PLACE_REPLICAS &&
+                     (node_set_count(counted) > 1 || !(counted & rest));
+    if (has_three || !(rest & store_identity_serving(id))) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "no node could take the copies of node %u: %u would be left", node,
+                node_set_count(rest));
+        return err_hint(err, "First start another node with --join, or recommission one that is "
+                             "leaving.");
+    }
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        if (id->roster.holders[i] & rest & counted)
+            id->roster.holders[i] &= rest & counted;
+    return 0;
+}
+
+static void describe_leaving(const struct store_identity *id, const struct roster_sight *sight,
+                             struct roster_outcome *out)
+{
+    node_set awaited = 0;
+    say(out, "node %u leaves: ", out->node);
+    for (uint32_t i = 0; i <= id->n_data_groups; i++) {
+        node_set holders = id->roster.holders[i];
+        awaited |= holders & ~sight->alive & ~node_set_of(out->node);
+        if (!node_set_has(holders, out->node) || choose_taker(id, sight, holders))
+            continue;
+        say(out, "no other node can take its copy of group %u; start one with --join", i + 1);
+        return;
+    }
+    if (!count_copies(id, out->node) && !node_set_has(store_identity_counted(id), out->node))
+        say(out, "its copies are elsewhere, the other nodes are being told");
+    else if (awaited)
+        say(out, "its copies are made anew, but node %u is down", node_set_next(awaited, 0));
+    else
+        say(out, "its copies, and what it leads, move to other nodes");
+}
+
+static int dismiss(struct store_identity *id, const struct roster_sight *sight, uint8_t verb,
+                   struct roster_outcome *out, struct err *err)
+{
+    out->changed = !node_set_has(id->roster.leaving, out->node);
+    if (out->changed && verb == ROSTER_REPLACE && node_set_has(sight->alive, out->node)) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u is up", out->node);
+        return err_hint(err, "Only a dead node is replaced. Decommission it instead.");
+    }
+    int rc = out->changed && verb == ROSTER_DECOMMISSION ? make_fewer(id, out->node, err) : 0;
+    id->roster.leaving |= node_set_of(out->node);
+    describe_leaving(id, sight, out);
+    return rc;
+}
+
+static int recommission(struct store_identity *id, const struct roster_sight *sight,
+                        struct roster_outcome *out, struct err *err)
+{
+    struct store_node *node = &id->nodes[out->node - 1];
+    for (uint32_t i = node->id; i < id->n_nodes; i++) {
+        /* For a moment both seem alive: support outlasts its node. */
+        bool is_back = node_set_has(sight->alive, node->id) && !node_set_has(sight->alive, i + 1);
+        if (is_back || strcmp(id->nodes[i].rpc, node->rpc) != 0)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "node %u is down, and node %u has joined at its address since", node->id, i + 1);
+        return err_hint(err, "If its store still exists, start that first.");
+    }
+    out->changed = node->drained_epoch || node_set_has(id->roster.leaving, node->id);
+    out->done = true;
+    node->drained_epoch = 0;
+    id->roster.leaving &= ~node_set_of(node->id);
+    say(out, "node %u stays, and may lead", node->id);
+    return 0;
+}
+
+static int answer_for_gone(uint8_t verb, struct roster_outcome *out, struct err *err)
+{
+    out->done = true;
+    say(out, "node %u has left the cluster", out->node);
+    if (verb == ROSTER_DECOMMISSION || verb == ROSTER_REPLACE)
+        return 0;
+    err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "%s", out->text);
+    return err_hint(err, "Started with an empty directory, its machine joins as a new node.");
+}
+
+/* One that is down may come back with any program; one that is also to go need not come back. */
+static int finalize(struct store_identity *id, const struct roster_sight *sight,
+                    struct roster_outcome *out, struct err *err)
+{
+    node_set needed = find_staying(id) | sight->alive;
+    uint32_t level = store_identity_level(id);
+    for (uint32_t node = 0; (node = node_set_next(sight->alive, node));)
+        level = sight->levels[node] > level ? sight->levels[node] : level;
+    out->changed = level > store_identity_level(id);
+    for (uint32_t node = 0; out->changed && (node = node_set_next(needed, node));) {
+        bool is_alive = node_set_has(sight->alive, node);
+        if (is_alive && sight->levels[node] == level)
+            continue;
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "the upgrade cannot be finalised while node %u %s", node,
+                is_alive ? "runs an older version of Cairn" : "is down");
+        return is_alive ? err_hint(err, "Upgrade that node first.")
+                        : err_hint(err, "Start it, or give it up: cairnctl node replace %u", node);
+    }
+    if (out->changed)
+        id->level = level;
+    out->done = !out->changed && !(sight->alive & ~sight->current);
+    if (out->done)
+        say(out, "the cluster is finalised at level %u", level);
+    else
+        say(out, "the cluster goes to level %u: older versions will not open its stores", level);
+    return 0;
+}
+
+int roster_obey(struct store_identity *id, const struct roster_sight *sight,
+                const struct roster_order *order, struct roster_outcome *out, struct err *err)
+{
+    int rc = 0;
+    *out = (struct roster_outcome){.node = order->node.id};
+    spell_out(id);
+    if (order->verb == ROSTER_JOIN)
+        rc = admit(id, sight, order, out, err);
+    else if (order->verb == ROSTER_EXPLAIN)
+        out->done = true;
+    else if (order->verb == ROSTER_FINALIZE)
+        rc = finalize(id, sight, out, err);
+    else if (!out->node || out->node > id->n_nodes)
+        rc = err_set(err, ERR_UNDEFINED_OBJECT, "node %d does not exist", (int32_t)out->node);
+    else if (node_set_has(id->roster.gone, out->node))
+        rc = answer_for_gone(order->verb, out, err);
+    else if (order->verb == ROSTER_DRAIN)
+        rc = drain(id, sight, out, err);
+    else if (order->verb == ROSTER_RECOMMISSION)
+        rc = recommission(id, sight, out, err);
+    else
+        rc = dismiss(id, sight, order->verb, out, err);
+    id->roster.version += out->changed;
+    return rc;
+}

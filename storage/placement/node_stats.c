@@ -1,0 +1,76 @@
+#include "storage/placement/node_stats.h"
+
+#include "base/rpc/rpc.h"
+#include "base/runtime/env.h"
+#include "storage/lsm/lsm.h"
+#include "storage/wal/wal.h"
+
+enum { SURVEY_VERSION = 1, SURVEY_VERSION_REQUESTS = 2, GROUP_BYTES = 12 };
+
+void survey_question_put(struct buf *out, const struct survey_advice *advice, bool with_requests)
+{
+    buf_put_u8(out, with_requests ? SURVEY_VERSION_REQUESTS : SURVEY_VERSION);
+    buf_put_le32(out, advice->group);
+    buf_put_le32(out, advice->heir);
+    buf_put_le16(out, advice->lull_ms);
+    buf_put_u8(out, advice->anyway);
+}
+
+int survey_serve(struct task *task, struct store *store, const char *path, const void *msg,
+                 size_t len, struct rpc_out *answer, struct err *err)
+{
+    struct buf *out = &answer->msg;
+    struct buf_reader in = buf_reader_of(msg, len);
+    uint8_t version = buf_take_u8(&in);
+    uint32_t advised = buf_take_le32(&in), heir = buf_take_le32(&in);
+    uint16_t lull_ms = buf_take_le16(&in);
+    bool anyway = buf_take_u8(&in);
+    struct wal_stats log;
+    struct lsm_node_stats tablets;
+    struct buf *requests = version == SURVEY_VERSION_REQUESTS ? &answer->payload : NULL;
+    if (in.bad || (version != SURVEY_VERSION && !requests))
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed survey");
+    if (advised)
+        store_give_lead(task, store, advised, heir, lull_ms, anyway);
+    uint64_t free_bytes, total_bytes;
+    struct err ignored;
+    if (fs_free_space(task, path, &free_bytes, &total_bytes, &ignored))
+        free_bytes = 0;
+    store_stats_get(store, &log, &tablets);
+    buf_put_le64(out, log.syncs);
+    buf_put_le64(out, log.sync_ns_sum);
+    buf_put_le64(out, free_bytes);
+    for (uint32_t group = 1; group <= store_group_count(store); group++) {
+        uint64_t bytes;
+        if (!store_weigh_led(task, store, group, &bytes, requests))
+            continue;
+        buf_put_le32(out, group);
+        buf_put_le64(out, bytes);
+    }
+    return 0;
+}
+
+int survey_answer_take(const void *msg, size_t len, struct survey_answer *answer, struct err *err)
+{
+    answer->groups = buf_reader_of(msg, len);
+    answer->syncs = buf_take_le64(&answer->groups);
+    answer->sync_ns = buf_take_le64(&answer->groups);
+    answer->free_bytes = buf_take_le64(&answer->groups);
+    if (answer->groups.bad || buf_reader_left(&answer->groups) % GROUP_BYTES)
+        return err_set(err, ERR_PROTOCOL_VIOLATION, "malformed answer to a survey");
+    return 0;
+}
+
+bool survey_next_group(struct survey_answer *answer, uint32_t *group, uint64_t *bytes)
+{
+    *group = buf_take_le32(&answer->groups);
+    *bytes = buf_take_le64(&answer->groups);
+    return !answer->groups.bad;
+}
+
+bool survey_next_table(struct buf_reader *payload, uint64_t *table, uint64_t *requests)
+{
+    *table = buf_take_le64(payload);
+    *requests = buf_take_le64(payload);
+    return !payload->bad;
+}

@@ -1,0 +1,99 @@
+#include "storage/placement/quorum_recovery.h"
+
+#include "base/arena.h"
+#include "base/runtime/env.h"
+#include "base/runtime/task.h"
+
+/* Above every roster that the log of group 1 may still hold unapplied. */
+enum { VERSION_LEAP = 1 << 20 };
+
+static bool is_voter(const struct store_group_status *group, uint32_t node)
+{
+    for (uint32_t i = 0; i < group->n_replicas; i++)
+        if (group->nodes[i] == node)
+            return true;
+    return false;
+}
+
+static int report_groups(struct task *task, struct store *store, struct buf *report,
+                         struct err *err)
+{
+    struct arena arena;
+    struct store_group_status *groups;
+    size_t n;
+    arena_init(&arena, NULL);
+    int rc = store_status(task, store, &arena, &groups, &n, err);
+    for (uint32_t i = 0; !rc && i < store_group_count(store); i++) {
+        const struct store_group_status *g = &groups[i];
+        if (i == n || g->group_id != i + 1 || !is_voter(g, store_node_id(store))) {
+            err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                    "this node has no whole copy of group %u", i + 1);
+            rc = err_hint(err, "Recover a node that has every group, or restore a backup.");
+            break;
+        }
+        buf_printf(report, "  group %u up to entry %llu%s\n", g->group_id,
+                   (unsigned long long)g->last_index,
+                   g->quarantine ? ", where its log is damaged: needs --accept-loss" : "");
+    }
+    arena_done(&arena);
+    return rc;
+}
+
+static void stay_alone(struct store_identity *id, void *env)
+{
+    node_set self = node_set_of(id->node_id);
+    struct store_roster *r = &id->roster;
+    env_random(env, id->cluster_id, sizeof id->cluster_id);
+    if (!r->version)
+        r->n_founders = id->n_nodes;
+    r->version += VERSION_LEAP;
+    r->aside = r->spare = r->leaving = 0;
+    r->gone = node_set_upto(id->n_nodes) & ~self;
+    for (uint32_t i = 0; i <= id->n_data_groups; i++)
+        r->holders[i] = self;
+}
+
+static int check_need(const struct survivor *s, node_set others, const char *cluster,
+                      struct err *err)
+{
+    if (!others)
+        return err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE,
+                       "this node is alone in its cluster: start it without --recover");
+    if (s->answering) {
+        err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "node %u of this cluster is up",
+                node_set_next(s->answering, 0));
+        return err_hint(err,
+                        "If those that are left make a majority, start them all: nothing is "
+                        "lost. Else stop them, and recover the one whose logs reach furthest.");
+    }
+    if (strcmp(s->word, "plan") != 0 && strcmp(s->word, cluster) != 0)
+        return err_set(err, ERR_INVALID_PARAMETER_VALUE,
+                       "--recover takes \"plan\", or the id that the plan names");
+    return 0;
+}
+
+int survivor_recover(struct task *task, const struct survivor *survivor, struct buf *report,
+                     struct err *err)
+{
+    const struct store_identity *id = &survivor->dir->identity;
+    node_set others = store_identity_known(id) & ~node_set_of(id->node_id);
+    char cluster[33];
+    store_cluster_text(id->cluster_id, cluster);
+    buf_printf(report, "Node %u goes on alone, as a new cluster, with\n", id->node_id);
+    if (check_need(survivor, others, cluster, err) ||
+        report_groups(task, survivor->store, report, err))
+        return err->code;
+    buf_put_text(report, "Never let in again with their stores:\n");
+    for (uint32_t node = 0; (node = node_set_next(others, node));)
+        buf_printf(report, "  node %u at %s\n", node, id->nodes[node - 1].rpc);
+    buf_put_text(report, "What they acknowledged without this node is lost. The last transactions "
+                         "over several\ngroups may be here by half.\n\n");
+    if (strcmp(survivor->word, cluster) != 0) {
+        buf_printf(report, "Nothing is given up yet. Copy the directory; then: --recover %s\n",
+                   cluster);
+        return 0;
+    }
+    buf_put_text(report, "Done. Start it without --recover. Then dump the databases (pg_dump) and "
+                         "load them into a\nnew cluster, which checks every constraint.\n");
+    return store_dir_update(task, survivor->dir, stay_alone, task->env, err);
+}

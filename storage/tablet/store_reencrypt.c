@@ -1,0 +1,102 @@
+#include "storage/tablet/store_reencrypt.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/crypto/encrypted_file.h"
+#include "base/crypto/keyring.h"
+#include "storage/lsm/lsm_reencrypt.h"
+#include "storage/tablet/group_int.h"
+
+enum { PATH_BYTES = 600, LOOK_AGAIN_NS = 500000000, MEND_LOOKS = 60 };
+
+static int count_folder(struct task *task, struct store *store, const char *name, uint32_t current,
+                        struct store_file_keys *out, struct err *err)
+{
+    char folder[PATH_BYTES / 2], path[PATH_BYTES];
+    struct fs_entry *entries = NULL;
+    enum fs_result result;
+    size_t n = 0;
+    store_dir_path(store->dir, name, folder, sizeof folder);
+    int rc = fs_list(task, folder, &result, &entries, &n, err);
+    for (size_t i = 0; !rc && i < n; i++) {
+        struct err unread; /* whoever mends it tells */
+        uint32_t number = 0;
+        if (!entries[i].size_bytes)
+            continue; /* just begun */
+        snprintf(path, sizeof path, "%s/%s", folder, entries[i].name);
+        bool is_unread = sealed_file_key(task, path, &result, &number, &unread) != 0;
+        if (is_unread || result == FS_OK) {
+            out->files++;
+            out->unread += is_unread;
+            out->plain += !is_unread && !number;
+            out->older += number && number < current;
+        }
+        rc = task_check(task, err);
+    }
+    free(entries);
+    return rc;
+}
+
+static int count_below(struct task *task, struct store *store, uint32_t key_number,
+                       struct store_file_keys *out, struct err *err)
+{
+    *out = (struct store_file_keys){0};
+    int rc = count_folder(task, store, "sst", key_number, out, err);
+    return rc ? rc : count_folder(task, store, "state", key_number, out, err);
+}
+
+int store_count_keys(struct task *task, struct store *store, struct store_file_keys *out,
+                     struct err *err)
+{
+    return count_below(task, store, keyring_current(keyring_of(store->env)), out, err);
+}
+
+struct renewal {
+    struct store *store;
+    uint32_t key_number;
+    struct err failure; /* the first; other files are done all the same */
+};
+
+static void renew_tablet(struct task *task, struct lsm_snapshot *tablet, void *arg)
+{
+    struct renewal *r = arg;
+    struct err err;
+    if (lsm_renew_files(task, r->store->lsm, tablet, r->key_number, &err) && !r->failure.code)
+        r->failure = err;
+}
+
+/* No crash brings back a name that was replaced or removed. */
+static int sync_names(struct task *task, struct store *store, struct err *err)
+{
+    static const char *const names[] = {"sst", "state", "manifest", "log"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        char folder[PATH_BYTES];
+        store_dir_path(store->dir, names[i], folder, sizeof folder);
+        if (fs_sync_dir(task, folder, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int store_renew(struct task *task, struct store *store, uint32_t key_number, struct err *err)
+{
+    struct renewal r = {.store = store, .key_number = key_number};
+    if (wal_renew(task, store->wal, err) || lsm_renew_manifest(task, store->lsm, key_number, err))
+        return err->code;
+    for (uint32_t failures = 0;; err_clear(&r.failure)) {
+        struct store_file_keys keys;
+        store_visit_tablets(task, store, renew_tablet, &r);
+        lsm_renew_finish(task, store->lsm);
+        if (r.failure.code && (!lsm_is_unreadable(r.failure.code) || ++failures > MEND_LOOKS)) {
+            *err = r.failure;
+            return err->code;
+        }
+        if (count_below(task, store, key_number, &keys, err))
+            return err->code;
+        if (!r.failure.code && !keys.plain && !keys.older && wal_is_renewed(store->wal))
+            return sync_names(task, store, err);
+        if (task_sleep(task, LOOK_AGAIN_NS, err))
+            return err->code;
+    }
+}

@@ -1,0 +1,114 @@
+#include "storage/kv_scan_split.h"
+
+#include "base/mem.h"
+#include "storage/txn/gateway/kv_scan.h"
+
+struct cut_part {
+    const struct kv_stream *stream;
+    const struct kv_span *spans;
+    uint32_t n_spans;
+};
+
+struct kv_cut {
+    const struct kv_scan *whole;
+    struct cut_part *parts;
+    uint32_t n;
+};
+
+/* At the n keys that lie one after the other in `keys`. */
+static void cut_span(struct kv_scan *scan, struct kv_cut *cut, const struct kv_stream *s,
+                     const struct buf *keys, const uint32_t *ends, uint32_t n)
+{
+    const uint8_t *bytes = arena_memdup(&scan->arena, keys->data, keys->len);
+    struct kv_span *spans = arena_array(&scan->arena, struct kv_span, n + 1);
+    for (uint32_t i = 0; i <= n; i++) {
+        spans[i] = s->spans[0];
+        if (i > 0) {
+            spans[i].start = spans[i - 1].end;
+            spans[i].start_len = spans[i - 1].end_len;
+        }
+        if (i < n) {
+            spans[i].end = bytes + (i ? ends[i - 1] : 0);
+            spans[i].end_len = ends[i] - (i ? ends[i - 1] : 0);
+        }
+        cut->parts[cut->n++] = (struct cut_part){s, &spans[i], 1};
+    }
+}
+
+static int cut_stream(struct task *task, struct kv_scan *scan, struct kv_cut *cut,
+                      const struct kv_stream *s, uint32_t n_wanted, struct err *err)
+{
+    if (s->spec.n_spans > 1) {
+        uint32_t each = (s->spec.n_spans + n_wanted - 1) / n_wanted;
+        for (uint32_t at = 0, left; (left = s->spec.n_spans - at); at += left < each ? left : each)
+            cut->parts[cut->n++] = (struct cut_part){s, s->spans + at, left < each ? left : each};
+        return 0;
+    }
+    struct buf keys = {0};
+    uint32_t *ends = arena_array(&scan->arena, uint32_t, n_wanted), n = 0;
+    int code = s->local ? txn_scan_split(task, s->local, n_wanted, &keys, ends, &n, err)
+                        : lsm_snapshot_split(task, s->temp.snapshot, s->spans, n_wanted, &keys,
+                                             ends, &n, err);
+    if (!code || lsm_is_unreadable(code)) { /* the part will find a whole copy */
+        cut_span(scan, cut, s, &keys, ends, code ? 0 : n);
+        code = 0;
+    }
+    buf_done(&keys);
+    return code;
+}
+
+int kv_scan_cut(struct task *task, struct kv_scan *scan, uint32_t n_wanted,
+                const struct kv_cut **out, uint32_t *n_parts, struct err *err)
+{
+    const struct kv_scan_spec *spec = scan->spec;
+    *n_parts = 0;
+    if (scan->merges || spec->lock || spec->reverse || spec->with_span || !scan->n_streams)
+        return 0;
+    for (uint32_t i = 0; i < scan->n_streams; i++) {
+        struct kv_stream *s = &scan->streams[i];
+        int code = kv_stream_open(task, s, err);
+        if (code || !(s->local ? txn_scan_may_split(s->local) : s->temp.rows && !s->spans->point))
+            return code;
+    }
+    uint32_t each = n_wanted / scan->n_streams + 1;
+    struct kv_cut *cut = arena_new(&scan->arena, struct kv_cut);
+    cut->whole = scan;
+    cut->parts = arena_array(&scan->arena, struct cut_part, (size_t)each * scan->n_streams);
+    for (uint32_t i = 0; i < scan->n_streams; i++) {
+        int code = cut_stream(task, scan, cut, &scan->streams[i], each, err);
+        if (code)
+            return code;
+    }
+    *out = cut;
+    *n_parts = cut->n;
+    return 0;
+}
+
+int kv_cut_open(struct task *task, const struct kv_cut *cut, uint32_t part, struct kv_scan **out,
+                struct err *err)
+{
+    const struct kv_scan *whole = cut->whole;
+    const struct cut_part *p = &cut->parts[part];
+    struct kv_scan *scan = mem_zalloc(1, sizeof *scan);
+    arena_init(&scan->arena, NULL);
+    scan->kv = whole->kv;
+    scan->read = whole->read;
+    scan->spec = whole->spec;
+    scan->with_key = whole->with_key;
+    scan->n_streams = 1;
+    struct kv_stream *s = scan->streams = arena_new(&scan->arena, struct kv_stream);
+    *s = (struct kv_stream){
+        .scan = scan, .spec = p->stream->spec, .group = p->stream->group, .opened = true};
+    s->spec.spans = s->spans = arena_memdup(&scan->arena, p->spans, p->n_spans * sizeof *p->spans);
+    s->spec.n_spans = p->n_spans;
+    int code =
+        p->stream->local
+            ? txn_scan_open_part(task, p->stream->local, &s->spec, &s->local, err)
+            : temp_scan_open_part(task, &s->temp, &p->stream->temp, s->spans, p->n_spans, err);
+    if (code) {
+        kv_scan_close(task, scan);
+        return code;
+    }
+    *out = scan;
+    return 0;
+}

@@ -1,0 +1,223 @@
+/* Table locks at the gateway: one request to the leader of each group that carries the storage. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/config/optimization.h"
+#include "base/mem.h"
+#include "storage/kv_table_lock.h"
+#include "storage/txn/gateway/kv_txn.h"
+
+static int compare_groups(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+/* Each once, ascending: everybody closes them in the same order. */
+static uint32_t list_groups(struct kv_txn *txn, const struct kv_schema *schema, uint32_t *groups)
+{
+    uint32_t n = 0;
+    for (uint32_t shard = 0; shard < schema->n_shards; shard++) {
+        uint32_t group = kv_group_of(txn->kv, schema, shard), i = 0;
+        while (i < n && groups[i] != group)
+            i++;
+        if (i == n)
+            groups[n++] = group;
+    }
+    qsort(groups, n, sizeof *groups, compare_groups);
+    for (uint32_t i = 1; i < n; i++)
+        assert(groups[i - 1] < groups[i]); /* S5 */
+    return n;
+}
+
+bool kv_gate_held(const struct kv_txn *txn, storage_id storage, uint8_t mode)
+{
+    const struct kv_gate *gate = intmap_get(&txn->gates_by_table, storage);
+    while (gate && !lock_tables_include(gate->mode, mode))
+        gate = gate->other;
+    return gate != NULL;
+}
+
+static void remember_gate(struct kv_txn *txn, storage_id table, uint8_t mode)
+{
+    struct kv_gate *gate = arena_new(&txn->arena, struct kv_gate);
+    *gate = (struct kv_gate){txn->gates, intmap_get(&txn->gates_by_table, table), table, txn->seq,
+                             mode};
+    txn->gates = gate;
+    intmap_put(&txn->gates_by_table, table, gate);
+}
+
+static bool needs_gate(const struct kv_txn *txn, const struct kv_schema *schema, uint8_t mode)
+{
+    return !kv_is_temp(schema->id) && !kv_txn_private(txn, schema->home) &&
+           !kv_gate_held(txn, schema->home, mode);
+}
+
+/* `more` lists further tables and may be NULL. It is emptied if the leader has locked them too. */
+static int close_gate(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *what,
+                      struct buf *more, struct err *err)
+{
+    struct txn_result result = {0};
+    struct buf body = {0};
+    kv_txn_part(txn, group)->gated = true;
+    buf_put(&body, what->data, what->len);
+    buf_put_le64(&body, kv_txn_part(txn, group)->gate);
+    if (more)
+        buf_put(&body, more->data, more->len);
+    int code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE, 0, &body, NULL,
+                              &result, err);
+    buf_done(&body);
+    if (!code && more && result.body.len == 9)
+        buf_reset(more);
+    else if (!code && result.body.len != 8)
+        code = err_set(err, ERR_PROTOCOL_VIOLATION, "answer to a table lock is malformed");
+    if (!code)
+        kv_txn_part(txn, group)->gate = load_le64(result.body.data);
+    buf_done(&result.body);
+    if (!code && !kv_txn_part(txn, group)->gate) { /* it went while the answer was on its way */
+        code = err_set(err, ERR_SERIALIZATION_FAILURE, "table locks of the transaction were lost");
+        kv_txn_fail(txn, KV_RETRY_TXN);
+    }
+    return code;
+}
+
+/* Nothing is kept for a weak lock: it only has to be let pass. */
+static int pass_gate(struct task *task, struct kv_txn *txn, uint32_t group, const struct buf *body,
+                     uint8_t wait, struct err *err)
+{
+    struct txn_result result = {0};
+    struct txn_call call;
+    int code;
+    if (wait == KV_WAIT) {
+        code = kv_txn_request(task, txn, kv_txn_part(txn, group), TXN_OP_GATE_WAIT, 0, body, NULL,
+                              &result, err);
+    } else {
+        kv_txn_call_init(txn, NULL, TXN_OP_OPEN, group, &call);
+        call.body = body->data;
+        call.body_len = body->len;
+        code = txn_send(task, txn->kv, &call, true, &result, err);
+        if (code && result.retry == KV_RETRY_GATE)
+            code = err_set(err, ERR_LOCK_NOT_AVAILABLE, "could not obtain lock on relation");
+    }
+    buf_done(&result.body);
+    return code;
+}
+
+int kv_gate_close(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                  uint8_t mode, uint8_t wait, struct err *err)
+{
+    uint32_t groups[schema->n_shards];
+    struct buf body = {0};
+    bool strong = mode >= KV_SHARE_UPDATE_EXCLUSIVE;
+    assert(mode >= KV_ACCESS_SHARE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    txn->retry = KV_RETRY_NONE;
+    if (!needs_gate(txn, schema, mode))
+        return 0;
+    int code = strong ? kv_gates_known(txn->kv, err) : 0;
+    uint32_t n = list_groups(txn, schema, groups);
+    buf_put_varint(&body, schema->home);
+    buf_put_u8(&body, mode);
+    if (strong)
+        buf_put_u8(&body, wait);
+    else
+        txn->seq++; /* what is taken while it waits goes by this number */
+    for (uint32_t i = 0; i < n && !code; i++)
+        code = strong ? close_gate(task, txn, groups[i], &body, NULL, err)
+                      : pass_gate(task, txn, groups[i], &body, wait, err);
+    buf_done(&body);
+    if (code || !strong)
+        return code;
+    for (uint32_t i = 0; i < n; i++)
+        assert(kv_txn_part(txn, groups[i])->gate); /* S16: COMMIT can name them all */
+    remember_gate(txn, schema->home, mode);
+    return 0;
+}
+
+/* `tables` is a list of varints. Leaders of earlier releases lock one table per request. */
+static int close_gates(struct task *task, struct kv_txn *txn, uint32_t group,
+                       const struct buf *tables, uint8_t mode, struct err *err)
+{
+    struct buf_reader in = buf_reader_of(tables->data, tables->len);
+    struct buf what = {0}, more = {0};
+    int code = 0;
+    for (bool first = true; !code && buf_reader_left(&in) && (first || more.len); first = false) {
+        buf_reset(&what);
+        buf_put_varint(&what, buf_take_varint(&in));
+        buf_put_u8(&what, mode);
+        buf_put_u8(&what, KV_WAIT);
+        if (first)
+            buf_put(&more, in.at, buf_reader_left(&in));
+        code = close_gate(task, txn, group, &what, first ? &more : NULL, err);
+    }
+    buf_done(&what);
+    buf_done(&more);
+    return code;
+}
+
+int kv_gates_close(struct task *task, struct kv_txn *txn, const struct kv_schema *const *schemas,
+                   uint32_t n_schemas, uint8_t mode, struct err *err)
+{
+    assert(mode >= KV_SHARE_UPDATE_EXCLUSIVE && mode <= KV_ACCESS_EXCLUSIVE && !txn->committing);
+    struct buf *tables = mem_zalloc(TXN_GROUP_ID_MAX + 1, sizeof *tables);
+    uint32_t groups[TXN_GROUP_ID_MAX + 1];
+    txn->retry = KV_RETRY_NONE;
+    int code = n_schemas ? kv_gates_known(txn->kv, err) : 0;
+    for (uint32_t i = 0; i < n_schemas && !code; i++) {
+        if (!OPTIMIZATION(table_locks_together))
+            code = kv_gate_close(task, txn, schemas[i], mode, KV_WAIT, err);
+        uint32_t n = needs_gate(txn, schemas[i], mode) ? list_groups(txn, schemas[i], groups) : 0;
+        while (n--)
+            buf_put_varint(&tables[groups[n]], schemas[i]->home);
+    }
+    for (uint32_t group = 0; group <= TXN_GROUP_ID_MAX; group++) {
+        if (!code)
+            code = close_gates(task, txn, group, &tables[group], mode, err);
+        buf_done(&tables[group]);
+    }
+    free(tables);
+    for (uint32_t i = 0; i < n_schemas && !code; i++)
+        if (needs_gate(txn, schemas[i], mode))
+            remember_gate(txn, schemas[i]->home, mode);
+    return code;
+}
+
+int kv_gate_wait(struct task *task, struct kv_txn *txn, struct err *err)
+{
+    struct buf_reader groups = buf_reader_of(txn->named_groups.data, txn->named_groups.len);
+    int code = 0;
+    txn->retry = KV_RETRY_NONE;
+    txn->seq++;
+    while (!code && buf_reader_left(&groups))
+        code = pass_gate(task, txn, buf_take_le32(&groups), &txn->named, KV_WAIT, err);
+    return code;
+}
+
+int kv_gate_drain(struct task *task, struct kv_txn *txn, const struct kv_schema *schema,
+                  struct err *err)
+{
+    uint32_t groups[schema->n_shards];
+    struct txn_result result = {0};
+    struct buf body = {0};
+    int code = 0;
+    uint32_t n = kv_is_temp(schema->id) ? 0 : list_groups(txn, schema, groups);
+    txn->retry = KV_RETRY_NONE;
+    txn->seq++;
+    buf_put_varint(&body, schema->home);
+    buf_put_le32(&body, schema->version);
+    for (uint32_t i = 0; i < n && !code; i++)
+        code = kv_txn_request(task, txn, kv_txn_part(txn, groups[i]), TXN_OP_DRAIN, 0, &body, NULL,
+                              &result, err);
+    buf_done(&body);
+    buf_done(&result.body);
+    return code;
+}
+
+void kv_gates_forget(struct kv_txn *txn, uint32_t since)
+{
+    for (struct kv_gate *gate; (gate = txn->gates) && gate->seq >= since; txn->gates = gate->next) {
+        if (gate->other)
+            intmap_put(&txn->gates_by_table, gate->storage, gate->other);
+        else
+            intmap_remove(&txn->gates_by_table, gate->storage);
+    }
+}

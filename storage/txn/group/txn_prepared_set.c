@@ -1,0 +1,38 @@
+#include "storage/txn/group/txn_prepared_set.h"
+
+#include <assert.h>
+
+bool txn_parked_item(const struct txn_command *command, struct txn_item *item)
+{
+    struct buf_reader in = command->items;
+    return command->n_items && txn_item_take(&in, item) && item->op == LOCK_OP_PARKED;
+}
+
+bool txn_is_kept(const struct txn_group *g, const struct kv_txn_id *id)
+{
+    uint8_t key[TXN_KEY_MAX];
+    const uint8_t *value;
+    size_t len;
+    return group_state_get(g->group, key, txn_key_make(key, 'K', id), &value, &len);
+}
+
+void txn_parked_adopt(struct txn_group *g, struct lock_txn *txn, const struct kv_txn_id *heir)
+{
+    lock_txn_copy_values(txn); /* Its entry in the state store may go before the heir ends. */
+    assert(txn->parked && !txn->dropping && txn->phase == LOCK_ACTIVE);
+    txn->adopted = txn->id;
+    txn->parked = txn->kept = false;
+    lock_txn_rename(&g->locks, txn, heir);
+}
+
+void txn_group_end(struct txn_group *g, struct lock_txn *txn, int code)
+{
+    struct kv_txn_id parked = txn->adopted;
+    if (!parked.gateway || !txn_is_kept(g, &parked) || g->kv->faults & TXN_FAULT_HEIR_RELEASES) {
+        lock_txn_end(&g->locks, txn, code);
+        return;
+    }
+    txn->adopted = (struct kv_txn_id){0};
+    txn->parked = txn->kept = true;
+    lock_txn_rename(&g->locks, txn, &parked);
+}

@@ -1,0 +1,139 @@
+#include "storage/txn/group/txn_spill_tablet.h"
+
+#include <assert.h>
+
+#include "base/config/optimization.h"
+#include "storage/kv_cluster_version.h"
+#include "storage/tablet/store.h"
+#include "storage/txn/entry/txn_spill.h"
+
+/* What the state store has may be of an earlier incarnation, whose locks were lost. */
+static bool find_held(const struct txn_group *g, const struct lock_txn *txn, struct txn_held *held)
+{
+    return txn_state_held(g->group, &txn->id, held) && held->storage == txn->spill;
+}
+
+struct lsm *txn_side_annex(const struct txn_group *g, const struct lock_txn *txn, uint64_t storage,
+                           uint16_t shard)
+{
+    struct txn_held held;
+    uint16_t n = find_held(g, txn, &held) ? txn_annex_find(&held, storage, shard) : 0;
+    return n ? group_tablet(g->group, txn->spill, n) : NULL;
+}
+
+bool txn_side_is_large(const struct kv *kv, const struct lsm *lsm)
+{
+    struct lsm_stats stats;
+    lsm_stats_get(lsm, &stats);
+    return stats.files || stats.memtable_bytes >= 2 * kv->spill_bytes;
+}
+
+void txn_side_entry_init(struct txn_side_entry *e, struct task *task, struct txn_group *g,
+                         const struct lock_txn *txn)
+{
+    *e = (struct txn_side_entry){.g = g, .command = {.task = task}};
+    if (!txn->spill_batches || !find_held(g, txn, &e->held))
+        e->held = (struct txn_held){.storage = txn->spill};
+    txn_annexes_copy(&e->held, &e->annexes);
+    bool may_annex =
+        store_level(g->kv->store) >= KV_LEVEL_LARGE && OPTIMIZATION(ingest_spilled_files);
+    txn_command_begin(&e->command,
+                      &(struct txn_command){.kind = TXN_SPILL,
+                                            .flags = may_annex ? TXN_ANNEXES : 0,
+                                            .txn = txn->id,
+                                            .epoch = txn->spill_batches + 1},
+                      NULL);
+}
+
+/* The schema in which the row was written, if the tablet has that one: it has not where a
+ * transaction makes or changes the storage. */
+static const struct kv_schema *find_schema(const struct txn_group *g,
+                                           const struct txn_side_row *row)
+{
+    const struct lock_row *change =
+        lock_table_find(&g->locks, row->storage, LOCK_SHARD_CHANGES, "", 0);
+    return change && change->writer ? NULL
+                                    : group_tablet_schema(g->group, row->storage, row->shard);
+}
+
+/* ROLLBACK TO gives a table back and leaves its annex. Where somebody has changed the table since,
+ * the annex's files would drop the new columns. One that begins in this entry is not there yet. */
+static bool is_outdated(const struct txn_side_entry *e, uint16_t n, const struct kv_schema *schema)
+{
+    const struct kv_schema *own = group_tablet_schema(e->g->group, e->held.storage, n);
+    return own && kv_version_form(own->version) != kv_version_form(schema->version);
+}
+
+/* Sees to it that the last head written is the row's. False: the row is not for an annex. */
+static bool put_head(struct txn_side_entry *e, const struct txn_side_row *row)
+{
+    if (!row->is_first || row->op == LOCK_OP_NONE ||
+        row->version.seq - row->version.since > TXN_ANNEX_LOCK_AGE_MAX)
+        return false;
+    struct txn_annex_head head = {
+        .ts = txn_annex_ts(row->version), .storage = row->storage, .shard = row->shard};
+    if (e->head.n && e->head.ts == head.ts && e->head.storage == head.storage &&
+        e->head.shard == head.shard)
+        return true;
+    const struct kv_schema *schema = find_schema(e->g, row);
+    if (!schema || !(txn_command_flags(&e->command) & TXN_ANNEXES))
+        return false;
+    uint16_t known = txn_annex_find(&e->held, row->storage, row->shard);
+    if (known && is_outdated(e, known, schema))
+        return false;
+    head.n = known ? known : (uint16_t)(e->held.n_annexes + 1);
+    if (!txn_annexes_note(&e->held, &e->annexes, &head))
+        return false;
+    struct task *task = e->command.task;
+    e->command.task = NULL; /* the schema is the tablet's until the next wait */
+    txn_annex_head_put(&e->command, e->held.storage, &head, known ? NULL : schema);
+    e->command.task = task;
+    e->head = head;
+    e->n_items++;
+    return true;
+}
+
+static void put_beside(struct txn_side_entry *e, const struct txn_side_row *row)
+{
+    if (e->key_storage == row->storage && e->key_shard == row->shard) {
+        txn_spill_key_anew(&e->side_key, row->key, row->key_len);
+    } else {
+        buf_reset(&e->side_key);
+        txn_spill_key(&e->side_key, row->storage, row->shard, row->key, row->key_len);
+        e->key_storage = row->storage;
+        e->key_shard = row->shard;
+    }
+    size_t begun =
+        txn_item_begin(&e->command, &(struct txn_item){.storage = e->held.storage,
+                                                       .op = LOCK_OP_PUT,
+                                                       .key = e->side_key.data,
+                                                       .key_len = (uint32_t)e->side_key.len});
+    txn_spill_row(&e->command, row->version.seq, row->version.since, row->version.mode, row->op,
+                  row->data, row->data_len);
+    buf_end_sized(&e->command, begun);
+}
+
+void txn_side_entry_put(struct txn_side_entry *e, const struct txn_side_row *row)
+{
+    assert(row->shard != LOCK_SHARD_CHANGES && row->storage != e->held.storage);
+    if (put_head(e, row))
+        txn_item_put(&e->command, &(struct txn_item){.op = row->op,
+                                                     .key = row->key,
+                                                     .key_len = row->key_len,
+                                                     .data = row->data,
+                                                     .data_len = row->data_len});
+    else
+        put_beside(e, row);
+    e->n_items++;
+}
+
+void txn_side_entry_end(struct txn_side_entry *e)
+{
+    txn_command_set_items(&e->command, e->n_items);
+}
+
+void txn_side_entry_done(struct txn_side_entry *e)
+{
+    buf_done(&e->command);
+    buf_done(&e->side_key);
+}

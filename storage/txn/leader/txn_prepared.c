@@ -1,0 +1,179 @@
+#include "storage/txn/leader/txn_prepared.h"
+
+#include "storage/kv_prepared.h"
+#include "storage/txn/leader/txn_leader.h"
+
+/* Those whose anchor this is. out may be NULL. */
+static uint32_t list_parked(const struct txn_group *g, struct buf *out)
+{
+    struct group_state_iter it;
+    struct group_state_item item;
+    struct txn_command c;
+    struct txn_item note;
+    uint32_t n = 0;
+    group_state_seek(g->group, &it, "K", 1, NULL, 0);
+    while (group_state_next(&it, &item)) {
+        if (!txn_command_decode(item.value, item.value_len, &c) || !txn_parked_item(&c, &note) ||
+            !note.data_len)
+            continue;
+        n++;
+        if (!out)
+            continue;
+        buf_put_le32(out, c.txn.gateway);
+        buf_put_le32(out, c.txn.boot_epoch);
+        buf_put_le64(out, c.txn.number);
+        buf_put(out, note.data, note.data_len);
+    }
+    return n;
+}
+
+/* Values that were rolled back go from memory too: the heir knows nothing of savepoints. */
+static void build_entry(const struct txn_call *call, struct lock_txn *txn, struct buf *out)
+{
+    uint32_t n = 1;
+    txn_command_begin(
+        out,
+        &(struct txn_command){.kind = TXN_KEEP, .txn = txn->id, .anchor_group = call->anchor_group},
+        NULL);
+    txn_item_put(out, &(struct txn_item){.op = LOCK_OP_PARKED,
+                                         .data = call->body,
+                                         .data_len = (uint32_t)call->body_len});
+    list_each(struct lock_holder, h, &txn->holders, txn_link)
+    {
+        struct lock_row *row = h->row;
+        if (row->space->shard == LOCK_SHARD_CHANGES)
+            continue; /* a weak table lock comes back with the rows */
+        while (row->writer == txn && row->value &&
+               kv_read_is_void(call->voided, call->n_void, row->value->seq))
+            row->value = row->value->older;
+        const struct lock_value *value = row->writer == txn ? row->value : NULL;
+        txn_item_put(out, &(struct txn_item){.storage = row->space->storage,
+                                             .shard = row->space->shard,
+                                             .mode = h->mode,
+                                             .op = value ? value->op : LOCK_OP_NONE,
+                                             .key = row->key,
+                                             .key_len = row->key_len,
+                                             .data = value ? value->data : NULL,
+                                             .data_len = value ? value->len : 0});
+        n++;
+    }
+    txn_command_set_items(out, n);
+}
+
+static int check_room(const struct txn_group *g, const struct txn_call *call,
+                      const struct lock_txn *txn, size_t bytes, struct err *err)
+{
+    enum { ROW_BYTES_MIN = 160 }; /* A new leader rebuilds the lock of each row without yielding. */
+    uint64_t rows_max = g->kv->lock_bytes_max / ROW_BYTES_MIN;
+    uint64_t bytes_max = 2 * g->kv->lock_bytes_max;
+    if (txn->spill)
+        return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
+                       "PREPARE of a transaction with over %llu kB in one group is not supported",
+                       (unsigned long long)g->kv->spill_bytes >> 10);
+    if (g->locks.parked_bytes + bytes > bytes_max || g->locks.row_count > rows_max) {
+        err_set(err, ERR_OUT_OF_MEMORY,
+                "prepared transactions would exceed their limit of %llu MB or %llu rows in "
+                "group %u",
+                (unsigned long long)bytes_max >> 20, (unsigned long long)rows_max,
+                group_id(g->group));
+        return err_hint(err, "Commit or roll back some of the transactions in pg_prepared_xacts.");
+    }
+    if (!call->body_len || list_parked(g, NULL) < KV_PARKED_MAX)
+        return 0;
+    err_set(err, ERR_OUT_OF_MEMORY, "maximum number of prepared transactions reached");
+    return err_hint(err, "End some of the %d in pg_prepared_xacts.", KV_PARKED_MAX);
+}
+
+int txn_eval_park(struct task *task, struct txn_group *g, const struct txn_call *call,
+                  struct txn_result *result, struct err *err)
+{
+    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn);
+    struct buf entry = {0};
+    struct txn_answer answer;
+    raft_term term = g->term;
+    if (txn_is_kept(g, &call->txn))
+        return 0; /* an earlier try, perhaps under another leader */
+    if (!txn_has_locks(g, &call->txn, call->lock_epoch, call->incarnation) || txn->dropping)
+        return txn_fail_locks_lost(result, err);
+    if (txn->parked) {
+        result->status = TXN_BUSY; /* that try is on its way */
+        return 0;
+    }
+    size_t bytes = lock_txn_measure(txn);
+    if (check_room(g, call, txn, bytes, err))
+        return err->code;
+    lock_txn_count_parked(&g->locks, txn, bytes);
+    txn->parked = txn->kept = true; /* upkeep does not look at its gateway any more */
+    txn->parked_anchor = call->anchor_group;
+    replaced_rows_roll_back(txn->replaced, call->voided, call->n_void);
+    build_entry(call, txn, &entry);
+    int code = txn_group_propose(task, g, &entry, &result->status, &answer, err);
+    buf_done(&entry);
+    if (result->status != TXN_OK && result->status != TXN_UNSURE && txn_group_is_leading(g, term) &&
+        (txn = lock_table_txn(&g->locks, &call->txn))) {
+        txn->parked = txn->kept = false;
+        lock_txn_count_parked(&g->locks, txn, 0);
+    }
+    return code;
+}
+
+int txn_eval_adopt(struct txn_group *g, const struct txn_call *call, struct txn_result *result,
+                   struct err *err)
+{
+    struct buf_reader in = buf_reader_of(call->body, call->body_len);
+    struct kv_txn_id id;
+    id.gateway = buf_take_le32(&in);
+    id.boot_epoch = buf_take_le32(&in);
+    id.number = buf_take_le64(&in);
+    bool commits = buf_take_u8(&in);
+    if (in.bad)
+        return err_set(err, ERR_PROTOCOL_VIOLATION,
+                       "request for a parked transaction is malformed");
+    struct lock_txn *txn = lock_table_txn(&g->locks, &call->txn); /* a repeat finds it */
+    if (!txn) {
+        txn = lock_table_txn(&g->locks, &id);
+        if (!txn_is_kept(g, &id) || (txn && (txn->dropping || !txn->parked)))
+            return 0;
+        if (!txn) {
+            result->status = TXN_BUSY;
+            return 0;
+        }
+        txn_parked_adopt(g, txn, &call->txn);
+        txn->discards = !commits;
+        txn->started = call->started;
+        txn->anchor_group = call->anchor_group;
+    }
+    result->lock_epoch = g->term;
+    result->incarnation = txn->incarnation;
+    return 0;
+}
+
+/* One whose commit may have been acknowledged, and that was published by `ts`. */
+static struct lock_txn *find_ending_heir(const struct txn_group *g, hlc_time ts)
+{
+    for (size_t i = 0; g->locks.prepared_count && i < g->locks.txns.entry_count; i++) {
+        struct lock_txn *txn = g->locks.txns.entries[i].value;
+        if (txn && txn->adopted.gateway && txn->phase != LOCK_ACTIVE && txn->prep_ts <= ts)
+            return txn;
+    }
+    return NULL;
+}
+
+int txn_eval_parked(struct task *task, struct txn_group *g, const struct txn_call *call,
+                    struct txn_result *result, struct err *err)
+{
+    hlc_time now = hlc_now(g->kv->hlc), outcome_ts;
+    struct lock_txn *heir;
+    bool ended = true;
+    if (call->body_len) {
+        buf_put_u8(&result->body,
+                   txn_is_kept(g, &call->txn) || lock_table_txn(&g->locks, &call->txn));
+        return 0;
+    }
+    while (ended && (heir = find_ending_heir(g, now)))
+        if (txn_wait_end(task, g, heir, call->deadline_ns, &ended, &outcome_ts, err))
+            return err->code;
+    if (txn_is_serving(g, result))
+        list_parked(g, &result->body);
+    return 0;
+}

@@ -1,0 +1,113 @@
+#include "tests/sim/cluster/cluster_members.h"
+
+#include <string.h>
+
+#include "storage/tablet/group_int.h"
+#include "tests/sim/cluster/cluster_work.h"
+#include "tests/sim/env_sim.h"
+
+/* A node that was to be replaced, came back and has no successor waits for the operator's word; so
+ * does one that is only drained. */
+static void take_back(struct client *cl, uint32_t node)
+{
+    if (client_change_node(cl))
+        sql_run(cl->task, &cl->c,
+                "SELECT cairn_node_recommission(%u) WHERE cairn_node_replace(%u, true)::text "
+                "LIKE '%%start one with%%'",
+                node, node);
+    if (client_change_node(cl))
+        sql_run(cl->task, &cl->c,
+                "SELECT cairn_node_recommission(%u) "
+                "WHERE cairn_node_decommission(%u, true) ->> 'changed' = 'true'",
+                node, node);
+}
+
+void members_operate(struct task *task, void *arg)
+{
+    static const char *const verbs[] = {"drain", "decommission", "decommission", "replace",
+                                        "recommission"};
+    struct cluster_work *w = arg;
+    struct client cl = {.w = w, .task = task};
+    uint32_t node = 1;
+    cl.c.answer_ns = 8 * SIM_SECOND;
+    cl.c.log = w->verbose ? stderr : NULL;
+    for (; !w->stop && !w->result->failed; client_pause(&cl, 2500)) {
+        const char *verb = verbs[client_draw(&cl, sizeof verbs / sizeof *verbs)];
+        if (strcmp(verb, "recommission") != 0) /* that takes the last order back, midway */
+            node = 1 + (uint32_t)client_draw(&cl, w->n_nodes + w->result->wipes);
+        if (client_change_node(&cl) &&
+            sql_run(task, &cl.c, "SELECT cairn_node_%s(%u)", verb, node) == SQL_REFUSED &&
+            strcmp(cl.c.sqlstate, "55000") != 0 && strcmp(cl.c.sqlstate, "42704") != 0)
+            work_judge(w, &cl.c, verb);
+    }
+    struct err err;
+    (void)!task_sleep(task, 20 * SIM_SECOND, &err);
+    for (node = 1; node <= w->n_nodes + w->result->wipes; node++)
+        for (int tries = 0; tries < 3; tries++)
+            take_back(&cl, node);
+    sql_done(&cl.c);
+    w->running--;
+}
+
+void members_take_orders_back(struct task *task, void *arg)
+{
+    struct cluster_work *w = arg;
+    struct client cl = {.w = w, .task = task};
+    cl.c.answer_ns = 8 * SIM_SECOND;
+    cl.c.log = w->verbose ? stderr : NULL;
+    uint32_t checked = 0;
+    while (!w->stop && !w->result->failed) {
+        if (!client_change_node(&cl) ||
+            sql_run(task, &cl.c, "SELECT cairn_node_drain(2)") != SQL_DONE ||
+            sql_run(task, &cl.c, "SELECT cairn_node_recommission(2)") != SQL_DONE) {
+            client_pause(&cl, 100);
+            continue;
+        }
+        client_pause(&cl, 300);
+        if (sql_run(task, &cl.c, "SELECT cairn_node_recommission(2, true) ->> 'changed'") !=
+            SQL_DONE)
+            continue;
+        checked++;
+        if (strcmp(sql_cell(&cl.c, 0), "false") != 0)
+            cluster_work_fail(w, "a node that was recommissioned is drained again");
+    }
+    if (!checked)
+        cluster_work_fail(w, "no order was carried out");
+    sql_done(&cl.c);
+    w->running--;
+}
+
+uint32_t members_settled(const struct store *store)
+{
+    uint32_t held;
+    struct store_route route;
+    node_set holding = 0;
+    for (uint32_t group = 1; store_route(store, group, &route); group++) {
+        if (route.n_replicas != PLACE_REPLICAS)
+            return 0;
+        for (uint32_t i = 0; i < route.n_replicas; i++)
+            holding |= node_set_of(route.nodes[i]);
+    }
+    bool settled = store_nodes_serving(store) == store_nodes(store) &&
+                   store_nodes_counted(store) == holding && !store_nodes_leaving(store) &&
+                   !store_groups_moving(store, &held);
+    return settled ? node_set_count(store_nodes(store)) : 0;
+}
+
+bool members_have_share(const struct store *store)
+{
+    uint32_t n_nodes = node_set_count(store_nodes(store)), n_groups = store_group_count(store) - 1;
+    uint32_t copies = 0;
+    for (uint32_t node = 0; (node = node_set_next(store_nodes(store), node));)
+        if (store_node_drains(store, node))
+            return true; /* nothing is evened out meanwhile */
+    for (uint32_t group = PLACE_DATA_GROUP_FIRST; group <= 1 + n_groups; group++) {
+        if (node_set_has(store_group_holders(store, group), store_node_id(store)))
+            copies++;
+        else if (store_find(store, group)->group->n_tablets)
+            return false;
+    }
+    return n_groups >= n_nodes && store_data_group_count(store) == n_groups &&
+           copies >= PLACE_REPLICAS * n_groups / n_nodes &&
+           copies <= (PLACE_REPLICAS * n_groups + n_nodes - 1) / n_nodes;
+}

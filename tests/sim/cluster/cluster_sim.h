@@ -1,0 +1,63 @@
+/* cluster_sim.h: the whole cluster in one thread: three complete nodes (server/node/node.h) on
+ * simulated machines, SQL clients on a fourth.
+ *
+ *     cluster_sim.c        the machines, what befalls them, the order of a run
+ *     cluster_work.c       what the clients do, and what each answer must be
+ *     cluster_change.c     tables that are changed while they are used
+ *     cluster_check.c      what must hold at the end, through every node; cluster_change_check.c:
+ *                          the same about changed tables
+ *     cluster_audit.c      the nodes from inside: catalog against tablets, indexes against tables,
+ *                          copies against each other, locks left behind
+ *     cluster_members.c    an operator, where up to five machines come and go
+ *     cluster_starve.c     nodes that are starved of CPU
+ *     cluster_damage.c     bits that flip on one machine's disk
+ *     cluster_versions.c   older and newer programs, there and back, and an operator who finalises
+ *     cluster_backup.c     cairnctl's own backups and restores, in cluster_backup_env.c
+ *     sql_client.c         the clients' side of the wire
+ *     cluster_sim_main.c   the program
+ *
+ * A run: the nodes form a cluster by their join list; tables are made; clients transfer money,
+ * insert, count, read, make and drop tables through whatever node answers, while machines crash,
+ * links break, disks stall and clocks drift; then everything heals, each node must serve again
+ * within a bound, and everything is read through each of them. Some runs end with a restart of all.
+ *
+ * The seed draws all of it: the same seed is the same run, to the last byte sent (trace_hash).
+ */
+#ifndef CAIRN_TESTS_SIM_CLUSTER_CLUSTER_SIM_H
+#define CAIRN_TESTS_SIM_CLUSTER_CLUSTER_SIM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { CLUSTER_NODES = 3, CLUSTER_NODES_MAX = 5, CLUSTER_SQL_PORT = 7432 };
+
+struct cluster_config {
+    uint64_t seed;
+    uint32_t work_ms; /* how long the load runs; 0: drawn */
+    uint32_t faults;  /* planted bugs: storage/txn/entry/txn_fault.h */
+    uint32_t store_bugs; /* and those of storage/tablet/store.h */
+    uint32_t changes; /* kinds of schema changes: cluster_change.h */
+    bool members;     /* nodes join, leave, stay dead and lose their disks; all is evened out */
+    bool lanes;       /* two cores a node, and every scan that can be cut runs on both */
+    bool slow_disk;   /* one node has, beside the rest */
+    bool damage;      /* the disk of one machine flips bits */
+    bool versions;    /* nodes are of the level before, or of this one, until it is finalised */
+    bool backup;      /* one is taken all along, and restored */
+    bool big;         /* a transaction of a few rows spills, and its files are adopted */
+    bool duplicates;  /* Every request is served twice, while an operator takes orders back. */
+    bool starved;     /* The nodes are starved of CPU and stand still in turn. */
+    bool calm;        /* nothing breaks */
+    bool verbose;     /* the nodes' logs and every fault to stderr */
+};
+
+struct cluster_result {
+    bool failed;
+    char what[400];
+    uint64_t trace_hash, events, virtual_ms;
+    uint32_t committed, refused, unknown, reads, ddl, changes, boots, crashes, wipes;
+    uint32_t rosters, groups, flips, finalised, backups, restores;
+};
+
+void cluster_sim_run(const struct cluster_config *config, struct cluster_result *result);
+
+#endif

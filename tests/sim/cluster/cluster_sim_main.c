@@ -1,0 +1,202 @@
+/* cluster_sim: runs the whole cluster in the simulator.
+ *
+ *   cluster_sim [--seeds A..B]     each seed in a process of its own; every 50th runs twice
+ *       --twice                    every seed runs twice: both must leave the same trace
+ *       --seconds N                no new seed after N seconds of real time
+ *       --ms N                     the load lasts N simulated milliseconds
+ *       --calm                     nothing breaks
+ *       --changes KIND,...         tables are changed beside the rest: all, none, or kinds of
+ *                                  cluster_change.h
+ *       --members                  nodes join, leave, stay dead and lose their disks
+ *       --lanes                    two cores a node; every scan that can be cut runs on both
+ *       --slow-disk                one node has a disk 200 times as slow
+ *       --starved                  with --calm: starved nodes keep their leaders and locks
+ *       --duplicates               every request is served twice, and orders are taken back
+ *       --damage                   one node's disk flips bits
+ *       --versions                 nodes run the level before or this one, until it is finalised
+ *       --backup                   a backup is taken all along, and restored
+ *       --big                      a few rows make a big transaction, whose files are adopted
+ *       --everything               members, all changes, damage, versions and backup
+ *       --fault BITS               a planted bug of txn_fault.h: failures are wanted
+ *       --store-bug BITS           one of store.h
+ *       --verbose                  logs and faults to stderr
+ * Ends with "N passed, N failed".
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tests/sim/cluster/cluster_change.h"
+
+static double seconds(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+/* Crashed nodes leave their memory behind, and an abort is a finding. */
+static void run_apart(const struct cluster_config *config, struct cluster_result *result)
+{
+    int fds[2], status = 0;
+    if (pipe(fds))
+        abort();
+    fflush(stdout);
+    pid_t pid = fork();
+    if (pid == 0) {
+        close(fds[0]);
+        if (config->backup && !config->verbose) /* what cairnctl says */
+            stdout = stderr = fopen("/dev/null", "w");
+        cluster_sim_run(config, result);
+        _exit(write(fds[1], result, sizeof *result) == sizeof *result ? 0 : 3);
+    }
+    close(fds[1]);
+    ssize_t got = read(fds[0], result, sizeof *result);
+    close(fds[0]);
+    if (pid < 0 || waitpid(pid, &status, 0) < 0 || got != sizeof *result || status) {
+        memset(result, 0, sizeof *result);
+        result->failed = true;
+        snprintf(result->what, sizeof result->what, "the process died (%s %d)",
+                 WIFSIGNALED(status) ? "signal" : "exit",
+                 WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    }
+}
+
+static void run_seed(struct cluster_config *config, bool twice, struct cluster_result *result)
+{
+    struct cluster_result twin;
+    run_apart(config, result);
+    if (result->failed || !twice)
+        return;
+    run_apart(config, &twin);
+    if (twin.trace_hash != result->trace_hash) {
+        result->failed = true;
+        snprintf(result->what, sizeof result->what, "two runs differ (%llu and %llu events)",
+                 (unsigned long long)result->events, (unsigned long long)twin.events);
+    }
+}
+
+static int usage(void)
+{
+    fprintf(stderr, "usage: cluster_sim [--seeds A..B] [--twice] [--seconds N] [--ms N] [--calm] "
+                    "[--members] [--changes KIND,...] [--fault BITS] [--store-bug BITS] "
+                    "[--lanes] [--starved] [--duplicates] "
+                    "[--slow-disk] [--damage] [--versions] [--backup] [--everything] "
+                    "[--verbose]\n");
+    return 2;
+}
+
+static void add_up(struct cluster_result *sum, const struct cluster_result *one)
+{
+    sum->committed += one->committed;
+    sum->refused += one->refused;
+    sum->unknown += one->unknown;
+    sum->reads += one->reads;
+    sum->ddl += one->ddl;
+    sum->changes += one->changes;
+    sum->boots += one->boots;
+    sum->crashes += one->crashes;
+    sum->wipes += one->wipes;
+    sum->groups += one->groups;
+    sum->rosters += one->rosters;
+    sum->flips += one->flips;
+    sum->finalised += one->finalised;
+    sum->backups += one->backups;
+    sum->restores += one->restores;
+    sum->virtual_ms += one->virtual_ms;
+}
+
+struct orders {
+    unsigned long long from, to;
+    double patience;
+    bool twice;
+    struct cluster_config config;
+};
+
+/* False: there is no such option, or not with that value. */
+static bool take_value(struct orders *o, const char *name, const char *value)
+{
+    if (!strcmp(name, "--seeds")) {
+        int n = sscanf(value, "%llu..%llu", &o->from, &o->to);
+        o->to = n == 1 ? o->from : o->to;
+        return n > 0;
+    }
+    if (!strcmp(name, "--changes"))
+        return change_parse(value, &o->config.changes);
+    if (!strcmp(name, "--seconds"))
+        o->patience = atof(value);
+    else if (!strcmp(name, "--ms"))
+        o->config.work_ms = (uint32_t)atoi(value);
+    else if (!strcmp(name, "--fault"))
+        o->config.faults = (uint32_t)strtoul(value, NULL, 0);
+    else if (!strcmp(name, "--store-bug"))
+        o->config.store_bugs = (uint32_t)strtoul(value, NULL, 0);
+    else
+        return false;
+    return true;
+}
+
+static bool take_flag(struct orders *o, const char *name)
+{
+    struct cluster_config *c = &o->config;
+    const struct {
+        const char *name;
+        bool *is_set;
+    } flags[] = {{"--twice", &o->twice},         {"--calm", &c->calm},
+                 {"--lanes", &c->lanes},         {"--big", &c->big},
+                 {"--members", &c->members},     {"--slow-disk", &c->slow_disk},
+                 {"--damage", &c->damage},       {"--versions", &c->versions},
+                 {"--backup", &c->backup},       {"--verbose", &c->verbose},
+                 {"--starved", &c->starved},     {"--duplicates", &c->duplicates}};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+        if (!strcmp(name, flags[i].name))
+            return *flags[i].is_set = true;
+    if (strcmp(name, "--everything") != 0)
+        return false;
+    c->members = c->damage = c->versions = c->backup = true;
+    return change_parse("all", &c->changes);
+}
+
+int main(int argc, char **argv)
+{
+    struct orders o = {.from = 1, .to = 10, .patience = 1e9};
+    struct cluster_config *config = &o.config;
+    struct cluster_result sum = {0}, one;
+    unsigned long long bad = 0, done = 0;
+    for (int i = 1; i < argc; i++) {
+        if (take_flag(&o, argv[i]))
+            continue;
+        if (i + 1 == argc || !take_value(&o, argv[i], argv[i + 1]))
+            return usage();
+        i++;
+    }
+    double start = seconds();
+    for (config->seed = o.from; config->seed <= o.to && seconds() - start < o.patience;
+         config->seed++) {
+        done++;
+        run_seed(config, o.twice || config->seed % 50 == 0, &one);
+        if (one.failed)
+            printf("seed %llu: %s\n", (unsigned long long)config->seed, one.what);
+        else if (o.from == o.to)
+            printf("seed %llu: trace %016llx\n", o.from, (unsigned long long)one.trace_hash);
+        fflush(stdout);
+        bad += one.failed;
+        add_up(&sum, &one);
+    }
+    printf("cluster_sim: %u committed, %u refused, %u unknown, %u reads, %u tables made and "
+           "dropped, %u changes, %u starts, %u crashes, %.0f s simulated in %.1f s\n",
+           sum.committed, sum.refused, sum.unknown, sum.reads, sum.ddl, sum.changes, sum.boots,
+           sum.crashes, (double)sum.virtual_ms / 1e3, seconds() - start);
+    if (config->members)
+        printf("cluster_sim: %u rosters, %u groups, %u disks emptied\n", sum.rosters,
+               sum.groups, sum.wipes);
+    if (config->damage || config->versions || config->backup)
+        printf("cluster_sim: %u bits flipped, %u upgrades finalised, %u files backed up, "
+               "%u moments restored\n",
+               sum.flips, sum.finalised, sum.backups, sum.restores);
+    printf("%llu passed, %llu failed\n", done - bad, bad);
+    return bad != 0;
+}

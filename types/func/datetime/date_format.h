@@ -1,0 +1,73 @@
+/* date_format.h: the template patterns of dates: "YYYY-MM-DD HH24:MI:SS". to_char (kern_to_char.c)
+ * writes by them, to_date and to_timestamp (kern_from_char.c) read by them. */
+#ifndef CAIRN_TYPES_FUNC_DATETIME_DATE_FORMAT_H
+#define CAIRN_TYPES_FUNC_DATETIME_DATE_FORMAT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum token {
+    T_NONE,
+    T_AD,
+    T_AD_DOTS,
+    T_AM,
+    T_AM_DOTS,
+    T_CC,
+    T_DAY,
+    T_DDD,
+    T_DD,
+    T_DY,
+    T_D,
+    T_FF,
+    T_FX,
+    T_HH24,
+    T_HH12,
+    T_IDDD,
+    T_ID,
+    T_IW,
+    T_IYYY,
+    T_IYY,
+    T_IY,
+    T_I,
+    T_J,
+    T_MI,
+    T_MM,
+    T_MONTH,
+    T_MON,
+    T_MS,
+    T_OF,
+    T_Q,
+    T_RM,
+    T_SSSS,
+    T_SS,
+    T_TZH,
+    T_TZM,
+    T_TZ,
+    T_US,
+    T_WW,
+    T_W,
+    T_Y_YYY,
+    T_YYYY,
+    T_YYY,
+    T_YY,
+    T_Y
+};
+
+/* One piece of a template. */
+struct piece {
+    enum token token;    /* T_NONE: literal bytes */
+    uint8_t digits;      /* of a number: how many it has when another follows at once; 0: a word */
+    char letter_case;    /* u upper, c capitalized, l lower */
+    bool fill;           /* FM; TM where it means the same */
+    char ordinal;        /* T for TH, t for th, 0 */
+    const uint8_t *text; /* the literal, or the pattern as it was written */
+    uint32_t len;
+    bool quoted;
+};
+
+extern const char *const date_months[12], *const date_days[7], *const date_romans[12];
+
+/* The piece at *at, which moves behind it; false at the end. */
+bool date_format_next(const uint8_t **at, const uint8_t *end, struct piece *out);
+
+#endif

@@ -1,0 +1,349 @@
+/* jsonpath_parse.c: from tokens to a tree, by the operators' precedence. A parenthesis may hold a
+ * value or a predicate, so both are parsed alike, and each operator checks what it was given. */
+#include <strings.h>
+
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "types/type/module/jsonpath.h"
+#include "types/type/module/jsonpath_lex.h"
+#include "types/type/numeric/numeric.h"
+#include "types/type/scalar/scalar_io.h"
+
+/* After an error the token is PATH_END and nothing is taken any more, so callers need not ask. */
+struct parser {
+    struct path_lexer lex;
+    struct arena *arena;
+    struct err *err;
+    int rc;
+    uint32_t filters, subscripts; /* that the place is inside of */
+    uint32_t n_regexes;
+};
+
+static struct path_node *parse_operators(struct parser *p, enum path_class least);
+
+static void check(struct parser *p, int rc)
+{
+    p->rc = p->rc ? p->rc : rc;
+    if (p->rc)
+        p->lex.token = PATH_END;
+}
+
+static void require(struct parser *p, bool holds)
+{
+    if (!holds && !p->rc)
+        check(p, path_lex_error(&p->lex, "syntax error", p->err));
+}
+
+static void refuse(struct parser *p, enum err_code code, const char *message)
+{
+    if (!p->rc)
+        check(p, err_set(p->err, code, "%s", message));
+}
+
+static void advance(struct parser *p)
+{
+    if (!p->rc)
+        check(p, path_lex(&p->lex, p->err));
+    if (!p->rc)
+        check(p, form_room(p->arena, 0, p->err));
+}
+
+/* A sign, or a key word in any case. */
+static bool is_at(struct parser *p, const char *text)
+{
+    return (p->lex.token == PATH_SIGN || p->lex.token == PATH_WORD) &&
+           strcasecmp(buf_text(&p->lex.value), text) == 0;
+}
+
+static bool take(struct parser *p, const char *text)
+{
+    bool found = is_at(p, text);
+    if (found)
+        advance(p);
+    return found;
+}
+
+static struct path_node *make(struct parser *p, enum path_kind kind, struct path_node *left)
+{
+    struct path_node *node = arena_new(p->arena, struct path_node);
+    *node = (struct path_node){.kind = kind, .left = left};
+    return node;
+}
+
+/* The token's characters become the node's. */
+static struct path_node *take_text(struct parser *p, struct path_node *node)
+{
+    node->len = (uint32_t)p->lex.value.len;
+    node->text = arena_strndup(p->arena, buf_text(&p->lex.value), node->len);
+    advance(p);
+    return node;
+}
+
+static struct path_node *as_predicate(struct parser *p, struct path_node *node, bool wanted)
+{
+    require(p, (path_is_predicate(node->kind) && !node->next) == wanted);
+    return node;
+}
+
+static struct path_node *parse_enclosed(struct parser *p, bool predicate)
+{
+    require(p, take(p, "("));
+    struct path_node *node = as_predicate(p, parse_operators(p, PATH_IS_OR), predicate);
+    require(p, take(p, ")"));
+    return node;
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+static uint32_t parse_level(struct parser *p)
+{
+    int64_t level = 0;
+    if (take(p, "last"))
+        return PATH_LAST_LEVEL;
+    require(p, p->lex.token == PATH_NUMBER);
+    if (!p->rc)
+        check(p, scalar_int_in(buf_text(&p->lex.value), p->lex.value.len, 0, INT32_MAX, "integer",
+                               &level, p->err));
+    advance(p);
+    return (uint32_t)level;
+}
+
+static struct path_node *parse_behind_dot(struct parser *p)
+{
+    if (take(p, "*"))
+        return make(p, PATH_ANY_KEY, NULL);
+    if (take(p, "**")) {
+        struct path_node *node = make(p, PATH_DESCEND, NULL);
+        node->last = PATH_LAST_LEVEL;
+        if (take(p, "{")) {
+            node->first = parse_level(p);
+            node->last = take(p, "to") ? parse_level(p) : node->first;
+            require(p, take(p, "}"));
+        }
+        return node;
+    }
+    enum path_kind method = PATH_TYPE;
+    while (method < PATH_KIND_COUNT && !is_at(p, path_kinds[method].text))
+        method++;
+    require(p, p->lex.token == PATH_WORD || p->lex.token == PATH_STRING);
+    struct path_node *node = take_text(p, make(p, PATH_KEY, NULL));
+    if (method == PATH_KIND_COUNT || !take(p, "("))
+        return node;
+    *node = (struct path_node){.kind = method};
+    if (method == PATH_DATETIME && p->lex.token == PATH_STRING)
+        take_text(p, node);
+    require(p, take(p, ")"));
+    return node;
+}
+
+static struct path_node *parse_subscripts(struct parser *p)
+{
+    struct path_node *node = make(p, take(p, "*") ? PATH_ANY_ITEM : PATH_SUBSCRIPTS, NULL);
+    p->subscripts++;
+    for (struct path_node **at = &node->left; node->kind == PATH_SUBSCRIPTS; at = &(*at)->next) {
+        *at = make(p, PATH_RANGE, as_predicate(p, parse_operators(p, PATH_IS_SUM), false));
+        if (take(p, "to"))
+            (*at)->right = as_predicate(p, parse_operators(p, PATH_IS_SUM), false);
+        if (!take(p, ","))
+            break;
+    }
+    p->subscripts--;
+    require(p, take(p, "]"));
+    return node;
+}
+
+/* NULL: no step follows. */
+static struct path_node *parse_step(struct parser *p)
+{
+    if (take(p, "."))
+        return parse_behind_dot(p);
+    if (take(p, "["))
+        return parse_subscripts(p);
+    if (!take(p, "?"))
+        return NULL;
+    p->filters++;
+    struct path_node *node = make(p, PATH_FILTER, parse_enclosed(p, true));
+    p->filters--;
+    return node;
+}
+
+/* ---- operands -------------------------------------------------------------------------------- */
+
+static struct path_node *parse_literal(struct parser *p)
+{
+    struct path_node *node = make(p, PATH_LITERAL, NULL);
+    const char *text = buf_text(&p->lex.value);
+    size_t len = p->lex.value.len;
+    struct jsonb_value value = {0};
+    struct datum d;
+    if (p->lex.token == PATH_STRING) {
+        value = jsonb_value_string(text, len, p->arena);
+    } else if (p->lex.token == PATH_NUMBER) {
+        check(p, numeric_in(text, len, -1, p->arena, &d, p->err));
+        value = p->rc ? value : jsonb_value_number(&d, p->arena);
+    } else {
+        uint8_t kind = !strcmp(text, "null")    ? JSON_NULL
+                       : !strcmp(text, "true")  ? JSON_TRUE
+                       : !strcmp(text, "false") ? JSON_FALSE
+                                                : JSON_DONE;
+        require(p, kind != JSON_DONE);
+        value = (struct jsonb_value){.at = arena_memdup(p->arena, &kind, 1), .len = 1};
+    }
+    node->value = (struct jsonb){value.at, value.len};
+    advance(p);
+    return node;
+}
+
+static struct path_node *parse_primary(struct parser *p)
+{
+    if (p->lex.token == PATH_NAMED)
+        return take_text(p, make(p, PATH_VARIABLE, NULL));
+    if (take(p, "$"))
+        return make(p, PATH_ROOT, NULL);
+    if (take(p, "@")) {
+        if (!p->filters)
+            refuse(p, ERR_SYNTAX_ERROR, "@ is not allowed in root expressions");
+        return make(p, PATH_CURRENT, NULL);
+    }
+    if (take(p, "last")) {
+        if (!p->subscripts)
+            refuse(p, ERR_SYNTAX_ERROR, "LAST is allowed only in array subscripts");
+        return make(p, PATH_LAST, NULL);
+    }
+    if (!take(p, "("))
+        return parse_literal(p);
+    struct path_node *node = parse_operators(p, PATH_IS_OR);
+    require(p, take(p, ")"));
+    if (!take(p, "is"))
+        return node;
+    require(p, take(p, "unknown"));
+    return make(p, PATH_IS_UNKNOWN, as_predicate(p, node, true));
+}
+
+/* A number takes its sign in. */
+static struct path_node *parse_signed(struct parser *p, enum path_kind sign)
+{
+    struct path_node *node = as_predicate(p, parse_operators(p, PATH_IS_SIGN), false);
+    if (p->rc || node->kind != PATH_LITERAL || node->next || jsonb_kind(node->value) != JSON_NUMBER)
+        return make(p, sign, node);
+    struct datum d = jsonb_scalar(node->value);
+    struct numeric n;
+    numeric_open(&d, p->arena, &n);
+    n.neg ^= sign == PATH_MINUS && !numeric_is_zero(&n);
+    d = numeric_close_num(&n, p->arena);
+    struct jsonb_value value = jsonb_value_number(&d, p->arena);
+    node->value = (struct jsonb){value.at, value.len};
+    return node;
+}
+
+static struct path_node *parse_operand(struct parser *p)
+{
+    if (take(p, "+"))
+        return parse_signed(p, PATH_PLUS);
+    if (take(p, "-"))
+        return parse_signed(p, PATH_MINUS);
+    bool negated = take(p, "!");
+    struct path_node *node = take(p, "exists") ? make(p, PATH_EXISTS, parse_enclosed(p, false))
+                             : negated         ? parse_enclosed(p, true)
+                                               : NULL;
+    if (node)
+        return negated ? make(p, PATH_NOT, node) : node;
+    node = parse_primary(p);
+    /* A parenthesis comes with steps of its own. */
+    for (struct path_node *last = node; last && !compute_over(1); last = last->next)
+        if (!last->next)
+            last->next = parse_step(p);
+    return node;
+}
+
+/* ---- operators ------------------------------------------------------------------------------- */
+
+static struct path_node *parse_like_regex(struct parser *p, struct path_node *left)
+{
+    require(p, p->lex.token == PATH_STRING);
+    struct path_node *node = take_text(p, make(p, PATH_LIKE_REGEX, left));
+    node->number = p->n_regexes++;
+    if (!take(p, "flag"))
+        return node;
+    require(p, p->lex.token == PATH_STRING);
+    const char *const known = PATH_REGEX_FLAGS, *given = buf_text(&p->lex.value);
+    for (const char *c = given; *c && !p->rc && !compute_byte((size_t)(c - given)); c++) {
+        const char *letter = strchr(known, *c);
+        if (letter)
+            node->flags |= 1U << (letter - known);
+        else
+            refuse(p, ERR_SYNTAX_ERROR, "invalid input syntax for type jsonpath");
+    }
+    if (strchr(given, 'x') && !strchr(given, 'q'))
+        refuse(p, ERR_FEATURE_NOT_SUPPORTED,
+               "XQuery \"x\" flag (expanded regular expressions) is not implemented");
+    advance(p);
+    return node;
+}
+
+/* PATH_PLUS: no operator between two operands stands here. */
+static enum path_kind find_operator(struct parser *p)
+{
+    enum path_kind kind = PATH_OR;
+    while (kind < PATH_PLUS &&
+           !is_at(p, kind == PATH_STARTS_WITH ? "starts" : path_kinds[kind].text))
+        kind++;
+    return kind;
+}
+
+struct level {
+    struct parser *p;
+    enum path_class least;
+    struct path_node *node;
+};
+
+static int parse_from_level(void *arg)
+{
+    struct level *l = arg;
+    struct parser *p = l->p;
+    for (l->node = parse_operand(p);;) {
+        if (l->least <= PATH_IS_COMPARISON && take(p, "like_regex")) {
+            l->node = parse_like_regex(p, as_predicate(p, l->node, false));
+            continue;
+        }
+        enum path_kind kind = find_operator(p);
+        enum path_class class = path_kinds[kind].class;
+        if (kind == PATH_PLUS || class < l->least)
+            return p->rc;
+        l->node = make(p, kind, as_predicate(p, l->node, class <= PATH_IS_AND));
+        advance(p);
+        if (kind == PATH_STARTS_WITH)
+            require(p,
+                    take(p, "with") && (p->lex.token == PATH_STRING || p->lex.token == PATH_NAMED));
+        l->node->right = kind == PATH_STARTS_WITH
+                             ? parse_primary(p)
+                             : as_predicate(p, parse_operators(p, class + 1), class <= PATH_IS_AND);
+    }
+}
+
+/* Operands joined by operators that bind at least as closely as `least`. Never NULL. */
+static struct path_node *parse_operators(struct parser *p, enum path_class least)
+{
+    struct level l = {p, least};
+    if (!p->rc)
+        check(p, stack_call(parse_from_level, &l, p->err));
+    return l.node ? l.node : make(p, PATH_ROOT, NULL);
+}
+
+int jsonpath_parse(const char *text, size_t len, struct arena *arena, struct jsonpath *out,
+                   struct err *err)
+{
+    struct parser p = {.lex = {.at = text, .end = text + len}, .arena = arena, .err = err};
+    advance(&p);
+    if (!p.rc && p.lex.token == PATH_END)
+        check(&p, form_bad_syntax(&(struct form_input){.text = text, .len = len}, "jsonpath", err));
+    struct jsonpath path = {.strict = !take(&p, "lax") && take(&p, "strict")};
+    path.root = parse_operators(&p, PATH_IS_OR);
+    path.n_regexes = p.n_regexes;
+    require(&p, p.lex.token == PATH_END);
+    buf_done(&p.lex.value);
+    p.rc = form_outcome(p.rc, err);
+    if (!p.rc)
+        *out = path;
+    return p.rc;
+}

@@ -1,0 +1,261 @@
+#include "types/type/module/xml.h"
+
+#include <libxml/SAX2.h>
+#include <libxml/parser.h>
+#include <libxml/parserInternals.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/runtime/compute.h"
+#include "base/runtime/stack.h"
+#include "types/type/module/xml_library.h"
+#include "types/type/scalar/text.h"
+
+enum {
+    CHUNK_BYTES = 32 << 10,
+    TREE_BYTES_PER_BYTE = 40, /* <a/> becomes a node of 120 bytes and its bookkeeping */
+    PARSER_STACK_BYTES = 512 << 10
+};
+
+/* ---- the declaration ---- */
+
+/* name="value" at *p, behind blanks. */
+static bool take_pair(const char **p, const char *end, const char *name, const char **value,
+                      size_t *len)
+{
+    const char *at = form_skip_spaces(*p, end);
+    size_t n = strlen(name);
+    if (at == *p || (size_t)(end - at) < n || memcmp(at, name, n) != 0)
+        return false;
+    at = form_skip_spaces(at + n, end);
+    at = at < end && *at == '=' ? form_skip_spaces(at + 1, end) : end;
+    bool quoted = at < end && (*at == '"' || *at == '\'');
+    const char *close = quoted ? memchr(at + 1, *at, (size_t)(end - at - 1)) : NULL;
+    if (!close)
+        return false;
+    *value = at + 1;
+    *len = (size_t)(close - at - 1);
+    *p = close + 1;
+    return true;
+}
+
+bool xml_head_read(const char *text, size_t len, struct xml_head *out)
+{
+    const char *end = text + len, *value;
+    struct xml_head head = {0};
+    size_t n;
+    *out = head;
+    if (len < 6 || memcmp(text, "<?xml", 5) != 0 || !(form_is_space(text[5]) || text[5] == '?'))
+        return true;
+    const char *p = text + 5;
+    if (!take_pair(&p, end, "version", &head.version, &head.version_len))
+        return false;
+    (void)take_pair(&p, end, "encoding", &value, &n);
+    if (take_pair(&p, end, "standalone", &value, &n)) {
+        bool yes = n == 3 && memcmp(value, "yes", 3) == 0;
+        if (!yes && !(n == 2 && memcmp(value, "no", 2) == 0))
+            return false;
+        head.standalone = yes ? XML_STANDALONE_YES : XML_STANDALONE_NO;
+    }
+    p = form_skip_spaces(p, end);
+    if (end - p < 2 || memcmp(p, "?>", 2) != 0)
+        return false;
+    head.len = (size_t)(p + 2 - text);
+    *out = head;
+    return true;
+}
+
+void xml_head_put(const struct xml_head *head, struct buf *out)
+{
+    bool usual = !head->version || (head->version_len == 3 && memcmp(head->version, "1.0", 3) == 0);
+    if (usual && !head->standalone)
+        return;
+    buf_put_text(out, "<?xml version=\"");
+    buf_put(out, usual ? "1.0" : head->version, usual ? 3 : head->version_len);
+    buf_put_text(out, head->standalone == XML_STANDALONE_YES  ? "\" standalone=\"yes\"?>"
+                      : head->standalone == XML_STANDALONE_NO ? "\" standalone=\"no\"?>"
+                                                              : "\"?>");
+}
+
+/* ---- the parser ---- */
+
+struct parsing {
+    const char *text, *end;
+    bool wraps; /* content is read as that of one element */
+    xmlDoc *doc;
+    bool is_sound, has_sound_names;
+    char problem[160];
+    struct err *err;
+};
+
+static void declare_entity(void *ctx, const xmlChar *name, int type, const xmlChar *public_id,
+                           const xmlChar *system_id, xmlChar *content)
+{
+    bool is_parameter =
+        type == XML_INTERNAL_PARAMETER_ENTITY || type == XML_EXTERNAL_PARAMETER_ENTITY;
+    xmlSAX2EntityDecl(ctx, name,
+                      is_parameter ? XML_INTERNAL_PARAMETER_ENTITY : XML_INTERNAL_GENERAL_ENTITY,
+                      NULL, NULL, content && !system_id ? content : (xmlChar *)"");
+}
+
+static void note_problem(void *ctx, XML_ERROR_CONST xmlError *error)
+{
+    struct parsing *p = ((xmlParserCtxt *)ctx)->_private;
+    if (p && !p->problem[0] && error->level >= XML_ERR_ERROR && error->code != XML_WAR_NS_URI)
+        snprintf(p->problem, sizeof p->problem, "line %d: %.*s", error->line,
+                 error->message ? (int)strcspn(error->message, "\n") : 0,
+                 error->message ? error->message : "");
+}
+
+static int feed(xmlParserCtxt *parser, struct parsing *p)
+{
+    int rc = 0;
+    xmlParseChunk(parser, "<_>", p->wraps ? 3 : 0, 0);
+    for (const char *at = p->text; !rc && at < p->end && parser->wellFormed; at += CHUNK_BYTES) {
+        xmlParseChunk(parser, at, p->end - at < CHUNK_BYTES ? (int)(p->end - at) : CHUNK_BYTES, 0);
+        rc = compute_check(p->end - at < CHUNK_BYTES ? 10 : CHUNK_BYTES / 8, p->err);
+    }
+    if (!rc)
+        xmlParseChunk(parser, "</_>", p->wraps ? 4 : 0, 1);
+    return rc;
+}
+
+static int run_parser(void *arg)
+{
+    struct parsing *p = arg;
+    xmlSAXHandler sax;
+    xmlInitParser();
+    xmlSAXVersion(&sax, 2);
+    sax.entityDecl = declare_entity;
+    sax.externalSubset = NULL;
+    sax.resolveEntity = NULL;
+    sax.serror = note_problem;
+    xmlParserCtxt *parser = xmlCreatePushParserCtxt(&sax, NULL, NULL, 0, NULL);
+    if (!parser)
+        return err_set(p->err, ERR_OUT_OF_MEMORY, "out of memory for an XML parser");
+    parser->_private = p;
+    xmlCtxtUseOptions(parser,
+                      XML_PARSE_NOENT | XML_PARSE_DTDATTR | XML_PARSE_NONET | XML_PARSE_IGNORE_ENC);
+    int rc = feed(parser, p);
+    p->doc = parser->myDoc;
+    p->is_sound =
+        parser->wellFormed && !xml_parser_is_stopped(parser) && xmlDocGetRootElement(p->doc);
+    p->has_sound_names = parser->nsWellFormed || !p->problem[0];
+    xmlFreeParserCtxt(parser);
+    return rc;
+}
+
+/* Content may be a whole document, with its DOCTYPE behind comments and instructions. */
+static bool has_doctype(const char *p, const char *end)
+{
+    while ((p = form_skip_spaces(p, end)) + 4 < end && *p == '<') {
+        const char *close = p[1] == '?' ? "?>" : memcmp(p, "<!--", 4) == 0 ? "-->" : NULL;
+        if (!close)
+            return end - p > 9 && memcmp(p, "<!DOCTYPE", 9) == 0;
+        p = memmem(p + 2, (size_t)(end - p - 2), close, strlen(close));
+        if (!p)
+            return false;
+        p += strlen(close);
+    }
+    return false;
+}
+
+static int parse(const char *text, size_t len, enum xml_kind kind, struct arena *arena, void **out,
+                 struct err *err)
+{
+    struct xml_head head;
+    bool has_sound_head = xml_head_read(text, len, &head);
+    struct parsing p = {.text = text + head.len, .end = text + len, .err = err};
+    p.wraps = kind == XML_CONTENT && !has_doctype(p.text, p.end);
+    if (!mem_has_room(arena->account, (uint64_t)len * TREE_BYTES_PER_BYTE))
+        return err_set(err, ERR_OUT_OF_MEMORY, "out of memory for XML of %zu bytes", len);
+    int rc = has_sound_head ? stack_call_roomy(PARSER_STACK_BYTES, run_parser, &p, err) : 0;
+    if (!rc && (!p.is_sound || (out && !p.has_sound_names))) {
+        err_set(err, kind == XML_CONTENT ? ERR_INVALID_XML_CONTENT : ERR_INVALID_XML_DOCUMENT,
+                "invalid XML %s", kind == XML_CONTENT ? "content" : "document");
+        rc = err_detail(err, "%s", has_sound_head ? p.problem : "Malformed declaration.");
+    }
+    if (rc || !out)
+        xmlFreeDoc(p.doc);
+    else
+        *out = p.doc;
+    return rc;
+}
+
+int xml_check(const char *text, size_t len, enum xml_kind kind, struct arena *arena,
+              struct err *err)
+{
+    return parse(text, len, kind, arena, NULL, err);
+}
+
+int xml_read(const char *text, size_t len, struct arena *arena, void **out, struct err *err)
+{
+    return parse(text, len, XML_DOCUMENT, arena, out, err);
+}
+
+/* ---- writing ---- */
+
+void xml_put_escaped(const char *text, size_t len, bool in_attribute, struct buf *out)
+{
+    for (size_t i = 0; i < len && !compute_byte(i); i++) {
+        char c = text[i];
+        if (c == '<' || c == '>' || c == '&')
+            buf_put_text(out, c == '<' ? "&lt;" : c == '>' ? "&gt;" : "&amp;");
+        else if (in_attribute && c == '"')
+            buf_put_text(out, "&quot;");
+        else if (in_attribute && (c == '\r' || c == '\n' || c == '\t'))
+            buf_printf(out, "&#%d;", c);
+        else if (c == '\r')
+            buf_put_text(out, "&#x0d;");
+        else
+            buf_put_u8(out, (uint8_t)c);
+    }
+}
+
+static bool is_name_char(uint32_t c, bool is_first)
+{
+    if (IS_LETTER(c) || c == '_')
+        return true;
+    return !is_first &&
+           (IS_DIGIT(c) || c == '.' || c == '-' || c == ':' || IS_COMBINING(c) || IS_EXTENDER(c));
+}
+
+void xml_put_name(const char *name, size_t len, struct buf *out)
+{
+    const uint8_t *start = (const uint8_t *)name, *end = start + len;
+    uint32_t n;
+    for (const uint8_t *p = start; p < end && !compute_byte((size_t)(p - start)); p += n) {
+        uint32_t c = text_decode(p, end, &n);
+        if (is_name_char(c, p == start) && !(c == '_' && p + 1 < end && p[1] == 'x'))
+            buf_put(out, p, n);
+        else
+            buf_printf(out, "_x%04X_", c);
+    }
+}
+
+/* ---- the type ---- */
+
+static int xml_in(const struct form_input *in, struct datum *out, struct err *err)
+{
+    int rc = xml_check(in->text, in->len, XML_CONTENT, in->arena, err);
+    if (!rc)
+        *out = form_bytes(in->text, in->len, in->arena);
+    return rc;
+}
+
+/* The declaration's encoding is not true of what the client gets. */
+static int xml_out(const struct type_env *env, uint32_t type, const struct datum *value,
+                   struct buf *out, struct err *err)
+{
+    const char *text = (const char *)view_data(&value->u.bytes);
+    size_t len = value->u.bytes.len, before = out->len;
+    struct xml_head head;
+    (void)xml_head_read(text, len, &head);
+    xml_head_put(&head, out);
+    size_t skip = head.len + (out->len == before && head.len < len && text[head.len] == '\n');
+    buf_put(out, text + skip, len - skip);
+    return 0;
+}
+
+const struct type_form xml_form = {.in = xml_in, .out = xml_out};

@@ -1,0 +1,73 @@
+/* type_module_table.c: which module serves which type. */
+#include "types/type/array.h"
+#include "types/type/bit.h"
+#include "types/type/collator.h"
+#include "types/type/type_module.h"
+#include "types/type/user_type.h"
+
+const struct type_form *type_form(uint32_t type)
+{
+    switch (type) {
+    case TYPE_INET:
+    case TYPE_CIDR:
+        return &inet_form;
+    case TYPE_MACADDR:
+    case TYPE_MACADDR8:
+        return &macaddr_form;
+    case TYPE_TSVECTOR:
+        return &tsvector_form;
+    case TYPE_TSQUERY:
+        return &tsquery_form;
+    case TYPE_REGCONFIG:
+    case TYPE_REGDICTIONARY:
+        return &language_form;
+    case TYPE_PG_SNAPSHOT:
+    case TYPE_TXID_SNAPSHOT:
+        return &snapshot_form;
+    case TYPE_TID:
+        return &tid_form;
+    case TYPE_JSONPATH:
+        return &jsonpath_form;
+    case TYPE_BIT:
+    case TYPE_VARBIT:
+        return &bit_form;
+    case TYPE_MONEY:
+        return &money_form;
+    case TYPE_POINT:
+    case TYPE_LSEG:
+    case TYPE_LINE:
+    case TYPE_BOX:
+    case TYPE_PATH:
+    case TYPE_POLYGON:
+    case TYPE_CIRCLE:
+        return &shape_form;
+    case TYPE_CITEXT:
+        return &citext_form;
+    case TYPE_COLLATED:
+        return &collated_form;
+    case TYPE_XML:
+        return &xml_form;
+    case TYPE_HSTORE:
+        return &hstore_form;
+    case TYPE_LTREE:
+        return &ltree_form;
+    case TYPE_LQUERY:
+        return &lquery_form;
+#define RANGE(range, multirange, subtype)                                                          \
+    case range:                                                                                    \
+        return &range_form;                                                                        \
+    case multirange:                                                                               \
+        return &multirange_form;
+#include "types/type/range.def"
+#undef RANGE
+    default:
+        return !type_is_user_range(type) ? NULL
+               : type & USER_TYPE_ENUM   ? &multirange_form
+                                         : &range_form;
+    }
+}
+
+bool type_is_recent(uint32_t type)
+{
+    return type_form(array_element_type(type) ? array_element_type(type) : type) != NULL;
+}
