@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json_string.h"
 #include "client/backup/backup_env.h"
 
 enum { SECOND_US = 1000000 };
@@ -54,10 +55,10 @@ hlc_time backup_text_parse_moment(const char *text)
 
 void backup_text_print_json(const char *text)
 {
-    putchar('"');
-    for (const unsigned char *at = (const unsigned char *)text; *at; at++)
-        printf(*at < ' ' ? "\\u%04x" : *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
-    putchar('"');
+    struct buf json = {0};
+    json_string_put(&json, text, strlen(text));
+    fputs(buf_text(&json), stdout);
+    buf_done(&json);
 }
 
 void backup_progress(uint64_t *shown_us, const char *fmt, ...)

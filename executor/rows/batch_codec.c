@@ -93,40 +93,9 @@ uint32_t batch_encode_part(struct batch *b, uint32_t from, struct buf *out)
     return to;
 }
 
-struct cursor {
-    const uint8_t *at, *end;
-    bool bad;
-};
-
-static const uint8_t *take(struct cursor *c, uint64_t n)
+static void take_column(struct buf_reader *c, struct vec *v, uint32_t n, struct arena *arena)
 {
-    if (c->bad || n > (uint64_t)(c->end - c->at)) {
-        c->bad = true;
-        return NULL;
-    }
-    const uint8_t *p = c->at;
-    c->at += n;
-    return p;
-}
-
-static uint64_t take_varint(struct cursor *c)
-{
-    uint64_t v = 0;
-    for (int shift = 0; shift < 64; shift += 7) {
-        const uint8_t *p = take(c, 1);
-        if (!p)
-            return 0;
-        v |= (uint64_t)(*p & 0x7f) << shift;
-        if (!(*p & 0x80))
-            return v;
-    }
-    c->bad = true;
-    return 0;
-}
-
-static void take_column(struct cursor *c, struct vec *v, uint32_t n, struct arena *arena)
-{
-    const uint8_t *head = take(c, 4);
+    const uint8_t *head = buf_take(c, 4);
     if (!head || head[0] == 0 || head[0] >= PHYS_KIND_COUNT || head[1] > 3) {
         c->bad = true;
         return;
@@ -136,19 +105,19 @@ static void take_column(struct cursor *c, struct vec *v, uint32_t n, struct aren
     vec_alloc(v, (enum phys_kind)head[0], count, arena);
     v->dec_scale = (int16_t)load_le16(head + 2);
     if (head[1] & COLUMN_NULLS) {
-        const uint8_t *bits = take(c, (count + 7) / 8);
+        const uint8_t *bits = buf_take(c, (count + 7) / 8);
         for (uint32_t i = 0; bits && i < count; i++)
             if (!(bits[i / 8] >> (i % 8) & 1))
                 vec_set_null(v, i, arena);
     }
     if (v->kind != PHYS_BYTES) {
-        const uint8_t *data = take(c, (uint64_t)count * phys_width[v->kind]);
+        const uint8_t *data = buf_take(c, (uint64_t)count * phys_width[v->kind]);
         if (data)
             memcpy(v->data, data, (size_t)count * phys_width[v->kind]);
     } else {
         for (uint32_t i = 0; i < count && !c->bad; i++) {
-            uint64_t len = take_varint(c);
-            const uint8_t *data = take(c, len);
+            uint64_t len = buf_take_varint(c);
+            const uint8_t *data = buf_take(c, len);
             if (data)
                 ((struct bytes_view *)v->data)[i] = view_copy(arena, data, (uint32_t)len);
             compute_tick(COMPUTE_BYTES(len));
@@ -163,8 +132,8 @@ static void take_column(struct cursor *c, struct vec *v, uint32_t n, struct aren
 int batch_decode(const uint8_t *data, size_t len, struct mem_account *account, struct batch **out,
                  struct err *err)
 {
-    struct cursor c = {data, data + len, false};
-    uint64_t n = take_varint(&c), n_cols = take_varint(&c);
+    struct buf_reader c = buf_reader_of(data, len);
+    uint64_t n = buf_take_varint(&c), n_cols = buf_take_varint(&c);
     if (c.bad || n > BATCH_ROWS || n_cols > 65535 || n_cols * 4 > len)
         return err_set(err, ERR_DATA_CORRUPTED, "a batch from another node is malformed");
     struct batch *b = batch_create((uint32_t)n_cols, account);
@@ -173,7 +142,7 @@ int batch_decode(const uint8_t *data, size_t len, struct mem_account *account, s
         take_column(&c, &b->cols[i], (uint32_t)n, b->arena);
         compute_tick(1 + (uint32_t)n / 16);
     }
-    if (c.bad || c.at != c.end) {
+    if (c.bad || buf_reader_left(&c) > 0) {
         batch_destroy(b);
         return err_set(err, ERR_DATA_CORRUPTED, "a batch from another node is malformed");
     }

@@ -12,7 +12,7 @@
 static const char prefix[] = SCRAM_PLAIN "$";
 static const char binding_header[] = "p=tls-server-end-point,";
 
-/* ---- base 64 ---- */
+/* ---- Base64 ---- */
 
 static void encode(struct buf *out, const void *data, size_t len)
 {
@@ -85,7 +85,8 @@ void scram_verifier_feign(const uint8_t secret[16], const char *role, struct scr
     sign(secret, 16, role, strlen(role), out->salt);
 }
 
-/* SASLprep (RFC 4013). What it refuses is taken as it is, as libpq does; NULL then. */
+/* Normalizes a password with SASLprep (RFC 4013). Returns NULL if SASLprep rejects it. The caller
+ * then uses the password unchanged, as libpq does. */
 static char *prepare(const char *password)
 {
     char *prepared = NULL;
@@ -140,7 +141,8 @@ static int refuse(struct err *err, const char *detail)
     return err_detail(err, "%s", detail);
 }
 
-/* "x=value," at *at; NULL: another attribute stands there. */
+/* Reads the attribute "name=value," at *at, advances *at past it and returns the value. Returns
+ * NULL if a different attribute is there. */
 static const char *take_attribute(const char **at, char name, size_t *len)
 {
     if ((*at)[0] != name || (*at)[1] != '=')
@@ -160,7 +162,8 @@ static bool copy_message(const char *message, size_t len, char out[SCRAM_MESSAGE
     return true;
 }
 
-/* What the client says of channel binding; *at goes behind it. */
+/* Parses the GS2 header, in which the client states whether it uses channel binding, and advances
+ * *at past it. */
 static int take_header(struct scram *s, bool plus, const char **at, struct err *err)
 {
     const char *text = *at;

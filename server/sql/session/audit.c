@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/control_character.h"
 #include "base/hash.h"
+#include "base/json_string.h"
 #include "base/metric.h"
 #include "base/utf8.h"
 #include "parser/redact.h"
@@ -56,29 +56,17 @@ const char *audit_setting(const struct catalog *catalog)
 uint8_t audit_classes(const struct catalog *catalog)
 {
     uint8_t classes;
-    (void)audit_parse_classes(audit_setting(catalog), &classes); /* ALTER SYSTEM has looked */
+    /* ALTER SYSTEM has already validated the list. */
+    (void)audit_parse_classes(audit_setting(catalog), &classes);
     return classes;
 }
 
 /* ---- lines ---- */
 
-/* Whatever the bytes are, the line stays one line of JSON. */
+/* Appends at most TEXT_BYTES_MAX bytes of the text as a JSON string. */
 static void put_string(struct buf *line, const char *text)
 {
-    size_t len = utf8_cut(text, strlen(text), TEXT_BYTES_MAX);
-    bool is_text = utf8_valid_prefix(text, len) == len;
-    buf_put_text(line, "\"");
-    for (const unsigned char *c = (const unsigned char *)text, *end = c + len; c < end; c++) {
-        size_t control_size = control_character_size(c, (size_t)(end - c));
-        c += control_size > 1;
-        if (*c == '"' || *c == '\\')
-            buf_printf(line, "\\%c", *c);
-        else if (control_size || (*c > '~' && !is_text))
-            buf_printf(line, "\\u%04x", *c);
-        else
-            buf_put(line, c, 1);
-    }
-    buf_put_text(line, "\"");
+    json_string_put(line, text, utf8_cut(text, strlen(text), TEXT_BYTES_MAX));
 }
 
 static void put_field(struct buf *line, const char *key, const char *text)
@@ -161,7 +149,8 @@ static void put_objects(struct buf *line, const struct session *s, const uint32_
     uint32_t n_put = 0;
     for (uint32_t i = 0; i < n && n_put < OBJECTS_MAX; i++) {
         const struct cat_object *obj = catalog_view_object(&s->view, oids[i]);
-        obj = obj ? obj : catalog_find(s->view.catalog, oids[i]); /* just dropped */
+        /* An object that the statement dropped is still in the committed catalog. */
+        obj = obj ? obj : catalog_find(s->view.catalog, oids[i]);
         if (!obj || obj->class_oid == CLASS_ACL_HOLDER || obj->class_oid == CLASS_DEFAULT_ACL)
             continue;
         const char *schema = catalog_view_namespace_name(&s->view, obj->namespace_oid);
@@ -192,7 +181,8 @@ void audit_statement(struct session *s, const struct audit_statement *statement)
     end_line(&line, s->node, statement->failure);
 }
 
-/* The message and the context of such an error are a user's own words. */
+/* Returns whether the error comes from RAISE in PL/pgSQL. The message and context of such an error
+ * are user data, so they are not logged. */
 static bool is_from_raise(const struct err *error)
 {
     return strstr(error->file, "raise.c") != NULL;
@@ -239,8 +229,8 @@ int audit_keep_refused_text(struct session *s, const char *text, size_t len, int
     return rc;
 }
 
-/* A program without grants would write a line for each of its statements: a core tells the same
- * thing once a second. */
+/* Logs a permission check that failed but was not enforced. An application without grants would
+ * cause a line for every statement, so each core logs the same failure at most once a second. */
 void audit_let_pass(struct session *s, const struct err *refusal)
 {
     struct sql_core *core = s->sql_core;

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/control_character.h"
+#include "base/json_string.h"
 #include "raft/raft.h"
 #include "server/sql/catalog/node_catalog.h"
 #include "server/sql/session/activity.h"
@@ -14,18 +14,7 @@
 
 static void put_string(struct buf *out, const char *text)
 {
-    buf_put_u8(out, '"');
-    for (const unsigned char *p = (const unsigned char *)text; *p; p++) {
-        size_t control_size = control_character_size(p, 2);
-        p += control_size > 1;
-        if (*p == '"' || *p == '\\')
-            buf_printf(out, "\\%c", *p);
-        else if (control_size)
-            buf_printf(out, "\\u%04x", *p);
-        else
-            buf_put_u8(out, *p);
-    }
-    buf_put_u8(out, '"');
+    json_string_put(out, text, strlen(text));
 }
 
 static void put_member(struct buf *out, const char *name, const char *value, bool first)
@@ -63,17 +52,17 @@ static void put_nodes(struct task *task, struct sql_node *node, struct arena *ar
     buf_put_u8(out, ']');
 }
 
-/* ---- whose a storage is ---- */
+/* ---- the table or index that owns each physical table ---- */
 
 struct owner {
     uint64_t storage;
     const struct cat_object *table;
-    const char *index; /* NULL = the table's own rows */
+    const char *index; /* The index's name, or NULL for the table's own rows. */
 };
 
 struct owners {
-    const struct catalog *catalog; /* holds the names */
-    struct owner *list;            /* by storage */
+    const struct catalog *catalog; /* Owns the memory of the names. */
+    struct owner *list;            /* Sorted by storage ID. */
     size_t n;
 };
 
@@ -82,7 +71,9 @@ static int compare_owners(const void *a, const void *b)
     const struct owner *x = a, *y = b;
     if (x->storage != y->storage)
         return x->storage < y->storage ? -1 : 1;
-    return (x->index != NULL) - (y->index != NULL); /* a primary key lives in its table's storage */
+    /* A primary key shares its table's storage ID. The table sorts first, so that it is reported.
+     */
+    return (x->index != NULL) - (y->index != NULL);
 }
 
 static void list_owners(const struct catalog *catalog, struct arena *arena, struct owners *out)
@@ -123,7 +114,8 @@ static const char *object_name(const struct catalog *catalog, uint32_t oid)
     return obj ? obj->name : "";
 }
 
-/* database, schema, table, and index when the storage is one's. */
+/* Appends the JSON members that name the owner of a physical table: the database, the schema, the
+ * table and, for an index, the index. */
 static void put_owner(const struct owners *owners, uint64_t storage, struct buf *out)
 {
     static const char *const fixed[] = {"", "catalog objects", "catalog names", "catalog counters",

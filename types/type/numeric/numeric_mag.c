@@ -1,27 +1,5 @@
 #include "types/type/numeric/numeric_int.h"
-
-static const uint64_t pow10_small[20] = {
-    1ull,
-    10ull,
-    100ull,
-    1000ull,
-    10000ull,
-    100000ull,
-    1000000ull,
-    10000000ull,
-    100000000ull,
-    1000000000ull,
-    10000000000ull,
-    100000000000ull,
-    1000000000000ull,
-    10000000000000ull,
-    100000000000000ull,
-    1000000000000000ull,
-    10000000000000000ull,
-    100000000000000000ull,
-    1000000000000000000ull,
-    10000000000000000000ull,
-};
+#include "types/type/numeric/powers_of_ten.h"
 
 static struct mag trim_mag(struct mag a)
 {
@@ -59,8 +37,8 @@ struct mag mag_mul(struct mag a, struct mag b, struct arena *arena)
 
 struct mag mag_pow10(uint32_t k, struct arena *arena)
 {
-    struct mag out = mag_of_u128(pow10_small[k % 19], arena);
-    struct mag square = mag_of_u128(pow10_small[19], arena);
+    struct mag out = mag_of_u128(pow10_u64[k % 19], arena);
+    struct mag square = mag_of_u128(pow10_u64[19], arena);
     for (uint32_t groups = k / 19; groups; groups >>= 1) {
         if (groups & 1)
             out = mag_mul(out, square, arena);
@@ -123,7 +101,7 @@ struct mag mag_scale(struct mag a, uint32_t k, struct arena *arena)
         return a;
     if (k <= 19) {
         struct mag out = new_mag(a.n + 1, arena);
-        out.limbs[a.n] = mpn_mul_1(out.limbs, a.limbs, a.n, pow10_small[k]);
+        out.limbs[a.n] = mpn_mul_1(out.limbs, a.limbs, a.n, pow10_u64[k]);
         return trim_mag(out);
     }
     return mag_mul(a, mag_pow10(k, arena), arena);
@@ -168,7 +146,7 @@ uint32_t mag_digit_count(struct mag a, struct arena *arena)
         return 0;
     if (a.n == 1) {
         uint32_t n = 1;
-        while (n < 20 && a.limbs[0] >= pow10_small[n])
+        while (n < 20 && a.limbs[0] >= pow10_u64[n])
             n++;
         return n;
     }

@@ -1,26 +1,6 @@
 #include "types/type/numeric/numeric_vec.h"
 
-static const uint64_t pow10_u64[19] = {
-    1ull,
-    10ull,
-    100ull,
-    1000ull,
-    10000ull,
-    100000ull,
-    1000000ull,
-    10000000ull,
-    100000000ull,
-    1000000000ull,
-    10000000000ull,
-    100000000000ull,
-    1000000000000ull,
-    10000000000000ull,
-    100000000000000ull,
-    1000000000000000ull,
-    10000000000000000ull,
-    100000000000000000ull,
-    1000000000000000000ull,
-};
+#include "types/type/numeric/powers_of_ten.h"
 
 static int128 pow10_i128(int32_t k)
 {

@@ -74,7 +74,7 @@ int ddl_move_object(struct ddl *d, const struct cat_object *obj, uint32_t namesp
     return ddl_put(d, obj, copy, err);
 }
 
-/* ---- in messages ---- */
+/* ---- object descriptions for messages ---- */
 
 static const char *name_relation(struct ddl *d, const struct cat_object *obj, const char *name,
                                  bool visible)
@@ -159,4 +159,23 @@ const char *ddl_describe_part(struct ddl *d, const struct cat_object *obj,
             name_relation(d, obj, name, catalog_view_index(d->view, NULL, name, &at) == obj));
     return arena_printf(d->arena, "%scolumn %s of %s",
                         use->part == CAT_DEFAULT ? "default value for " : "", name, whole);
+}
+
+int ddl_report_missing_on_table(struct ddl *d, const char *noun, const char *name,
+                                const struct cat_object *table, bool missing_ok, struct err *err)
+{
+    /* PostgreSQL says "relation" for rules and "table" for the others. */
+    if (!missing_ok)
+        return err_set(err, ERR_UNDEFINED_OBJECT, "%s \"%s\" for %s \"%s\" does not exist", noun,
+                       name, strcmp(noun, "rule") == 0 ? "relation" : "table", table->name);
+    session_notice(d->s, "NOTICE", ERR_OK, "%s \"%s\" for relation \"%s\" does not exist, skipping",
+                   noun, name, table->name);
+    return 0;
+}
+
+const char *ddl_describe_on_table(struct ddl *d, const char *noun, const struct cat_object *obj)
+{
+    const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
+    return arena_printf(d->arena, "%s %s on %s", noun, obj->name,
+                        table ? ddl_describe(d, table) : "a table");
 }

@@ -1,8 +1,9 @@
-/* ddl_class.h: objects other than relations, by their class: types, functions, extensions.
+/* ddl_class.h: generic handling of objects other than relations, such as types and functions.
  *
- * DROP, RENAME, SET SCHEMA, OWNER TO and COMMENT ON are the same for all of them. A class tells how
- * a statement names one of its objects and how a message does; ddl_class.c lists the classes by the
- * word that statements have for them. What hangs on an object: planner/catalog/dependency.h.
+ * DROP, RENAME, SET SCHEMA, OWNER TO and COMMENT ON work the same way for all of these objects.
+ * Each object class supplies callbacks that find an object by name and describe it in a message.
+ * ddl_class.c maps the object kinds of the grammar to the classes. Dependencies between objects are
+ * in planner/catalog/dependency.h.
  */
 #ifndef CAIRN_SERVER_SQL_DDL_COMMON_DDL_CLASS_H
 #define CAIRN_SERVER_SQL_DDL_COMMON_DDL_CLASS_H
@@ -12,15 +13,18 @@
 
 struct ddl_class {
     uint32_t class_oid;
-    /* Looks, and locks nothing. With missing_ok *out may be NULL, after a notice. */
+    /* Looks up an object by name without locking it. If the object does not exist and `missing_ok`
+     * is set, sends a notice and sets *out to NULL. */
     int (*find)(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err);
-    /* "function f(integer)" */
+    /* Describes the object for a message, for example as "function f(integer)". */
     const char *(*describe)(struct ddl *d, const struct cat_object *obj);
-    /* Refuses a new name or schema that is taken. NULL: its row of names does, in plain words. */
+    /* Fails if the new name is already taken in the schema. If this callback is NULL, the catalog's
+     * unique name row detects the conflict and gives a generic message. */
     int (*check_name)(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                       const char *name, struct err *err);
-    /* What else goes when the object is dropped, before it does. May be NULL. */
+    /* Does what must happen before the object is dropped, such as locking its table. May be NULL.
+     */
     int (*before_drop)(struct ddl *d, const struct cat_object *obj, struct err *err);
 };
 
@@ -36,37 +40,51 @@ extern const struct ddl_class ddl_class_search_config;
 extern const struct ddl_class ddl_class_search_dictionary;
 extern const struct ddl_class ddl_class_trigger;
 extern const struct ddl_class ddl_class_type;
-extern const struct ddl_class ddl_class_type;
 
-/* NULL: objects of that kind are relations, or there are none. */
+/* Returns the class of an object kind, or NULL for relations and for unsupported kinds. */
 const struct ddl_class *ddl_class_of_kind(enum ast_object_kind kind);
 const struct ddl_class *ddl_class_of(const struct cat_object *obj);
-/* The object that a statement names, locked; the kind has a class. */
+/* Finds and locks the object that a statement names, and checks that the user owns it. The kind
+ * must have a class. */
 int ddl_find_object(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                     enum kv_table_lock mode, bool missing_ok, const struct cat_object **out,
                     struct err *err) MUST_CHECK;
-/* RENAME and SET SCHEMA of one that is locked. */
+/* Renames an object or moves it to another schema. The caller must have locked the object. */
 int ddl_move_object(struct ddl *d, const struct cat_object *obj, uint32_t namespace_oid,
                     const char *name, struct err *err) MUST_CHECK;
-/* Any object in a message: "table s.t", "type mood". */
+/* Describes any object for a message, for example as "table s.t" or "type mood". */
 const char *ddl_describe(struct ddl *d, const struct cat_object *obj);
-/* Triggers, rules and policies are named by their table's names, then their own: returns that. */
+/* Splits the name of a trigger, rule or policy. Stores the table's qualified name in *table and
+ * returns the object's own name. */
 const char *ddl_split_table_name(const struct ast_node *name, struct ast_range_var *table);
-/* `dependant` goes with what is `dropped`: a notice under CASCADE, else 2BP01. */
+/* Reports that a trigger, rule or policy does not exist on `table`. With `missing_ok` it sends a
+ * notice and returns 0, and otherwise it fails with undefined_object. `noun` is "trigger", "rule"
+ * or "policy". */
+int ddl_report_missing_on_table(struct ddl *d, const char *noun, const char *name,
+                                const struct cat_object *table, bool missing_ok,
+                                struct err *err) MUST_CHECK;
+/* Describes a trigger, rule or policy for a message, for example as "trigger audit on table t". */
+const char *ddl_describe_on_table(struct ddl *d, const char *noun, const struct cat_object *obj);
+/* Handles an object that depends on a dropped one. With CASCADE it sends a notice, and otherwise it
+ * fails with dependent_objects_still_exist (2BP01). */
 int ddl_cascade_to(struct ddl *d, const char *dependant, const char *dropped, bool cascade,
                    struct err *err) MUST_CHECK;
-/* Of the column, constraint or index; NULL: it is gone. */
+/* Returns the name of the column, constraint or index that `use` refers to, or NULL if it was
+ * dropped. */
 const char *ddl_part_name(struct ddl *d, const struct cat_object *obj, const struct cat_use *use);
-/* "default value for column a of table t" */
+/* Describes a part of an object for a message, for example as "default value for column a of table
+ * t". */
 const char *ddl_describe_part(struct ddl *d, const struct cat_object *obj,
                               const struct cat_use *use);
-/* Removes a part, if it is still there, and all that hangs on it. Its object is locked. */
+/* Drops a column, default, constraint or index, if it still exists, together with its dependents.
+ * The caller must have locked the object that it belongs to. */
 int ddl_drop_part(struct ddl *d, uint32_t oid, const struct cat_use *use,
                   struct err *err) MUST_CHECK;
-/* Before `new` is stored: every node can read it, and nobody drops what it has begun to use. */
+/* Validates an object before it is stored. Checks that every node can read it, and locks its new
+ * dependencies so that they cannot be dropped concurrently. */
 int ddl_admit(struct ddl *d, const struct cat_object *old, const struct cat_object *new,
               struct err *err) MUST_CHECK;
-/* Their columns have the same names and types. */
+/* Returns whether two relations have the same column names and types. */
 bool ddl_has_same_row(const struct cat_relation *a, const struct cat_relation *b);
 
 #endif

@@ -7,12 +7,6 @@
 #include "planner/catalog/privilege/policy.h"
 #include "server/sql/ddl/common/ddl_access.h"
 
-static int refuse_missing(const char *name, const struct cat_object *table, struct err *err)
-{
-    return err_set(err, ERR_UNDEFINED_OBJECT, "policy \"%s\" for table \"%s\" does not exist", name,
-                   table->name);
-}
-
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t table_oid,
                       const char *name, struct err *err)
 {
@@ -22,7 +16,8 @@ static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t tabl
                    catalog_view_object(d->view, table_oid)->name);
 }
 
-/* Plans know the versions of their tables, not of policies. */
+/* Stores a new version of the policy's table. Cached plans track table versions but not policies,
+ * so this invalidates them. */
 static int touch_table(struct ddl *d, const struct cat_object *obj, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
@@ -56,7 +51,9 @@ static int read_roles(struct ddl *d, const struct ast_list *specs, struct cat_ob
     return 0;
 }
 
-/* What the policy has is bound anew beside what the statement gives: what it uses is of both. */
+/* Binds the USING or WITH CHECK condition and records its dependencies. If the statement gives no
+ * new condition, the existing one is bound again, because the dependency list is rebuilt from both
+ * conditions. */
 static int read_condition(struct ddl *d, const struct cat_object *table,
                           const struct ast_node *given, const char **bound, struct cat_object *obj,
                           struct err *err)
@@ -126,7 +123,7 @@ int ddl_define_policy(struct ddl *d, const struct ast_policy_stmt *stmt, struct 
     const struct cat_object *old =
         catalog_view_named(d->view, CLASS_POLICY, table->oid, stmt->name);
     if (stmt->is_alter && !old)
-        return refuse_missing(stmt->name, table, err);
+        return ddl_report_missing_on_table(d, "policy", stmt->name, table, false, err);
     struct cat_object *obj = old ? cat_object_copy(old) : make_policy(d, stmt, table->oid);
     if (!define(d, stmt, table, obj, err))
         return ddl_put(d, old, obj, err);
@@ -179,9 +176,9 @@ int ddl_free_column_of_policies(struct ddl *d, const struct cat_object *table,
     return 0;
 }
 
-/* ---- as other commands name it ---- */
+/* ---- the object class, for DROP, RENAME and COMMENT ---- */
 
-/* The table's names, then its own. */
+/* Finds a policy by its table's qualified name followed by its own name. */
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
@@ -189,25 +186,18 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     const char *own = ddl_split_table_name(name, &rv);
     const struct cat_object *table;
     *out = NULL;
-    d->drops = false; /* the schema's owner may drop the table, but not lay its rows open */
+    /* The schema's owner may drop the table, but must not expose its rows by dropping a policy. */
+    d->drops = false;
     int rc = ddl_find(d, &rv, "r", KV_ACCESS_EXCLUSIVE, missing_ok, &table, err);
     if (rc || !table)
         return rc;
     *out = catalog_view_named(d->view, CLASS_POLICY, table->oid, own);
-    if (!*out && !missing_ok)
-        return refuse_missing(own, table, err);
-    if (!*out)
-        session_notice(d->s, "NOTICE", ERR_OK,
-                       "policy \"%s\" for relation \"%s\" does not exist, skipping", own,
-                       table->name);
-    return 0;
+    return *out ? 0 : ddl_report_missing_on_table(d, "policy", own, table, missing_ok, err);
 }
 
 static const char *describe(struct ddl *d, const struct cat_object *obj)
 {
-    const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
-    return arena_printf(d->arena, "policy %s on %s", obj->name,
-                        table ? ddl_describe(d, table) : "a table");
+    return ddl_describe_on_table(d, "policy", obj);
 }
 
 const struct ddl_class ddl_class_policy = {CLASS_POLICY, find, describe, check_name, touch_table};

@@ -5,7 +5,8 @@
 #include "planner/bind/bind_rule.h"
 #include "storage/kv_cluster_version.h"
 
-/* A statement that was planned for the relation as it was does not run. */
+/* Stores a new version of the relation, which invalidates plans that were made with the old rules.
+ */
 static int touch_relation(struct ddl *d, uint32_t oid, struct err *err)
 {
     const struct cat_object *relation = catalog_view_object(d->view, oid);
@@ -19,12 +20,6 @@ static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *
     return ddl_lock_object(d, obj->parent_oid, KV_ACCESS_EXCLUSIVE, err)
                ? err->code
                : touch_relation(d, obj->parent_oid, err);
-}
-
-static int refuse_missing(const char *name, const struct cat_object *relation, struct err *err)
-{
-    return err_set(err, ERR_UNDEFINED_OBJECT, "rule \"%s\" for relation \"%s\" does not exist",
-                   name, relation->name);
 }
 
 static int check_name(struct ddl *d, const struct cat_object *obj, uint32_t relation_oid,
@@ -111,7 +106,7 @@ int ddl_switch_rule(struct ddl *d, const struct cat_object *table,
 {
     const struct cat_object *old = catalog_view_named(d->view, CLASS_RULE, table->oid, cmd->name);
     if (!old)
-        return refuse_missing(cmd->name, table, err);
+        return ddl_report_missing_on_table(d, "rule", cmd->name, table, false, err);
     struct cat_object *copy = cat_object_copy(old);
     copy->rule->enabled = cmd->kind == AST_AT_DISABLE_RULE ? 'D'
                           : !cmd->name2                    ? 'O'
@@ -120,8 +115,8 @@ int ddl_switch_rule(struct ddl *d, const struct cat_object *table,
     return ddl_put(d, old, copy, err) ? err->code : touch_relation(d, table->oid, err);
 }
 
-static int give_way(struct ddl *d, const struct cat_object *rule, const char *dropped, bool cascade,
-                    struct err *err)
+static int drop_or_refuse(struct ddl *d, const struct cat_object *rule, const char *dropped,
+                          bool cascade, struct err *err)
 {
     const char *name = ddl_describe(d, rule);
     if (!dropped) {
@@ -141,15 +136,15 @@ int ddl_check_rules(struct ddl *d, uint32_t relation_oid, const char *dropped, b
     for (uint64_t at = 0; (obj = catalog_view_next_dependant(d->view, relation_oid, &at));) {
         if (!obj->rule || !bind_rule_verify(&d->po, obj, d->arena, err))
             continue;
-        if (task_check(d->task, err) || give_way(d, obj, dropped, cascade, err))
+        if (task_check(d->task, err) || drop_or_refuse(d, obj, dropped, cascade, err))
             return err->code;
     }
     return 0;
 }
 
-/* ---- as other commands name it ---- */
+/* ---- the object class, for DROP, RENAME and COMMENT ---- */
 
-/* The relation's names, then its own. */
+/* Finds a rule by its relation's qualified name followed by its own name. */
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
@@ -164,20 +159,12 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     if (!*out && relation->relation->view_query && strcmp(own, "_RETURN") == 0)
         return err_set(err, ERR_DEPENDENT_OBJECTS_STILL_EXIST,
                        "rule _RETURN is the definition of %s", ddl_describe(d, relation));
-    if (!*out && !missing_ok)
-        return refuse_missing(own, relation, err);
-    if (!*out)
-        session_notice(d->s, "NOTICE", ERR_OK,
-                       "rule \"%s\" for relation \"%s\" does not exist, skipping", own,
-                       relation->name);
-    return 0;
+    return *out ? 0 : ddl_report_missing_on_table(d, "rule", own, relation, missing_ok, err);
 }
 
 static const char *describe(struct ddl *d, const struct cat_object *obj)
 {
-    const struct cat_object *relation = catalog_view_object(d->view, obj->parent_oid);
-    return arena_printf(d->arena, "rule %s on %s", obj->name,
-                        relation ? ddl_describe(d, relation) : "a table");
+    return ddl_describe_on_table(d, "rule", obj);
 }
 
 const struct ddl_class ddl_class_rule = {CLASS_RULE, find, describe, check_name, before_drop};

@@ -1,4 +1,4 @@
-/* ddl_trigger.c: CREATE TRIGGER, enabling and disabling, and how other commands name a trigger. */
+/* ddl_trigger.c: CREATE TRIGGER, ENABLE and DISABLE TRIGGER, and the object class of triggers. */
 #include "server/sql/ddl/table/ddl_trigger.h"
 
 #include <string.h>
@@ -14,7 +14,8 @@ static int refuse(struct err *err, enum err_code code, const char *message)
     return err_set(err, code, "%s", message);
 }
 
-/* A statement that was planned for the table as it was does not run: it would not fire. */
+/* Stores a new version of the table, which invalidates plans that would not fire the new trigger.
+ */
 static int touch_table(struct ddl *d, uint32_t oid, struct err *err)
 {
     const struct cat_object *table = catalog_view_object(d->view, oid);
@@ -225,12 +226,6 @@ int ddl_create_trigger(struct ddl *d, const struct ast_create_trigger_stmt *stmt
 
 /* ---- ALTER TABLE ---- */
 
-static int refuse_missing(const char *name, const struct cat_object *table, struct err *err)
-{
-    return err_set(err, ERR_UNDEFINED_OBJECT, "trigger \"%s\" for table \"%s\" does not exist",
-                   name, table->name);
-}
-
 int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
                         const struct ast_alter_table_cmd *cmd, struct err *err)
 {
@@ -251,8 +246,9 @@ int ddl_switch_triggers(struct ddl *d, const struct cat_object *table,
             return err->code;
     }
     if (!found)
-        return refuse_missing(cmd->name, table, err);
-    bool keys = !cmd->name && strcmp(cmd->name2, "all") == 0; /* in PostgreSQL they are triggers */
+        return ddl_report_missing_on_table(d, "trigger", cmd->name, table, false, err);
+    /* ALL includes foreign keys, because PostgreSQL implements them as triggers. */
+    bool keys = !cmd->name && strcmp(cmd->name2, "all") == 0;
     bool has_keys = table->relation->n_referenced_by > 0;
     for (uint32_t i = 0; i < table->relation->n_constraints; i++)
         has_keys |= table->relation->constraints[i].kind == 'f';
@@ -316,9 +312,10 @@ int ddl_fire_truncate(struct ddl *d, uint32_t table_oid, bool before, struct err
     return rc;
 }
 
-/* ---- as other commands name it ---- */
+/* ---- the object class, for DROP, RENAME and COMMENT ---- */
 
-/* The table's names, then its own. The table is locked: its writers must not miss the change. */
+/* Finds a trigger by its table's qualified name followed by its own name. Locks the table, so that
+ * no concurrent writer misses the change. */
 static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node *name,
                 bool missing_ok, const struct cat_object **out, struct err *err)
 {
@@ -330,20 +327,12 @@ static int find(struct ddl *d, enum ast_object_kind kind, const struct ast_node 
     if (rc || !table)
         return rc;
     *out = catalog_view_named(d->view, CLASS_TRIGGER, table->oid, own);
-    if (!*out && !missing_ok)
-        return refuse_missing(own, table, err);
-    if (!*out)
-        session_notice(d->s, "NOTICE", ERR_OK,
-                       "trigger \"%s\" for relation \"%s\" does not exist, skipping", own,
-                       table->name);
-    return 0;
+    return *out ? 0 : ddl_report_missing_on_table(d, "trigger", own, table, missing_ok, err);
 }
 
 static const char *describe(struct ddl *d, const struct cat_object *obj)
 {
-    const struct cat_object *table = catalog_view_object(d->view, obj->parent_oid);
-    return arena_printf(d->arena, "trigger %s on %s", obj->name,
-                        table ? ddl_describe(d, table) : "a table");
+    return ddl_describe_on_table(d, "trigger", obj);
 }
 
 static int before_drop(struct ddl *d, const struct cat_object *obj, struct err *err)
