@@ -1,9 +1,11 @@
-/* column_pruning.c: columns end where they were last read.
+/* column_pruning.c: drops each column from the plan after its last use.
  *
- * While a plan is searched every node gives all the columns that the statement reads anywhere.
- * Afterwards, from the top down, those that nothing above reads are dropped before many rows are
- * kept or copied: below joins and sorts. A node whose columns go by other names than its child's,
- * or whose kind is not known here, is taken to read all of them. */
+ * During the plan search, every node outputs all columns that the statement reads anywhere. This
+ * pass then walks the plan from the top down. It projects away the columns that no higher node
+ * reads, at the places where many rows are stored or copied, which is below joins and sorts. A node
+ * that renames its child's columns, or whose kind this file does not know, is assumed to read all
+ * columns.
+ */
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -11,7 +13,7 @@
 
 enum { DEPTH_MAX = 200 };
 
-/* Columns of relations that are read above. NULL: all that there are. */
+/* A list of the relation columns that higher nodes read. A NULL list means all columns. */
 struct wanted {
     const struct wanted *next;
     const struct expr *column;
@@ -54,7 +56,7 @@ static void want_order(struct narrower *w, const struct expr_order *keys, uint32
         want(w, &keys[i].expr, 1);
 }
 
-/* The child whose columns come first. */
+/* Returns the child whose columns come first in the output of `n`. */
 static const struct pnode *first_child(const struct pnode *n)
 {
     return n->child[n->kind == PLAN_OP_HASH_JOIN && n->join_type >= PLAN_JOIN_RIGHT_SEMI];
@@ -65,7 +67,8 @@ static bool has_right_columns(const struct pnode *n)
     return n->child[1] && n->n_outs == n->child[0]->n_outs + n->child[1]->n_outs;
 }
 
-/* Are its first columns its children's, by the same names? */
+/* Returns whether the output of `n` starts with the columns of its children, under the same
+ * expressions. */
 static bool passes_columns(const struct pnode *n)
 {
     const struct pnode *l = first_child(n), *r = n->child[1];

@@ -1,16 +1,19 @@
-/* estimate_join.c: how many rows a join gives.
+/* estimate_join.c: estimates the number of rows that a join returns.
  *
- * Keys are compared as the whole tables have them: the most common values with each other, the rest
- * evenly. Conditions on other columns are taken to drop rows whatever their keys, so the share of
- * pairs that an equality keeps is the same wherever in a plan it stands. */
+ * Join keys are compared using the statistics of the whole tables. The most common values are
+ * matched with each other, and the remaining values are assumed to be uniformly distributed.
+ * Conditions on other columns are assumed to be independent of the keys, so the selectivity of an
+ * equality is the same wherever it appears in a plan.
+ */
 #include <math.h>
 
 #include "planner/opt/node/estimate.h"
 
-/* An anti-join that is expected to keep nothing would make everything above it look free. */
+/* The minimum selectivity of an anti-join. An estimate of zero rows would make every operator above
+ * the join look free. */
 #define ANTI_SHARE_LEAST 0.02
 
-/* The rows that have none of the common values. */
+/* Returns the fraction of rows whose value is neither NULL nor one of the most common values. */
 static double rest_share(const struct stat_column *c)
 {
     double rest = 1 - c->null_frac;
@@ -41,7 +44,8 @@ static double columns_share(const struct column_facts *a, const struct column_fa
     return fmax(share + fmax(left_x, 0) * fmax(left_y, 0) / others, 1 / (a->rows * b->rows));
 }
 
-/* Values that nothing is known of are taken to be among those of the other side. */
+/* Returns the selectivity of the equality on join key `k`. If only one side has statistics, the
+ * values of the other side are assumed to be a subset of its values. */
 static double key_share(struct planner *p, const struct join_size *j, uint32_t k)
 {
     struct column_facts l, r;
@@ -58,8 +62,9 @@ static double key_share(struct planner *p, const struct join_size *j, uint32_t k
     return 1 / fmax(k ? 10 : fmin(j->left, j->right), 1);
 }
 
-/* Rows of the one table that all keys are columns of; 0: there is none. */
-static double rows_behind(struct planner *p, struct expr *const *keys, uint32_t n)
+/* Returns the row count of the table that all of `keys` are columns of, or 0 if they are not all
+ * columns of one table. */
+static double key_table_rows(struct planner *p, struct expr *const *keys, uint32_t n)
 {
     struct column_facts first, next;
     if (!column_facts_of(p, keys[0], &first))
@@ -80,9 +85,9 @@ double keys_share(struct planner *p, const struct join_size *j)
     }
     if (j->n_keys < 2)
         return share;
-    /* A key of several columns has no more values than the smaller table has rows. */
-    double l = rows_behind(p, j->left_keys, j->n_keys);
-    double r = rows_behind(p, j->right_keys, j->n_keys);
+    /* A multi-column key cannot have more distinct values than the smaller table has rows. */
+    double l = key_table_rows(p, j->left_keys, j->n_keys);
+    double r = key_table_rows(p, j->right_keys, j->n_keys);
     double values = l > 0 && r > 0 ? fmin(l, r) : fmax(fmax(l, r), fmin(j->left, j->right));
     return fmin(least, fmax(share, 1 / fmax(values, 1)));
 }
@@ -99,7 +104,8 @@ double key_skew(struct planner *p, const struct expr *column, double rows)
     return fmax(most * f.distinct / ceil(rows), 1);
 }
 
-/* The left rows that have a partner. */
+/* Returns the fraction of left rows that have a match. `equal` is the selectivity of the join keys,
+ * and `rest` is the selectivity of the other conditions. */
 static double share_matched(struct planner *p, const struct join_size *j, double equal, double rest)
 {
     double values = 1;

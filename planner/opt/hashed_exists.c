@@ -1,27 +1,37 @@
-/* hashed_exists.c: an EXISTS that no join stands for (under OR, among the targets, in a FILTER) and
- * that many rows ask: where equalities are all it says of the outer row, its keys are made into a
- * set once. Where it says more, a small set still spares most rows the question. */
+/* hashed_exists.c: hashing of an EXISTS that could not become a semi-join (under OR, in the target
+ * list or in a FILTER) and that is evaluated for many rows.
+ *
+ * If the subquery refers to the outer row only in equalities, its keys are collected into a hash
+ * set once. If it has other correlated conditions, a small set still lets most outer rows skip the
+ * subquery.
+ */
 #include "planner/opt/hashed_exists.h"
 
 #include "base/config/optimization.h"
 
 enum {
-    SET_ROWS_MAX = 2000000, /* a few hundred megabytes, which cannot go to disk */
-    BY_INDEX_US_MAX = 1000, /* of a key's rows; what takes longer reads the whole table */
+    /* A set of this many rows takes a few hundred megabytes and cannot spill to disk. */
+    SET_ROWS_MAX = 2000000,
+    /* A subquery run that costs more microseconds than this is assumed to scan the whole table
+     * instead of using an index. */
+    BY_INDEX_US_MAX = 1000,
 };
 
-/* Microseconds, for a row put into the set or asked of it. */
+/* The cost in microseconds of inserting a row into the set or of probing the set for a row. */
 #define SET_ROW 0.06
-/* And for the start of an inner plan: parameters, rewinding, the remembered answer. */
+/* The cost in microseconds of starting a subplan: setting its parameters, rewinding it and caching
+ * its result. */
 #define START 1.5
 
 struct keys {
-    struct expr **tests; /* in the caller's terms */
+    /* The outer side of each key equality, as an expression of the outer query. */
+    struct expr **tests;
     struct target *values;
     uint32_t n;
     struct expr **rest;
     uint32_t n_rest;
-    bool says_more; /* than the keys and the rest */
+    /* Whether the subquery has conditions besides the key equalities and `rest`. */
+    bool needs_recheck;
 };
 
 static bool read_key(struct planner *p, const struct query *q, struct expr *term, struct keys *k)
@@ -54,14 +64,15 @@ static bool read_keys(struct planner *p, const struct query *q, struct keys *k)
                        .values = arena_array(p->arena, struct target, n + 1),
                        .rest = arena_array(p->arena, struct expr *, n + 1)};
     for (uint32_t i = 0; i < n; i++) {
-        /* The set is made of rows that nobody might have asked for: none of them may fail. */
+        /* The set includes rows that the original subquery might never have read, so the conditions
+         * used to build it must not be able to raise an error. */
         uint32_t traits = expr_traits(terms[i]);
         if (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
             return false;
         if (!(traits & (EXPR_HAS_OUTER | EXPR_FALLIBLE)))
             k->rest[k->n_rest++] = terms[i];
         else if ((traits & EXPR_FALLIBLE) || !read_key(p, q, terms[i], k))
-            k->says_more = true;
+            k->needs_recheck = true;
     }
     return k->n && k->n <= q->n_params;
 }
@@ -95,7 +106,8 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
                                  .targets = k.values,
                                  .n_params = k.n,
                                  .params = q->params};
-    /* Rows with a null key are nobody's partners; in the set they would be searched one by one. */
+    /* Exclude rows with a NULL key. They never match, and the set would have to search them one by
+     * one. */
     for (uint32_t i = 0; i < k.n; i++) {
         struct expr *both[2] = {expr_new(p->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1),
                                 set->query->where};
@@ -114,7 +126,7 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
         return NULL;
     double runs = exprs_distinct(p, k.tests, k.n, asked);
     *tests = k.tests;
-    if (k.says_more && all->rows > runs / 4 && !OPTIMIZATION_IS_FORCED(hashed_exists))
+    if (k.needs_recheck && all->rows > runs / 4 && !OPTIMIZATION_IS_FORCED(hashed_exists))
         return NULL;
     return OPTIMIZATION_CHOOSES(hashed_exists,
                                 all->cost + all->rows * SET_ROW < runs * cost_of_asking(each))
@@ -125,7 +137,7 @@ struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, d
 bool exists_says_more(struct planner *p, const struct sub_link *link)
 {
     struct keys k;
-    return !read_keys(p, link->query, &k) || k.says_more;
+    return !read_keys(p, link->query, &k) || k.needs_recheck;
 }
 
 struct expr *exists_answer(struct planner *p, struct expr *in)

@@ -1,20 +1,26 @@
-/* hashed_exists.h: an EXISTS that many rows ask, as a set of keys. */
+/* hashed_exists.h: evaluates a correlated EXISTS for many outer rows by building a hash set of its
+ * keys once. */
 #ifndef CAIRN_PLANNER_OPT_HASHED_EXISTS_H
 #define CAIRN_PLANNER_OPT_HASHED_EXISTS_H
 
 #include "planner/opt/node/opt.h"
 
-/* Do enough rows ask a subquery that is nothing but tables and conditions? */
+/* Returns whether it may pay to evaluate `q` once for all outer rows. The estimated number of outer
+ * rows, `asked`, must be large enough, and `q` must consist only of tables and conditions. */
 bool may_answer_for_all(const struct planner *p, const struct query *q, double asked);
-/* Microseconds for one of them, by its plan. */
+/* Returns the cost in microseconds of running the subquery plan `each` for one outer row. */
 double cost_of_asking(const struct pnode *each);
 
-/* The set, and what is looked for in it; NULL: `asked` rows had better ask each for itself. */
+/* Converts an EXISTS into an IN subquery that returns the set of keys, and sets *tests to the outer
+ * expressions to look up in that set. Returns NULL if that is impossible, or if running the
+ * subquery for each of the `asked` outer rows is cheaper. */
 struct sub_link *exists_as_set(struct planner *p, const struct sub_link *link, double asked,
                                struct expr ***tests);
-/* Its value, of the set's. */
+/* Returns the value of the EXISTS in terms of `in`, the IN test on its key set. The result is
+ * false, not NULL, if a key is NULL. */
 struct expr *exists_answer(struct planner *p, struct expr *in);
-/* Must the rows whose keys are in its set ask the EXISTS all the same? */
+/* Returns whether the EXISTS has conditions that its key set does not cover. It must then still be
+ * evaluated for the outer rows whose keys are in the set. */
 bool exists_says_more(struct planner *p, const struct sub_link *link);
 
 #endif

@@ -1,3 +1,4 @@
+/* index_advisor.c: candidate and hypothetical indexes. */
 #include "planner/opt/index_advisor.h"
 
 #include <string.h>
@@ -26,7 +27,8 @@ static const struct cat_object *add_index(struct planner *p, const struct assume
         x->keys[k] = (struct cat_key_part){
             .attnum = c->attnum, .type_oid = c->type_oid, .typmod = c->typmod};
     }
-    x->schema = r->schema; /* nobody reads it; the table's says how large it is at most */
+    /* The index is never read. The table's schema gives an upper bound on its size. */
+    x->schema = r->schema;
     return table;
 }
 
@@ -79,7 +81,8 @@ static void note_filter(struct planner *p, const struct rel *rel, int32_t attnum
         f->range = attnum;
 }
 
-/* sort: the one that its rows go to, if only the first of those are wanted. */
+/* Proposes indexes for the filters of the scan `n`. `sort` is the Sort with a LIMIT that consumes
+ * the scan's rows, or NULL if there is none. */
 static void collect_scan(struct planner *p, const struct pnode *n, const struct pnode *sort)
 {
     struct filtered f = {0};

@@ -1,7 +1,9 @@
-/* index_advisor.h: indexes that a statement might like, and planning as if one of them existed.
+/* index_advisor.h: proposes indexes that might help a statement, and plans with a hypothetical
+ * index.
  *
- * With planner_options.advice the planner notes candidates: columns that its plan filters, joins or
- * sorts rows by. With `assumed` it plans with that index besides; such a plan must not be run.
+ * If planner_options.advice is set, the planner records candidate indexes on the columns by which
+ * its plan filters, joins or sorts rows. If `assumed` is also set, the planner instead plans as if
+ * that index existed. Such a plan must not be executed.
  */
 #ifndef CAIRN_PLANNER_OPT_INDEX_ADVISOR_H
 #define CAIRN_PLANNER_OPT_INDEX_ADVISOR_H
@@ -17,14 +19,16 @@ struct assumed_index {
 };
 
 struct advice {
-    const struct assumed_index *assumed; /* NULL: candidates are wanted */
+    /* The hypothetical index, or NULL to collect candidates. */
+    const struct assumed_index *assumed;
     uint32_t n_candidates;
     struct assumed_index candidates[ADVICE_MAX];
 };
 
 struct planner;
 struct pnode;
-/* The planner's own: before the search, and with what it has found. */
+/* These two functions are internal to the planner. advice_assume adds the hypothetical index before
+ * the plan search, and advice_collect gathers candidates from the finished plan. */
 void advice_assume(struct planner *p);
 void advice_collect(struct planner *p, const struct pnode *root);
 

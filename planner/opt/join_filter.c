@@ -1,9 +1,10 @@
-/* join_filter.c: what the key filter of a hash join (executor/key_filter.h) leaves of its probe
- * side.
+/* join_filter.c: estimates how much the key filter of a hash join (executor/key_filter.h) reduces
+ * the probe side.
  *
- * The scan that a key comes from drops rows without a partner before it decodes them, so every
- * operator between it and the join sees fewer. Those operators are priced again, as copies: the
- * search has other uses for the side as it was. */
+ * The scan that produces a join key drops rows without a match before it decodes them, so every
+ * operator between that scan and the join sees fewer rows. Those operators are copied and costed
+ * again. The originals stay unchanged because the join search uses them in other plans.
+ */
 #include <math.h>
 
 #include "base/config/optimization.h"
@@ -12,7 +13,7 @@
 
 enum { DEPTH_MAX = 12 };
 
-/* The scan gives up a filter that passes more. */
+/* A scan stops using a key filter that passes more than this fraction of its rows. */
 #define SHARE_MAX 0.75
 
 static int trace_join(const struct pnode *n, int32_t *column)
@@ -28,7 +29,9 @@ static int trace_join(const struct pnode *n, int32_t *column)
     return n->join_type == PLAN_JOIN_INNER && n->child[1] ? 1 : -1;
 }
 
-/* The child that a column comes from unchanged, as key_filter_target has it; -1: none. */
+/* Returns which child of `n` supplies output column *column unchanged, and updates *column to its
+ * position in that child. Returns -1 if there is none. This mirrors the executor's
+ * key_filter_target. */
 static int trace_column(const struct pnode *n, int32_t *column)
 {
     switch (n->kind) {
@@ -62,13 +65,13 @@ static bool reaches_scan(const struct pnode *n, int32_t column)
            !(n->work.flags & PLAN_WORK_REMOTE);
 }
 
-static struct pnode *thin_out(struct planner *p, const struct pnode *before, int32_t column,
-                              double share)
+static struct pnode *reduce_row_estimates(struct planner *p, const struct pnode *before,
+                                          int32_t column, double share)
 {
     struct pnode *n = arena_memdup(p->arena, before, sizeof *n);
     if (n->kind != PLAN_OP_SCAN) {
         int child = trace_column(n, &column);
-        n->child[child] = thin_out(p, n->child[child], column, share);
+        n->child[child] = reduce_row_estimates(p, n->child[child], column, share);
         n->scanned *= share;
     } else {
         n->sifted = 1 - (1 - n->sifted) * share;
@@ -98,5 +101,5 @@ struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struc
             best = column;
         }
     }
-    return best < 0 ? probe : thin_out(p, probe, best, least);
+    return best < 0 ? probe : reduce_row_estimates(p, probe, best, least);
 }

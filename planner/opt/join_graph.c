@@ -1,8 +1,11 @@
-/* join_graph.c: what connects the units of a group, and how many rows a set of them gives.
+/* join_graph.c: the join graph of a group of join inputs (units), and row estimates for sets of
+ * units.
  *
- * Columns that equalities chain together are a class: a = b and b = c also join a with c, and
- * whatever two sets of units have of a class is joined by one equality. The rows of a set are the
- * product of its units' rows and its edges' shares, so they do not depend on the order of joins. */
+ * Columns that are linked by equalities form an equivalence class. For example, a = b and b = c
+ * also allow joining a with c. Two sets of units are joined by one equality for each class that
+ * they share. The row count of a set is the product of the row counts of its units and the
+ * selectivities of its edges, so it does not depend on the join order.
+ */
 #include <math.h>
 
 #include "base/runtime/compute.h"
@@ -19,21 +22,27 @@ struct member {
 struct key_class {
     uint64_t units;
     const struct edge *first;
-    struct member members[SEARCH_MAX]; /* by unit: each has one column at most */
+    /* Indexed by unit. A unit has at most one column in a class. */
+    struct member members[SEARCH_MAX];
 };
 
-/* A term that reads several units. */
+/* An edge of the join graph: a condition that reads several units. */
 struct edge {
     uint64_t units;
     struct expr *term;
-    struct expr *keys[2];      /* of an equality of two units, the earlier one's first; else NULL */
-    struct key_class *keys_in; /* NULL: the term is asked as it stands */
+    /* The two sides of an equality between two units, lower-numbered unit first. NULL for other
+     * conditions. */
+    struct expr *keys[2];
+    /* The equivalence class of the keys, or NULL if the condition is evaluated as written. */
+    struct key_class *keys_in;
     double share;
 };
 
 struct join_graph {
     uint32_t n_units, n_edges, n_classes;
-    double rows[SEARCH_MAX]; /* of a semi- or anti-join's right side: the share it keeps */
+    /* The row count of each unit. For the right side of a semi-join or anti-join, the fraction of
+     * left rows that the join keeps. */
+    double rows[SEARCH_MAX];
     uint64_t neighbours[SEARCH_MAX];
     struct edge *edges;
     struct key_class **classes;
@@ -58,7 +67,7 @@ static uint64_t units_of(const struct group *g, const struct relset *rels)
     return units;
 }
 
-/* ---- classes ---- */
+/* ---- equivalence classes ---- */
 
 static struct key_class *class_of(const struct join_graph *graph, uint32_t unit,
                                   const struct expr *e)
@@ -86,8 +95,9 @@ static struct key_class *enter(struct planner *p, struct join_graph *graph, uint
     return c;
 }
 
-/* An equality under a nondeterministic collation has calls as its arguments (collate.h), so the
- * equality of two columns depends on their type alone. */
+/* Returns whether the edge is an equality of two columns of one type, which can join an equivalence
+ * class. Collations need no check, because an equality under a nondeterministic collation has
+ * function calls as its arguments (collate.h). */
 static bool is_chained(const struct edge *e)
 {
     struct expr *const *args = e->term->args;
@@ -96,7 +106,9 @@ static bool is_chained(const struct edge *e)
            !(expr_traits(e->term) & EXPR_FALLIBLE);
 }
 
-/* Two columns of one unit are not equal before a join says so: their classes stay apart. */
+/* Merges the equivalence classes of the two keys of `e`. If both classes have a column of the same
+ * unit, they stay separate, because those two columns are not known to be equal until the join is
+ * done. */
 static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
 {
     struct key_class *a = enter(p, graph, first_of(e->units), e->keys[0]);
@@ -114,7 +126,8 @@ static void chain(struct planner *p, struct join_graph *graph, struct edge *e)
         other->keys_in = other->keys_in == b ? a : other->keys_in;
 }
 
-/* The one with the fewest values: all that are equal to it have no more. */
+/* Returns the unit in `set` whose column in class `c` has the fewest distinct values. Columns that
+ * are equal to it cannot have more. */
 static uint32_t narrowest(const struct key_class *c, uint64_t set)
 {
     uint32_t best = first_of(set);
@@ -124,10 +137,13 @@ static uint32_t narrowest(const struct key_class *c, uint64_t set)
     return best;
 }
 
-/* ---- shares ---- */
+/* ---- selectivities ---- */
 
-/* Where one side's conditions pick keys of which the other has many rows, or none of those. */
-static double share_by_picks(struct planner *p, const struct group *g, const struct edge *e)
+/* Estimates the selectivity of an equality from the specific keys that the conditions of one side
+ * select. These keys may be unusually frequent or rare on the other side. Returns 0 if there is no
+ * such estimate. */
+static double selectivity_from_selected_keys(struct planner *p, const struct group *g,
+                                             const struct edge *e)
 {
     double share = 0;
     for (int side = 0; side < 2 && share <= 0; side++) {
@@ -138,9 +154,11 @@ static double share_by_picks(struct planner *p, const struct group *g, const str
     return share;
 }
 
-/* Equalities between the same two units are one key: the later ones share what it adds. */
-static void weigh_edge(struct planner *p, const struct group *g, struct join_graph *graph,
-                       struct edge *e)
+/* Sets the selectivity of the equality edge `e`. All equalities between the same two units are
+ * estimated as one multi-column key, so a later edge gets only the factor that it adds to the
+ * earlier ones. */
+static void set_edge_selectivity(struct planner *p, const struct group *g, struct join_graph *graph,
+                                 struct edge *e)
 {
     struct expr *left[KEYS_TOGETHER_MAX], *right[KEYS_TOGETHER_MAX];
     struct join_size size = {.left = graph->rows[first_of(e->units)],
@@ -158,12 +176,15 @@ static void weigh_edge(struct planner *p, const struct group *g, struct join_gra
         right[size.n_keys++] = other->keys[1];
         before *= other->share;
     }
-    double picked = size.n_keys == 1 ? share_by_picks(p, g, e) : 0;
+    double picked = size.n_keys == 1 ? selectivity_from_selected_keys(p, g, e) : 0;
     e->share = before > 0 ? fmin((picked > 0 ? picked : keys_share(p, &size)) / before, 1) : 1;
 }
 
-/* What all arms of an OR say of one unit alone was asked of that unit already (factor.c). */
-static double share_said(struct planner *p, const struct group *g, const struct edge *e)
+/* Returns the part of an OR condition's selectivity that has already been applied. What all arms of
+ * the OR require of a single unit was pushed down to that unit by factor.c and must not be counted
+ * twice. */
+static double selectivity_already_applied(struct planner *p, const struct group *g,
+                                          const struct edge *e)
 {
     double share = 1;
     for (uint64_t rest = e->term->op == EXPR_OR ? e->units : 0; rest; rest &= rest - 1) {
@@ -199,9 +220,9 @@ static void add_edge(struct planner *p, const struct group *g, struct join_graph
     if (__builtin_popcountll(units) == 2 &&
         as_hash_key(p, e->term, &g->units[first_of(units)].rels, &g->units[last_of(units)].rels,
                     &e->keys[0], &e->keys[1]))
-        weigh_edge(p, g, graph, e);
+        set_edge_selectivity(p, g, graph, e);
     else
-        e->share = fmin(term_selectivity(p, e->term) / share_said(p, g, e), 1);
+        e->share = fmin(term_selectivity(p, e->term) / selectivity_already_applied(p, g, e), 1);
     if (__builtin_popcountll(units) == 2)
         connect_all(graph, units);
     if (is_chained(e))
@@ -220,8 +241,8 @@ static void connect_remaining(struct join_graph *graph, const struct edge *e)
         connect_all(graph, e->units);
 }
 
-static void add_tested(struct planner *p, const struct group *g, struct join_graph *graph,
-                       uint32_t at)
+static void add_semi_join_unit(struct planner *p, const struct group *g, struct join_graph *graph,
+                               uint32_t at)
 {
     const struct unit *right = &g->units[at];
     uint64_t needed = units_of(g, &right->needs);
@@ -241,7 +262,7 @@ struct join_graph *graph_build(struct planner *p, const struct group *g)
     for (uint32_t i = 0; i < g->n_units; i++) {
         graph->rows[i] = g->units[i].node->rows;
         if (g->units[i].tests)
-            add_tested(p, g, graph, i);
+            add_semi_join_unit(p, g, graph, i);
     }
     for (uint32_t t = 0; t < g->n_terms; t++)
         add_edge(p, g, graph, t);
@@ -269,7 +290,9 @@ uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set)
     return all & ~set;
 }
 
-/* Grows from one member, by equalities that were written while there are any. */
+/* Returns the combined selectivity of joining the units in `set` on equivalence class `c`. It
+ * starts at one unit and adds the others, using the equalities written in the query where possible
+ * and implied ones otherwise. */
 static double class_share(const struct join_graph *graph, const struct key_class *c, uint64_t set)
 {
     const struct edge *end = graph->edges + graph->n_edges;
@@ -295,7 +318,8 @@ static double class_share(const struct join_graph *graph, const struct key_class
 
 double graph_rows(const struct join_graph *graph, uint64_t set)
 {
-    double ln = 0; /* sixty tables' rows multiplied are no number */
+    /* Sum logarithms, because the product of the row counts of 60 tables could overflow. */
+    double ln = 0;
     compute_tick(graph->n_edges / 8 + 1);
     for (uint64_t rest = set; rest; rest &= rest - 1)
         ln += log(graph->rows[first_of(rest)]);
@@ -307,14 +331,15 @@ double graph_rows(const struct join_graph *graph, uint64_t set)
     return ln > 0 ? exp(fmin(ln, 60)) : 1;
 }
 
-/* ---- terms ---- */
+/* ---- join conditions ---- */
 
 static bool has_both(uint64_t units, uint64_t l, uint64_t r)
 {
     return (units & l) && (units & r);
 }
 
-/* The first written equality of the class between the two, else one that follows from others. */
+/* Returns the equality that joins the unit sets `l` and `r` on the equivalence class of `first`.
+ * This is the first such equality in the query, or else a newly built implied one. */
 static struct expr *class_term(struct planner *p, const struct join_graph *graph,
                                const struct edge *first, uint64_t l, uint64_t r)
 {

@@ -1,59 +1,72 @@
-/* join_int.h: what the files that turn FROM into joins share.
+/* join_int.h: declarations shared by the files that turn a FROM clause into joins.
  *
- *     join.c          FROM cut into groups whose units may be joined in any order
- *     join_graph.c    what connects a group's units, and how many rows a set of them gives
- *     join_order.c    the search for the order
- *     join_method.c   the ways to join two units
- *     join_filter.c   what a hash join's key filter spares its probe side
- *     join_rerank.c   the best few orders before the trained model
+ * A unit is a join input: one relation, or several that are already joined. A group is a set of
+ * units that may be joined in any order. A term is one conjunct of a condition.
+ *
+ *     join.c          splits FROM into groups
+ *     join_graph.c    the join graph of a group, and row estimates for sets of units
+ *     join_order.c    the search for the join order
+ *     join_method.c   the methods for joining two units
+ *     join_filter.c   the effect of a hash join's key filter on its probe side
+ *     join_rerank.c   reranks the best few plans with the trained cost model
  */
 #ifndef CAIRN_PLANNER_OPT_JOIN_INT_H
 #define CAIRN_PLANNER_OPT_JOIN_INT_H
 
 #include "planner/opt/node/estimate.h"
 
-/* Units of a group that are ordered by dynamic programming, and by any search. */
+/* DP_MAX is the largest number of units that are ordered by dynamic programming. SEARCH_MAX is the
+ * largest number for which any join order search is done. */
 enum { DP_MAX = 10, SEARCH_MAX = 60 };
 
-/* What two units are joined by. */
+/* The type and conditions of a join between two units. */
 struct join_ask {
-    struct expr **terms; /* all of them read only the two */
+    struct expr **terms; /* The join conditions. They read only the two units. */
     uint32_t n_terms;
     uint8_t type; /* enum plan_join_type */
     bool null_aware;
-    double rows;          /* that it gives; 0: to be estimated */
-    struct rivals *other; /* gets every way that was priced; may be NULL */
+    double rows; /* The number of rows that the join returns, or 0 if it must be estimated. */
+    struct rivals *other; /* If not NULL, collects the best of the join methods that are costed. */
 };
 
 struct unit {
     struct pnode *node;
     struct relset rels;
-    uint64_t members;    /* the units of its group that it is made of */
-    uint64_t set;        /* row_hints.h */
-    struct rel *rel;     /* a base table that look-ups may reach; NULL otherwise */
-    struct rel *again;   /* or one that may be planned for an outer row (parameterized_path.h) */
-    struct expr **terms; /* that rel's own terms */
+    uint64_t members; /* A bitmap of the group's original units that this unit consists of. */
+    /* The set of tables that identifies this unit in row count hints (row_hints.h). */
+    uint64_t set;
+    /* The base table, if the unit can be the inner side of a lookup join. Otherwise NULL. */
+    struct rel *rel;
+    /* The relation, if it allows no lookup join but can be planned with the values of an outer row
+     * (parameterized_path.h). */
+    struct rel *again;
+    struct expr **terms; /* The conditions that apply only to `rel` or `again`. */
     uint32_t n_terms;
-    struct query_param *params; /* lateral: must come after what they read */
+    /* Lateral references. The unit must be joined after the relations that they read. */
+    struct query_param *params;
     uint32_t n_params;
-    bool leads; /* its rows come in the order that a LIMIT takes the first of */
-    /* With `tests`: its top is a filter of subqueries, which the join may ask instead. */
+    bool leads; /* Whether the rows come in the order of the query's ORDER BY ... LIMIT. */
+    /* Used only with `tests`. Whether the top node is a filter with subqueries, which the join may
+     * evaluate itself on matching rows only. */
     bool asks_last;
-    double excess; /* the bound of its rows is 1 + excess times the estimate */
-    double risk;   /* microseconds that count against it beside its cost */
-    double unread; /* the share of its rows that a LIMIT will not ask for */
-    /* The right side of a semi- or anti-join: joined by this alone, to whoever has `needs`. */
+    double excess; /* The upper bound on the row count is (1 + excess) times the estimate. */
+    double risk; /* A penalty in microseconds that is added to the cost when plans are compared. */
+    double unread; /* The fraction of the rows that will not be read because of a LIMIT. */
+    /* Set if the unit is the right side of a semi-join or anti-join. It can then be joined only in
+     * this way, and only to a unit that contains the relations in `needs`. */
     const struct join_ask *tests;
     struct relset needs;
 };
 
+/* Returns the value by which plans are compared: cost plus risk, less the work that a LIMIT saves.
+ */
 static inline double unit_score(const struct unit *u)
 {
     double all = u->node->cost + u->risk;
     return all - (all - u->node->startup) * u->unread;
 }
 
-/* The best ways to all of a group's rows, best first. */
+/* struct rivals holds up to this many of the best plans for a whole group, best first. */
 enum { RIVALS_MAX = 5 };
 struct rivals {
     uint32_t n;
@@ -65,48 +78,58 @@ struct group {
     uint32_t n_units;
     struct expr **terms;
     uint32_t n_terms, cap_terms;
-    struct relset *reads;     /* of each term, from the search on */
-    struct join_graph *graph; /* NULL: the order is given */
+    /* The relations that each term reads. Set before the join order search starts. */
+    struct relset *reads;
+    struct join_graph *graph; /* NULL if the join order is fixed. */
 };
 
 /* ---- join_method.c ---- */
 
+/* Returns whether `e` reads no relations other than those in `of`. */
 bool reads_only(const struct expr *e, const struct relset *of);
-bool is_lateral(const struct unit *u); /* does it read others' columns? */
-/* l = r with one side from each input. Types are made equal. */
+bool is_lateral(const struct unit *u); /* Returns whether `u` reads columns of other units. */
+/* Returns whether `term` is an equality with one side from `left` and the other from `right`. If
+ * so, sets *l and *r to the two sides, coerced to a common type. */
 bool as_hash_key(struct planner *p, struct expr *term, const struct relset *left,
                  const struct relset *right, struct expr **l, struct expr **r);
-/* The share of `left`'s rows that a semi- or anti-join with `right` keeps. */
+/* Returns the fraction of the rows of `left` that a semi-join or anti-join with `right` keeps. */
 double share_tested(struct planner *p, const struct unit *left, const struct unit *right);
-/* What of planner.unread this plan will not compute. */
+/* Returns the fraction of the work of plan `n` that a LIMIT saves. It is at most planner.unread. */
 double share_unread(const struct planner *p, const struct pnode *n);
+/* Costs the methods for joining `l` and `r` and stores the best one in *out. Returns 0 or an error
+ * code. */
 int join_units(struct planner *p, const struct unit *l, const struct unit *r,
                const struct join_ask *ask, struct unit *out, struct err *err) MUST_CHECK;
 
 /* ---- join_filter.c ---- */
 
-/* `probe`, the left side of a hash join that drops rows without a partner, with the rows and the
- * cost that the best of its keys' filters leaves. */
+/* Returns `probe` with its row estimates and cost reduced by the most selective key filter of the
+ * join. `probe` must be the left side of a hash join that drops rows without a match. */
 struct pnode *filter_by_keys(struct planner *p, struct pnode *probe, const struct join_size *size,
                              double rows_joined);
 
-/* ---- join_graph.c; sets of units are bits, by their places in the group as it was ---- */
+/* ---- join_graph.c: a set of units is a bitmap of their original positions in the group ---- */
 
 struct join_graph *graph_build(struct planner *p, const struct group *g);
 double graph_rows(const struct join_graph *graph, uint64_t set);
 uint64_t graph_neighbours(const struct join_graph *graph, uint64_t set);
-/* The terms that join two units. Most pairs have none, and cost no memory. */
+/* Sets *out to the conditions that join units `l` and `r`, and returns their number. Most pairs
+ * have none, and nothing is allocated for them. */
 uint32_t terms_between(struct planner *p, const struct group *g, const struct unit *l,
                        const struct unit *r, struct expr ***out);
 
 /* ---- join_rerank.c ---- */
 
+/* Returns whether the search should keep the best few plans for reranking. */
 bool wants_rivals(const struct planner *p);
-/* *out: the best by the analytic model, then the one that is to run. */
+/* Reranks the plans in `r` with the trained cost model. On entry, *out is the best plan according
+ * to the analytic model. On return, it is the plan to execute. */
 void rerank(struct planner *p, const struct rivals *r, struct unit *out);
 
 /* ---- join_order.c ---- */
 
+/* Chooses the join order for the units of `g` and stores the joined result in *out. Returns 0 or an
+ * error code. */
 int order_group(struct planner *p, struct group *g, struct unit *out, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,8 +1,11 @@
-/* join_method.c: the ways to join two units, and the best of them.
+/* join_method.c: costs the methods for joining two units and picks the best one.
  *
- * A look-up costs by the rows it is asked for, a hash join by the tables: where keys are skewed,
- * the first may be asked for far more rows than was estimated. It is therefore chosen only if it
- * wins by more at the estimate than it loses at the bound, which is to price it halfway between. */
+ * The cost of a lookup join grows with the number of outer rows, while the cost of a hash join
+ * depends on the table sizes. With skewed keys, a lookup join may get far more outer rows than
+ * estimated. It is therefore chosen only if it wins by a larger factor at the estimated row count
+ * than it loses by at the upper bound. This is the same as costing it at the geometric mean of the
+ * two.
+ */
 #include <math.h>
 #include <string.h>
 
@@ -41,8 +44,8 @@ static bool read_key(struct planner *p, struct expr *term, const struct relset *
     } else if (!(relset_subset(&sa, left) && relset_subset(&sb, right))) {
         return false;
     }
-    /* A key that can fail is computed for every row its own side's terms leave, as in PostgreSQL.
-     */
+    /* A volatile expression cannot be a key. A key that can raise an error is allowed. As in
+     * PostgreSQL, it is computed for every row that passes the conditions of its own side. */
     if ((expr_traits(a) | expr_traits(b)) & EXPR_HAS_VOLATILE)
         return false;
     if (a->type != b->type) {
@@ -70,12 +73,13 @@ struct join_terms {
     uint32_t n_hash;
     struct expr **rest;
     uint32_t n_rest;
-    double rows; /* the join gives, whatever its method */
+    /* The estimated number of rows that the join returns, which is the same for all methods. */
+    double rows;
 };
 
-static void sort_terms(struct planner *p, struct expr **terms, uint32_t n,
-                       const struct relset *left, const struct relset *right,
-                       struct join_terms *out)
+static void classify_terms(struct planner *p, struct expr **terms, uint32_t n,
+                           const struct relset *left, const struct relset *right,
+                           struct join_terms *out)
 {
     out->hash_left = arena_array(p->arena, struct expr *, n + 1);
     out->hash_right = arena_array(p->arena, struct expr *, n + 1);
@@ -90,7 +94,8 @@ static void sort_terms(struct planner *p, struct expr **terms, uint32_t n,
             out->rest[out->n_rest++] = terms[i];
         }
     }
-    /* ON b.id = (SELECT ... a.id): without another key it would be asked of all pairs. */
+    /* If there is no other hash key, accept one with a subquery, as in ON b.id = (SELECT ... a.id).
+     * Otherwise the subquery would be evaluated for every pair of rows. */
     for (uint32_t i = 0; i < n && !out->n_hash; i++) {
         if (!(expr_traits(terms[i]) & EXPR_HAS_SUBQUERY) ||
             !read_key(p, terms[i], left, right, out->hash_left, out->hash_right))
@@ -116,10 +121,11 @@ static double unit_rows(struct planner *p, const struct unit *l, const struct un
 
 double share_tested(struct planner *p, const struct unit *left, const struct unit *right)
 {
-    enum { MANY = 1000000000 }; /* so that no share is rounded to a row */
+    /* A large left side keeps the result from being rounded up to one row. */
+    enum { MANY = 1000000000 };
     struct join_terms t;
     struct pnode many = {.rows = MANY};
-    sort_terms(p, right->tests->terms, right->tests->n_terms, &left->rels, &right->rels, &t);
+    classify_terms(p, right->tests->terms, right->tests->n_terms, &left->rels, &right->rels, &t);
     return unit_rows(p, &(struct unit){.node = &many}, right, &t, right->tests->type) / MANY;
 }
 
@@ -155,7 +161,7 @@ static struct pnode *hash_join(struct planner *p, const struct unit *l, const st
     n->n_keys = t->n_hash;
     n->terms = t->rest;
     n->n_terms = t->n_rest;
-    n->n_order = 0; /* what goes to disk comes back in another order */
+    n->n_order = 0; /* Rows that spill to disk come back in a different order. */
     set_join_outs(p, n, left, right);
     n->rows = t->rows;
     node_price(p, n);
@@ -176,7 +182,8 @@ static struct pnode *nested_join(struct planner *p, const struct unit *l, const 
     return n;
 }
 
-/* Rows the look-ups find: by the key columns' values, before the rest of the condition. */
+/* Estimates how many rows `left` index lookups find by their key columns, before the remaining join
+ * conditions are applied. */
 static double rows_found(struct planner *p, const struct rel *rel, const struct cat_index *index,
                          uint32_t n_keys, bool unique, double left)
 {
@@ -234,7 +241,8 @@ static struct pnode *lookup_join(struct planner *p, const struct unit *l, const 
     return best;
 }
 
-/* a IN (SELECT b ...) the other way round: each b once, and the rows that have it are looked up. */
+/* Plans a IN (SELECT b ...) in reverse: removes duplicates from b, then looks up the rows of the
+ * left table for each value. Returns NULL if that is not possible. */
 static struct pnode *lookup_members(struct planner *p, const struct unit *l, const struct unit *r,
                                     struct expr **terms, const struct join_terms *t)
 {
@@ -286,7 +294,8 @@ bool is_lateral(const struct unit *u)
     return false;
 }
 
-/* What `l` gives of what `r` reads is fed by their join; the rest of both is for who joins them. */
+/* Divides the lateral parameters of `r`. Returns a copy of `r` with only the parameters that `l`
+ * supplies. The remaining parameters of both units go to `out`, for a later join to supply. */
 static struct unit split_params(struct planner *p, const struct unit *l, const struct unit *r,
                                 struct unit *out)
 {
@@ -317,7 +326,8 @@ static bool reads_relation(struct expr *const *terms, uint32_t n)
     return any;
 }
 
-/* Is it null in a row that found no partner, as its columns are? A constant is not. */
+/* Returns whether `e` is NULL in a null-extended row of an outer join, as a plain column is. A
+ * constant, for example, is not. */
 static bool turns_null(const struct expr *e)
 {
     struct relset s = relset_of(e);
@@ -327,9 +337,10 @@ static bool turns_null(const struct expr *e)
     return null;
 }
 
-/* What was computed below an outer join, for a key, is not what the same words mean above it:
- * coalesce(x, 0) is 0 there and not null. It ends here. */
-static struct pnode *forget_computed(struct planner *p, struct pnode *join)
+/* Removes the computed columns of an outer join's nullable side, such as hash keys, that would be
+ * wrong above the join. In a null-extended row, a column computed as coalesce(x, 0) below the join
+ * is NULL, whereas the same expression above the join must be 0. */
+static struct pnode *drop_computed_columns(struct planner *p, struct pnode *join)
 {
     uint32_t first = join->join_type == PLAN_JOIN_FULL ? 0 : join->child[0]->n_outs, n = 0;
     if (join->join_type != PLAN_JOIN_LEFT && join->join_type != PLAN_JOIN_FULL)
@@ -341,7 +352,7 @@ static struct pnode *forget_computed(struct planner *p, struct pnode *join)
     return n < join->n_outs ? node_project(p, join, outs, n) : join;
 }
 
-/* ---- a range of an index for each row ---- */
+/* ---- an index range scan for each outer row ---- */
 
 struct outer_values {
     struct planner *p;
@@ -392,7 +403,8 @@ static bool find_indexed(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-/* Is some term no equality, and about a column of an index? */
+/* Returns whether a join condition other than a plain equality refers to an indexed column of
+ * `rel`. Returns false if any condition is volatile or has a subquery. */
 static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
 {
     struct indexed_search within = {.rel = rel};
@@ -411,9 +423,10 @@ static bool may_bound_index(const struct rel *rel, const struct join_ask *ask)
     return any || within.found;
 }
 
-/* Are the left rows so few that opening the right side's tables for each is less than half? */
-static bool may_plan_again(const struct planner *p, const struct unit *l, const struct unit *r,
-                           const struct join_ask *ask)
+/* Returns whether to try a parameterized plan for `r`. The left side must have so few rows that
+ * opening the tables of `r` for each row costs less than half of the ordinary plan for `r`. */
+static bool may_parameterize(const struct planner *p, const struct unit *l, const struct unit *r,
+                             const struct join_ask *ask)
 {
     enum { OPEN_US = 10 };
     uint32_t traits = 0;
@@ -429,8 +442,9 @@ static bool may_plan_again(const struct planner *p, const struct unit *l, const 
            !(traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
-/* Do few rows ask whether a table has any value beyond theirs? Each ends at the first, and passes
- * over the blocks that have none. */
+/* Returns whether the join is a semi-join or anti-join of a few left rows with a table, on a single
+ * inequality between columns. A scan for each left row is then cheap, because it stops at the first
+ * match and skips blocks that cannot contain one. */
 static bool ends_early(const struct unit *l, const struct unit *r, const struct join_ask *ask)
 {
     enum { ROWS_MAX = 8 };
@@ -441,7 +455,8 @@ static bool ends_early(const struct unit *l, const struct unit *r, const struct 
            (*ask->terms)->args[0]->op == EXPR_COLUMN && (*ask->terms)->args[1]->op == EXPR_COLUMN;
 }
 
-/* A system table that no outer value is a key of would be generated again for each outer row. */
+/* Returns whether `n` scans a system table without a key from the outer row. The whole table would
+ * then be generated again for each outer row. */
 static bool repeats_catalog_scan(const struct pnode *n)
 {
     while (n->child[0])
@@ -454,13 +469,14 @@ static bool repeats_catalog_scan(const struct pnode *n)
     return true;
 }
 
-/* The table is planned as if the values of the left row were parameters. */
+/* Builds a nested loop join whose inner side is planned with the values of the left row as
+ * parameters. Returns NULL if that is impossible or not worthwhile. */
 static struct pnode *range_join(struct planner *p, const struct unit *l, const struct unit *r,
                                 const struct join_ask *ask, double rows)
 {
     bool is_short = ends_early(l, r, ask);
     if (ask->type == PLAN_JOIN_FULL ||
-        !(r->rel ? is_short || may_bound_index(r->rel, ask) : may_plan_again(p, l, r, ask)))
+        !(r->rel ? is_short || may_bound_index(r->rel, ask) : may_parameterize(p, l, r, ask)))
         return NULL;
     struct unit fed = {0};
     struct outer_values values = {.p = p, .rel = r->rel ? r->rel : r->again, .fed = &fed};
@@ -494,17 +510,18 @@ static struct pnode *range_join(struct planner *p, const struct unit *l, const s
     return join;
 }
 
-/* ---- the choice ---- */
+/* ---- choosing the method ---- */
 
 struct choice {
     struct planner *p;
     const struct join_ask *ask;
-    struct unit *best; /* has all but its node and risk */
+    /* The best plan so far. The fields that do not depend on the join method are set in advance. */
+    struct unit *best;
     uint32_t n_offered;
     bool in_order;
 };
 
-static void keep_rival(struct rivals *r, const struct unit *u)
+static void keep_alternative(struct rivals *r, const struct unit *u)
 {
     uint32_t at = r->n;
     for (; at && unit_score(u) < unit_score(&r->units[at - 1]); at--)
@@ -515,7 +532,7 @@ static void keep_rival(struct rivals *r, const struct unit *u)
     r->n += r->n < RIVALS_MAX;
 }
 
-/* Of a join that does not run its table's own plan. */
+/* Returns how many rows of the inner table a lookup join or a parameterized nested loop reads. */
 static double rows_looked_up(const struct pnode *n)
 {
     while (n->kind == PLAN_OP_PROJECT)
@@ -523,8 +540,9 @@ static double rows_looked_up(const struct pnode *n)
     return n->kind == PLAN_OP_APPLY ? n->child[0]->rows * rows_covered(n->child[1]) : n->scanned;
 }
 
-/* A hash join asks for whole batches, whatever a LIMIT above it wants: all that the first batch of
- * its source leads to is computed. */
+/* Returns the fraction of the work of `n` that a LIMIT saves. A hash join fetches whole batches
+ * regardless of the LIMIT, so everything that results from the first batch of its source is
+ * computed. */
 double share_unread(const struct planner *p, const struct pnode *n)
 {
     bool by_batches = false;
@@ -535,7 +553,9 @@ double share_unread(const struct planner *p, const struct pnode *n)
     return by_batches ? fmin(p->unread, 1 - BATCH_ROWS / fmax(n->scanned, BATCH_ROWS)) : p->unread;
 }
 
-/* l and r: the units whose plans run; r is NULL where its table is looked up. */
+/* Considers the join plan `n`, which may be NULL, and keeps it if it is the best so far. `l` and
+ * `r` are the units whose plans run below it. `r` is NULL if its table is read by lookups instead.
+ */
 static void offer(struct choice *c, struct pnode *n, const struct unit *l, const struct unit *r)
 {
     c->n_offered++;
@@ -545,7 +565,7 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     double own = fmax(n->cost - l->node->cost - (r ? r->node->cost : 0), 0);
     n->null_aware = c->ask->null_aware;
     n->set = u.set;
-    u.node = forget_computed(c->p, n);
+    u.node = drop_computed_columns(c->p, n);
     u.unread = c->in_order ? c->p->unread_in_order : share_unread(c->p, n);
     u.risk = l->risk + (r ? r->risk : own * (sqrt(1 + l->excess) - 1));
     u.risk += r ? 0 : price_marks(c->p, rows_looked_up(n));
@@ -554,12 +574,14 @@ static void offer(struct choice *c, struct pnode *n, const struct unit *l, const
     if (!r && OPTIMIZATION_IS_FORCED(lookup_join))
         u.risk = l->risk - own; /* The lookups count as free. */
     if (c->ask->other)
-        keep_rival(c->ask->other, &u);
+        keep_alternative(c->ask->other, &u);
     if (!c->best->node || unit_score(&u) < unit_score(c->best))
         *c->best = u;
 }
 
-/* The rows that are tested are built and marked. All pairs are looked at then, so none may fail. */
+/* Returns whether a semi-join or anti-join may build its hash table from the left side and mark the
+ * rows that match. That method evaluates the remaining conditions for all pairs with equal keys, so
+ * they must not be able to raise an error. */
 static bool may_build_left(const struct join_ask *ask, const struct unit *r,
                            const struct join_terms *t)
 {
@@ -594,9 +616,10 @@ static void offer_hash_joins(struct choice *c, const struct unit *l, const struc
             r, l);
 }
 
-/* The subqueries of the right side are asked only of its rows that have met a partner. */
-static void offer_asking_last(struct choice *c, const struct unit *l, const struct unit *r,
-                              const struct join_terms *t)
+/* Considers a hash join that evaluates the right side's subquery conditions as part of the join, so
+ * that they run only for rows whose keys match. */
+static void offer_deferred_subqueries(struct choice *c, const struct unit *l, const struct unit *r,
+                                      const struct join_terms *t)
 {
     const struct pnode *filter = r->node;
     struct unit unasked = {.node = filter->child[0], .rels = r->rels, .risk = r->risk};
@@ -623,7 +646,8 @@ static void offer_lookups(struct choice *c, const struct unit *l, const struct u
         offer(c, lookup_members(c->p, l, r, a->terms, t), r, NULL);
 }
 
-/* The few rows of one side may hold the most frequent keys of the other. */
+/* Returns by how much the join's row count may exceed its estimate (see unit.excess). In the worst
+ * case, the few rows of the smaller side hold the most frequent keys of the larger side. */
 static double find_excess(struct planner *p, const struct unit *l, const struct unit *r,
                           const struct join_terms *t, uint8_t type)
 {
@@ -636,7 +660,8 @@ static double find_excess(struct planner *p, const struct unit *l, const struct 
     return fmin((1 + l->excess) * (1 + r->excess) * skew - 1, EXCESS_MAX);
 }
 
-/* Whatever the conditions let through. */
+/* Returns an upper bound on the rows of `n` that holds however selective its conditions are, or
+ * HUGE_VAL if there is none. */
 static double count_at_most(struct planner *p, const struct pnode *n)
 {
     switch (n->kind) {
@@ -664,7 +689,9 @@ static double count_at_most(struct planner *p, const struct pnode *n)
     }
 }
 
-/* A join that keeps an order and has to go to disk reads all of its left side first. */
+/* Returns whether the rows of `n` are expected to fit in memory even at their upper bound. This
+ * matters for an order-preserving join, which must read its whole left side before it returns a row
+ * if it spills to disk. */
 static bool should_fit(struct planner *p, const struct pnode *n)
 {
     enum { BYTES_MAX = 64 << 20, ROW_BYTES = 32, SHARE_OF_LIMIT = 16 };
@@ -673,13 +700,14 @@ static bool should_fit(struct planner *p, const struct pnode *n)
     return count_at_most(p, n) * ((double)n->work.width + ROW_BYTES) < fmin(most, BYTES_MAX);
 }
 
-static void offer_led_by(struct choice *c, const struct unit *l, const struct unit *r,
-                         const struct join_terms *t)
+static void offer_order_preserving(struct choice *c, const struct unit *l, const struct unit *r,
+                                   const struct join_terms *t)
 {
     const struct join_ask *a = c->ask;
     if (!a->null_aware)
         offer(c, lookup_join(c->p, l, r, a->terms, a->n_terms, t->rows, a->type), l, NULL);
-    /* Rows whose partners all fail the rest of the condition are found out late. */
+    /* A left join with non-key conditions emits its null-extended rows late, which breaks the
+     * order. */
     bool pads_late = a->type == PLAN_JOIN_LEFT && (!t->n_hash || t->n_rest);
     if (pads_late || a->type == PLAN_JOIN_FULL || a->type == PLAN_JOIN_SINGLE ||
         !should_fit(c->p, r->node))
@@ -691,23 +719,26 @@ static void offer_led_by(struct choice *c, const struct unit *l, const struct un
     offer(c, n, l, r);
 }
 
-/* Under a LIMIT rows that come in order stay in it. */
+/* Considers the join methods that preserve the order of an input that is already sorted for ORDER
+ * BY ... LIMIT. */
 static void offer_in_order(struct choice *c, const struct unit *l, const struct unit *r,
                            const struct join_terms *t)
 {
     struct join_terms swapped = swap_sides(t);
     c->in_order = true;
     if (l->leads)
-        offer_led_by(c, l, r, t);
+        offer_order_preserving(c, l, r, t);
     else if (r->leads && c->ask->type == PLAN_JOIN_INNER)
-        offer_led_by(c, r, l, &swapped);
+        offer_order_preserving(c, r, l, &swapped);
     c->in_order = false;
     c->best->leads = c->best->node != NULL;
 }
 
-/* A semi- or anti-join by nothing but `right < left` needs the least of the right side alone. */
-static int find_deciding(struct planner *p, const struct unit *l, const struct unit *r,
-                         const struct join_ask *ask, struct unit *out, struct err *err)
+/* Sets *out to the right side to use for the join. A semi-join or anti-join whose only condition is
+ * an inequality such as `right < left` needs only the minimum or maximum row of `r`. In all other
+ * cases, *out is a copy of `r`. */
+static int reduce_to_extreme_row(struct planner *p, const struct unit *l, const struct unit *r,
+                                 const struct join_ask *ask, struct unit *out, struct err *err)
 {
     struct expr *term = ask->n_terms == 1 && !ask->null_aware ? ask->terms[0] : NULL;
     struct pnode *by_index = NULL;
@@ -745,16 +776,17 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
         relset_join(&out->rels, &r->rels);
     struct unit fed = split_params(p, l, r, out);
     if (is_lateral(&fed)) {
-        out->node = forget_computed(p, apply_join(p, l, &fed, ask->terms, ask->n_terms, ask->type));
+        out->node =
+            drop_computed_columns(p, apply_join(p, l, &fed, ask->terms, ask->n_terms, ask->type));
         return 0;
     }
-    sort_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
+    classify_terms(p, ask->terms, ask->n_terms, &l->rels, &r->rels, &t);
     t.rows = ask->rows > 0 ? ask->rows : unit_rows(p, l, r, &t, ask->type);
     double given = given_rows_or(p, out->set, 0);
     t.rows = given > 0 ? given : t.rows;
     out->excess = given > 0 ? 0 : find_excess(p, l, r, &t, ask->type);
     struct unit deciding;
-    if ((rc = find_deciding(p, l, r, ask, &deciding, err)))
+    if ((rc = reduce_to_extreme_row(p, l, r, ask, &deciding, err)))
         return rc;
     offer_in_order(&c, l, &deciding, &t);
     if (out->leads)
@@ -762,8 +794,8 @@ int join_units(struct planner *p, const struct unit *l, const struct unit *r,
     if (t.n_hash)
         offer_hash_joins(&c, l, r, &t);
     if (t.n_hash && r->asks_last)
-        offer_asking_last(&c, l, r, &t);
-    /* As PostgreSQL has it; the operator could. */
+        offer_deferred_subqueries(&c, l, r, &t);
+    /* The nested loop operator could run this join, but it is rejected as in PostgreSQL. */
     if (!t.n_hash && ask->type == PLAN_JOIN_FULL && reads_relation(ask->terms, ask->n_terms))
         return err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                        "FULL JOIN is only supported with merge-joinable or hash-joinable join "

@@ -1,19 +1,25 @@
-/* join_order.c: the order in which the units of a group are joined.
+/* join_order.c: chooses the order in which the units (join inputs) of a group are joined.
  *
- * By dynamic programming over subsets (Selinger) up to DP_MAX units: bushy where the pairs to look
- * at are few, which is counted beforehand, else one unit at a time. Greedily up to SEARCH_MAX, as
- * written above. Lateral units come after a search among the others, or before those that nothing
- * connects yet. No search takes more than some milliseconds. */
+ * Up to DP_MAX units are ordered by dynamic programming over subsets, as in Selinger's algorithm.
+ * The pairs to examine are counted first. If there are few, bushy plans are considered, and
+ * otherwise one unit is added at a time. Up to SEARCH_MAX units are ordered greedily, and larger
+ * groups are joined as written.
+ *
+ * Lateral units are joined either after a search among the other units, or ahead of the units that
+ * no condition connects yet. No search takes more than a few milliseconds.
+ */
 #include <string.h>
 
 #include "base/config/optimization.h"
 #include "planner/opt/join_int.h"
 
-/* PAIRS_MAX: ways to join two sets that a search may look at; one by more than TERMS_CHEAP terms
- * counts as several. A chain of ten needs 165, a star 2,304, seven that all hang together 966. */
+/* PAIRS_MAX is the number of pairs of unit sets that one search may examine. A join with more than
+ * TERMS_CHEAP conditions counts as several pairs. A chain of ten tables needs 165 pairs, a star of
+ * ten needs 2,304, and a clique of seven needs 966. */
 enum { PAIRS_MAX = 2400, TERMS_CHEAP = 16 };
 
-/* What the greedy search charges for a row that later joins will have to carry, microseconds. */
+/* The cost in microseconds that the greedy search charges for each row that later joins will have
+ * to process. */
 #define ROW_CARRIED 0.05
 
 static bool may_join(const struct unit *l, const struct unit *r)
@@ -23,7 +29,8 @@ static bool may_join(const struct unit *l, const struct unit *r)
     return !r->tests || relset_subset(&r->needs, &l->rels);
 }
 
-/* rows: of the join, if they are known. */
+/* Joins the units `l` and `r` on the conditions that apply to them. ask.rows is the row count of
+ * the join, or 0 if it is not known yet. */
 static int join_pair(struct planner *p, const struct group *g, const struct unit *l,
                      const struct unit *r, struct join_ask ask, struct unit *out, struct err *err)
 {
@@ -41,8 +48,9 @@ static int join_pair(struct planner *p, const struct group *g, const struct unit
 
 struct subsets {
     const struct group *g;
-    struct unit *best; /* by set */
-    uint16_t *near;    /* by set: its neighbours */
+    struct unit *best; /* The best plan for each set of units, indexed by the set's bitmap. */
+    /* The neighbors of each set of units in the join graph, indexed by the set's bitmap. */
+    uint16_t *near;
     bool bushy, crosses;
     struct rivals *rivals;
 };
@@ -74,8 +82,9 @@ static bool is_affordable(const struct subsets *s, uint32_t all)
     return pairs <= most;
 }
 
-/* Subqueries that the join may ask instead are not paid for all rows. */
-static double score_unasked(const struct unit *u)
+/* Returns the score of `u` without the subquery filter that a join may defer, because that filter
+ * would not run for all rows. */
+static double score_without_subqueries(const struct unit *u)
 {
     return u->asks_last ? u->node->child[0]->cost : unit_score(u);
 }
@@ -86,10 +95,11 @@ static bool may_be_looked_up(const struct unit *u)
            (u->again && u->again->kind == REL_TABLE && u->again->object->relation->system);
 }
 
-/* A table that is looked up is not read; everything else is. */
+/* Returns a lower bound on the score of any join of `l` and `r`. A table that may be read by
+ * lookups counts as free, and any other input must be read in full. */
 static double least_score(const struct unit *l, const struct unit *r)
 {
-    double a = score_unasked(l), b = score_unasked(r);
+    double a = score_without_subqueries(l), b = score_without_subqueries(r);
     return (may_be_looked_up(l) ? 0 : a) + (may_be_looked_up(r) ? 0 : b);
 }
 
@@ -117,8 +127,9 @@ static int join_set(struct planner *p, struct subsets *s, uint32_t set, struct r
     return 0;
 }
 
-/* Connected pairs first, cross products only where nothing connects. out->node stays NULL for a
- * group that is too densely connected. */
+/* Finds the best join order by dynamic programming. It tries connected pairs first, and allows
+ * cross products only if that gives no plan. out->node stays NULL if the group is too densely
+ * connected to search. */
 static int order_by_dp(struct planner *p, const struct group *g, struct unit *out, struct err *err)
 {
     uint32_t all = (1u << g->n_units) - 1;
@@ -149,14 +160,15 @@ static int order_by_dp(struct planner *p, const struct group *g, struct unit *ou
     return 0;
 }
 
-/* ---- greedily ---- */
+/* ---- greedy search ---- */
 
 static double greedy_score(const struct unit *u)
 {
     return unit_score(u) + u->node->rows * ROW_CARRIED;
 }
 
-/* The best of the pairs that something connects, or of the others. */
+/* Finds the cheapest pair of units to join next and stores its index in `trials` in *out. If
+ * `connected` is set, only pairs that a condition connects are considered. */
 static int find_next(struct planner *p, const struct group *g, struct unit *trials, bool connected,
                      uint32_t *out, struct err *err)
 {
@@ -176,8 +188,9 @@ static int find_next(struct planner *p, const struct group *g, struct unit *tria
     return 0;
 }
 
-/* Cheapest next join first. Trials are remembered: a join changes only those of its own unit, which
- * takes the place of the left one. */
+/* Builds the join order by repeatedly taking the cheapest join. The joined unit replaces its left
+ * input. Costed pairs are cached in `trials`, and a join invalidates only the pairs that involve
+ * the new unit. */
 static int order_greedily(struct planner *p, struct group *g, struct unit *out, struct err *err)
 {
     uint32_t n = g->n_units;
@@ -201,7 +214,8 @@ static int order_greedily(struct planner *p, struct group *g, struct unit *out, 
 
 /* ---- without a search ---- */
 
-/* One after another as written. may_skip: whoever connects comes before who does not. */
+/* Joins the units one at a time in the order of the query text. If `may_skip` is set, a unit that a
+ * condition connects is taken before a unit that would need a cross product. */
 static int order_as_written(struct planner *p, struct group *g, bool may_skip, struct unit *out,
                             struct err *err)
 {
@@ -222,7 +236,7 @@ static int order_as_written(struct planner *p, struct group *g, bool may_skip, s
     return 0;
 }
 
-/* ---- around lateral units ---- */
+/* ---- groups with lateral units ---- */
 
 static bool may_come_early(struct planner *p, const struct group *g, const struct unit *early,
                            const struct unit *u)
@@ -233,8 +247,9 @@ static bool may_come_early(struct planner *p, const struct group *g, const struc
     return u->tests ? may_join(early, u) : terms_between(p, g, early, u, &terms) > 0;
 }
 
-/* The first n_early units in the best order, and with `widely` all that connects to them; then the
- * others as written. */
+/* Joins the first `n_early` units in the best order, and then the others as written. If `widely` is
+ * set, the later non-lateral units that are connected to the first ones also take part in the
+ * search. */
 static int order_early(struct planner *p, const struct group *g, uint32_t n_early, bool widely,
                        struct unit *out, struct err *err)
 {
@@ -264,7 +279,8 @@ static int order_early(struct planner *p, const struct group *g, uint32_t n_earl
     return rc ? rc : order_as_written(p, &late, false, out, err);
 }
 
-/* Whether all the relations of the group that `u` reads are among those that are joined. */
+/* Returns whether `u` can be joined now, which requires `joined` to contain all relations of the
+ * group that `u` reads. */
 static bool is_ready(const struct group *g, const struct unit *joined, const struct unit *u)
 {
     for (uint32_t i = 0; i < u->n_params; i++) {
@@ -276,7 +292,8 @@ static bool is_ready(const struct group *g, const struct unit *joined, const str
     return may_join(joined, u);
 }
 
-/* The unit to join next: one that a condition connects, else a lateral one, else the first. */
+/* Returns the unit to join next, or g->n_units if none is ready. It prefers a unit that a condition
+ * connects, then a lateral unit, then the first remaining one. */
 static uint32_t pick_next(struct planner *p, const struct group *g, const struct unit *joined,
                           const bool *taken)
 {
@@ -294,9 +311,9 @@ static uint32_t pick_next(struct planner *p, const struct group *g, const struct
     return best;
 }
 
-/* Starts at the unit `first` and puts off cross products, so that a lateral unit is not evaluated
- * for the rows of a table that only its own output connects. out->node is NULL if no order is
- * found. */
+/* Builds a join order that starts at the unit `first` and postpones cross products. This avoids
+ * evaluating a lateral unit for each row of a table that is connected only through the lateral
+ * unit's output. out->node is NULL if no order is found. */
 static int order_by_need(struct planner *p, const struct group *g, uint32_t first, struct unit *out,
                          struct err *err)
 {
@@ -316,7 +333,8 @@ static int order_by_need(struct planner *p, const struct group *g, uint32_t firs
     return 0;
 }
 
-/* The first unit that the lateral unit reads, or the first of the group. */
+/* Returns the first unit that the unit `lateral` reads, or 0 if it reads none of the earlier units.
+ */
 static uint32_t find_source(const struct group *g, uint32_t lateral)
 {
     const struct unit *u = &g->units[lateral];

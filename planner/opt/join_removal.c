@@ -1,3 +1,4 @@
+/* join_removal.c: removal of unused LEFT JOINs, and their conversion to anti-joins. */
 #include "planner/opt/join_removal.h"
 
 #include "base/config/optimization.h"
@@ -5,27 +6,30 @@
 #include "types/expr/imply.h"
 #include "types/type/user_type.h"
 
-/* A LEFT JOIN to one relation. */
-struct optional {
+/* A LEFT JOIN whose right side is a single relation. */
+struct left_join_info {
     struct planner *p;
     struct query *q;
     struct join_node *join;
     struct rel *rel;
     struct relset left;
-    struct expr **terms; /* of ON, and the WHERE of the views that the relation came from */
+    /* The conditions of the ON clause, and of the WHERE clauses of the views that the relation was
+     * pulled up from. */
+    struct expr **terms;
     uint32_t n_terms, cap_terms;
-    uint32_t n_reads; /* of the relation's columns, by these */
+    uint32_t n_reads; /* The number of references to the relation's columns in `terms`. */
 };
 
 static bool count_read(const struct expr *e, void *arg, bool *stop)
 {
-    struct optional *o = arg;
+    struct left_join_info *o = arg;
     o->n_reads += e->op == EXPR_COLUMN && e->rel == o->rel->number;
     return true;
 }
 
-/* False: something in it shows whether it runs. */
-static bool read_join(struct optional *o)
+/* Collects the join's conditions in `o`. Returns false if the join must be kept, for example
+ * because it has a visible effect such as a volatile call or a row lock. */
+static bool read_join(struct left_join_info *o)
 {
     uint32_t traits = o->rel->kind == REL_SUBQUERY ? query_traits(o->p->b, o->rel->query) : 0;
     relset_add_join(&o->left, o->join->left);
@@ -42,10 +46,11 @@ static bool read_join(struct optional *o)
     return o->rel->kind == REL_TABLE && !o->rel->lock;
 }
 
-/* ---- one partner at most ---- */
+/* ---- joins with at most one match ---- */
 
-/* Does an equality give the subquery's column of this value one value for each left row? */
-static bool is_fixed(const struct optional *o, const struct expr *value)
+/* Returns whether a join equality restricts the subquery's output column `value` to a single value
+ * for each left row. */
+static bool is_fixed(const struct left_join_info *o, const struct expr *value)
 {
     const struct query *sub = o->rel->query;
     for (uint32_t i = 0; i < 2 * o->n_terms; i++) {
@@ -62,7 +67,7 @@ static bool is_fixed(const struct optional *o, const struct expr *value)
     return false;
 }
 
-static bool gives_one_row(const struct optional *o)
+static bool gives_one_row(const struct left_join_info *o)
 {
     const struct query *sub = o->rel->query;
     if (sub->limit && sub->limit->op == EXPR_CONST && !sub->limit->value.null &&
@@ -79,7 +84,7 @@ static bool gives_one_row(const struct optional *o)
     return by_groups || by_distinct;
 }
 
-static bool has_one_partner(struct optional *o)
+static bool has_at_most_one_match(struct left_join_info *o)
 {
     struct lookup_way ways[LOOKUP_WAYS];
     if (o->rel->kind == REL_SUBQUERY)
@@ -90,16 +95,17 @@ static bool has_one_partner(struct optional *o)
     return ways[LOOKUP_COVERING].unique || ways[LOOKUP_THROUGH].unique;
 }
 
-static bool hides_repeats(const struct optional *o)
+static bool removes_duplicates(const struct left_join_info *o)
 {
     const struct query *q = o->q;
     return q->distinct && !q->has_agg && !q->has_window &&
            !(query_traits(o->p->b, q) & EXPR_HAS_VOLATILE);
 }
 
-/* ---- no partner ---- */
+/* ---- conversion to an anti-join ---- */
 
-/* Are its rows those of `from`, unless a condition drops them? */
+/* Returns whether the rows of join `j` reach the output of `from` without being null-extended by an
+ * outer join in between. */
 static bool is_never_padded(const struct join_node *from, const struct join_node *j)
 {
     if (!from || from->is_leaf || from->type == PLAN_JOIN_FULL)
@@ -108,8 +114,9 @@ static bool is_never_padded(const struct join_node *from, const struct join_node
            (from->type == PLAN_JOIN_INNER && is_never_padded(from->right, j));
 }
 
-/* `column IS NULL`, which it is in no partner. */
-static bool asks_for_none(const struct optional *o, struct expr *term)
+/* Returns whether `term` is `column IS NULL` on a right-side column that cannot be NULL in a
+ * matching row. Such a test selects exactly the left rows without a match. */
+static bool selects_unmatched_rows(const struct left_join_info *o, struct expr *term)
 {
     const struct expr *column = term->op == EXPR_IS_NULL && !term->sub ? term->args[0] : NULL;
     if (!column || column->op != EXPR_COLUMN || column->rel != o->rel->number ||
@@ -124,14 +131,15 @@ static bool asks_for_none(const struct optional *o, struct expr *term)
     return (stored && stored->not_null) || expr_implies(o->terms, o->n_terms, has_value);
 }
 
-/* Of a condition on the rows of `from`. */
-static bool take_null_test(const struct optional *o, const struct join_node *from,
+/* Removes an IS NULL test that selects the unmatched rows of the join from *condition, which
+ * filters the rows of `from`. Returns whether it found one. */
+static bool take_null_test(const struct left_join_info *o, const struct join_node *from,
                            struct expr **condition)
 {
     struct expr **terms = NULL;
     uint32_t n = 0, cap = 0, at = 0;
     split_terms(o->p->arena, *condition, &terms, &n, &cap);
-    while (at < n && !asks_for_none(o, terms[at]))
+    while (at < n && !selects_unmatched_rows(o, terms[at]))
         at++;
     if (at == n || !is_never_padded(from, o->join))
         return false;
@@ -141,7 +149,7 @@ static bool take_null_test(const struct optional *o, const struct join_node *fro
     return true;
 }
 
-static bool take_null_test_within(const struct optional *o, struct join_node *j)
+static bool take_null_test_within(const struct left_join_info *o, struct join_node *j)
 {
     if (!j || j->is_leaf || j == o->join)
         return false;
@@ -149,7 +157,7 @@ static bool take_null_test_within(const struct optional *o, struct join_node *j)
            take_null_test_within(o, j->left) || take_null_test_within(o, j->right);
 }
 
-static bool make_anti_join(const struct optional *o)
+static bool make_anti_join(const struct left_join_info *o)
 {
     struct query *q = o->q;
     if (!o->p->opt->unnest || !o->join->on || q->locks || q->may_lock ||
@@ -165,13 +173,16 @@ bool drop_unread_joins(struct planner *p)
     bool changed = false;
     for (uint32_t r = 0; OPTIMIZATION(join_removal) && r < p->b->n_rels; r++) {
         const struct known *k = &p->known[r];
-        struct optional o = {.p = p, .q = k->query, .join = k->left_join, .rel = p->b->rels[r]};
+        struct left_join_info o = {
+            .p = p, .q = k->query, .join = k->left_join, .rel = p->b->rels[r]};
         if (!o.join || o.q->command != PLAN_SELECT || !read_join(&o))
             continue;
         if (k->n_reads == o.n_reads + 1) {
             changed |= make_anti_join(&o);
-        } else if (k->n_reads == o.n_reads && (has_one_partner(&o) || hides_repeats(&o))) {
-            *o.join = *o.join->left; /* if that is one of them, it has its turn next time */
+        } else if (k->n_reads == o.n_reads &&
+                   (has_at_most_one_match(&o) || removes_duplicates(&o))) {
+            /* If the left side is also a removable join, the next call handles it. */
+            *o.join = *o.join->left;
             changed = true;
         }
     }

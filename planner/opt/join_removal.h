@@ -1,15 +1,17 @@
-/* join_removal.h: LEFT JOINs whose columns nobody reads, as views and ORMs write them.
+/* join_removal.h: removes or simplifies LEFT JOINs whose right-side columns are not used. Views and
+ * ORMs often produce such joins.
  *
- *     a LEFT JOIN b ON b.key = a.x                     a: each row has one partner at most
- *     SELECT DISTINCT ... a LEFT JOIN b                a: how many it has does not show
- *     a LEFT JOIN b ON b.y = a.x WHERE b.y IS NULL     an anti-join
+ *     a LEFT JOIN b ON b.key = a.x                   becomes a: each row has at most one match
+ *     SELECT DISTINCT ... a LEFT JOIN b              becomes a: duplicates are removed anyway
+ *     a LEFT JOIN b ON b.y = a.x WHERE b.y IS NULL   becomes an anti-join
  */
 #ifndef CAIRN_PLANNER_OPT_JOIN_REMOVAL_H
 #define CAIRN_PLANNER_OPT_JOIN_REMOVAL_H
 
 #include "planner/opt/node/opt.h"
 
-/* After mark_used, which is to be done anew if there were any. */
+/* Applies these rewrites to the whole statement and returns whether anything changed. The caller
+ * must run mark_used before the call, and again after it if the result is true. */
 bool drop_unread_joins(struct planner *p);
 
 #endif

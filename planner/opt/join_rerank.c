@@ -1,4 +1,5 @@
-/* join_rerank.c: the best ways to a group's rows, judged by the trained model (choice.h). */
+/* join_rerank.c: reranks the best join plans of a group with the trained cost model (see
+ * planner/cost/choice.h). */
 #include <math.h>
 
 #include "base/hash.h"
@@ -7,12 +8,14 @@
 
 enum { OPS_MAX = 96, SCORES_APART_MAX = 4 };
 
-/* The learned plan must be predicted to take at most this share of the analytic one's time. */
+/* The trained model's favorite is chosen only if it is predicted to take at most this fraction of
+ * the time of the analytic model's favorite. */
 #define MARGIN 0.85
-/* A pipeline with less of its plan's time is left as the formulas have it. */
+/* A pipeline that accounts for less than this fraction of its plan's cost keeps its analytic cost.
+ */
 #define SHARE_LEAST 0.03
 
-/* A plan as planner/cost reads one, without its programs. */
+/* An outline of a plan in the form that planner/cost reads, without compiled expressions. */
 struct sketch {
     struct cost_shape shape;
     struct plan_op ops[OPS_MAX];
@@ -72,7 +75,8 @@ static uint64_t hash_plan(const struct pnode *n)
                         what << 16 | (uint64_t)n->join_type << 8 | n->kind);
 }
 
-/* hash(probing, built), lookup(asking, table) */
+/* Prints the join tree of `n` for EXPLAIN, as nested hash(probe, build), lookup(outer, table) and
+ * loop(outer, inner). */
 static void put_joins(const struct pnode *n, struct buf *out)
 {
     bool looks_up = n->kind == PLAN_OP_LOOKUP_JOIN;
@@ -100,9 +104,11 @@ static const char *name_plan(struct planner *p, const struct unit *u)
     return name;
 }
 
-/* scores: the analytic ones, then the model's. The rival that is to run. */
-static uint32_t judge_rivals(struct planner *p, const struct rivals *r, double *scores,
-                             struct cost_choice *choice)
+/* Scores the plans in `r` with the trained model and returns the index of the plan that it prefers.
+ * `scores` holds the analytic scores on entry and receives the model's scores. choice->reason tells
+ * whether the preferred plan is to be executed. */
+static uint32_t score_alternatives(struct planner *p, const struct rivals *r, double *scores,
+                                   struct cost_choice *choice)
 {
     struct cost_judge *judge = p->opt->judge;
     const struct cost_model *m = judge->model(judge);
@@ -147,7 +153,7 @@ void rerank(struct planner *p, const struct rivals *r, struct unit *out)
     double scores[RIVALS_MAX] = {0};
     for (uint32_t i = 0; i < r->n; i++)
         scores[i] = unit_score(&r->units[i]);
-    uint32_t liked = judge_rivals(p, r, scores, &choice);
+    uint32_t liked = score_alternatives(p, r, scores, &choice);
     uint32_t chosen = choice.reason == CHOICE_LEARNED ? liked : 0;
     uint32_t second = chosen ? 0 : liked ? liked : 1;
     *out = r->units[chosen];

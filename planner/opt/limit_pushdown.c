@@ -1,3 +1,4 @@
+/* limit_pushdown.c: pushes a LIMIT into subqueries and below joins, groups and windows. */
 #include "planner/opt/limit_pushdown.h"
 
 #include <math.h>
@@ -10,7 +11,7 @@
 enum { PREFIX_MAX = 3 };
 enum { FUNC_ROW_NUMBER = 3100, FUNC_RANK = 3101, FUNC_DENSE_RANK = 3102, FUNC_LAG = 3106 };
 
-/* Microseconds that a row takes above FROM, at least. */
+/* The minimum cost in microseconds of processing one row in the operators above FROM. */
 #define ROW_ABOVE 0.01
 
 struct limited {
@@ -19,7 +20,7 @@ struct limited {
     struct expr **terms;
     uint32_t n_terms;
     const struct expr_order *order;
-    struct expr *taken; /* LIMIT + OFFSET; NULL: all rows, for what is known here */
+    struct expr *taken; /* LIMIT + OFFSET, or NULL if all rows must be assumed to be needed. */
 };
 
 static struct expr *int8_const(struct planner *p, int64_t value)
@@ -28,7 +29,8 @@ static struct expr *int8_const(struct planner *p, int64_t value)
     return expr_const(p->arena, TYPE_INT8, -1, &d);
 }
 
-/* A null becomes more than there are rows, and no sum overflows. */
+/* Returns LEAST(count, INT64_MAX / 2). This turns a NULL into a count larger than any table, and
+ * keeps LIMIT + OFFSET from overflowing. */
 static struct expr *capped(struct planner *p, struct expr *count)
 {
     struct expr *e = expr_new(p->arena, EXPR_LEAST, TYPE_INT8, -1, 2);
@@ -63,7 +65,8 @@ static int plan_under(struct limited *l, struct join_node *from, struct expr *li
                       struct expr *offset, uint32_t n_order, struct pnode **out, struct err *err)
 {
     struct planner *p = l->p;
-    struct expr *outer_limit = p->limit, *outer_offset = p->offset; /* of the query around */
+    /* Save the values of the enclosing query. */
+    struct expr *outer_limit = p->limit, *outer_offset = p->offset;
     p->limit = limit;
     p->offset = limit ? offset : NULL;
     int rc = plan_from(p, from, l->terms, l->n_terms, l->order, n_order, out, err);
@@ -89,7 +92,8 @@ static bool has_own_order(const struct query *q)
     return q->limit || q->offset || q->n_sort;
 }
 
-/* columns: by key of the order, the place of its target. */
+/* Gives the subquery `sub`, or each arm of a UNION ALL, the ORDER BY and LIMIT of the outer query
+ * where that is safe. columns[i] is the position of sort key i in the target list of `sub`. */
 static void limit_query(struct limited *l, struct query *sub, const uint32_t *columns)
 {
     if (has_own_order(sub) || sub->n_distinct_on || sub->has_srf || sub->locks ||
@@ -106,7 +110,8 @@ static void limit_query(struct limited *l, struct query *sub, const uint32_t *co
         sub->sort[i] = (struct sort_item){columns[i], l->order[i].desc, l->order[i].nulls_first};
 }
 
-/* The place of each key among the columns of rel; NULL: some key is none of them. */
+/* Returns the position of each ORDER BY key among the columns of the subquery `rel`, or NULL if a
+ * key is not one of its columns. */
 static uint32_t *find_columns(struct limited *l, const struct rel *rel)
 {
     uint32_t *columns = arena_array(l->p->arena, uint32_t, l->q->n_sort);
@@ -132,7 +137,8 @@ static int limit_subquery(struct limited *l, struct err *err)
     return rc;
 }
 
-/* n of `row_number <= n` or `rank <= n`, or < or =; NULL: the term is none such. */
+/* If `term` compares a row_number() or rank() column of the subquery `rel` with a value n using <=,
+ * < or =, returns the row limit GREATEST(1, n). Otherwise returns NULL. */
 static struct expr *read_last_number(struct planner *p, const struct rel *rel,
                                      const struct expr *term)
 {
@@ -156,7 +162,8 @@ static struct expr *read_last_number(struct planner *p, const struct rel *rel,
     return e;
 }
 
-/* Paging by such a number is ORDER BY and LIMIT WITH TIES. */
+/* Turns a filter on a subquery's row_number() or rank(), as used for pagination, into ORDER BY and
+ * LIMIT WITH TIES inside the subquery. */
 static void limit_numbered(struct limited *l)
 {
     const struct rel *rel = l->q->from->is_leaf ? l->p->b->rels[l->q->from->rel] : NULL;
@@ -210,7 +217,8 @@ static bool decides_alone(const struct limited *l, const struct join_node *j)
     return alone;
 }
 
-/* The least of FROM that says which rows come first. */
+/* Returns the smallest part of FROM that determines which rows come first. It descends into the
+ * left side of LEFT JOINs as long as ORDER BY and WHERE read only that side. */
 static struct join_node *find_deciding(const struct limited *l)
 {
     struct join_node *j = l->q->from;
@@ -227,14 +235,14 @@ static int join_first_rows(struct limited *l, struct join_node *deciding, struct
     struct limited joins = {.p = p};
     *rows = node_sort(p, *rows, l->order, l->q->n_sort, l->taken, NULL);
     *rows = node_limit(l, *rows, limit_value(l->taken, NULL));
-    (*rows)->n_order = 0; /* a join may give the rows without a partner last */
+    (*rows)->n_order = 0; /* The join may return unmatched rows last, so the order is lost. */
     p->planned = (struct planned_join){deciding, *rows};
     int rc = plan_under(&joins, l->q->from, NULL, NULL, 0, rows, err);
     p->planned = outer;
     return rc;
 }
 
-/* ---- by the first keys of the order ---- */
+/* ---- by a prefix of the ORDER BY keys ---- */
 
 static bool is_grouped_by(const struct query *q, const struct expr *e)
 {
@@ -272,7 +280,8 @@ static bool find_look_ahead(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-/* Does no row's value depend on rows that come after it by the key at `at`? */
+/* Returns whether the functions over `window` never depend on rows that sort later by ORDER BY key
+ * number `at`. */
 static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t at)
 {
     const struct window_spec *w = &l->q->windows[window];
@@ -289,7 +298,8 @@ static bool window_ends_with(const struct limited *l, uint32_t window, uint32_t 
     return !sight.looks_ahead;
 }
 
-/* Are rows that differ in this key, and not before it, apart in all that the query does? */
+/* Returns whether the input can be cut off where ORDER BY key number `at` changes. This requires
+ * that grouping, DISTINCT and windows never combine rows that first differ in this key. */
 static bool may_cut_by(const struct limited *l, uint32_t at)
 {
     const struct query *q = l->q;
@@ -302,14 +312,16 @@ static bool may_cut_by(const struct limited *l, uint32_t at)
     return may;
 }
 
-/* A partitioned table's scan would take the estimate of the rows needed for a promise. */
+/* Returns whether `j` contains a partitioned table. The scan of such a table would treat the
+ * estimated number of needed rows as an exact limit. */
 static bool has_partitions(const struct planner *p, const struct join_node *j)
 {
     return j && (j->is_leaf ? p->b->rels[j->rel]->partitioned
                             : has_partitions(p, j->left) || has_partitions(p, j->right));
 }
 
-/* *best: all rows at first. */
+/* Tries a plan that reads rows in the order of the first `n_keys` ORDER BY keys and stops early.
+ * *best is initially the plan that reads all rows, and is replaced if the new plan is cheaper. */
 static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys, double all_rows,
                       struct pnode **best, struct err *err)
 {
@@ -337,9 +349,10 @@ static int try_prefix(struct limited *l, struct join_node *from, uint32_t n_keys
     return 0;
 }
 
-/* ---- groups that HAVING may turn down ---- */
+/* ---- groups that HAVING may reject ---- */
 
-/* Of ORDER BY's first keys, those by which groups might be taken one after the other. */
+/* Returns how many leading ORDER BY keys are also grouping keys, so that groups could be produced
+ * in their order. Returns 0 unless the query has HAVING and LIMIT and allows such streaming. */
 static uint32_t count_group_keys(const struct query *q)
 {
     uint32_t n = 0;
@@ -371,8 +384,10 @@ struct pnode *limit_groups(struct planner *p, struct query *q, struct pnode *gro
     return n;
 }
 
-/* How many it turns down is a guess. If that is all, every row is read in order, which through an
- * index may cost a hundred times as much as where they lie: such a way is not taken. */
+/* Tries plans that read rows in group order, so that execution can stop once enough groups have
+ * passed HAVING. The selectivity of HAVING is only a guess. If it rejects every group, all rows are
+ * read in order, which through an index can cost a hundred times as much as a table scan. A plan
+ * whose worst case exceeds LOSS_MAX times the ordinary plan's cost is therefore rejected. */
 static int try_streaming(struct limited *l, struct join_node *from, struct pnode **best,
                          struct err *err)
 {
@@ -403,7 +418,7 @@ static int try_streaming(struct limited *l, struct join_node *from, struct pnode
     return 0;
 }
 
-/* ---- all of it ---- */
+/* ---- entry point ---- */
 
 static int try_prefixes(struct limited *l, struct join_node *from, struct pnode **rows,
                         struct err *err)

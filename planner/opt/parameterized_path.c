@@ -1,9 +1,11 @@
+/* parameterized_path.c: parameterized plans for partitioned tables and subqueries. */
 #include "planner/opt/parameterized_path.h"
 
 #include "planner/catalog/system_table.h"
 #include "planner/opt/partitioned.h"
 
-enum { TABLES_MAX = 64 }; /* each way to join it makes a plan */
+/* This bounds planning time, since every candidate join plans all the tables again. */
+enum { TABLES_MAX = 64 };
 
 static uint32_t count_arms(const struct planner *p, const struct query *q, uint32_t depth)
 {
@@ -38,7 +40,8 @@ uint32_t count_tables_again(const struct planner *p, const struct rel *rel)
     return n <= TABLES_MAX ? n : 0;
 }
 
-/* As far as conditions move into it. */
+/* Copies `q` and, recursively, the arms of its set operation. These are the parts that condition
+ * pushdown modifies. */
 static struct query *copy_query(struct planner *p, const struct query *q)
 {
     struct query *copy = arena_memdup(p->arena, q, sizeof *q);

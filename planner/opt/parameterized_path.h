@@ -1,14 +1,20 @@
-/* parameterized_path.h: a relation that no look-up reaches, planned once more with the keys of one
- * outer row: a partitioned table, or a subquery whose arms each read a table (UNION ALL, a view
- * with groups). A few rows that are joined to it then read its indexes, and not all of it. */
+/* parameterized_path.h: plans a relation a second time, with the join keys of one outer row as
+ * parameters.
+ *
+ * This serves relations that a lookup join cannot read: partitioned tables, and subqueries whose
+ * arms each read one table (UNION ALL, or a view with GROUP BY). A join with a few outer rows can
+ * then use the relation's indexes instead of reading all of it.
+ */
 #ifndef CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H
 #define CAIRN_PLANNER_OPT_PARAMETERIZED_PATH_H
 
 #include "planner/opt/node/opt.h"
 
-/* The tables that rel, which has a plan already, reads; 0: it may not be planned again. */
+/* Returns the number of tables that `rel` reads, or 0 if it cannot have a parameterized plan. `rel`
+ * must already have been planned once. */
 uint32_t count_tables_again(const struct planner *p, const struct rel *rel);
-/* Leaves rel as it was. */
+/* Plans `rel` again with the conditions `terms`, and leaves `rel` unchanged. Returns 0 or an error
+ * code. */
 int plan_again(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                struct pnode **out, struct err *err) MUST_CHECK;
 

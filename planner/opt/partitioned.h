@@ -1,19 +1,21 @@
-/* partitioned.h: reading and writing a partitioned table (catalog/deparse/partition.h).
+/* partitioned.h: plans reads and writes of a partitioned table (see catalog/deparse/partition.h).
  *
- * To the rest of the planner it is one relation with two more hidden columns: a row id, and the OID
- * of the partition that a row is in. Each partition is planned as a table by itself, while it
- * *stands in* for that relation under its number:
+ * To the rest of the planner, a partitioned table is one relation with two extra hidden columns: a
+ * row ID and the OID of the row's partition. Each partition is planned as an ordinary table. While
+ * that happens, the partition temporarily replaces the parent under the parent's relation number
+ * (struct stand_in).
  *
- *     reading   Append( Project( [Filter once] ( any way into partition 1 )), ... )
+ *     reading   Append( Project( [Filter once] ( any access path of partition 1 )), ... )
  *     writing   Route( rows with their partition's OID ) -> Insert | Modify of each partition
  *
- * A table with heirs (catalog/deparse/inherit.h) is planned so too: it is the first of them itself,
- * none is left out, and an UPDATE or DELETE carries the columns that only they have (REL_OF_HEIRS).
+ * A table with inheritance children (catalog/deparse/inherit.h) is planned in the same way. The
+ * parent itself is scanned first, no child is pruned, and an UPDATE or DELETE also carries the
+ * columns that only the children have (REL_OF_HEIRS).
  *
- * The statement's own triggers fire in a Fire above all Routes.
+ * Statement-level triggers run in a Fire operator above all Route operators.
  *
- * An UPDATE that sets a part of the key locks its rows first and computes them once; those that
- * belong elsewhere then are deleted and inserted.
+ * An UPDATE of a partition key column first locks its rows and computes their new values once. Rows
+ * that then belong to another partition are deleted and inserted.
  */
 #ifndef CAIRN_PLANNER_OPT_PARTITIONED_H
 #define CAIRN_PLANNER_OPT_PARTITIONED_H
@@ -27,7 +29,8 @@ struct stand_in {
     uint64_t *used;
     struct known known;
 };
-/* Changes places with the relation of its number: once before, once after. */
+/* Exchanges `s` with the planner's relation of the same number. Call it once before planning a
+ * partition, and once afterwards to restore the parent. */
 static inline void stand_in_swap(struct planner *p, struct stand_in *s)
 {
     uint32_t number = s->rel->number;
@@ -38,45 +41,52 @@ static inline void stand_in_swap(struct planner *p, struct stand_in *s)
     *s = other;
 }
 
-/* What a Route does with the rows that have one table's OID. */
+/* One branch of a Route operator. It handles the rows that have the OID of one table. */
 struct route_way {
-    const struct cat_object *table; /* NULL: the way is named by its position (dispatch_create) */
-    struct pnode *writer; /* NULL: the table is partitioned, and has no partition for them */
-    bool holds_back;      /* as in plan_route_way */
+    /* NULL if the branch is selected by its position instead of an OID (dispatch_create). */
+    const struct cat_object *table;
+    /* NULL if `table` is itself partitioned, which means that none of its partitions accepts these
+     * rows. */
+    struct pnode *writer;
+    bool holds_back; /* Has the same meaning as plan_route_way.holds_back. */
     struct stand_in target, excluded;
 };
 
 struct route {
-    uint32_t slot; /* of the spool that writers read */
+    uint32_t slot; /* The slot of the spool from which the writers read their rows. */
     struct expr *oid;
     uint8_t order; /* enum plan_route_order */
     uint32_t n_ways;
     struct route_way *ways;
 };
 
-/* partitioned_scan.c: as plan_rel. Sets rel->read. */
+/* Plans a scan of a partitioned table, with the same arguments as plan_rel. Sets rel->read to the
+ * partitions that remain after pruning. Defined in partitioned_scan.c. */
 int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **terms, uint32_t n_terms,
                           const struct expr_order *order, uint32_t n_order, struct pnode **out,
                           struct err *err) MUST_CHECK;
 
-/* partitioned_write.c: returns a Route with `count` ways. A row takes the first way whose condition
- * is true, and the last way has no condition. The caller then builds the writer of each way over a
- * dispatch_input of its own. */
+/* Returns a Route operator with `count` branches. A row takes the first branch whose condition is
+ * true, and the last branch has no condition. The caller must then build the writer of each branch
+ * over its own dispatch_input. Defined in partitioned_write.c. */
 struct pnode *dispatch_create(struct planner *p, struct query *q, struct pnode *rows,
                               struct expr *const *conditions, uint32_t count,
                               enum plan_route_order order);
+/* Returns a new scan of the rows that the Route `dispatch` sends to one branch. */
 struct pnode *dispatch_input(struct planner *p, const struct pnode *dispatch);
 /* Returns whether the table, or a partition or child table of it, has a trigger. */
 bool dispatch_has_triggers(struct planner *p, const struct cat_object *table);
 
-/* partitioned_write.c: the statement's writer over the rows that its FROM gives, with what
- * RETURNING reads as its columns. `make` gives the writer of one table. */
+/* plan_partitioned_write (partitioned_write.c) plans the INSERT, UPDATE or DELETE `q` over the rows
+ * of `source`. The resulting node outputs the columns that RETURNING reads. Its callback `make`, of
+ * this type, returns the writing operator for one table. */
 typedef struct pnode *writer_maker(struct planner *p, struct query *q, struct pnode *source);
 int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *source,
                            struct expr **recheck, uint32_t n_recheck, writer_maker *make,
                            struct pnode **out, struct err *err) MUST_CHECK;
 
-/* emit_route.c */
+/* Serializes the Route node `n` and its writers into the plan buffer. Defined in emit/emit_route.c.
+ */
 int emit_route(struct planner *p, struct pnode *n, plan_off child, plan_off *out,
                struct err *err) MUST_CHECK;
 

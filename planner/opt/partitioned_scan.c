@@ -1,17 +1,18 @@
-/* partitioned_scan.c: the partitions that are left, one after another. */
+/* partitioned_scan.c: scans the partitions that remain after pruning, one after another. */
 #include "planner/bind/leakproof.h"
 #include "planner/opt/partitioned.h"
 
 struct scan {
     struct planner *p;
     struct rel *rel;
-    struct expr **terms, **above; /* asked in each partition; of all their rows */
+    /* `terms` are evaluated in each partition, and `above` on the combined rows. */
+    struct expr **terms, **above;
     uint32_t n_terms, n_above;
     const struct expr_order *order;
     uint32_t n_order;
     struct expr **outs;
     uint32_t n_outs;
-    struct known known; /* of all */
+    struct known known; /* The size estimates, summed over all scanned partitions. */
 };
 
 static bool is_used(const uint64_t *used, uint32_t column)
@@ -29,8 +30,10 @@ static bool find_oid(const struct expr *e, void *arg, bool *stop)
     return true;
 }
 
-/* A subquery is asked once, not once a partition. */
-static void sort_terms(struct scan *s, struct expr **terms, uint32_t n)
+/* Divides the conditions into those evaluated in each partition and those evaluated above the
+ * Append. Conditions with subqueries go above, so that a subquery runs once and not once per
+ * partition. */
+static void classify_terms(struct scan *s, struct expr **terms, uint32_t n)
 {
     s->terms = arena_array(s->p->arena, struct expr *, n + 1);
     s->above = arena_array(s->p->arena, struct expr *, n + 1);
@@ -46,7 +49,8 @@ static void sort_terms(struct scan *s, struct expr **terms, uint32_t n)
     }
 }
 
-/* Of the first n rows of all, each partition has n at most. */
+/* Applies ORDER BY ... LIMIT n to the rows of one partition, where possible. No partition can
+ * contribute more than n of the first n rows. */
 static struct pnode *take_first(const struct scan *s, struct pnode *rows)
 {
     struct planner *p = s->p;
@@ -62,7 +66,8 @@ static struct pnode *take_first(const struct scan *s, struct pnode *rows)
     return n;
 }
 
-/* What a partition's storage lacks is its OID, or a row id. */
+/* Adds the hidden columns that a partition does not store: its OID, and a NULL row ID if it has
+ * none. */
 static struct pnode *complete_rows(const struct scan *s, const struct rel *part, struct pnode *rows)
 {
     struct pnode *n = node_new(s->p, PLAN_OP_PROJECT, rows, NULL);
@@ -107,7 +112,8 @@ static int scan_partition(struct scan *s, const struct partition_node *node, str
     return 0;
 }
 
-/* Pair by pair, so that a row passes few operators however many partitions there are. */
+/* Combines `scans` in a balanced tree of Append nodes, so that a row passes through few operators
+ * even with many partitions. */
 static struct pnode *append_all(struct planner *p, struct pnode **scans, uint32_t n)
 {
     if (n == 1)
@@ -121,7 +127,8 @@ static struct pnode *append_all(struct planner *p, struct pnode **scans, uint32_
     return both;
 }
 
-/* Those with rows; if there is none, the table's own storage, which is empty. */
+/* Reduces the list `root` to the tables that can hold rows, and sets *n to their number. If there
+ * are none, returns the partitioned table itself, whose physical table is empty. */
 static struct partition_node *keep_leaves(struct partition_node *root, uint32_t *n)
 {
     struct partition_node **at = &root->next;
@@ -144,7 +151,7 @@ int plan_partitioned_scan(struct planner *p, struct rel *rel, struct expr **term
 {
     struct scan s = {.p = p, .rel = rel, .order = order, .n_order = n_order, .known.asked = true};
     uint32_t n;
-    sort_terms(&s, terms, n_terms);
+    classify_terms(&s, terms, n_terms);
     s.outs = arena_array(p->arena, struct expr *, rel->n_columns);
     for (uint32_t i = 0; i < rel->n_columns; i++)
         if (is_used(p->used[rel->number], i))

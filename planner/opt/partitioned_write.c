@@ -1,4 +1,4 @@
-/* partitioned_write.c: INSERT, UPDATE and DELETE of a partitioned table. */
+/* partitioned_write.c: plans INSERT, UPDATE and DELETE on a partitioned table. */
 #include <string.h>
 
 #include "planner/bind/write_view.h"
@@ -17,10 +17,10 @@ struct writing {
     struct planner *p;
     struct rel *rel;
     writer_maker *make;
-    struct expr *oid; /* the relation's column */
-    bool fires;       /* the table has triggers for the statement */
+    struct expr *oid; /* The relation's tableoid column. */
+    bool fires;       /* Whether the table has statement-level triggers. */
     struct err *err;
-    int rc; /* the first failure: what is built after it is not used */
+    int rc; /* The first error, or 0. Nodes that are built after an error are discarded. */
 };
 
 static void add_column(struct columns *c, struct expr *e)
@@ -57,7 +57,8 @@ static struct pnode *make_project(struct planner *p, struct pnode *rows, struct 
     return project;
 }
 
-/* The rows with more columns, each called names[i]. */
+/* Returns `rows` with `n` more columns. Column i is computed as values[i], and parent nodes refer
+ * to it as names[i]. */
 static struct pnode *add_values(struct planner *p, struct pnode *rows, struct expr *const *names,
                                 struct expr *const *values, uint32_t n)
 {
@@ -77,7 +78,7 @@ static struct expr *make_oid(struct planner *p, const struct cat_object *table)
     return expr_const(p->arena, TYPE_OID, -1, &oid);
 }
 
-/* ---- rows for several kinds of writers ---- */
+/* ---- dispatching rows to several writers ---- */
 
 static struct expr *make_way_number(struct planner *p, uint32_t number)
 {
@@ -127,13 +128,15 @@ bool dispatch_has_triggers(struct planner *p, const struct cat_object *table)
     return has_any;
 }
 
-/* ---- the statement as one partition has it ---- */
+/* ---- translating the statement for one partition ---- */
 
 struct translation {
     struct writing *w;
     const struct rel *part;
-    uint32_t excluded; /* its number; UINT32_MAX: none */
-    int32_t *places;   /* in part's columns, by the relation's; -1: it has none such */
+    /* The relation number of EXCLUDED in ON CONFLICT, or UINT32_MAX if there is none. */
+    uint32_t excluded;
+    /* For each column of the parent, its position in `part`, or -1 if the partition lacks it. */
+    int32_t *places;
 };
 
 static struct expr *translate_column(struct expr *e, void *arg, struct err *err)
@@ -155,7 +158,8 @@ static struct expr *translate(struct translation *t, struct expr *e)
     return e;
 }
 
-/* A row of expressions by the relation's columns, as one by the partition's. */
+/* Translates an array with one expression for each column of the parent into the column order of
+ * the partition. Returns NULL if `row` is NULL. */
 static struct expr **translate_row(struct translation *t, struct expr *const *row)
 {
     uint32_t n = t->w->rel->n_visible;
@@ -181,7 +185,8 @@ static void find_places(struct translation *t)
     }
 }
 
-/* The index of `table` that stands for one of the relation's, any number of levels above. */
+/* Returns the index of the partition `table` that corresponds to index number `at` of the target
+ * relation, or NULL if there is none. The target may be any number of levels above. */
 static const struct cat_index *find_index(const struct writing *w, const struct cat_object *table,
                                           uint32_t at)
 {
@@ -243,8 +248,8 @@ static struct query *translate_query(struct translation *t, const struct query *
     return own;
 }
 
-static void make_way(struct writing *w, const struct query *q, const struct pnode *route,
-                     struct route_way *way)
+static void make_branch(struct writing *w, const struct query *q, const struct pnode *route,
+                        struct route_way *way)
 {
     struct planner *p = w->p;
     struct rel *part = way->target.rel = arena_memdup(p->arena, w->rel, sizeof *w->rel);
@@ -292,7 +297,9 @@ static bool shows_order(struct planner *p, const struct cat_object *table, bool 
     return false;
 }
 
-/* q has no FROM; its RETURNING is plain columns, which are the Route's. */
+/* Returns a Route node that sends `rows` to a writer for each of `tables`. `q` must have no FROM
+ * clause, and its RETURNING list must consist of plain columns, which become the output of the
+ * Route. */
 static struct pnode *make_route(struct writing *w, struct query *q, struct pnode *rows,
                                 const struct partition_node *tables)
 {
@@ -318,7 +325,7 @@ static struct pnode *make_route(struct writing *w, struct query *q, struct pnode
         if (shows_order(p, node->table, !q->shares))
             route->order = PLAN_ROUTE_RUNS;
         if (!is_partitioned(node->table))
-            make_way(w, q, n, way);
+            make_branch(w, q, n, way);
     }
     node_price(p, n);
     return n;
@@ -332,7 +339,7 @@ static void set_returned(struct planner *p, struct query *q, const struct column
         q->returning[i].expr = columns->items[i];
 }
 
-/* ---- where a row belongs ---- */
+/* ---- choosing the partition of a row ---- */
 
 static struct expr *make_choice(struct writing *w, const struct partition_node **node)
 {
@@ -360,7 +367,7 @@ static struct pnode *insert_rows(struct writing *w, struct query *q, struct pnod
     return make_route(w, q, add_values(p, rows, &w->oid, &choice, 1), tables);
 }
 
-/* ---- rows that may change their partition ---- */
+/* ---- rows that may move to another partition ---- */
 
 struct new_row {
     uint32_t rel;
@@ -373,7 +380,8 @@ static struct expr *put_new(struct expr *e, void *arg, struct err *err)
     return e->op == EXPR_COLUMN && e->rel == row->rel ? row->values[e->index] : e;
 }
 
-/* Does it set what the key of this table reads, or that of one below? */
+/* Returns whether the UPDATE `q` assigns a column used in the partition key of `table` or of a
+ * partition below it. */
 static bool sets_key(struct writing *w, const struct query *q, const struct cat_object *table)
 {
     struct columns read = {.p = w->p};
@@ -393,13 +401,15 @@ static bool sets_key(struct writing *w, const struct query *q, const struct cat_
     return sets;
 }
 
-/* Columns for values that no relation has. */
+/* Returns a pseudo-column that names a computed value, which belongs to no relation. */
 static struct expr *make_name(struct writing *w, uint32_t at, const struct expr *value)
 {
     return expr_column(w->p->arena, UINT32_MAX - 3, at, value->type, value->typmod);
 }
 
-/* The rows, locked, with their new values as `row` names them, and where they belong then. */
+/* Locks the rows of `source` and computes their new values. Fills `row` with the expressions that
+ * name the new values, and sets *stays to a column that is true if the row stays in its partition.
+ */
 static struct pnode *compute_rows(struct writing *w, struct query *q, struct pnode *source,
                                   const struct partition_node *tables, struct expr **row,
                                   struct expr **stays)
@@ -429,7 +439,7 @@ static struct pnode *compute_rows(struct writing *w, struct query *q, struct pno
     return add_values(p, add_values(p, rows, names, values, n), stays, &choice, 1);
 }
 
-static bool is_watched(struct planner *p, const struct cat_object *table)
+static bool has_before_update_trigger(struct planner *p, const struct cat_object *table)
 {
     enum { WATCHES = TRIGGER_BEFORE | TRIGGER_ROW | TRIGGER_UPDATE };
     const struct cat_object **all;
@@ -454,7 +464,8 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     struct pnode *all = compute_rows(w, q, source, tables, row, &stays);
     if (w->rc)
         return source;
-    /* Triggers see the DELETE and the INSERT of one row before those of the next. */
+    /* If there are triggers, route row by row, so that they see the DELETE and INSERT of one row
+     * before those of the next. */
     struct pnode *both = dispatch_create(
         p, q, all, &stays, 2,
         dispatch_has_triggers(p, w->rel->object) ? PLAN_ROUTE_ROWS : PLAN_ROUTE_GROUPS);
@@ -470,7 +481,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     }
     parts[1].command = PLAN_DELETE;
     parts[1].leaves = true;
-    parts[1].in_with = true; /* the row counts where it comes */
+    parts[1].in_with = true; /* A moved row is counted by its INSERT, not by this DELETE. */
     parts[2].command = PLAN_INSERT;
     parts[1].set_exprs = parts[0].set_exprs;
     parts[2].set_exprs = NULL;
@@ -479,7 +490,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     struct pnode *gone = make_route(w, &parts[1], dispatch_input(p, both), w->rel->read);
     for (uint32_t i = 0; i < gone->route->n_ways; i++) {
         struct route_way *way = &gone->route->ways[i];
-        way->holds_back = is_watched(p, way->table);
+        way->holds_back = has_before_update_trigger(p, way->table);
     }
     both->route->ways[0].writer = kept;
     both->route->ways[1].writer = insert_rows(w, &parts[2], gone, row);
@@ -488,7 +499,7 @@ static struct pnode *update_or_move(struct writing *w, struct query *q, struct p
     return both;
 }
 
-/* ---- the statement ---- */
+/* ---- the whole statement ---- */
 
 static struct pnode *modify_rows(struct writing *w, struct query *q, struct pnode *source)
 {
@@ -550,7 +561,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                            "cannot retrieve a system column in this context");
     }
     if (q->n_returning)
-        add_column(&returned, w.oid); /* so that there is a column */
+        add_column(&returned, w.oid); /* This ensures that there is at least one column. */
     for (uint32_t i = 0; i < q->n_returning; i++)
         add_columns_of(&returned, q->returning[i].expr);
     bind_use(p->b, w.rel->object->oid, KV_ROW_EXCLUSIVE);
@@ -561,7 +572,7 @@ int plan_partitioned_write(struct planner *p, struct query *q, struct pnode *sou
                           .set_exprs = q->set_exprs,
                           .conflict = q->conflict,
                           .in_with = q->in_with,
-                          .shares = !is_fed_from_outside(p, q)}; /* COPY may go on from any batch */
+                          .shares = !is_fed_from_outside(p, q)}; /* COPY may resume at any batch. */
     set_returned(p, own, &returned);
     if (q->command != PLAN_INSERT) {
         *out = add_triggers(&w, own, modify_rows(&w, own, source));

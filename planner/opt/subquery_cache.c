@@ -1,3 +1,5 @@
+/* subquery_cache.c: builds the plan that reads a correlated subquery's rows for all keys at once.
+ */
 #include "planner/opt/subquery_cache.h"
 
 #include "base/config/optimization.h"
@@ -5,7 +7,7 @@
 
 enum { KEYS_MAX = 8, BYTES_MAX = 1 << 30 };
 
-/* Microseconds to give a row again. */
+/* The cost in microseconds of returning one row from the cache. */
 #define ROW_GIVEN 0.02
 
 struct terms {
@@ -15,8 +17,8 @@ struct terms {
 
 struct split {
     struct planner *p;
-    struct terms all;  /* asked of the rows of all keys */
-    struct terms late; /* of those of one */
+    struct terms all;  /* The conditions that are applied when the rows for all keys are read. */
+    struct terms late; /* The conditions that are applied later, to the cached rows of one key. */
     struct expr *values[KEYS_MAX], *keys[KEYS_MAX];
     uint32_t n_keys;
     bool is_refused;
@@ -44,8 +46,9 @@ static bool read_key(struct split *s, struct expr *term)
     return true;
 }
 
-/* The rows of all keys are more than anybody might have asked for: none of them may fail. False:
- * the term is not for those. */
+/* Returns true if `term` can be applied while the rows for all keys are read. Otherwise records it
+ * as a key equality or a late condition and returns false. The cache includes rows that the query
+ * might never have read, so a condition that can raise an error must be applied late. */
 static bool split_term(struct split *s, struct expr *term)
 {
     uint32_t traits = expr_traits(term);
@@ -66,7 +69,9 @@ static bool is_constant(const struct planner *p, const struct rel *rel)
     return !cte_varies(rel->cte) && !rel->cte->recursive && !(query_traits(p->b, q) & shows);
 }
 
-/* A copy without the conditions that are not for all keys. fixed: they cannot leave it. */
+/* Returns a copy of the join tree `j` without the conditions that cannot be applied for all keys at
+ * once. `fixed` means that conditions cannot be moved out of `j` because of an outer join, so
+ * finding such a condition rules out caching. */
 static struct join_node *split_join(struct split *s, const struct join_node *j, bool fixed)
 {
     struct terms on = {0};
@@ -89,14 +94,16 @@ static struct join_node *split_join(struct split *s, const struct join_node *j, 
     return copy;
 }
 
-/* Under SERIALIZABLE all rows would count as read. */
-static bool may_keep(const struct planner *p, const struct query *q)
+/* Returns whether the rows of `q` may be cached. They are never cached under SERIALIZABLE, where
+ * the rows of all keys would count as read. */
+static bool may_cache(const struct planner *p, const struct query *q)
 {
     return q->n_params && q->from && !q->locks && !q->reads_varying && p->opt->unnest &&
            !p->opt->serializable && !p->b->has_guards && p->b->n_rels <= SEARCH_MAX;
 }
 
-/* In the order that one key's rows have, whatever that between the keys is. */
+/* Plans the read of the rows for all keys. The rows of each key come in the same order as in the
+ * per-row plan `one`. The order between keys does not matter. */
 static int plan_all(struct split *s, struct join_node *from, const struct pnode *one,
                     struct pnode **out, struct err *err)
 {
@@ -124,8 +131,9 @@ static bool is_order_safe(const struct pnode *n)
     return !(traits & (EXPR_FALLIBLE | EXPR_HAS_OUTER | EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY));
 }
 
-/* What both give has all that is read of the relations. */
-static struct pnode *make_kept(struct split *s, struct pnode *all, struct pnode *one)
+/* Combines the plan for all keys and the per-row plan into a cache node. It outputs the columns
+ * common to both plans, which include all relation columns that the query reads. */
+static struct pnode *make_cache_node(struct split *s, struct pnode *all, struct pnode *one)
 {
     struct planner *p = s->p;
     struct expr **outs = arena_array(p->arena, struct expr *, one->n_outs + 1);
@@ -159,7 +167,7 @@ int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uin
 {
     struct split s = {.p = p};
     struct pnode *all;
-    if (!may_keep(p, q) || !is_order_safe(*rows))
+    if (!may_cache(p, q) || !is_order_safe(*rows))
         return 0;
     struct join_node *from = split_join(&s, q->from, false);
     for (uint32_t i = 0; i < n_terms; i++)
@@ -169,6 +177,6 @@ int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uin
         return 0;
     int rc = plan_all(&s, from, *rows, &all, err);
     if (!rc && is_worth_it(&s, all, *rows))
-        *rows = make_kept(&s, all, *rows);
+        *rows = make_cache_node(&s, all, *rows);
     return rc;
 }

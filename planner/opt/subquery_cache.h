@@ -1,13 +1,22 @@
-/* subquery_cache.h: FROM and WHERE of a subquery that equalities tie to the row that asks it, with
- * a second way beside the plan for one row: the rows for all of them, kept by these keys
- * (plan_kept). What stands above, an aggregate, a LIMIT, an EXISTS, does not know which way runs.
+/* subquery_cache.h: adaptive caching of correlated subqueries.
+ *
+ * This applies to a subquery that is correlated with the outer query by equalities:
+ *
+ *     SELECT (SELECT sum(amount) FROM line WHERE line.order_id = o.id) FROM orders o
+ *
+ * The planner builds two plans for the subquery's FROM and WHERE. The first runs once per outer
+ * row. The second reads the rows for all keys and stores them by key (struct plan_kept). The
+ * executor chooses between them at run time. Both return the same rows, so the operators above them
+ * (aggregate, LIMIT, EXISTS) are the same in both cases.
  */
 #ifndef CAIRN_PLANNER_OPT_SUBQUERY_CACHE_H
 #define CAIRN_PLANNER_OPT_SUBQUERY_CACHE_H
 
 #include "planner/opt/node/opt.h"
 
-/* *rows: the plan for one row, of q's FROM and these terms; replaced if there is a second way. */
+/* Adds the cached alternative to a subquery's plan. On entry, *rows is the per-row plan for the
+ * FROM clause of `q` and the conditions `terms`. It is replaced by a node with both plans if
+ * caching is possible and worthwhile. Returns 0 or an error code. */
 int plan_kept(struct planner *p, const struct query *q, struct expr **terms, uint32_t n_terms,
               struct pnode **rows, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,5 @@
+/* subquery_minmax.c: replaces EXISTS, ANY and ALL over an inequality by a comparison with a minimum
+ * or maximum. */
 #include "planner/opt/subquery_minmax.h"
 
 #include "base/config/optimization.h"
@@ -7,9 +9,9 @@ struct comparison {
     struct planner *p;
     const struct query *q;
     struct expr *term;
-    int side; /* of the term: the subquery's value */
+    int side; /* Which argument of `term` is the subquery's value. */
     struct expr_order by;
-    struct expr *where; /* all else that is asked of the rows */
+    struct expr *where; /* The other conditions of the subquery, or NULL. */
 };
 
 static struct expr *take_value(struct expr *e, void *rows, struct err *err)
@@ -17,8 +19,10 @@ static struct expr *take_value(struct expr *e, void *rows, struct err *err)
     return e->op == EXPR_COLUMN ? ((struct query *)rows)->targets[e->index].expr : e;
 }
 
-/* The binder keeps the rows of an ANY or ALL in a WITH: the comparison over its query instead. */
-static const struct query *see_through_with(struct planner *p, const struct query *q)
+/* The binder wraps the rows of an ANY or ALL subquery in a CTE. Returns an equivalent of `q` that
+ * applies the comparison directly to the CTE's query, or `q` itself if it does not have that shape.
+ */
+static const struct query *unwrap_cte(struct planner *p, const struct query *q)
 {
     const struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
     if (!rel || rel->kind != REL_CTE || q->n_ctes != 1 || rel->cte != q->ctes[0] || q->where ||
@@ -52,7 +56,8 @@ static bool read_comparison(struct comparison *c, uint8_t kind)
     if (!c->term || c->term->n_args != 2)
         return false;
     c->side = (expr_traits(c->term->args[0]) & EXPR_HAS_OUTER) != 0;
-    /* Without rows the other side would not have been computed. */
+    /* The outer side must not be able to raise an error, because the original subquery would not
+     * have evaluated it if there were no rows. */
     return !(expr_traits(c->term->args[!c->side]) & (EXPR_HAS_COLUMN | EXPR_FALLIBLE)) &&
            is_decided_by_extreme(c->term, c->side, &c->by);
 }
@@ -65,7 +70,8 @@ static struct expr *test_null(struct planner *p, struct expr *value, bool negate
     return e;
 }
 
-/* The values of the rows that also pass `term`, which may be NULL. */
+/* Returns a query for the compared values of the subquery's rows that also satisfy `term`. `term`
+ * may be NULL. */
 static struct query *select_values(const struct comparison *c, struct expr *term)
 {
     struct arena *arena = c->p->arena;
@@ -85,12 +91,13 @@ static struct query *select_extreme(const struct comparison *c, bool desc)
     struct datum one = datum_i64(1);
     q->n_sort = 1;
     q->sort = arena_new(c->p->arena, struct sort_item);
-    *q->sort = (struct sort_item){.desc = desc, .nulls_first = desc}; /* as an index has them */
+    /* Place NULLs where a default index has them. */
+    *q->sort = (struct sort_item){.desc = desc, .nulls_first = desc};
     q->limit = expr_const(c->p->arena, TYPE_INT8, -1, &one);
     return q;
 }
 
-static struct expr *ask(struct planner *p, uint8_t kind, struct query *q)
+static struct expr *make_subquery_expr(struct planner *p, uint8_t kind, struct query *q)
 {
     const struct expr *value = q->targets[0].expr;
     struct sub_link *link = arena_new(p->arena, struct sub_link);
@@ -102,15 +109,17 @@ static struct expr *ask(struct planner *p, uint8_t kind, struct query *q)
     return e;
 }
 
-/* A null among the values makes an unknown of the answer that no value contradicts. */
+/* Builds the three-valued result of ANY or ALL from `compared`, the comparison with the minimum or
+ * maximum. An empty subquery gives false for ANY and true for ALL. If no value decides the result
+ * and one of the values is NULL, the result is NULL. */
 static struct expr *quantify(const struct comparison *c, bool all, struct expr *compared)
 {
     struct planner *p = c->p;
     struct expr *of_none = expr_const_bool(p->arena, all);
     struct query *nulls = select_values(c, test_null(p, c->by.expr, false));
-    struct expr *both[] = {compared, make_case(p, ask(p, PLAN_SUB_EXISTS, nulls),
+    struct expr *both[] = {compared, make_case(p, make_subquery_expr(p, PLAN_SUB_EXISTS, nulls),
                                                expr_const_null(p->arena, TYPE_BOOL, -1), of_none)};
-    return make_case(p, ask(p, PLAN_SUB_EXISTS, select_values(c, NULL)),
+    return make_case(p, make_subquery_expr(p, PLAN_SUB_EXISTS, select_values(c, NULL)),
                      (all ? expr_and : expr_or)(p->arena, both, 2), of_none);
 }
 
@@ -120,7 +129,7 @@ struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, d
     struct comparison c = {.p = p, .q = link->query};
     bool all = link->kind == PLAN_SUB_ALL;
     if (all || link->kind == PLAN_SUB_ANY)
-        c.q = see_through_with(p, c.q);
+        c.q = unwrap_cte(p, c.q);
     else if (link->kind != PLAN_SUB_EXISTS)
         return NULL;
     if (!may_answer_for_all(p, c.q, asked) || c.q->distinct || !read_comparison(&c, link->kind))
@@ -133,7 +142,7 @@ struct expr *decide_by_extreme(struct planner *p, const struct sub_link *link, d
         !OPTIMIZATION_CHOOSES(subquery_minmax, once->cost < asked * cost_of_asking(each)))
         return NULL;
     struct expr *compared = expr_clone(p->arena, c.term);
-    compared->args[c.side] = ask(p, PLAN_SUB_SCALAR, extreme);
+    compared->args[c.side] = make_subquery_expr(p, PLAN_SUB_SCALAR, extreme);
     compared->args[!c.side] =
         replace_slots(p, c.term->args[!c.side], c.q->params, c.q->n_params, &ignored);
     if (!compared->args[!c.side] ||

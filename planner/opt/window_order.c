@@ -1,3 +1,4 @@
+/* window_order.c: sorts the windows of a query by PostgreSQL's rule. */
 #include "planner/opt/window_order.h"
 
 #include "base/runtime/compute.h"
@@ -8,7 +9,7 @@ struct named_keys {
     const struct expr **keys;
 };
 
-/* A window's keys as numbers: the greater goes first. */
+/* A window with its keys encoded as ranks. The window with the greater ranks is computed first. */
 struct ranked_window {
     uint32_t index, n_keys;
     uint64_t *ranks;

@@ -1,14 +1,16 @@
-/* access_index.c: what an index's definition means for a query.
+/* access_index.c: decides whether a query can use an index, given the index's expressions and
+ * predicate.
  *
- * A partial index is read where the query's terms imply its predicate. A plan is made before its
- * parameters are known: where it hangs on them, `status = $1`, the plan has both ways and takes one
- * when it runs.
+ * A partial index is usable if the query's conditions imply its predicate. A plan is made before
+ * its parameter values are known. If the implication depends on them, as with `status = $1`, the
+ * plan contains both access paths and chooses one at run time.
  */
 #include "planner/catalog/index_kind.h"
 #include "planner/opt/access/access_int.h"
 
-/* The session's settings may give such an expression another value than the index has. */
-static bool hangs_on_settings(const struct cat_index *x, const struct bound_index *trees)
+/* Returns whether a key or the predicate of the index depends on session settings. The query might
+ * then compute a different value than the one stored in the index. */
+static bool depends_on_settings(const struct cat_index *x, const struct bound_index *trees)
 {
     uint32_t traits = trees->predicate ? expr_traits(trees->predicate) : 0;
     for (uint32_t k = 0; k < x->n_keys; k++)
@@ -21,13 +23,14 @@ const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
 {
     const struct cat_relation *r = rel->object->relation;
     struct known *known = &p->known[rel->number];
-    struct err ignored; /* whoever writes the table is told */
+    /* A binding error only disables the index here. Statements that write the table report it. */
+    struct err ignored;
     if (!known->indexes)
         known->indexes = arena_array(p->arena, struct bound_index, r->n_indexes);
     struct bound_index *trees = &known->indexes[x - r->indexes];
     if (!trees->keys && bind_index(p->b, rel, x, trees, &ignored))
         return NULL;
-    return hangs_on_settings(x, trees) ? NULL : trees;
+    return depends_on_settings(x, trees) ? NULL : trees;
 }
 
 static bool is_readable(struct planner *p, const struct rel *rel, const struct cat_index *x)
@@ -36,7 +39,7 @@ static bool is_readable(struct planner *p, const struct rel *rel, const struct c
            ((!x->predicate && !index_has_expressions(x)) || index_trees(p, rel, x));
 }
 
-/* Of an index that is readable. */
+/* Returns the bound predicate of `x`. The index must have passed is_readable. */
 static struct expr *predicate_of(const struct planner *p, const struct rel *rel,
                                  const struct cat_index *x)
 {
@@ -72,13 +75,14 @@ double index_share(struct planner *p, const struct rel *rel, const struct cat_in
     return counted < share ? counted : share;
 }
 
-/* ---- predicates that parameters decide ---- */
+/* ---- predicates that depend on parameters ---- */
 
 struct fixing {
     const struct search *s;
 };
 
-/* Where equal values are the same, a column is the value that a term gives it. */
+/* A callback for expr_rewrite. It replaces a column by the non-constant value that a condition
+ * equates it with. This is done only for types whose equal values are identical. */
 static struct expr *put_fixed(struct expr *e, void *arg, struct err *err)
 {
     const struct search *s = ((const struct fixing *)arg)->s;
@@ -130,7 +134,8 @@ struct pnode *node_either(struct planner *p, const struct search *s, struct expr
     unless->sub = EXPR_IS_NOT_TRUE;
     unless->args[0] = guard;
     choose_table_columns(p, &columns, s->rel);
-    for (uint32_t i = 0; i < when->n_order; i++) /* nodes merge their rows by them */
+    /* Keep the sort columns in the output, because rows from several nodes are merged by them. */
+    for (uint32_t i = 0; i < when->n_order; i++)
         if (node_find(&columns, when->order[i].expr) < 0)
             columns.outs[columns.n_outs++] = when->order[i].expr;
     if (when->n_order && !otherwise->n_order)

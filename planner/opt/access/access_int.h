@@ -1,11 +1,13 @@
-/* access_int.h: what the files that find the way to one relation's rows share.
+/* access_int.h: declarations shared by the files that choose the access path for one relation.
  *
- *     access_term.c   conditions read as bounds of columns and expressions
- *     access_value.c  their values, in the types of those
- *     access.c        spans of the table and of ordered indexes; the choice
- *     access_keys.c   inverted indexes, and OR over several indexes
- *     access_system.c scans of system tables
- *     access_index.c  what an index's definition means for a query; partial indexes
+ * A term is one conjunct of a condition, and a span is a range of index keys.
+ *
+ *     ../node/access_term.c    interprets terms as bounds on columns and expressions
+ *     ../node/access_value.c   converts the values of bounds to the key's type
+ *     access.c                 spans of the table and of ordered indexes; the final choice
+ *     access_keys.c            inverted indexes, and OR over several indexes
+ *     access_system.c          scans of system tables
+ *     access_index.c           expression indexes and partial indexes
  */
 #ifndef CAIRN_PLANNER_OPT_ACCESS_ACCESS_INT_H
 #define CAIRN_PLANNER_OPT_ACCESS_ACCESS_INT_H
@@ -17,39 +19,45 @@
 
 /* ---- access_index.c ---- */
 
-/* Its keys and predicate over rel; NULL: they cannot be had, and the index is not read. */
+/* Returns the key expressions and predicate of index `x`, bound to `rel`. Returns NULL if they
+ * cannot be bound or depend on session settings. The index must then not be used. */
 const struct bound_index *index_trees(struct planner *p, const struct rel *rel,
                                       const struct cat_index *x);
-/* May it be read by this statement, and has it all rows for which the terms are true? */
+/* Returns whether this statement may read index `x`, and the index has an entry for every row that
+ * satisfies `terms`. */
 bool index_serves(struct planner *p, const struct rel *rel, const struct cat_index *x,
                   struct expr *const *terms, uint32_t n_terms);
-/* The share of the table's rows that have an entry, beyond what the terms `said` say. */
+/* Returns the fraction of the table's rows that have an entry in index `x`. Parts of the index
+ * predicate that the conditions `said` already imply are not counted. */
 double index_share(struct planner *p, const struct rel *rel, const struct cat_index *x,
                    struct expr *const *said, uint32_t n_said);
-/* For a partial index that would serve if parameters had certain values: the condition on them.
- * NULL = there is none. */
+/* Returns the condition on the statement's parameters under which the partial index `x` is usable,
+ * or NULL if there is no such condition. */
 struct expr *index_guard(struct planner *p, const struct search *s, const struct cat_index *x);
-/* The rows of `when` if the guard is true, else those of `otherwise`. */
+/* Returns a node that outputs the rows of `when` if `guard` is true at run time, and those of
+ * `otherwise` if it is not. */
 struct pnode *node_either(struct planner *p, const struct search *s, struct expr *guard,
                           struct pnode *when, struct pnode *otherwise);
 
 /* ---- access.c ---- */
 
-/* Outs and ids: the used columns of the table; there is room for the keys of an index. */
+/* Sets n->outs and n->ids to the columns of `rel` that the statement uses. The arrays have spare
+ * room for the key columns of an index. */
 void choose_table_columns(struct planner *p, struct pnode *n, struct rel *rel);
-/* The cheapest scan of spans that gives the key's columns of at least the rows for which the terms
- * are true; NULL: no index is bounded by the first n_own of them. */
+/* Returns the cheapest range scan that outputs the table's key for at least all rows that satisfy
+ * `terms`. Returns NULL if the first `n_own` terms do not bound any index. */
 struct pnode *plan_row_keys(struct planner *p, struct rel *rel, struct expr **terms,
                             uint32_t n_terms, uint32_t n_own);
 
 /* ---- access_system.c ---- */
 
+/* Returns a scan of the system table `rel` with `terms` as its filter. */
 struct pnode *plan_system_scan(struct planner *p, struct rel *rel, struct expr **terms,
                                uint32_t n_terms);
 
 /* ---- access_keys.c ---- */
 
-/* struct plan_search before emission. */
+/* The planner's form of struct plan_search, before the plan is emitted. */
 struct psearch {
     uint8_t kind; /* enum plan_search_kind */
     uint32_t n_parts;
@@ -59,14 +67,16 @@ struct psearch {
     const char *oper;
     struct expr *subject, *operand;
     bool each;
-    double share; /* of the table's rows */
+    double share; /* The estimated fraction of the table's rows that the search finds. */
 };
 
 struct key_scans {
     uint32_t n;
-    struct pnode **nodes; /* each gives the rows for which all terms are true */
-    double row_cost;      /* of asking one row what these ask an index */
+    struct pnode **nodes; /* The candidate plans. Each returns the rows that satisfy all terms. */
+    /* The cost of evaluating the index-searchable conditions directly on one row. */
+    double row_cost;
 };
+/* Builds the candidate plans that use inverted indexes, or a union of several indexes for an OR. */
 void plan_key_scans(struct planner *p, const struct search *s, struct key_scans *out);
 
 #endif

@@ -1,5 +1,6 @@
-/* access_keys.c: rows by sets of their keys: what inverted indexes find for terms, intersected, and
- * what indexes of any kind find for the arms of an OR, united. */
+/* access_keys.c: access paths that first collect a set of table keys, similar to PostgreSQL's
+ * bitmap scans. The results of inverted index searches are intersected, and the results of any
+ * indexes for the arms of an OR are united. */
 #include <string.h>
 
 #include "planner/bind/leakproof.h"
@@ -10,24 +11,27 @@
 
 enum { DEPTH_MAX = 6, PARTS_MAX = 64, UNIONS_MAX = 4 };
 
-/* Statistics know whole values, not their items. Without them a search is taken to be narrow: that
- * is what its index was made for. */
+/* The assumed selectivity of an inverted index search. Statistics describe whole values, not their
+ * elements or words. Without better information the search is assumed to be selective, since the
+ * index was created for it. */
 #define SHARE_UNKNOWN 0.005
-/* Microseconds to ask one row: a stored array or document, and one that is computed first. */
-#define COST_ASK_COLUMN 0.15
-#define COST_ASK_EXPRESSION 3.0
+/* The cost in microseconds of evaluating a searchable condition on one row. The first is for a
+ * stored array or document, and the second for one that must be computed first. */
+#define COST_TEST_COLUMN 0.15
+#define COST_TEST_EXPRESSION 3.0
 
 struct finder {
     struct planner *p;
     const struct search *s;
     uint32_t n_indexes;
-    const struct cat_index **indexes; /* the inverted ones that serve */
+    const struct cat_index **indexes; /* The inverted indexes that the query can use. */
     double row_cost;
 };
 
 /* ---- one condition ---- */
 
-/* The name of the operator with the key on its left; NULL: there is none. */
+/* Returns the name of the operator of `term`, commuted if necessary so that the index key is on its
+ * left. Returns NULL if there is no such operator. */
 static const char *name_operator(const struct expr *term, int key_side)
 {
     const struct oper_info *oper = oper_info(term->oper);
@@ -36,7 +40,8 @@ static const char *name_operator(const struct expr *term, int key_side)
     return oper ? oper->name : NULL;
 }
 
-/* An operand without items, '{}' or '%', leaves the index nothing to say. */
+/* Returns whether the search would match every row. This happens if the operand yields no index
+ * keys, such as '{}' or '%'. */
 static bool finds_all(struct planner *p, const struct item_way *way, const struct psearch *s)
 {
     const struct expr *operand = expr_bare(s->operand);
@@ -62,7 +67,8 @@ static bool fit_operand(struct planner *p, struct psearch *s)
     return s->operand && !finds_all(p, way, s);
 }
 
-/* A citext has the trigrams of its text. */
+/* Returns whether `e` is the indexed expression. A citext key also matches its cast to text, which
+ * has the same trigrams. */
 static bool is_key(const struct psearch *s, const struct expr *e)
 {
     const struct expr *key = expr_bare(s->subject);
@@ -92,7 +98,7 @@ static struct psearch *search_key(struct finder *f, struct expr *term, const str
                                        expr_bare(s.operand)->op != EXPR_CONST))
             s.share = s.share < SHARE_UNKNOWN ? s.share : SHARE_UNKNOWN;
         if (index_item_class(x, k))
-            f->row_cost += x->keys[k].attnum ? COST_ASK_COLUMN : COST_ASK_EXPRESSION;
+            f->row_cost += x->keys[k].attnum ? COST_TEST_COLUMN : COST_TEST_EXPRESSION;
         return arena_memdup(p->arena, &s, sizeof s);
     }
     return NULL;
@@ -123,7 +129,8 @@ static struct psearch *join_searches(struct planner *p, enum plan_search_kind ki
     return s;
 }
 
-/* *whole is cleared if the search stands for only a part of the term. */
+/* Returns an inverted index search for `term`, or NULL if there is none. Clears *whole if the
+ * search covers only part of the condition. */
 static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t depth, bool *whole)
 {
     if (f->n_indexes == 0 || (term->op != EXPR_AND && term->op != EXPR_OR))
@@ -144,8 +151,9 @@ static struct psearch *search_term(struct finder *f, struct expr *term, uint32_t
 
 /* ---- nodes ---- */
 
-/* `rechecked` marks the terms that `search` stands for. The scan evaluates them again on the rows
- * that the index finds, ahead of all other terms. */
+/* Builds a Key Set Scan with a filter above it. `rechecked` marks the conditions that `search`
+ * covers. The scan evaluates them again on the rows that the index finds, before all other
+ * conditions. */
 static struct pnode *make_key_scan(struct finder *f, struct psearch *search, struct pnode *child,
                                    const bool *rechecked)
 {
@@ -192,7 +200,8 @@ static struct pnode *plan_intersection(struct finder *f, bool *searched)
     return n ? make_key_scan(f, join_searches(f->p, PLAN_SEARCH_AND, parts, n), NULL, whole) : NULL;
 }
 
-/* The keys for one arm of the OR that is term `at`; the other terms may narrow its spans. */
+/* Plans a scan for the table keys that match `arm`, one arm of the OR in term number `at`. The
+ * other terms may narrow its key ranges. Returns NULL if no index helps. */
 static struct pnode *plan_arm(struct finder *f, struct expr *arm, uint32_t at)
 {
     struct expr **terms = NULL;

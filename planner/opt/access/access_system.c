@@ -11,8 +11,9 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/opt/node/estimate.h"
 
-/* The catalog has no statistics, and a plan outlives many of its changes. A table that can be
- * looked up is assumed to be large, because a lookup in a small one costs little more. */
+/* Assumed row counts for system tables. The catalog has no statistics, and a cached plan outlives
+ * many catalog changes. A table that supports key lookups is assumed to be large, because a lookup
+ * in a small table costs little more than a scan. */
 enum { SYSTEM_ROWS = 200, KEYED_ROWS = 10000, SCHEMA_ROWS = 40, NAME_ROWS = 20, PART_ROWS = 5 };
 
 static bool suits_key(enum system_key key, uint32_t type)
@@ -22,8 +23,8 @@ static bool suits_key(enum system_key key, uint32_t type)
     return type_compares_alike(type, TYPE_OID);
 }
 
-/* Notes the value of a term `key column = value`, and returns whether it is the first for its key.
- */
+/* If `term` is `key column = value` and that key has no value yet, records the value in
+ * n->catalog_keys and returns true. */
 static bool read_key(struct planner *p, struct pnode *n, struct expr *term)
 {
     if (term->op != EXPR_FUNC || !term->oper || term->n_args != 2 ||
@@ -85,7 +86,7 @@ struct pnode *plan_system_scan(struct planner *p, struct rel *rel, struct expr *
     n->outs = arena_array(p->arena, struct expr *, rel->n_columns + 1);
     for (uint32_t i = 0; i < rel->n_columns; i++) {
         bool is_used = p->used[rel->number][i / 64] >> (i % 64) & 1;
-        /* Rows are counted by one column even if none is read. */
+        /* If no column is used, output the first one so that the rows can still be counted. */
         if (!is_used && (n->n_outs || i + 1 < rel->n_columns))
             continue;
         const struct rel_column *c = &rel->columns[is_used ? i : 0];
@@ -104,7 +105,8 @@ struct pnode *plan_system_scan(struct planner *p, struct rel *rel, struct expr *
     if (n_others == n_terms)
         n->catalog_keys = NULL;
     n->scanned = count_generated_rows(n);
-    /* Conditions beside a key mostly describe the object that is looked up. */
+    /* Conditions next to a key lookup usually just describe the object being looked up, so assume
+     * that at least half of the rows pass them. */
     double share = fmax(terms_selectivity(p, others, n_others), n->catalog_keys ? 0.5 : 0);
     n->rows = fmax(n->scanned * share, 1);
     node_price(p, n);

@@ -1,8 +1,9 @@
-/* minmax_index.c: min and max by the ends of an index.
+/* minmax_index.c: computes min() and max() from the ends of an index.
  *
- * A query whose aggregates are all of that kind needs only one row for each of them: the first in
- * its order that has a value. The aggregation stays as it is, and gets those rows instead of all.
- * Likewise one row decides whether there is any above or below a value.
+ * If all aggregates of a query are min() or max(), each needs only one row, the first one in its
+ * sort order that is not NULL. The Aggregate node stays unchanged and receives these rows instead
+ * of the whole table. In the same way, a single row decides whether any row is above or below a
+ * given value.
  */
 #include "base/config/optimization.h"
 #include "planner/opt/node/opt.h"
@@ -84,12 +85,13 @@ bool is_decided_by_extreme(const struct expr *term, int side, struct expr_order 
         return false;
     struct expr *value = term->args[side];
     *by = (struct expr_order){.expr = value, .desc = (op > STRATEGY_EQ) == (side == 0)};
-    /* It is computed for rows that nobody might have asked for. */
+    /* The value must not be able to raise an error, because it is computed for rows that the
+     * original query might never have read. */
     return !(expr_traits(value) & EXPR_FALLIBLE) && !type_is_record(value->type) &&
            !array_element_type(value->type);
 }
 
-static bool may_be_asked_again(struct expr *const *terms, uint32_t n)
+static bool may_evaluate_twice(struct expr *const *terms, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
         if (expr_traits(terms[i]) & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY))
@@ -116,7 +118,8 @@ struct rel *find_only_table(struct planner *p, const struct query *q, struct exp
     const struct join_node *from = q->from;
     struct expr *of_views = NULL;
     uint32_t cap = 0;
-    /* The WHERE of the innermost view stands first: it may be a guard (leakproof.h). */
+    /* Put the WHERE clause of the innermost view first, because it may be a security barrier
+     * condition (leakproof.h). */
     for (; from && !from->is_leaf && !from->right; from = from->left)
         if (from->on)
             of_views =
@@ -146,7 +149,7 @@ int plan_extremes(struct planner *p, const struct query *q, struct expr *const *
         values[i] = calls[i]->args[0];
     }
     struct pnode *found = NULL, *first = NULL;
-    bool possible = may_be_asked_again(where, n_where);
+    bool possible = may_evaluate_twice(where, n_where);
     int rc = 0;
     for (uint32_t i = 0; i < n && possible; i++) {
         rc = plan_extreme(p, rel, where, n_where, calls[i], &first, err);

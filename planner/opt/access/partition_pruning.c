@@ -1,3 +1,4 @@
+/* partition_pruning.c: checks a statement's conditions against partition bounds. */
 #include "planner/opt/access/partition_pruning.h"
 
 #include <stdlib.h>
@@ -12,7 +13,8 @@
 #include "types/func/partition_hash.h"
 #include "types/type/collator.h"
 
-/* part `op` one of the values */
+/* A condition on the partition key: key column number `part` compares by `op` with at least one of
+ * `values`. */
 struct key_test {
     uint32_t part;
     enum opclass_strategy op;
@@ -20,7 +22,7 @@ struct key_test {
     struct expr *const *values;
 };
 
-/* One partitioned table on the way down. */
+/* The state for pruning the partitions of one partitioned table in the tree. */
 struct level {
     struct planner *p;
     const struct rel *rel;
@@ -28,13 +30,14 @@ struct level {
     struct expr *key[PARTITION_KEYS_MAX];
     struct key_test *tests;
     uint32_t n_tests, n_parts;
-    bool waits_for_values; /* a parameter whose value is not known yet bounds the key */
-    /* The partitions that the tests may leave, in OID order. */
+    /* Whether the key is restricted by a parameter whose value is not known yet. */
+    bool waits_for_values;
+    /* The partitions that may survive the tests, in OID order. */
     const struct cat_object **candidates;
     uint32_t n_candidates, cap_candidates;
 };
 
-/* ---- conditions, with constants worked off ---- */
+/* ---- building conditions with constant folding ---- */
 
 static bool is_truth(const struct expr *e, bool truth)
 {
@@ -74,7 +77,7 @@ static struct expr *any_choice(const struct level *l, const struct choices *c)
     return c->certain ? always(l, true) : expr_or(l->p->arena, c->terms, c->n);
 }
 
-/* ---- what terms say of the key ---- */
+/* ---- conditions on the partition key ---- */
 
 static struct expr *put_parameter(struct expr *e, void *planner, struct err *err)
 {
@@ -85,7 +88,8 @@ static struct expr *put_parameter(struct expr *e, void *planner, struct err *err
                : e;
 }
 
-/* The expression for this execution's parameter values, if the plan is made for one execution. */
+/* Returns `e` with the current parameter values substituted, if the plan is made for a single
+ * execution. Otherwise returns `e` unchanged. */
 static struct expr *apply_parameters(struct level *l, uint32_t part, struct expr *e)
 {
     struct planner *p = l->p;
@@ -111,7 +115,8 @@ static void add_test(struct level *l, const struct expr *side, enum opclass_stra
         if (!is_for_all(values[i]))
             return;
     for (uint32_t part = 0; op != STRATEGY_NONE && part < l->n_parts; part++) {
-        /* Bounds are compared here by their bytes. */
+        /* Bounds are compared bytewise here, so a key with an ICU collation is not used for
+         * pruning. */
         if (expr_equal(expr_bare(side), expr_bare(l->key[part])) &&
             !collation_is_icu(l->key[part]->collation)) {
             struct expr **known = arena_array(l->p->arena, struct expr *, n + 1);
@@ -146,7 +151,8 @@ static struct expr *put_row(struct expr *e, void *arg, struct err *err)
     return e->op == EXPR_COLUMN && e->rel == r->rel ? r->row[e->index] : e;
 }
 
-/* A null is within some bounds though it equals nothing: only what is known to be none counts. */
+/* Adds an equality test for each key column of `row` that is a non-NULL constant. A NULL is
+ * skipped, because some partitions accept it although it equals nothing. */
 static int read_row(struct level *l, struct expr *const *row, struct err *err)
 {
     struct arena *arena = l->p->arena;
@@ -163,9 +169,9 @@ static int read_row(struct level *l, struct expr *const *row, struct err *err)
     return 0;
 }
 
-/* ---- a bound against a value ---- */
+/* ---- comparing a bound with a value ---- */
 
-static bool fulfils(int order, enum opclass_strategy op)
+static bool satisfies(int order, enum opclass_strategy op)
 {
     return op == STRATEGY_LT   ? order < 0
            : op == STRATEGY_LE ? order <= 0
@@ -174,7 +180,8 @@ static bool fulfils(int order, enum opclass_strategy op)
                                : order > 0;
 }
 
-/* `stored` op value, for the key's first part. NULL: it cannot be said. */
+/* Returns the condition `stored op value`, where `stored` is a stored bound value of the first key
+ * column. Returns NULL if the comparison cannot be built. */
 static struct expr *compare(const struct level *l, const char *stored, enum opclass_strategy op,
                             struct expr *value)
 {
@@ -187,11 +194,12 @@ static struct expr *compare(const struct level *l, const char *stored, enum opcl
     if (*stored == PARTITION_NULL)
         return always(l, false);
     if (*stored == PARTITION_MIN || *stored == PARTITION_MAX)
-        return always(l, fulfils(*stored == PARTITION_MIN ? -1 : 1, op));
+        return always(l, satisfies(*stored == PARTITION_MIN ? -1 : 1, op));
     if (type_in(p->opt->env, type, -1, stored + 1, strlen(stored + 1), p->arena, &d, &ignored))
         return NULL;
     if (value->op == EXPR_CONST && value->type == type)
-        return always(l, !value->value.null && fulfils(type_compare(type, &d, &value->value), op));
+        return always(l,
+                      !value->value.null && satisfies(type_compare(type, &d, &value->value), op));
     if (resolve_oper_name(p->b, names[op], expr_const(p->arena, type, -1, &d), value, NULL, &e,
                           &ignored) ||
         expr_fold(p->arena, e, p->opt->env, false, &e, &ignored))
@@ -199,7 +207,8 @@ static struct expr *compare(const struct level *l, const char *stored, enum opcl
     return e;
 }
 
-/* Is there a value within the bound that is `op` to this one? *exact: no more than that is said. */
+/* Returns a condition that is true if a key within `bound` can satisfy `key op value`. Clears
+ * *exact if the condition may also be true when no such key exists. */
 static struct expr *may_hold(const struct level *l, const struct cat_texts *bound,
                              enum opclass_strategy op, struct expr *value, bool *exact)
 {
@@ -212,7 +221,7 @@ static struct expr *may_hold(const struct level *l, const struct cat_texts *boun
     }
     if (partition_kind(bound) == PARTITION_LIST)
         return any_choice(l, &any);
-    /* With more parts a row's first may equal the upper bound's. */
+    /* With a multi-column key, a row's first key column may equal that of the upper bound. */
     enum opclass_strategy above = l->n_parts > 1 && op != STRATEGY_GT ? STRATEGY_GE : STRATEGY_GT;
     struct expr *low = op > STRATEGY_EQ ? always(l, true)
                                         : compare(l, partition_item(bound, 0),
@@ -224,8 +233,9 @@ static struct expr *may_hold(const struct level *l, const struct cat_texts *boun
     return both(l, low ? low : always(l, true), high ? high : always(l, true));
 }
 
-/* The default partition has a value that no other has. */
-static struct expr *may_be_left(const struct level *l, struct expr *value)
+/* Returns a condition that is true if the default partition can hold `value`, which is the case if
+ * no other partition accepts it. */
+static struct expr *default_may_hold(const struct level *l, struct expr *value)
 {
     struct choices taken = {0};
     bool exact = true;
@@ -239,7 +249,7 @@ static struct expr *may_be_left(const struct level *l, struct expr *value)
     return expr_not(l->p->arena, any_choice(l, &taken));
 }
 
-static struct expr *may_be_ordered_so(const struct level *l, const struct cat_texts *bound)
+static struct expr *bound_may_match(const struct level *l, const struct cat_texts *bound)
 {
     struct expr *all = always(l, true);
     for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
@@ -249,7 +259,7 @@ static struct expr *may_be_ordered_so(const struct level *l, const struct cat_te
             continue;
         for (uint32_t i = 0; i < t->n_values && !any.certain && !compute_over(10); i++)
             add_choice(l, &any,
-                       is_default ? may_be_left(l, t->values[i])
+                       is_default ? default_may_hold(l, t->values[i])
                                   : may_hold(l, bound, t->op, t->values[i], &exact));
         all = both(l, all, any_choice(l, &any));
     }
@@ -261,7 +271,8 @@ static bool is_integer(uint32_t type)
     return type == TYPE_INT2 || type == TYPE_INT4 || type == TYPE_INT8;
 }
 
-/* The one value that a part has, if it hashes as the part's would; else NULL. */
+/* Returns the single value that key column `part` must equal, provided that its type hashes like
+ * the column's. Otherwise returns NULL. */
 static struct expr *find_hashed(const struct level *l, uint32_t part)
 {
     uint32_t type = l->key[part]->type;
@@ -276,8 +287,8 @@ static struct expr *find_hashed(const struct level *l, uint32_t part)
     return NULL;
 }
 
-static int may_hash_so(const struct level *l, const struct cat_object *partition, struct expr **out,
-                       struct err *err)
+static int hash_bound_may_match(const struct level *l, const struct cat_object *partition,
+                                struct expr **out, struct err *err)
 {
     struct expr *values[PARTITION_KEYS_MAX], *call;
     *out = always(l, true);
@@ -291,12 +302,12 @@ static int may_hash_so(const struct level *l, const struct cat_object *partition
     return expr_fold(l->p->arena, call, l->p->opt->env, false, out, err);
 }
 
-/* ---- the partitions whose bounds are checked ---- */
+/* ---- finding the candidate partitions ---- */
 
 static void add_candidate(struct level *l, uint32_t oid)
 {
     const struct cat_object *partition = oid ? catalog_view_object(l->p->b->view, oid) : NULL;
-    /* The transaction may have dropped or detached it. */
+    /* The current transaction may have dropped or detached the partition. */
     if (!is_partition(partition) || partition->parent_oid != l->table->oid)
         return;
     l->candidates = bind_grow(l->p->b, l->candidates, l->n_candidates, &l->cap_candidates,
@@ -304,7 +315,8 @@ static void add_candidate(struct level *l, uint32_t oid)
     l->candidates[l->n_candidates++] = partition;
 }
 
-/* The value as a constant of the type of the key's first part. NULL: it is not known as one. */
+/* Returns `value` as a constant of the first key column's type, or NULL if it cannot be reduced to
+ * one. */
 static const struct datum *find_key_value(const struct level *l, struct expr *value)
 {
     struct expr subject = {.type = l->key[0]->type, .typmod = -1};
@@ -319,8 +331,8 @@ struct entry_range {
     uint32_t from, to;
 };
 
-/* Narrows the range to the entries that may have a key for which `key op value` is true.
- * A value that is not known (NULL) leaves it as it is. */
+/* Narrows `r` to the entries that may contain a key for which `key op value` is true. If the value
+ * is unknown (a NULL pointer), the range is unchanged. */
 static struct entry_range narrow_range(const struct partition_index *index, struct entry_range r,
                                        enum opclass_strategy op, const struct datum *value)
 {
@@ -341,11 +353,13 @@ static bool has_key_values(const struct level *l, const struct key_test *t)
     return true;
 }
 
-/* Returns false if no test narrows the search. */
+/* Finds the candidate partitions by binary search in the sorted bounds. Returns false if no test
+ * narrows the search. */
 static bool search_bounds(struct level *l, const struct partition_index *index)
 {
     struct entry_range all = {0, index->n_entries};
-    const struct key_test *leading = NULL; /* an IN list if there is one */
+    /* The test whose values drive the search. An IN list is preferred. */
+    const struct key_test *leading = NULL;
     for (const struct key_test *t = l->tests; t < l->tests + l->n_tests; t++) {
         if (t->part || !has_key_values(l, t))
             continue;
@@ -364,7 +378,8 @@ static bool search_bounds(struct level *l, const struct partition_index *index)
     return leading != NULL;
 }
 
-/* Returns false unless every part of the key equals a constant. */
+/* Finds the one candidate hash partition. Returns false unless every key column equals a constant.
+ */
 static bool search_hash(struct level *l, const struct partition_index *index)
 {
     uint64_t hash = 0;
@@ -396,7 +411,8 @@ static void sort_candidates(struct level *l)
     l->n_candidates = kept;
 }
 
-/* Returns whether the table has many partitions. */
+/* Fills in l->candidates. Returns whether the table has enough partitions to have an index of their
+ * bounds. */
 static bool find_candidates(struct level *l)
 {
     const struct catalog_view *view = l->p->b->view;
@@ -418,7 +434,7 @@ static bool find_candidates(struct level *l)
     return index != NULL;
 }
 
-/* ---- down the tree ---- */
+/* ---- descending the partition tree ---- */
 
 static int add_below(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      const struct partition_node *above, struct partition_node **last,
@@ -438,9 +454,9 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
         const struct cat_texts *bound = &partition->relation->partition_bound;
         struct expr *when;
         if (partition_kind(bound) == PARTITION_HASH)
-            rc = may_hash_so(&l, partition, &when, err);
+            rc = hash_bound_may_match(&l, partition, &when, err);
         else
-            when = may_be_ordered_so(&l, bound);
+            when = bound_may_match(&l, bound);
         if (rc || (rc = compute_check(20, err)) || is_truth(when, false))
             continue;
         when = above->when ? both(&l, above->when, when) : when;
@@ -457,7 +473,8 @@ static int add_below(struct planner *p, const struct rel *rel, const struct prun
     return rc;
 }
 
-/* Temporary tables of other sessions are theirs alone. */
+/* Appends all inheritance descendants of last->table to the list, except for the temporary tables
+ * of other sessions. */
 static void add_heirs(struct planner *p, struct partition_node *last)
 {
     const struct cat_object **family;

@@ -1,8 +1,10 @@
-/* partition_pruning.h: which partitions of a table can hold the rows that a statement is about.
+/* partition_pruning.h: determines which partitions of a table can hold the rows that a statement
+ * reads or writes.
  *
- * A term that compares a part of the key with a value asks that value against each bound. What
- * comes out as false now leaves the partition out of the plan; what waits for parameters becomes a
- * condition that is asked once before the partition is read.
+ * If a condition compares a partition key column with a value, that value is checked against the
+ * bound of each partition. A check that is false at planning time removes the partition from the
+ * plan. A check that depends on parameters becomes a condition that is evaluated once before the
+ * partition is read.
  *
  * For a table with many partitions, a binary search finds the few bounds that have to be checked
  * (catalog/deparse/partition_index.h), and the statement is planned for the parameter values of
@@ -15,24 +17,31 @@
 
 struct planner;
 
-/* A table of the tree that is left. Its partitions follow it, theirs each of them. */
+/* A table that remains after pruning. The list is in depth-first order, so each table is followed
+ * by its own partitions. */
 struct partition_node {
     struct partition_node *next;
     const struct cat_object *table;
-    struct expr *when; /* reads no row; NULL: always */
+    /* The run-time condition for reading the table, or NULL to always read it. It reads no columns.
+     */
+    struct expr *when;
 };
 
 struct prune_input {
-    struct expr *const *terms; /* that every row fulfils */
+    struct expr *const *terms; /* Conditions that every row satisfies. */
     uint32_t n_terms;
-    struct expr *const *row; /* or the row itself, by the columns of the relation; NULL: unknown */
+    /* The row to be inserted, as one expression for each column of the relation, or NULL if it is
+     * unknown. */
+    struct expr *const *row;
 };
 
-/* The first node is the relation's own table. The plan depends on all that are left. */
+/* Sets *out to the list of tables that remain after pruning, starting with the table of `rel`
+ * itself. Records a plan dependency on each remaining partition. Returns 0 or an error code. */
 int prune_partitions(struct planner *p, const struct rel *rel, const struct prune_input *input,
                      struct partition_node **out, struct err *err) MUST_CHECK;
-/* Over a row of `rel`: the OID of the partition below *node that takes it, or of the last table on
- * the way that has none for it. *node moves behind all that is below. */
+/* Builds the expression that routes a row of `rel` to a partition below *node. It yields the OID of
+ * the partition that accepts the row, or else of the partitioned table that has no partition for
+ * it. Advances *node past its whole subtree. Returns 0 or an error code. */
 int prune_choice(struct planner *p, const struct rel *rel, const struct partition_node **node,
                  struct expr **out, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* emit_index.c: emission of index maintenance and of index searches. */
 #include "planner/opt/emit/emit_index.h"
 
 #include <string.h>
@@ -7,9 +8,9 @@
 #include "planner/opt/access/access_int.h"
 #include "planner/plan/plan_index.h"
 
-/* ---- entries ---- */
+/* ---- index entries ---- */
 
-/* Positions of the value columns of an index's schema in the full row. */
+/* Emits the position in the full table row of each non-key column of the index schema `s`. */
 static struct plan_list emit_values_of(struct planner *p, const struct cat_relation *r,
                                        const struct kv_schema *s)
 {
@@ -27,7 +28,7 @@ static struct plan_list emit_values_of(struct planner *p, const struct cat_relat
     return plan_put_list(&p->pb, items, n);
 }
 
-/* The columns that an entry is made of. */
+/* Emits the positions of the table columns that an entry of index `x` is computed from. */
 static struct plan_list emit_inputs(struct planner *p, const struct cat_relation *r,
                                     const struct cat_index *x)
 {

@@ -1,4 +1,4 @@
-/* emit_route.c: a Route with the writers of its partitions. */
+/* emit_route.c: emits a Route operator together with the writers of its branches. */
 #include <stdlib.h>
 
 #include "planner/opt/partitioned.h"

@@ -1,10 +1,12 @@
+/* emit_trigger.c: selection and emission of a table's triggers. */
 #include "planner/opt/emit/emit_trigger.h"
 
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
 
-/* A generated column may follow any other. */
+/* Returns whether the assignments `set` match the UPDATE OF column list of trigger `t`. A generated
+ * column always counts as assigned, because it may depend on any other column. */
 static bool sets_any(const struct cat_relation *r, const struct cat_trigger *t,
                      struct expr *const *set)
 {
@@ -16,7 +18,7 @@ static bool sets_any(const struct cat_relation *r, const struct cat_trigger *t,
     return any;
 }
 
-/* A node whose outs are a table's full row. */
+/* Returns a placeholder node that outputs all columns of the table `rel`. */
 static struct pnode *row_node(struct planner *p, const struct rel *rel)
 {
     const struct cat_relation *r = rel->object->relation;
@@ -68,7 +70,8 @@ int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t com
         if (!(t->type & events) || t->enabled == 'D' ||
             choice == (t->type & TRIGGER_ROW ? FIRE_STATEMENT : FIRE_ROWS))
             continue;
-        if (t->type & TRIGGER_INSTEAD) /* it is shown each row, and may change or drop it */
+        /* Like a BEFORE trigger, an INSTEAD OF trigger sees each row and may change or skip it. */
+        if (t->type & TRIGGER_INSTEAD)
             trigger.type |= TRIGGER_BEFORE;
         if (t->when && emit_when(p, table, t->when, &trigger.when, err))
             return err->code;

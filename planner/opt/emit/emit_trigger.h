@@ -1,17 +1,21 @@
-/* emit_trigger.h: the triggers that a writing operator fires. */
+/* emit_trigger.h: emits the list of triggers that a writing operator fires. */
 #ifndef CAIRN_PLANNER_OPT_EMIT_EMIT_TRIGGER_H
 #define CAIRN_PLANNER_OPT_EMIT_EMIT_TRIGGER_H
 
 #include "planner/opt/node/opt.h"
 
-/* A table and those below it share out their triggers. */
+/* Which triggers an operator fires. When a write goes through a parent table, the parent fires the
+ * statement-level triggers and its partitions or children fire the row-level ones. */
 enum trigger_choice { FIRE_ALL, FIRE_ROWS, FIRE_STATEMENT };
 
-/* set: what an UPDATE or ON CONFLICT DO UPDATE assigns, by full-row position. */
+/* Emits the enabled triggers of `table` that `command` can fire. `set` holds what an UPDATE or ON
+ * CONFLICT DO UPDATE assigns, indexed by position in the full row, with NULL for unassigned
+ * columns. Returns 0 or an error code. */
 int emit_triggers(struct planner *p, const struct cat_object *table, uint8_t command,
                   struct expr *const *set, enum trigger_choice choice, struct plan_list *out,
                   struct err *err) MUST_CHECK;
-/* `set` as it is where a BEFORE ROW trigger may change any column: none of it is NULL. */
+/* Returns `set`, the assignments of an UPDATE. If the table has a BEFORE UPDATE row trigger, which
+ * may change any column, returns a copy in which every column is marked as assigned (not NULL). */
 struct expr *const *emit_columns_set(struct planner *p, const struct cat_object *table,
                                      struct expr *const *set);
 

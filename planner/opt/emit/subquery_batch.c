@@ -1,3 +1,5 @@
+/* subquery_batch.c: builds the plan that evaluates a correlated subquery for a batch of outer rows.
+ */
 #include "planner/opt/emit/subquery_batch.h"
 
 #include <math.h>
@@ -7,7 +9,8 @@
 
 enum { REPEATS_MAX = 16, SHORT_SPAN_ENTRIES = 32, SEARCHED_ENTRIES = 15 };
 
-/* Of the first entries, those that are expected to pass the rest of WHERE. */
+/* Batching is used only if at least this fraction of the index entries is expected to pass the rest
+ * of WHERE. */
 #define SHARE_LEAST 0.25
 
 struct many {
@@ -16,14 +19,20 @@ struct many {
     struct rel *rel;
     struct expr **terms;
     uint32_t n_terms;
-    struct query_param *params; /* fed by the columns of the batch that asks */
-    struct expr *call;          /* its min or max */
+    /* The subquery's parameters, supplied by the columns of the batch of outer rows. */
+    struct query_param *params;
+    struct expr *call; /* The subquery's min() or max() call, or NULL. */
     bool is_refused;
-    struct expr *found, *passes; /* the span has an entry; whose row is the answer */
+    /* `found` is true if the span has an entry. `passes` is true if that entry's row also satisfies
+     * WHERE. */
+    struct expr *found, *passes;
     const struct pnode *scan, *lookup;
-    bool may_repeat, is_filtered; /* an entry of the span may fail WHERE */
+    /* `is_filtered` means that an entry of the span may fail the WHERE clause. */
+    bool may_repeat, is_filtered;
     uint32_t repeats;
-    uint32_t n_sort; /* the query's, if the entries do not come in its order */
+    /* The number of ORDER BY keys if the index entries are not already in that order, otherwise 0.
+     */
+    uint32_t n_sort;
 };
 
 static bool has_plain_shape(const struct planner *p, const struct query *q)
@@ -44,8 +53,9 @@ static struct expr *take_target(struct expr *e, void *inner, struct err *err)
     return bug_if(e->index >= q->n_targets, err) ? NULL : q->targets[e->index].expr;
 }
 
-/* SELECT f(x) FROM (... LIMIT 1), as ORMs make JSON of the row: the inner query, showing f(x). */
-static const struct query *see_through(struct planner *p, const struct query *q)
+/* Flattens SELECT f(x) FROM (... LIMIT 1), which ORMs use to turn a row into JSON. Returns a copy
+ * of the inner query with f(x) as its target list, or `q` itself if it has another shape. */
+static const struct query *flatten_wrapper_query(struct planner *p, const struct query *q)
 {
     const struct rel *rel = q->from && q->from->is_leaf ? p->b->rels[q->from->rel] : NULL;
     struct err ignored;
@@ -85,7 +95,8 @@ static bool find_call(const struct expr *e, void *arg, bool *stop)
     return false;
 }
 
-/* A column of the table's key, which every index has, tells a row from none. */
+/* Returns an IS NOT NULL test that distinguishes a found row from a null-extended one, or NULL if
+ * there is none. It tests a column of the table's key, which every index contains. */
 static struct expr *test_found(const struct many *m)
 {
     struct planner *p = m->p;
@@ -104,7 +115,8 @@ static struct expr *test_found(const struct many *m)
     return NULL;
 }
 
-/* The rows of one outer row, the wanted one first; NULL: no index has them so. */
+/* Plans the rows for a single outer row so that the wanted row comes first. Sets *out to NULL if no
+ * index provides that order. */
 static int plan_one(const struct many *m, bool is_exists, struct pnode **out, struct err *err)
 {
     struct planner *p = m->p;
@@ -135,8 +147,9 @@ static bool is_unique(const struct pnode *scan)
     return unique;
 }
 
-/* Is it one span of one tablet, another for each outer key? */
-static bool read_way(struct many *m, const struct pnode *one)
+/* Records the scan and lookup of the per-row plan `one` in `m`. Returns whether the plan reads a
+ * single span within one tablet, and that span depends on the outer row. */
+static bool read_access_path(struct many *m, const struct pnode *one)
 {
     const struct pnode *n = one->kind == PLAN_OP_FILTER ? one->child[0] : one;
     m->lookup = follows_entries(n) ? n : NULL;
@@ -151,7 +164,8 @@ static bool read_way(struct many *m, const struct pnode *one)
     return traits & EXPR_HAS_OUTER;
 }
 
-/* Where the first entry is not enough: are there few, which hold all that the order goes by? */
+/* Returns whether a span can be read in full when its first entry is not enough. The span must be
+ * short, and its entries must contain all ORDER BY columns. */
 static bool may_read_whole(const struct many *m)
 {
     bool may = m->scan->scanned <= SHORT_SPAN_ENTRIES;
@@ -160,8 +174,9 @@ static bool may_read_whole(const struct many *m)
     return may;
 }
 
-/* Entries behind the answer are looked at too: nothing may fail for them. */
-static bool may_go_on(const struct many *m)
+/* Returns whether the batched plan may continue past a first entry that fails WHERE. It then also
+ * evaluates entries after the wanted one, so no expression may be able to raise an error. */
+static bool may_search_further(const struct many *m)
 {
     uint32_t traits = 0;
     for (uint32_t i = 0; i < m->n_terms; i++)
@@ -192,7 +207,8 @@ static struct pnode *make_arguments(struct many *m, double rows)
     return n;
 }
 
-/* Only what is the same for all outer rows is asked of its entries. */
+/* Returns a copy of the index scan without its filter. It keeps only the pushed-down tests that do
+ * not depend on the outer row. */
 static struct pnode *make_entries(const struct many *m)
 {
     struct pnode *n = arena_memdup(m->p->arena, m->scan, sizeof *n);
@@ -213,7 +229,7 @@ static struct pnode *make_first_rows(struct many *m, double asked)
     struct pnode *n = node_new(p, PLAN_OP_APPLY, l, r);
     n->join_type = PLAN_JOIN_LEFT;
     n->takes_first = true;
-    n->repeats = may_go_on(m) ? SEARCHED_ENTRIES : m->repeats;
+    n->repeats = may_search_further(m) ? SEARCHED_ENTRIES : m->repeats;
     n->sort = sort_keys(p, m->q);
     n->n_sort = m->n_sort;
     n->params = m->params;
@@ -232,7 +248,8 @@ static struct pnode *make_first_rows(struct many *m, double asked)
     return n;
 }
 
-/* The call becomes the row's value, an outer value the very column that make_arguments names. */
+/* A callback for expr_rewrite. It replaces the min() or max() call by its argument in the found
+ * row, and an outer parameter by the corresponding column of the make_arguments node. */
 static struct expr *take_row(struct expr *e, void *arg, struct err *err)
 {
     const struct many *m = arg;
@@ -283,8 +300,9 @@ static int make_answers(struct many *m, struct pnode *rows, bool is_exists, stru
     return rc;
 }
 
-/* *found: m's way to the rows is set. */
-static int find_way(struct many *m, bool is_exists, bool *found, struct err *err)
+/* Looks for an index access path that allows batching and records it in `m`. Sets *found to whether
+ * there is one. */
+static int find_access_path(struct many *m, bool is_exists, bool *found, struct err *err)
 {
     double limit = is_exists || m->call ? 1 : limit_value(m->q->limit, NULL);
     struct pnode *one;
@@ -294,7 +312,7 @@ static int find_way(struct many *m, bool is_exists, bool *found, struct err *err
         m->n_sort = m->q->n_sort;
         rc = plan_one(m, is_exists, &one, err);
     }
-    *found = !rc && one && read_way(m, one);
+    *found = !rc && one && read_access_path(m, one);
     if (*found && is_unique(m->scan)) {
         m->repeats = 1;
         m->n_sort = 0;
@@ -304,8 +322,8 @@ static int find_way(struct many *m, bool is_exists, bool *found, struct err *err
     return rc;
 }
 
-static int plan_many(struct many *m, bool is_exists, double asked, struct pnode **root,
-                     struct err *err)
+static int plan_batched(struct many *m, bool is_exists, double asked, struct pnode **root,
+                        struct err *err)
 {
     const struct query *q = m->q;
     bool found;
@@ -318,17 +336,19 @@ static int plan_many(struct many *m, bool is_exists, double asked, struct pnode 
     if (m->is_refused || (q->has_agg && (!m->call || !is_extreme(m->call))) ||
         (m->call && type_is_record(m->call->type)) || !(m->found = test_found(m)))
         return 0;
-    int rc = find_way(m, is_exists, &found, err);
+    int rc = find_access_path(m, is_exists, &found, err);
     return rc || !found ? rc : make_answers(m, make_first_rows(m, asked), is_exists, root, err);
 }
 
 int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
               uint32_t *many, uint32_t *repeats, struct err *err)
 {
-    struct many m = {.p = p, .q = see_through(p, q)};
+    struct many m = {.p = p, .q = flatten_wrapper_query(p, q)};
     struct pnode *root;
-    m.may_repeat = repeats && (m.q == q || !q->limit); /* the outer LIMIT was not taken over */
-    int rc = plan_many(&m, is_exists, fmin(asked, BATCH_ROWS), &root, err);
+    /* A flattened query does not include the outer LIMIT, so rows may be repeated only if there was
+     * none. */
+    m.may_repeat = repeats && (m.q == q || !q->limit);
+    int rc = plan_batched(&m, is_exists, fmin(asked, BATCH_ROWS), &root, err);
     *many = 0;
     if (rc || !root)
         return rc;

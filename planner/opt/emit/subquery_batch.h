@@ -1,27 +1,33 @@
-/* subquery_batch.h: a second plan for a subquery that wants one row of an index for each outer row,
- * which answers a batch of them at once (PLAN_SUB_MANY):
+/* subquery_batch.h: batched evaluation of a correlated subquery that needs one index entry for each
+ * outer row. The subquery gets a second plan (PLAN_SUB_MANY) that handles a whole batch of outer
+ * rows at once. It applies to these forms:
  *
  *     ... WHERE a = $outer ORDER BY b DESC LIMIT 1      the latest row
- *     max(b) ... WHERE a = $outer AND b <= $outer       or its value
+ *     max(b) ... WHERE a = $outer AND b <= $outer       the latest value
  *     EXISTS (... WHERE a = $outer), WHERE key = $outer
  *
- * It takes the first entry of each outer row's span and looks its row up. Where that fails the rest
- * of WHERE, the answer is left open and the plan for one row goes on searching.
+ * The batched plan takes the first entry of each outer row's index range (span) and looks up its
+ * table row. If that row fails the rest of WHERE, the result stays undecided, and the ordinary
+ * per-row plan continues the search.
  *
- * Where spans are short they may be read whole: for a LATERAL subquery's first few rows, of which
- * each is asked for by a copy of the outer row, for an order by what the entries hold, and to go on
- * to further entries for all open answers together.
+ * Short spans may be read in full. This is done in three cases:
+ * - A LATERAL subquery needs its first few rows. A copy of the outer row requests each of them.
+ * - The subquery is ordered by columns that the entries contain, but not in index order.
+ * - The search continues to further entries for all undecided outer rows together.
  */
 #ifndef CAIRN_PLANNER_OPT_EMIT_SUBQUERY_BATCH_H
 #define CAIRN_PLANNER_OPT_EMIT_SUBQUERY_BATCH_H
 
 #include "planner/opt/node/opt.h"
 
-/* *many: 1 + the subplan's number; 0: the query is none such, or too few rows ask it.
- * *repeats: plan_apply's; NULL: the caller cannot repeat. */
+/* Emits the batched plan for `q` and sets *many to its subplan number plus 1. Sets *many to 0 if
+ * `q` does not qualify or the number of outer rows, `asked`, is too small. *repeats receives the
+ * value for plan_apply.repeats. Pass NULL for `repeats` if the caller cannot repeat outer rows.
+ * Returns 0 or an error code. */
 int emit_many(struct planner *p, const struct query *q, bool is_exists, double asked,
               uint32_t *many, uint32_t *repeats, struct err *err) MUST_CHECK;
-/* The query of an APPLY that is a LATERAL subquery and nothing else; else NULL. */
+/* Returns the LATERAL subquery that is the whole inner side of the APPLY node `apply`, or NULL if
+ * the inner side is anything else. */
 const struct query *lateral_query(const struct planner *p, const struct pnode *apply);
 
 #endif

@@ -1,8 +1,8 @@
-/* access_term.c: conditions read as bounds.
+/* access_term.c: derives index bounds from conditions.
  *
- * A term `subject op value` with a value computable before the scan fixes or bounds a key part when
- * the value has the subject's type, or converts to it (access_value.c). A comparison of rows and a
- * LIKE with a fixed beginning give loose bounds.
+ * A condition `subject op value` fixes or bounds an index key column if the value can be computed
+ * before the scan, and has the subject's type or can be converted to it (access_value.c). A row
+ * comparison and a LIKE with a constant prefix give loose bounds, which must be rechecked.
  */
 #include "planner/opt/node/access_term.h"
 
@@ -16,14 +16,15 @@
 
 enum {
     ROW_PARTS_MAX = 8,
-    BEGINNING_MAX = 256,
+    TEXT_PREFIX_MAX = 256,
     QUERIES_MAX = 8,
     FUNC_TEXTLIKE = 850,
     FUNC_STARTS_WITH = 3696
 };
 
-/* A subquery that reads nothing of the row is a value like any other. It stays in the filter too,
- * and is planned twice: at each level of nesting, so only a small statement gets it. */
+/* A subquery that does not read the current row counts as a value like any other. It also stays in
+ * the filter, so it is planned twice at each level of nesting. This is therefore allowed only in
+ * statements with few subqueries. */
 bool is_known_before(const struct planner *p, const struct expr *e)
 {
     return !(expr_traits(e) &
@@ -50,8 +51,8 @@ enum opclass_strategy flip_strategy(enum opclass_strategy s)
 struct reader {
     struct planner *p;
     struct search *s;
-    const struct relset *left; /* whose columns values may read; NULL: none */
-    bool has_expressions;      /* some index is on one */
+    const struct relset *left; /* The relations whose columns a value may read, or NULL for none. */
+    bool has_expressions;      /* Whether the table has an expression index. */
 };
 
 static bool is_value(const struct reader *r, const struct expr *e)
@@ -59,7 +60,8 @@ static bool is_value(const struct reader *r, const struct expr *e)
     if (!r->left)
         return is_known_before(r->p, e);
     struct relset rels = relset_of(e);
-    /* A key that can fail is computed for every left row, as for a hash join. */
+    /* A join key that can raise an error is allowed. It is computed for every left row, as in a
+     * hash join. */
     uint32_t may_not_fail = relset_empty(&rels) ? EXPR_FALLIBLE | EXPR_HAS_SUBQUERY : 0;
     return relset_subset(&rels, r->left) && !(expr_traits(e) & (EXPR_HAS_VOLATILE | may_not_fail));
 }
@@ -77,9 +79,10 @@ static struct expr *read_value(const struct reader *r, struct expr *e, struct bo
 {
     if (!is_value(r, e))
         return NULL;
-    if (b->collation) /* the key is made anew, of the text */
+    if (b->collation) /* The collation key is rebuilt from the original text. */
         e = collate_text_of(r->p->b, e, b->subject);
-    /* A look-up has no filter to fall back on when a conversion fails. */
+    /* A lookup join has no filter to fall back on if a conversion fails, so it gets only
+     * conversions that cannot fail. */
     bool converts = !r->left || type_is_equal_alike(e->type, b->subject->type);
     e = converts ? fit_exactly(r->p, e, b->subject, b->op == STRATEGY_EQ)
                  : fit_value(r->p, e, b->subject->type);
@@ -99,7 +102,8 @@ static bool read_in(const struct reader *r, const struct expr *term, struct boun
     return true;
 }
 
-/* subject = ANY (array), elements and subject being of one kind. */
+/* Reads `subject = ANY (array)` as a bound. The array's elements must have the same equality
+ * semantics as the subject. */
 static bool read_any(const struct reader *r, const struct expr *term, struct bound *out)
 {
     if (term->sub || !term->oper || oper_strategy(term->oper) != STRATEGY_EQ ||
@@ -108,7 +112,8 @@ static bool read_any(const struct reader *r, const struct expr *term, struct bou
     out->value = term->args[1];
     out->each = true;
     out->may_fail = expr_traits(out->value) & (EXPR_FALLIBLE | EXPR_HAS_SUBQUERY);
-    out->may_fail |= out->subject->type == TYPE_NUMERIC; /* rounded, or too large for the key */
+    /* A numeric element may need rounding or be too large for the key. */
+    out->may_fail |= out->subject->type == TYPE_NUMERIC;
     return !out->collation &&
            type_is_equal_alike(out->subject->type, array_element_type(term->args[1]->type));
 }
@@ -121,7 +126,8 @@ static bool read_pair(const struct reader *r, const struct expr *subject, enum o
            (out->value = read_value(r, value, out)) != NULL;
 }
 
-/* The last pair that is read is inclusive, unless it is the rows' last. */
+/* Reads a row comparison as a chain of loose bounds, one for each pair of fields that can be read.
+ * Every bound is inclusive except the one for the last field of the rows, which uses `op`. */
 static bool read_rows(const struct reader *r, struct expr *const *subjects,
                       enum opclass_strategy op, struct expr *const *values, uint32_t n,
                       struct bound *out)
@@ -165,7 +171,7 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
         return read_truth(r, term, true, out);
     case EXPR_NOT:
         return read_truth(r, term->args[0], false, out);
-    case EXPR_IS_NULL: /* a row of nulls is one too */
+    case EXPR_IS_NULL: /* Records are excluded because a row of NULLs also satisfies IS NULL. */
         return !term->sub && !r->left && read_subject(r, term->args[0], out) &&
                !type_is_record(out->subject->type);
     case EXPR_ROW_COMPARE:
@@ -182,7 +188,8 @@ static bool read_bound(const struct reader *r, const struct expr *term, struct b
     }
 }
 
-/* A value that only nearly converts; equality is a range around it. */
+/* Reads a comparison whose value converts only approximately to the subject's type. An equality
+ * becomes a range around the value. Returns the number of loose bounds stored in `out`. */
 static uint32_t read_near(const struct reader *r, const struct expr *term, struct bound out[2])
 {
     enum opclass_strategy op = term->op == EXPR_FUNC && term->oper && term->n_args == 2
@@ -206,7 +213,8 @@ static uint32_t read_near(const struct reader *r, const struct expr *term, struc
 
 /* ---- OR ---- */
 
-/* Does the arm keep the subject of `side` on that side of its value, or at it? */
+/* Returns whether the OR arm `arm` implies the inclusive form of the bound `side`. The arm must
+ * compare the same subject with the same value, by equality or in the same direction. */
 static bool stays_within(const struct reader *r, struct expr *arm, const struct bound *side)
 {
     struct expr **terms = arm->op == EXPR_AND ? arm->args : &arm;
@@ -221,8 +229,9 @@ static bool stays_within(const struct reader *r, struct expr *arm, const struct 
     return false;
 }
 
-/* a < x OR (a = x AND b > y), a next page by keys of mixed directions, is within a <= x. */
-static bool read_either(const struct reader *r, const struct expr *term, struct bound *out)
+/* Reads an OR as a loose bound. For example, a < x OR (a = x AND b > y) implies a <= x. Keyset
+ * pagination with mixed sort directions produces such conditions. */
+static bool read_or_bound(const struct reader *r, const struct expr *term, struct bound *out)
 {
     uint32_t n = term->op == EXPR_OR && term->n_args <= ROW_PARTS_MAX ? term->n_args : 0;
     for (uint32_t i = 0; i < n; i++) {
@@ -238,15 +247,15 @@ static bool read_either(const struct reader *r, const struct expr *term, struct 
     return false;
 }
 
-/* ---- beginnings of texts ---- */
+/* ---- string prefixes ---- */
 
-/* What every text that matches begins with. */
-static void put_beginning(const struct expr *term, struct buf *out)
+/* Appends to `out` the constant prefix that every string matching `term` starts with. */
+static void put_prefix(const struct expr *term, struct buf *out)
 {
     const struct bytes_view *pattern = &expr_bare(term->args[1])->value.u.bytes;
     const uint8_t *at = view_data(pattern), *end = at + pattern->len;
     bool like = term->func == FUNC_TEXTLIKE;
-    for (; at < end && out->len <= BEGINNING_MAX; at++) {
+    for (; at < end && out->len <= TEXT_PREFIX_MAX; at++) {
         if (like && (*at == '%' || *at == '_' || (*at == '\\' && ++at == end)))
             break;
         buf_put_u8(out, *at);
@@ -260,7 +269,7 @@ static struct expr *text_const(struct planner *p, const struct buf *text)
     return expr_const(p->arena, TYPE_TEXT, -1, &d);
 }
 
-/* Texts lie in the order of their bytes. */
+/* The range is valid because text keys are stored in bytewise order. */
 uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2])
 {
     if (term->op != EXPR_FUNC || (term->func != FUNC_TEXTLIKE && term->func != FUNC_STARTS_WITH))
@@ -270,11 +279,11 @@ uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr
     uint32_t n = 0;
     if (pattern->op != EXPR_CONST || pattern->value.null)
         return 0;
-    put_beginning(term, &text);
-    text.len = utf8_cut(text.data, text.len, BEGINNING_MAX);
+    put_prefix(term, &text);
+    text.len = utf8_cut(text.data, text.len, TEXT_PREFIX_MAX);
     if (text.len)
         ends[n++] = text_const(p, &text);
-    /* The last character has no successor as long as itself. */
+    /* Drop trailing characters whose last byte cannot be incremented within valid UTF-8. */
     while (text.len && (text.data[text.len - 1] == 0x7f || text.data[text.len - 1] == 0xbf))
         text.len = utf8_cut(text.data, text.len, text.len - 1);
     if (text.len) {
@@ -285,7 +294,8 @@ uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr
     return n;
 }
 
-static uint32_t read_beginning(const struct reader *r, const struct expr *term, struct bound out[2])
+static uint32_t read_prefix_bounds(const struct reader *r, const struct expr *term,
+                                   struct bound out[2])
 {
     struct expr *ends[2];
     uint32_t n = find_text_range(r->p, term, ends);
@@ -315,8 +325,8 @@ static void read_terms(struct planner *p, struct search *s, const struct relset 
     s->bounds = arena_array(p->arena, struct bound, 2 * s->n_terms + 1);
     for (uint32_t t = 0; t < s->n_terms; t++) {
         struct bound *b = &s->bounds[s->n_bounds];
-        bool is_one = read_bound(&r, s->terms[t], b) || read_either(&r, s->terms[t], b);
-        uint32_t n = is_one ? 1 : read_beginning(&r, s->terms[t], b);
+        bool is_one = read_bound(&r, s->terms[t], b) || read_or_bound(&r, s->terms[t], b);
+        uint32_t n = is_one ? 1 : read_prefix_bounds(&r, s->terms[t], b);
         if (n == 0 && !left)
             n = read_near(&r, s->terms[t], b);
         if (left && (b->op != STRATEGY_EQ || b->values || b->each))

@@ -1,5 +1,5 @@
-/* access_term.h: conditions read as bounds on a column or an expression. The choice of an access
- * path and the row estimates both use them. */
+/* access_term.h: interprets conditions (terms) as bounds on a column or an expression. Both access
+ * path selection and row estimation use these bounds. */
 #ifndef CAIRN_PLANNER_OPT_NODE_ACCESS_TERM_H
 #define CAIRN_PLANNER_OPT_NODE_ACCESS_TERM_H
 
@@ -7,50 +7,60 @@
 #include "planner/opt/node/opt.h"
 #include "types/expr/imply.h"
 
-/* A term read as `subject op value`. */
+/* A condition in the form `subject op value`. */
 struct bound {
-    const struct expr *subject;      /* a column, or an expression over the relation's */
-    const struct rel_column *column; /* NULL: an expression */
+    const struct expr *subject; /* A column of the relation, or an expression over its columns. */
+    const struct rel_column *column; /* NULL if the subject is an expression. */
     enum opclass_strategy op;
-    struct expr *value; /* NULL, and no values: IS NULL, op EQ */
-    uint32_t n_values;  /* IN: values, op EQ */
+    /* If this and `values` are both NULL, the bound is IS NULL and `op` is STRATEGY_EQ. */
+    struct expr *value;
+    /* The length of `values`, the list of an IN condition. `op` is then STRATEGY_EQ. */
+    uint32_t n_values;
     struct expr **values;
-    uint32_t collation; /* of ICU, by which they are compared; 0: by their bytes */
-    bool each;          /* = ANY: value is an array */
-    bool may_fail;      /* to be computed: no row might ever have asked for it */
-    bool loose;         /* the term says more than this */
+    uint32_t collation; /* The ICU collation of the comparison, or 0 for a bytewise comparison. */
+    bool each;          /* Whether the condition is `= ANY (value)`, where the value is an array. */
+    /* Whether computing the value can raise an error, which the query might never have hit if
+     * evaluated row by row. */
+    bool may_fail;
+    /* Whether the bound admits more rows than the condition, which must then be rechecked. */
+    bool loose;
     uint32_t term;
-    /* (subject, b, c) < (value, y, z): the bound `b < y`, for the rows where subject = value; its
-     * own `then` is that of c. NULL = none. */
+    /* The next bound of a row comparison, or NULL. For (subject, b, c) < (value, y, z), this is the
+     * bound on b, which applies to the rows where subject = value. Its own `then` is the bound on
+     * c. */
     const struct bound *then;
 };
 
-/* What is looked for in a relation. */
+/* The conditions and the sort order for which an access path to a relation is sought. */
 struct search {
     struct rel *rel;
     uint32_t n_terms, n_bounds, n_order;
     struct expr **terms;
-    struct bound *bounds; /* in the terms' order */
+    struct bound *bounds; /* The bounds derived from `terms`, in the same order. */
     const struct expr_order *order;
 };
 
 /* ---- access_term.c ---- */
 
-/* Can it be computed before a scan begins? */
+/* Returns whether `e` can be computed before a scan starts. */
 bool is_known_before(const struct planner *p, const struct expr *e);
-/* Fills in the bounds: those by such values. */
+/* Fills in s->bounds from the conditions whose values can be computed before the scan starts. */
 void read_bounds(struct planner *p, struct search *s);
-/* Those of equality with values that come from the relations `left`. */
+/* Fills in s->bounds from the equalities whose values come from the relations in `left`. */
 void read_join_bounds(struct planner *p, struct search *s, const struct relset *left);
-/* For LIKE with a fixed beginning, and starts_with: the least text that may match and, if the
- * result is 2, the first one behind them all. 0: it is no such term. */
+/* Computes the range of strings that can match a LIKE with a constant prefix, or a starts_with
+ * call. ends[0] is the inclusive lower bound and ends[1] is the exclusive upper bound. Returns how
+ * many of the two were set, which is 0 for any other condition. */
 uint32_t find_text_range(struct planner *p, const struct expr *term, struct expr *ends[2]);
 
-/* ---- access_value.c; NULL: it cannot be done ---- */
+/* ---- access_value.c: both functions return NULL if the conversion is not possible ---- */
 
-/* equal: it is compared by =. */
+/* Converts `value` to the type of `subject` without changing the result of their comparison.
+ * `equal` is true if the comparison is an equality. */
 struct expr *fit_exactly(struct planner *p, struct expr *value, const struct expr *subject,
                          bool equal);
+/* Converts `value` to an inclusive lower bound, or upper bound if `is_high`, in the type of
+ * `subject`. The bound may admit more rows than the original comparison. */
 struct expr *fit_loosely(struct planner *p, struct expr *value, const struct expr *subject,
                          bool is_high);
 

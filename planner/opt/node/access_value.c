@@ -1,8 +1,9 @@
-/* access_value.c: a value that is compared with a key part, as a value of the part's own type.
+/* access_value.c: converts a value that is compared with an index key column to the type of that
+ * column.
  *
- * Some convert without loss of meaning. Others only keep their order, as a numeric that is rounded
- * to the column's scale: a bound of such a value, taken inclusively, lets through all that the term
- * does.
+ * Some conversions are exact. Others only preserve order, such as rounding a numeric to the
+ * column's scale. An inclusive bound on such a value admits every row that the original condition
+ * admits.
  */
 #include "planner/opt/node/access_term.h"
 
@@ -20,8 +21,8 @@ static bool is_text_type(uint32_t t)
 
 struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
 {
-    /* A numeric constant may have more digits than the column's scale: its key bytes would lie.
-     * Such terms stay filters. */
+    /* A numeric constant may have more digits than the column's scale, so its key encoding would
+     * represent a different value. Such conditions remain filters. */
     if (type == TYPE_NUMERIC)
         return NULL;
     if (value->type == type || (is_text_type(value->type) && is_text_type(type)))
@@ -42,7 +43,8 @@ struct expr *fit_value(struct planner *p, struct expr *value, uint32_t type)
     return out;
 }
 
-/* NULL stays NULL here and below, and is what a failure gives. */
+/* Returns `e` cast to `type`, or NULL if there is no such cast. A NULL argument gives NULL, here
+ * and in the helpers below, so that calls can be nested. */
 static struct expr *cast(struct planner *p, struct expr *e, uint32_t type, int32_t typmod)
 {
     struct err ignored;
@@ -61,7 +63,8 @@ static struct expr *int8_const(struct planner *p, int64_t value)
     return expr_const(p->arena, TYPE_INT8, -1, &d);
 }
 
-/* An integer that the type has no room for equals nothing, as a null does. */
+/* Returns an expression that casts an integer to the narrower `type`, and yields SQL NULL if it is
+ * out of range. Such a value equals no key, just like NULL. */
 static struct expr *narrow_or_null(struct planner *p, struct expr *value, uint32_t type)
 {
     int64_t most = type == TYPE_INT2 ? INT16_MAX : INT32_MAX;
@@ -82,7 +85,8 @@ static struct expr *fold(struct planner *p, struct expr *e)
                : NULL;
 }
 
-/* A constant that loses nothing in the narrower type: a midnight, a numeric of few digits. */
+/* Returns the constant `value` in the subject's narrower type if the conversion is lossless, as for
+ * a timestamp at midnight or a numeric with few digits. Otherwise returns NULL. */
 static struct expr *narrow_constant(struct planner *p, struct expr *value,
                                     const struct expr *subject)
 {
@@ -93,7 +97,8 @@ static struct expr *narrow_constant(struct planner *p, struct expr *value,
     return same && same->value.u.b ? narrow : NULL;
 }
 
-/* Is every value of it one that a numeric column's scaled integer holds, unrounded? */
+/* Returns whether every possible value of `value` fits, without rounding, in the scaled integer
+ * that stores the numeric column `subject`. */
 static bool fits_scale(const struct expr *value, const struct expr *subject)
 {
     enum { INT4_DIGITS = 10, FUNC_INT4_NUMERIC = 1740, FUNC_INT2_NUMERIC = 1782 };
@@ -119,7 +124,7 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
     if (is_int_type(from) && is_int_type(to))
         return equal && !(expr_traits(value) & EXPR_HAS_SUBQUERY) ? narrow_or_null(p, value, to)
                                                                   : cast(p, value, to, -1);
-    /* Without a scale every numeric has its key bytes. */
+    /* A numeric column without a fixed scale can encode any numeric value as a key. */
     if (from == TYPE_NUMERIC && to == TYPE_NUMERIC)
         return type_storage(to, subject->typmod).key_form == TYPE_KEY_OPAQUE ||
                        fits_scale(value, subject)
@@ -133,8 +138,9 @@ struct expr *fit_exactly(struct planner *p, struct expr *value, const struct exp
     return widens ? cast(p, value, to, -1) : NULL;
 }
 
-/* The earliest or latest time on the session's clocks that can mean this moment: they may be put
- * forward or back around it. */
+/* Returns an expression for the earliest local timestamp, or the latest if `latest` is set, that
+ * can correspond to the timestamptz `moment`. The two differ if the session's time zone changes its
+ * UTC offset within a day of that instant. */
 static struct expr *clock_time(struct planner *p, struct expr *moment, bool latest)
 {
     static const char text[] = "24:00";

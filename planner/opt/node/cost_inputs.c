@@ -1,26 +1,36 @@
-/* cost_inputs.c: what a node does to a row (struct plan_work).
+/* cost_inputs.c: describes the work that a plan node does for each row (struct plan_work). This is
+ * the input of the cost formulas.
  *
- * While a plan is searched a node gives all columns that the statement reads anywhere; the plan
- * that runs does not (column_pruning.c). So only those count that something above will read. */
+ * During the plan search, a node outputs all columns that the statement reads anywhere, but the
+ * final plan drops the unneeded ones (column_pruning.c). Only the columns that a higher node will
+ * read are therefore counted.
+ */
 #include "planner/opt/node/cost_inputs.h"
 
 #include <math.h>
 
 enum {
-    CARRIED_BYTES = 16,     /* of text, that take as long to copy as a value */
-    SET_TERMS = 4,          /* a search in a set of values */
-    TABLES_MAX = 12,        /* of a subquery, that are counted */
-    CODED_VALUES_MAX = 200, /* a column of so few lies in its blocks as codes of a dictionary */
-    ROWS_LEAST = 100,       /* for fewer no estimate is worth its time */
-    TABLE_ROWS_LEAST = 100  /* the plans of smaller tables do not hang on their last flush */
+    /* Copying this many bytes of text takes as long as copying one fixed-size value. */
+    CARRIED_BYTES = 16,
+    /* The base cost of a lookup in a set of values, as a number of expression nodes. */
+    SET_TERMS = 4,
+    TABLES_MAX = 12, /* The maximum number of a subquery's tables that count toward its cost. */
+    /* A column with at most this many distinct values is assumed to be dictionary-encoded in its
+     * blocks. */
+    CODED_VALUES_MAX = 200,
+    /* Detailed estimates are not worth their planning time for fewer rows than this. */
+    ROWS_LEAST = 100,
+    /* Unflushed rows are ignored for smaller tables, so that their plans do not depend on when they
+     * were last flushed. */
+    TABLE_ROWS_LEAST = 100
 };
 
-static uint16_t limited(double x)
+static uint16_t clamp_u16(double x)
 {
     return (uint16_t)(x < UINT16_MAX ? x : UINT16_MAX);
 }
 
-static uint8_t few(double x)
+static uint8_t clamp_u8(double x)
 {
     return (uint8_t)(x < UINT8_MAX ? x : UINT8_MAX);
 }
@@ -67,7 +77,8 @@ static uint32_t count_tables(const struct join_node *j, uint32_t most)
     return right + count_tables(j->left, most - (right ? right : 1));
 }
 
-/* One that reads the row is run for it, and opens each of its tables. */
+/* Returns the per-row cost of a subquery expression, as a number of expression nodes. A correlated
+ * subquery runs for each row and opens each of its tables. */
 static uint32_t count_subquery(const struct expr *e)
 {
     const struct sub_link *link = e->extra;
@@ -91,7 +102,7 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
         return true;
     case EXPR_AGG:
     case EXPR_WINDOW:
-        return false; /* computed below, here a column */
+        return false; /* A lower node computes this value, so here it is just a column. */
     case EXPR_SUBQUERY:
     case EXPR_SUBPLAN:
         n->terms += count_subquery(e);
@@ -104,7 +115,8 @@ static bool count_node(const struct expr *e, void *arg, bool *stop)
     }
 }
 
-/* What is computed anew: an output the child has already is only passed on. */
+/* Counts the expression nodes that `n` evaluates for each row. An output that the child already
+ * provides is only passed through and is not counted. */
 static void fill_terms(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     struct counts count = {.p = p};
@@ -116,11 +128,11 @@ static void fill_terms(struct planner *p, const struct pnode *n, struct plan_wor
     for (uint32_t i = 0; n->kind == PLAN_OP_AGGREGATE && i < n->n_calls; i++)
         if (n->calls[i]->agg->filter)
             expr_walk(n->calls[i]->agg->filter, count_node, &count);
-    w->terms = limited(count.terms);
-    w->text_terms = few(count.texts);
-    w->text_bytes = limited(count.text_bytes);
-    w->coded_terms = few(count.coded);
-    w->numeric_terms = few(count.numerics);
+    w->terms = clamp_u16(count.terms);
+    w->text_terms = clamp_u8(count.texts);
+    w->text_bytes = clamp_u16(count.text_bytes);
+    w->coded_terms = clamp_u8(count.coded);
+    w->numeric_terms = clamp_u8(count.numerics);
 }
 
 /* ---- columns ---- */
@@ -156,9 +168,9 @@ static void fill_outs(struct planner *p, const struct pnode *n, struct plan_work
         columns += i >= n_left;
         texts += i >= n_left && is_text(e);
     }
-    w->carried = few(carried);
-    w->columns = few(columns);
-    w->texts = few(texts);
+    w->carried = clamp_u8(carried);
+    w->columns = clamp_u8(columns);
+    w->texts = clamp_u8(texts);
 }
 
 /* ---- keys and calls ---- */
@@ -167,11 +179,11 @@ static void add_key(struct planner *p, const struct expr *key, struct plan_work 
 {
     struct counts count = {.p = p};
     count_value(&count, key);
-    w->keys = few(w->keys + 1);
-    w->text_keys = few(w->text_keys + count.texts);
-    w->coded_keys = few(w->coded_keys + count.coded);
-    w->numeric_keys = few(w->numeric_keys + count.numerics);
-    w->key_bytes = few(w->key_bytes + count.text_bytes);
+    w->keys = clamp_u8(w->keys + 1);
+    w->text_keys = clamp_u8(w->text_keys + count.texts);
+    w->coded_keys = clamp_u8(w->coded_keys + count.coded);
+    w->numeric_keys = clamp_u8(w->numeric_keys + count.numerics);
+    w->key_bytes = clamp_u8(w->key_bytes + count.text_bytes);
 }
 
 static void fill_keys(struct planner *p, struct expr *const *keys, uint32_t n, struct plan_work *w)
@@ -196,7 +208,8 @@ static bool has_unique_keys(struct planner *p, const struct pnode *n)
            f.distinct > 0.95 * f.rows && n->child[1]->rows <= f.rows;
 }
 
-/* Where no row has two partners, or none is asked for, the left batch goes on as it is. */
+/* Describes the work of a hash join. If no row has more than one match, or the join is a semi-join
+ * or anti-join, the left batch is passed on without copying its columns. */
 static void fill_hash_join(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     fill_keys(p, n->left_keys, n->n_keys, w);
@@ -247,7 +260,7 @@ static const struct known_storage *know_storage(struct planner *p, const struct 
     double all = rows ? (double)rows : k->rows;
     double filed_bytes = fmax((rows ? (double)bytes : k->bytes) - (double)fresh_bytes, 0);
     s->facts = (struct plan_storage){(float)filed_bytes, (float)fmin((double)fresh / all, 1)};
-    s->stored = few(filed_bytes / fmax(all - (double)fresh, 1));
+    s->stored = clamp_u8(filed_bytes / fmax(all - (double)fresh, 1));
     return s;
 }
 
@@ -259,9 +272,9 @@ static double count_spans(const struct pnode *n)
 
 static void fill_storage(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
-    w->columns = few(n->n_ids);
-    w->tests = few(n->n_tests);
-    w->spans = limited(count_spans(n));
+    w->columns = clamp_u8(n->n_ids);
+    w->tests = clamp_u8(n->n_tests);
+    w->spans = clamp_u16(count_spans(n));
     w->tablets = n->schema ? n->schema->n_shards : 1;
     w->flags |= p->opt->remote && n->schema ? PLAN_WORK_REMOTE : 0;
     w->calls = n->through;
@@ -288,13 +301,13 @@ static double count_compared(struct planner *p, const struct pnode *n)
 static void fill_scan(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     double fetched = n->n_tests ? n->fetched : n->scanned;
-    w->compared = n->n_tests && n->scanned >= ROWS_LEAST ? few(count_compared(p, n)) : 0;
+    w->compared = n->n_tests && n->scanned >= ROWS_LEAST ? clamp_u8(count_compared(p, n)) : 0;
     w->flags |= n->index && !n->index->primary ? PLAN_WORK_INDEX : 0;
     w->sifted = (float)(fetched * n->sifted);
     w->asked = (float)(fetched * (1 - n->sifted));
 }
 
-/* The share of a batch's keys that differ; 1 where that is not known. */
+/* Returns the fraction of the lookup keys in one batch that are distinct, or 1 if it is unknown. */
 static double share_different(struct planner *p, const struct pnode *n)
 {
     double batch = fmin(n->child[0]->rows, BATCH_ROWS);
@@ -308,23 +321,24 @@ static double share_different(struct planner *p, const struct pnode *n)
     return exprs_distinct(p, n->left_keys, n->n_keys, batch) / batch;
 }
 
-/* Equal keys of a batch are asked for once, and their rows found once. */
+/* Describes the work of a lookup join. Duplicate keys within a batch are looked up only once. */
 static void fill_lookup(struct planner *p, const struct pnode *n, struct plan_work *w)
 {
     double rows = n->child[0]->rows, share = share_different(p, n);
-    w->keys = few(n->n_keys);
+    w->keys = clamp_u8(n->n_keys);
     w->flags |= n->full_key ? PLAN_WORK_UNIQUE : 0;
     w->asked = (float)(rows * share);
     w->scanned = (float)(n->scanned * share);
 }
 
-/* The storages an insert or update of the relation writes. */
+/* Returns the number of physical tables that an INSERT or UPDATE of `rel` writes, which is one for
+ * the table and one for each secondary index. */
 static uint8_t count_storages(const struct rel *rel)
 {
     uint32_t n = 1;
     for (uint32_t i = 0; rel && i < rel->object->relation->n_indexes; i++)
         n += !rel->object->relation->indexes[i].primary;
-    return few(n);
+    return clamp_u8(n);
 }
 
 /* ---- the node ---- */
@@ -340,7 +354,7 @@ static uint64_t find_rels(const struct pnode *n)
 void node_work(struct planner *p, struct pnode *n)
 {
     struct plan_work *w = &n->work;
-    *w = (struct plan_work){.scanned = (float)n->scanned, .calls = few(n->n_calls)};
+    *w = (struct plan_work){.scanned = (float)n->scanned, .calls = clamp_u8(n->n_calls)};
     n->rels = find_rels(n);
     fill_outs(p, n, w);
     fill_terms(p, n, w);

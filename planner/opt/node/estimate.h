@@ -1,21 +1,25 @@
-/* estimate.h: what the files that estimate rows share, and what the search for joins asks them.
+/* estimate.h: declarations shared by the files that estimate row counts, and the estimates that the
+ * join search uses.
  *
- *     estimate.c         relations, columns, conditions on one relation
- *     estimate_sample.c  columns that belong together, by the rows of a sample
- *     estimate_join.c    joins
- *     estimate_keyed.c   joins to the rows that a condition picks
+ *     estimate.c           relations, columns, and conditions on one relation
+ *     estimate_sample.c    correlated columns, estimated from sampled rows
+ *     ../estimate_join.c   joins
+ *     estimate_keyed.c     joins to the specific rows that a condition selects
  */
 #ifndef CAIRN_PLANNER_OPT_NODE_ESTIMATE_H
 #define CAIRN_PLANNER_OPT_NODE_ESTIMATE_H
 
 #include "planner/opt/node/opt.h"
 
-/* An expression that is a column of a table with rows of its own, through subqueries. */
+/* Statistics for an expression that is a column of a stored table, possibly referenced through
+ * subqueries. */
 struct column_facts {
     const struct rel *rel;
-    double rows, distinct;    /* of the whole table */
-    struct stat_column stats; /* without a sample: nothing but `distinct` */
+    double rows, distinct; /* The number of rows and of distinct values in the whole table. */
+    /* If the table has not been sampled, only its `distinct` field is meaningful. */
+    struct stat_column stats;
 };
+/* Fills in *out if `e` is a column of a stored table, and returns whether it is. */
 bool column_facts_of(struct planner *p, const struct expr *e, struct column_facts *out);
 /* The assumed number of distinct values of a key column of a system table (access_system.c), or 0
  * for any other expression. */
@@ -26,15 +30,19 @@ struct comparison {
     const struct rel *rel;
     const struct rel_column *column;
     enum opclass_strategy op;
-    bool negated;              /* <> */
-    const struct expr *value;  /* the other side */
-    const struct datum *known; /* its value, of the column's type; NULL = not known now */
+    bool negated;             /* Whether the operator is <>. */
+    const struct expr *value; /* The expression that the column is compared with. */
+    /* The value of that expression in the column's type, or NULL if it is unknown at planning time.
+     */
+    const struct datum *known;
 };
+/* Fills in *out if `e` compares a table's column with a value, and returns whether it does. */
 bool read_comparison(struct planner *p, const struct expr *e, struct comparison *out);
-/* The value of a constant as one of `type`; NULL = it is none. */
+/* Returns the value of the constant `e` as a datum of `type`, or NULL if `e` is not such a
+ * constant. */
 const struct datum *known_value(struct planner *p, const struct expr *e, uint32_t type);
 
-/* A term with any of these cannot be tried on values while planning. */
+/* A condition with any of these traits cannot be evaluated on sample values at planning time. */
 enum {
     TRAITS_NOT_TRIED = EXPR_HAS_VOLATILE | EXPR_HAS_STABLE | EXPR_HAS_PARAM | EXPR_HAS_OUTER |
                        EXPR_HAS_SUBQUERY | EXPR_HAS_SUBPLAN | EXPR_HAS_HOST | EXPR_WAITS |
@@ -43,22 +51,27 @@ enum {
 
 /* ---- estimate_sample.c ---- */
 
-/* How many times more rows pass all terms than if their columns were independent. */
+/* Returns the ratio of the rows that pass all `terms` to the number expected if their columns were
+ * independent. */
 double terms_dependence(struct planner *p, struct expr *const *terms, uint32_t n);
-/* Distinct combinations of several columns of one table, in all of it; 0 = cannot tell. */
+/* Returns the number of distinct combinations of several columns in their whole table, or 0 if it
+ * cannot be estimated. */
 double columns_distinct(struct planner *p, struct expr *const *columns, uint32_t n);
 
 /* ---- estimate_join.c ---- */
 
-/* Share of all pairs of rows whose keys are equal, whatever other conditions have dropped. */
+/* Returns the fraction of all pairs of rows whose join keys are equal. Other conditions on the
+ * inputs are not taken into account. */
 double keys_share(struct planner *p, const struct join_size *j);
-/* `rows` rows with keys of their own meet at most so many times the average of the column's rows:
- * when they hold its most frequent values. >= 1. */
+/* Returns the factor, at least 1, by which a join of `rows` rows with distinct keys to `column` can
+ * exceed the average number of matches. The worst case is that those rows hold the column's most
+ * frequent values. */
 double key_skew(struct planner *p, const struct expr *column, double rows);
 
 /* ---- estimate_keyed.c ---- */
 
-/* The rows of a table that its terms leave. */
+/* Describes the rows of a table that pass its conditions `terms`, and the column `key` by which
+ * they are joined. */
 struct picked {
     const struct rel *rel;
     const struct expr *key;
@@ -66,8 +79,9 @@ struct picked {
     uint32_t n_terms;
     double rows;
 };
-/* keys_share of their key and a column that refers to it, by trying the terms on the rows of that
- * column's common values; 0 = cannot tell. */
+/* Returns the join selectivity, like keys_share, of the key of `picked` and the column `referring`
+ * that references it. It evaluates the conditions on the rows that the most common values of
+ * `referring` point to. Returns 0 if it cannot estimate. */
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring);
 
 #endif

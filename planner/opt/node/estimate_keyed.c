@@ -1,4 +1,5 @@
-/* estimate_keyed.c: which of another table's common keys the conditions on a table pick. */
+/* estimate_keyed.c: estimates a skewed join by checking which of the referencing table's most
+ * common keys pass the conditions on the referenced table. */
 #include <assert.h>
 #include <math.h>
 
@@ -8,20 +9,23 @@
 #include "planner/opt/node/estimate.h"
 #include "planner/stat/stat_keyed.h"
 
-/* A key counts that has SKEW_LEAST times the average of rows, and ROWS_LEAST of them. The rest
- * bounds the time that planning takes. */
+/* A key is examined only if it has at least SKEW_LEAST times the average number of rows, and at
+ * least ROWS_LEAST rows. The other constants bound the planning time. */
 enum { SKEW_LEAST = 3, ROWS_LEAST = 200, KEYS_MAX = 24, TERMS_MAX = 8, NODES_MAX = 32 };
 
-struct trial {
+struct key_evaluation {
     struct planner *p;
     const struct rel *rel;
-    const struct stat_keyed *rows; /* NULL: not asked for yet */
-    uint64_t known;                /* keys whose rows have all values that the terms read */
+    /* The referenced rows, or NULL if they have not been fetched yet. */
+    const struct stat_keyed *rows;
+    /* A bitmap of the keys whose rows have all the values that the conditions read. */
+    uint64_t known;
     uint32_t key, n_nodes;
     bool fails;
 };
 
-static const struct stat_keyed_column *keyed_column(const struct trial *t, const struct expr *e)
+static const struct stat_keyed_column *keyed_column(const struct key_evaluation *t,
+                                                    const struct expr *e)
 {
     for (uint32_t i = 0; i < t->rows->n_columns; i++) {
         const struct stat_keyed_column *c = &t->rows->columns[i];
@@ -31,10 +35,11 @@ static const struct stat_keyed_column *keyed_column(const struct trial *t, const
     return NULL;
 }
 
-/* An estimate must not tell what a row holds that its reader may not see. */
+/* Sets t->fails if the expression is too large, or reads a column of another table or one whose
+ * statistics the user may not see. An estimate must not reveal the contents of hidden rows. */
 static bool check_node(const struct expr *e, void *arg, bool *stop)
 {
-    struct trial *t = arg;
+    struct key_evaluation *t = arg;
     t->fails |= ++t->n_nodes > NODES_MAX;
     if (e->op == EXPR_COLUMN)
         t->fails |= e->rel != t->rel->number || e->index >= t->rel->n_columns ||
@@ -46,7 +51,7 @@ static bool check_node(const struct expr *e, void *arg, bool *stop)
 
 static bool note_column(const struct expr *e, void *arg, bool *stop)
 {
-    struct trial *t = arg;
+    struct key_evaluation *t = arg;
     if (e->op == EXPR_COLUMN) {
         const struct stat_keyed_column *c = keyed_column(t, e);
         t->known &= c ? c->known : 0;
@@ -56,17 +61,18 @@ static bool note_column(const struct expr *e, void *arg, bool *stop)
 
 static struct expr *put_row(struct expr *e, void *arg, struct err *err)
 {
-    struct trial *t = arg;
+    struct key_evaluation *t = arg;
     if (e->op != EXPR_COLUMN)
         return e;
     const struct stat_keyed_column *c = keyed_column(t, e);
-    assert(c); /* or no key would be known */
+    /* If the column were missing, `known` would be empty and no key would be evaluated. */
+    assert(c);
     struct expr *value = expr_const(t->p->arena, e->type, e->typmod, &c->values[t->key]);
     value->collation = e->collation;
     return value;
 }
 
-static bool passes(struct trial *t, struct expr *const *terms, uint32_t n)
+static bool passes(struct key_evaluation *t, struct expr *const *terms, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         struct err ignored;
@@ -79,7 +85,7 @@ static bool passes(struct trial *t, struct expr *const *terms, uint32_t n)
     return true;
 }
 
-static bool may_try(struct trial *t, struct expr *const *terms, uint32_t n)
+static bool may_try(struct key_evaluation *t, struct expr *const *terms, uint32_t n)
 {
     for (uint32_t i = 0; i < n && !t->fails; i++) {
         t->fails = expr_traits(terms[i]) & TRAITS_NOT_TRIED;
@@ -100,7 +106,7 @@ static uint32_t count_heavy(const struct column_facts *f)
 double picked_share(struct planner *p, const struct picked *picked, const struct expr *referring)
 {
     struct column_facts one, many;
-    struct trial t = {.p = p, .rel = picked->rel, .known = UINT64_MAX};
+    struct key_evaluation t = {.p = p, .rel = picked->rel, .known = UINT64_MAX};
     if (!p->opt->judge || !picked->n_terms || picked->n_terms > TERMS_MAX ||
         !is_integer_key(referring) || !column_facts_of(p, picked->key, &one) ||
         one.rel != picked->rel || one.stats.distinct > -1 || one.rows > STAT_KEYED_ROWS_MAX ||

@@ -1,9 +1,11 @@
-/* estimate_sample.c: columns that belong together.
+/* estimate_sample.c: estimates for correlated columns.
  *
- * Statistics keep some rows of their sample, each value as the common value or the bucket it is
- * (stat.h). A condition on a column says how much of each of those it lets pass; the rows then show
- * how often several conditions pass together. The answer corrects the product of their shares, and
- * only where it is more than the sample's chance. */
+ * The statistics keep some rows of their sample. Each value in them is reduced to its class, which
+ * is a most common value or a histogram bucket (stat.h). A condition on a column determines which
+ * fraction of each class passes, and the sampled rows then show how often several conditions pass
+ * together. The result corrects the product of the individual selectivities, but only if the
+ * difference exceeds the sampling noise.
+ */
 #include <math.h>
 #include <string.h>
 
@@ -102,8 +104,9 @@ double terms_dependence(struct planner *p, struct expr *const *terms, uint32_t n
     return (together + 0.5) / expected;
 }
 
-/* Only columns of few values: a class is a value then. The rarest combinations say how many the
- * sample has missed (Chao). */
+/* This works only for columns with few distinct values, where each class is a single value. The
+ * number of combinations that the sample missed is estimated from the rarest ones that it contains
+ * (Chao's estimator). */
 double columns_distinct(struct planner *p, struct expr *const *columns, uint32_t n)
 {
     enum { SLOTS = 4 * STAT_ROWS_KEPT };

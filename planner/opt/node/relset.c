@@ -1,3 +1,4 @@
+/* relset.c: operations on sets of relations. */
 #include "planner/opt/node/relset.h"
 
 bool relset_subset(const struct relset *a, const struct relset *of)

@@ -1,4 +1,4 @@
-/* relset.h: sets of a statement's relations, by their numbers. */
+/* relset.h: sets of a statement's relations, stored as bitmaps of relation numbers. */
 #ifndef CAIRN_PLANNER_OPT_NODE_RELSET_H
 #define CAIRN_PLANNER_OPT_NODE_RELSET_H
 
@@ -21,10 +21,12 @@ static inline bool relset_has(const struct relset *s, uint32_t rel)
 bool relset_subset(const struct relset *a, const struct relset *of);
 bool relset_overlap(const struct relset *a, const struct relset *b);
 bool relset_empty(const struct relset *s);
+/* Adds the members of `b` to `a`. */
 void relset_join(struct relset *a, const struct relset *b);
-/* Relations whose columns it reads. */
+/* Returns the set of relations whose columns `e` reads. */
 struct relset relset_of(const struct expr *e);
-/* Adds the relations whose columns a join gives. */
+/* Adds to `s` the relations whose columns the join tree `j` outputs. This excludes the right side
+ * of a semi-join or anti-join. */
 void relset_add_join(struct relset *s, const struct join_node *j);
 
 #endif

@@ -1,4 +1,4 @@
-/* row_hints.c: see row_hints.h. */
+/* row_hints.c: parsing and lookup of row count hints. */
 #include "planner/opt/node/row_hints.h"
 
 #include <math.h>

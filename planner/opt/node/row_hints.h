@@ -1,8 +1,10 @@
-/* row_hints.h: rows that the planner is told in place of its estimates, and a way to count them.
+/* row_hints.h: row counts that override the planner's estimates (EXPLAIN option ROWS), and support
+ * for measuring the true counts (EXPLAIN option SETS).
  *
- * A set is some relations of a statement, by their numbers: `0+2`. Its rows are those of their
- * join under all conditions on them alone; the table of an EXISTS or IN counts among them. With the
- * true rows of a plan's sets, what is still wrong with it is the fault of the costs.
+ * A set is a subset of a statement's relations, written as their numbers, for example `0+2`. Its
+ * row count is that of the join of these relations under all conditions that read only them. The
+ * table of an EXISTS or IN subquery counts as one of the relations. If the planner is given the
+ * true row counts, any remaining flaw in the plan is due to the cost model.
  */
 #ifndef CAIRN_PLANNER_OPT_NODE_ROW_HINTS_H
 #define CAIRN_PLANNER_OPT_NODE_ROW_HINTS_H
@@ -16,7 +18,9 @@ struct pnode;
 enum { GIVEN_SETS_MAX = 256, GIVEN_RELS_MAX = 64 };
 
 struct given_rows {
-    bool counts; /* EXPLAIN names the sets, and no key filter takes rows from them */
+    /* Whether to measure the sets. EXPLAIN then names each node's set, and key filters are disabled
+     * so that they do not reduce the counts. */
+    bool counts;
     uint32_t n;
     struct {
         uint64_t set;
@@ -24,18 +28,22 @@ struct given_rows {
     } of[GIVEN_SETS_MAX];
 };
 
-/* "0=120 0+2=4500". 22023: it is no such text. */
+/* Parses hints such as "0=120 0+2=4500". Fails with invalid_parameter_value (22023) if the text is
+ * malformed. */
 int given_rows_read(const char *text, struct given_rows *out, struct err *err) MUST_CHECK;
 
-/* *set: that of the one relation; 0 where nothing is given or counted. */
+/* Sets *set to the set that contains only relation `rel`, or to 0 if rows are neither hinted nor
+ * measured. Fails with feature_not_supported (0A000) if `rel` is GIVEN_RELS_MAX or more. */
 int given_set_of(const struct planner *p, uint32_t rel, uint64_t *set, struct err *err) MUST_CHECK;
-/* At least 1 if they are given. */
+/* Returns the hinted row count of `set`, which is at least 1, or `estimated` if there is no hint
+ * for it. */
 double given_rows_or(const struct planner *p, uint64_t set, double estimated);
 
-/* For counting: the line of EXPLAIN that names the node's set, if it has one. */
+/* When sets are being measured, appends the EXPLAIN line that names the set of node `n`, if it has
+ * one. */
 void given_describe(const struct planner *p, const struct pnode *n, struct buf *details);
-/* For counting: a hash join with a LIMIT ALL on its probe side, which no key filter passes. Any
- * other node as it is. */
+/* When sets are being measured and `n` is a hash join, returns a copy with a LIMIT ALL on its probe
+ * side, which blocks key filters. Otherwise returns `n` unchanged. */
 struct pnode *given_unfiltered(struct planner *p, struct pnode *n);
 
 #endif
