@@ -1,3 +1,4 @@
+/* constant_propagation.c: propagates constants across join equalities. */
 #include "planner/rewrite/constant_propagation.h"
 
 #include "base/config/optimization.h"
@@ -7,7 +8,7 @@ enum { FACTS_MAX = 16 };
 
 struct fact {
     const struct expr *term;
-    uint32_t side; /* of the column among the term's arguments */
+    uint32_t side; /* Which argument of `term` is the column. */
 };
 
 struct facts {
@@ -43,7 +44,8 @@ static bool gains(const struct planner *p, const struct expr *e)
     return rel && (rel->kind == REL_SUBQUERY || rel->partitioned);
 }
 
-/* What follows from `term` and a fact; NULL: nothing. */
+/* Returns the condition that follows from the equality `term` and one of the known `column = value`
+ * facts, or NULL if none follows. */
 static struct expr *derive(const struct facts *f, const struct expr *term)
 {
     if (!is_equality(term) || term->args[0]->type != term->args[1]->type)
@@ -77,16 +79,17 @@ static void add_derived(const struct facts *f, struct expr **condition)
         *condition = expr_and(f->p->arena, terms, n);
 }
 
-/* A row for which a fact is not true is dropped in the end, whatever partners it found. */
-static void carry_into(const struct facts *f, struct join_node *j)
+/* Adds derived conditions to the ON clauses within `j`. This is safe because WHERE later drops any
+ * row for which a fact is not true, regardless of what it was joined with. */
+static void propagate_into_joins(const struct facts *f, struct join_node *j)
 {
     if (!j || j->is_leaf || j->type == PLAN_JOIN_FULL)
         return;
     if (!j->null_aware)
         add_derived(f, &j->on);
-    carry_into(f, j->left);
+    propagate_into_joins(f, j->left);
     if (j->type == PLAN_JOIN_INNER)
-        carry_into(f, j->right);
+        propagate_into_joins(f, j->right);
 }
 
 void carry_values(struct planner *p, struct query *q)
@@ -102,5 +105,5 @@ void carry_values(struct planner *p, struct query *q)
     if (!f.n)
         return;
     add_derived(&f, &q->where);
-    carry_into(&f, q->from);
+    propagate_into_joins(&f, q->from);
 }

@@ -1,12 +1,16 @@
-/* constant_propagation.h: a.x = 5 and a.x = s.y say s.y = 5. Where s is a subquery or a partitioned
- * table, which no join looks up by its keys, that is added: the one reads a group and the other a
- * partition. */
+/* constant_propagation.h: derives s.y = 5 from a.x = 5 and a.x = s.y.
+ *
+ * The derived condition is added only if s is a subquery or a partitioned table, because a lookup
+ * join cannot read those by key. The subquery can then read a single group, and the partitioned
+ * table a single partition.
+ */
 #ifndef CAIRN_PLANNER_REWRITE_CONSTANT_PROPAGATION_H
 #define CAIRN_PLANNER_REWRITE_CONSTANT_PROPAGATION_H
 
 #include "planner/opt/node/opt.h"
 
-/* After outer joins were reduced. */
+/* Adds the derived conditions to the WHERE and ON clauses of `q`. Call it after outer joins have
+ * been reduced to inner joins. */
 void carry_values(struct planner *p, struct query *q);
 
 #endif

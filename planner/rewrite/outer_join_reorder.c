@@ -1,13 +1,16 @@
+/* outer_join_reorder.c: moves LEFT JOINs above inner joins, semi-joins and anti-joins. */
 #include "planner/rewrite/outer_join_reorder.h"
 
 #include "base/config/optimization.h"
 
 struct mover {
     struct planner *p;
-    struct relset asked; /* by WHERE, which may drop rows by them or join them to others */
+    /* The relations that WHERE reads. It may filter on them or join them to others, so their LEFT
+     * JOINs are not moved. */
+    struct relset asked;
 };
 
-/* Adds what its conditions and lateral subqueries read. */
+/* Adds to `read` the relations that the join conditions and lateral subqueries within `j` read. */
 static void add_read(const struct planner *p, const struct join_node *j, struct relset *read)
 {
     if (!j)
@@ -25,7 +28,7 @@ static void add_read(const struct planner *p, const struct join_node *j, struct 
     add_read(p, j->right, read);
 }
 
-/* May `left`, which is one side of j, be done after j? */
+/* Returns whether `left`, a direct input of `j`, is a LEFT JOIN that can be done after `j`. */
 static bool may_follow(const struct mover *m, const struct join_node *j,
                        const struct join_node *left)
 {
@@ -38,7 +41,8 @@ static bool may_follow(const struct mover *m, const struct join_node *j,
     return !relset_overlap(&optional, &read);
 }
 
-/* The sides of j are in order already. */
+/* Moves the LEFT JOINs at the top of the inputs of `j` above `j`. Both inputs must already have
+ * been reordered. */
 static void lift_sides(const struct mover *m, struct join_node *j)
 {
     bool only_drops = j->type == PLAN_JOIN_SEMI || j->type == PLAN_JOIN_ANTI;

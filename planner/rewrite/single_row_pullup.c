@@ -1,17 +1,19 @@
+/* single_row_pullup.c: replaces columns of single-row relations by their defining expressions. */
 #include "planner/rewrite/single_row_pullup.h"
 
 #include "base/config/optimization.h"
 
 struct finder {
     struct planner *p;
-    struct relset rels; /* of one row, for which no join makes up nulls */
+    struct relset rels; /* The single-row relations that no outer join can null-extend. */
 };
 
 static bool has_one_row(const struct rel *rel)
 {
     const struct query *sub = rel->kind == REL_SUBQUERY ? rel->query : NULL;
+    /* For a function that does not return a set, `args` holds the values of its columns. */
     if (rel->kind == REL_FUNCTION)
-        return !rel->func; /* it returns no set: its arguments are its columns */
+        return !rel->func;
     if (!sub)
         return rel->kind == REL_VALUES && rel->n_rows == 1 && !rel->is_source;
     return sub->command == PLAN_SELECT && !sub->from && !sub->set && !sub->has_agg &&
@@ -33,7 +35,8 @@ static void find_rels(struct finder *f, const struct join_node *j)
         find_rels(f, j->right);
 }
 
-/* NULL: it is no such column, or not the same however often it is computed. */
+/* Returns the expression that defines `e`, a column of a single-row relation. Returns NULL if `e`
+ * is no such column, or if the expression might give a different value when evaluated again. */
 static struct expr *value_of(const struct finder *f, const struct expr *e)
 {
     enum {
@@ -66,7 +69,8 @@ static struct expr *change_operands(struct expr *e, void *finder, struct err *er
     return e;
 }
 
-/* The arguments of a subquery are known to its body too: such a term stays as it is. */
+/* Substitutes the values in *condition. Terms with a subquery are left unchanged, because the
+ * subquery's body also refers to its arguments. */
 static int change_terms(struct finder *f, struct expr **condition, struct err *err)
 {
     struct expr **terms = NULL;
