@@ -1,6 +1,5 @@
-/* plan_index.h: the operators of a plan that search inverted indexes, unite what several indexes
- * find, and fill a new index. They run at the gateway only.
- */
+/* plan_index.h: the plan operators that search inverted indexes, combine the results of several
+ * indexes, and fill a new index. They run only on the gateway node. */
 #ifndef CAIRN_PLANNER_PLAN_INDEX_H
 #define CAIRN_PLANNER_PLAN_INDEX_H
 
@@ -8,62 +7,74 @@
 
 enum plan_search_kind { PLAN_SEARCH_ITEMS, PLAN_SEARCH_AND, PLAN_SEARCH_OR };
 
-/* A set of a table's keys. */
+/* An index search, or an AND or OR of searches. Its result is a set of table keys. */
 struct plan_search {
-    uint8_t kind;           /* enum plan_search_kind */
-    struct plan_list parts; /* AND, OR: offsets of struct plan_search */
-    /* ITEMS: those for which `key oper operand` may be true (types/index/item.h). */
-    uint16_t schema; /* an inverted index */
-    uint8_t key;     /* which of its keys */
-    bool each;       /* the operand is an array: for any of its elements */
+    uint8_t kind; /* enum plan_search_kind */
+    /* For AND and OR, the offsets of the operands, each a struct plan_search. */
+    struct plan_list parts;
+    /* The remaining fields are for PLAN_SEARCH_ITEMS, which finds the rows for which `key oper
+     * operand` may be true (types/index/item.h). */
+    uint16_t schema; /* The schema number of the inverted index. */
+    uint8_t key;     /* Which key column of the index is searched. */
+    bool each;       /* Whether the operand is an array, any element of which may match. */
     uint32_t class_oid;
     uint32_t operand_type;
-    plan_off oper;    /* its name */
-    plan_off operand; /* program without column inputs; if it fails, all rows are found */
+    plan_off oper; /* The name of the operator. */
+    /* A program without column inputs. If it raises an error, the search matches all rows. */
+    plan_off operand;
 };
 
-/* A table's rows, each once: those that `search` finds, and those whose key the child gives. The
- * child, if there is one, has the columns of the table's key. */
+/* Returns the table rows that `search` finds, and those whose key the child outputs, each row only
+ * once. The child is optional and outputs the columns of the table's key. */
 struct plan_key_scan {
     struct plan_op op;
     uint16_t schema;
     bool with_key;
-    struct plan_list columns; /* stable ids, one per output column (before with_key) */
-    struct plan_list key;     /* plan_key_part of the table */
-    plan_off search;          /* 0 = none */
-    plan_off recheck;         /* filter for the rows, unless the search was exact */
+    /* The stable column ID of each output column, not counting what `with_key` appends. */
+    struct plan_list columns;
+    struct plan_list key; /* The table's key, as a list of plan_key_part. */
+    plan_off search;      /* The offset of a struct plan_search, or 0 if there is none. */
+    plan_off recheck;     /* A filter that is applied to the rows unless the search was exact. */
 };
 
-/* What conflicts under an exclusion constraint or a deferrable key (executor/write/exclusion.h).
- * The index's exprs and expr_texts have every key. */
+/* Defines which rows conflict under an exclusion constraint or a deferrable unique key
+ * (executor/write/exclusion.h). For such an index, `exprs` and `expr_texts` cover every key column.
+ */
 struct plan_exclusion {
-    uint32_t deferrable;   /* the constraint's OID if it is; else 0 */
-    bool is_key;           /* UNIQUE or PRIMARY KEY, in errors */
-    struct plan_list keys; /* offsets of struct plan_exclusion_key */
-    plan_off conflict;     /* filter over the keys of one row ++ those of another */
+    uint32_t deferrable;   /* The OID of the constraint if it is deferrable, otherwise 0. */
+    bool is_key;           /* Whether errors report the constraint as UNIQUE or PRIMARY KEY. */
+    struct plan_list keys; /* The offsets of one struct plan_exclusion_key for each key column. */
+    /* A filter that is true if two rows conflict. Its input is the keys of one row followed by the
+     * keys of the other. */
+    plan_off conflict;
 };
 
 enum plan_exclusion_kind { PLAN_EXCLUDE_OTHER, PLAN_EXCLUDE_EQUAL, PLAN_EXCLUDE_OVERLAP };
 
 struct plan_exclusion_key {
-    uint8_t kind; /* enum plan_exclusion_kind; OVERLAP: of ranges */
+    uint8_t kind; /* enum plan_exclusion_kind. PLAN_EXCLUDE_OVERLAP is used only for ranges. */
     uint32_t type_oid, class_oid;
-    plan_off oper; /* its name */
+    plan_off oper; /* The name of the operator. */
 };
 
 enum plan_fill_mode {
-    PLAN_FILL_ALL,     /* the table and its indexes, which are the transaction's own */
-    PLAN_FILL_INDEX,   /* the table has the rows */
-    PLAN_FILL_SHARED,  /* others write to the index too: ordinary writes, some entries are there */
-    PLAN_FILL_NOTHING, /* the child gives keys of rows whose constraint's check was deferred */
+    PLAN_FILL_ALL,   /* Fill the table and all its indexes, which only this transaction can see. */
+    PLAN_FILL_INDEX, /* Fill only an index. The table already has the rows. */
+    /* Fill an index that other transactions also write. This uses ordinary writes, and some entries
+     * may already exist. */
+    PLAN_FILL_SHARED,
+    /* Write nothing. The child outputs the keys of rows whose deferred constraint check is now due.
+     */
+    PLAN_FILL_NOTHING,
 };
 
-/* Writes the child's rows, full rows, into storages that lack them. Row ids that the child does not
- * have are drawn. No output. */
+/* Writes the full rows that the child outputs into physical tables that do not have them yet.
+ * Allocates row IDs if the child does not supply them. The operator has no output. */
 struct plan_fill {
     struct plan_op op;
-    plan_off target; /* struct plan_target, of which only rows and indexes are there */
-    uint8_t mode;    /* enum plan_fill_mode */
+    /* A struct plan_target in which only the row layout and the indexes are filled in. */
+    plan_off target;
+    uint8_t mode; /* enum plan_fill_mode */
 };
 
 #endif

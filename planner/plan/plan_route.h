@@ -1,10 +1,11 @@
-/* plan_route.h: the operator that hands each row to one of several writers. It runs only at the
- * gateway. The writers are those of a table's partitions, those of the actions of a MERGE, or those
- * for the rows that stay in their partition and the rows that leave it.
+/* plan_route.h: the Route operator, which sends each row to one of several writers. It runs only on
+ * the gateway node. The writers serve the partitions of a table, or the actions of a MERGE, or the
+ * rows that stay in their partition and the rows that leave it.
  *
- * The child's column `oid` names a way for each row. Rows of one way are put into spool `slot`, and
- * its writer, a tree that reads that spool, runs to its end and is rewound for the next ones. The
- * output is the writers', in the order of the child's rows.
+ * The child's column `oid` selects a branch (struct plan_route_way) for each row. The rows of one
+ * branch are put into the spool `slot`. The branch's writer, an operator tree that reads this
+ * spool, then runs to completion and is rewound for the next rows. The Route returns the output of
+ * the writers in the order of the child's rows.
  */
 #ifndef CAIRN_PLANNER_PLAN_ROUTE_H
 #define CAIRN_PLANNER_PLAN_ROUTE_H
@@ -13,31 +14,36 @@
 
 struct plan_route_way {
     uint32_t oid;
-    plan_off writer; /* 0: a row that comes here has no partition */
-    bool holds_back; /* its rows may not leave: a trigger would miss their UPDATE */
-    /* For that error: the table, its key's parts as text, as programs over the child, their
-     * types. */
+    /* The root of the writer, or 0 if rows that reach this branch have no partition, which is an
+     * error. */
+    plan_off writer;
+    /* Whether it is an error to move a row out of this partition, because a BEFORE UPDATE trigger
+     * would miss the update. */
+    bool holds_back;
+    /* Details for the error about a row without a partition: the table's name, its partition key as
+     * text, the key columns as programs over the child's rows, and their types. */
     plan_off table_name, key_text;
     struct plan_list key, key_types;
 };
 
-/* How many rows a writer gets at once. The executor uses a stricter order where RETURNING or a
- * volatile function would show the difference. */
+/* How many rows a writer receives at once. The executor uses a stricter order if RETURNING or a
+ * volatile function would reveal the difference. */
 enum plan_route_order {
-    PLAN_ROUTE_PHASES, /* All rows of the statement, way after way. */
-    PLAN_ROUTE_GROUPS, /* All its rows of one batch. */
-    PLAN_ROUTE_RUNS,   /* Consecutive rows. */
-    PLAN_ROUTE_ROWS,   /* One row. */
+    PLAN_ROUTE_PHASES, /* All rows of the statement, one branch after another. */
+    PLAN_ROUTE_GROUPS, /* All rows of one batch that belong to the branch. */
+    PLAN_ROUTE_RUNS,   /* Consecutive rows that belong to the branch. */
+    PLAN_ROUTE_ROWS,   /* One row at a time. */
 };
 
 struct plan_route {
     struct plan_op op;
     uint16_t slot, oid;
     uint8_t order; /* enum plan_route_order */
-    /* The ways are DELETE, UPDATE and INSERT. Their statement triggers fire even without rows. */
+    /* Whether the branches are the DELETE, UPDATE and INSERT actions of a MERGE. Their
+     * statement-level triggers fire even if they receive no rows. */
     bool is_merge;
     uint32_t n_ways;
-    plan_off ways; /* struct plan_route_way[n_ways], by OID */
+    plan_off ways; /* The offset of an array of `n_ways` struct plan_route_way, sorted by OID. */
 };
 
 #endif
