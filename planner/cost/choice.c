@@ -1,3 +1,4 @@
+/* choice.c: plan memory, which decides trials between an analytic and a learned plan. */
 #include "planner/cost/choice.h"
 
 #include <math.h>

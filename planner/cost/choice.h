@@ -1,14 +1,17 @@
-/* choice.h: where the trained model overrules the analytic one, and what came of it.
+/* choice.h: records when the trained cost model overrules the analytic one, and whether that paid
+ * off.
  *
- * The planner asks a judge for the model only when the joins of a statement should take
- * CHOICE_LEAST_US or more. If the model prefers another plan, the pair of plans is a dispute, named
- * by their operators, tables and magnitude: constants do not count. Plan memory settles a dispute
- * by running the two in turns, and pins the analytic plan unless the other one was as fast.
+ * The planner requests the trained model from a struct cost_judge only if a statement's joins are
+ * expected to take at least CHOICE_LEAST_US. If the model prefers another plan, the two plans enter
+ * a plan trial (struct dispute). A trial is identified by a hash of the plans' operators, their
+ * tables and the order of magnitude of the cost, but not of constants. Plan memory decides a trial
+ * by running the two plans alternately. It pins the analytic plan unless the learned plan was about
+ * as fast or faster.
  *
- * Invariants
- * 1. A statement has one dispute at most.
- * 2. A plan_memory has a fixed size: a dispute may take another one's place, which begins anew.
- * 3. No clock, no lock: they are the owner's.
+ * Invariants:
+ * 1. A statement has at most one trial.
+ * 2. A plan_memory has a fixed size. A trial may evict another one, which then starts over.
+ * 3. This module reads no clock and takes no lock. The owner of the plan_memory does both.
  */
 #ifndef CAIRN_PLANNER_COST_CHOICE_H
 #define CAIRN_PLANNER_COST_CHOICE_H
@@ -18,33 +21,40 @@
 enum { CHOICE_LEAST_US = 1000, TRIAL_RUNS = 3, DISPUTES_MAX = 1024 };
 
 enum choice_reason {
-    CHOICE_NONE,         /* nothing was compared */
-    CHOICE_ANALYTIC,     /* there is no trained model */
-    CHOICE_AGREED,       /* it prefers no other plan by the margin */
-    CHOICE_OUT_OF_RANGE, /* it has not seen such pipelines */
+    CHOICE_NONE,         /* No plans were compared. */
+    CHOICE_ANALYTIC,     /* There is no trained model. */
+    CHOICE_AGREED,       /* The trained model prefers no other plan by the required margin. */
+    CHOICE_OUT_OF_RANGE, /* The plan has pipelines unlike those that the model was trained on. */
     CHOICE_LEARNED,
-    CHOICE_REMEMBERED, /* it does, but plan memory wants the analytic plan */
+    /* The trained model prefers another plan, but plan memory selects the analytic plan. */
+    CHOICE_REMEMBERED,
 };
 
-/* Of the dearest joins of a statement. */
+/* Describes how the plan for the most expensive group of joins in a statement was chosen. */
 struct cost_choice {
     uint8_t reason;   /* enum choice_reason */
-    uint64_t dispute; /* 0: none */
+    uint64_t dispute; /* The ID of the plan trial, or 0 if there is none. */
     uint32_t n_plans;
     double rows, rows_bound;
-    double chosen_us, runner_up_us; /* by the model that judged */
-    const char *chosen, *runner_up; /* for EXPLAIN alone, in the planner's arena */
+    /* The predicted times in microseconds, according to the model that compared the plans. */
+    double chosen_us, runner_up_us;
+    /* The two join trees as text, allocated in the planner's arena. Set only for EXPLAIN. */
+    const char *chosen, *runner_up;
 };
 
 struct stat_keys;
 
 struct cost_judge {
-    /* stat/stat_keyed.h, with planner_options.ctx. NULL = not known; stays while planning. */
+    /* Returns the rows with the given keys (stat/stat_keyed.h), or NULL if they are not available.
+     * `ctx` is planner_options.ctx. The result stays valid until planning ends. */
     const struct stat_keyed *(*keyed)(void *ctx, const struct stat_keys *keys);
-    const struct cost_model *(*model)(struct cost_judge *j); /* NULL = none; stays while planning */
+    /* Returns the trained model, or NULL if there is none. The result stays valid until planning
+     * ends. */
+    const struct cost_model *(*model)(struct cost_judge *j);
     bool (*wants_learned)(struct cost_judge *j, uint64_t dispute);
-    const struct given_rows *given; /* opt/node/row_hints.h; NULL: all rows are estimated */
-    struct cost_choice choice;      /* the planner's answer */
+    /* Row count hints (opt/node/row_hints.h), or NULL if all row counts are estimated. */
+    const struct given_rows *given;
+    struct cost_choice choice; /* The planner stores its decision here. */
 };
 
 enum dispute_state { DISPUTE_OPEN, DISPUTE_KEPT, DISPUTE_PINNED };
@@ -52,7 +62,8 @@ enum dispute_state { DISPUTE_OPEN, DISPUTE_KEPT, DISPUTE_PINNED };
 struct dispute {
     uint64_t name;
     uint8_t state;
-    uint8_t runs[2]; /* of the analytic and the learned plan */
+    /* The number of runs so far of the analytic plan ([0]) and of the learned plan ([1]). */
+    uint8_t runs[2];
     float us[2][TRIAL_RUNS];
 };
 
@@ -61,12 +72,15 @@ struct plan_memory {
     struct dispute disputes[DISPUTES_MAX];
 };
 
+/* Returns whether the next execution in the given trial should use the learned plan. */
 bool plan_memory_wants_learned(const struct plan_memory *m, uint64_t dispute);
-/* One execution. The dispute, if that has settled it; else NULL. */
+/* Records that one execution of the learned or analytic plan took `us` microseconds. Returns the
+ * trial if this execution decided it, and otherwise NULL. */
 const struct dispute *plan_memory_note(struct plan_memory *m, uint64_t dispute, bool learned,
                                        double us);
-double dispute_us(const struct dispute *d, bool learned); /* the median, once settled */
-/* Has the model lost so often that it should go? */
+/* Returns the median run time of the learned or the analytic plan in a decided trial. */
+double dispute_us(const struct dispute *d, bool learned);
+/* Returns whether the trained model has lost so many trials that it should be discarded. */
 bool plan_memory_condemns(const struct plan_memory *m);
 
 #endif

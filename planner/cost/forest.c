@@ -1,3 +1,4 @@
+/* forest.c: evaluation and histogram-based training of regression trees. */
 #include "planner/cost/forest.h"
 
 #include <math.h>
@@ -8,11 +9,12 @@
 
 enum {
     BINS = 64,
-    ONE = 4096,     /* of a residual */
-    CLIP = ONE / 2, /* larger ones count as this */
+    ONE = 4096,     /* The fixed-point representation of a residual of 1.0. */
+    CLIP = ONE / 2, /* Larger residuals are clipped to this magnitude. */
     LEAF_ROWS_LEAST = 12,
-    DAMPING_ROWS = 4, /* a leaf's value is its sum over its rows and these */
-    STEPS = 7,        /* a tree goes one in so many of the way */
+    /* Regularization: a leaf's sum of residuals is divided by its row count plus this number. */
+    DAMPING_ROWS = 4,
+    STEPS = 7, /* The inverse learning rate: each tree corrects 1 / STEPS of the residual. */
 };
 
 double forest_predict(const struct forest_tree *trees, uint32_t n_trees, const float *inputs)
@@ -34,19 +36,19 @@ struct bin {
 };
 
 struct leaf {
-    uint32_t first, end; /* in `order` */
+    uint32_t first, end; /* The leaf's rows, as a range of positions in trainer.order. */
     struct bin all;
-    struct bin *bins; /* by input and bin */
-    uint8_t *link;    /* what points to it; NULL: it is the root */
-    double gain;      /* of its best split; 0: it has none */
+    struct bin *bins; /* The histogram of residuals, indexed by input and then by bin. */
+    uint8_t *link; /* The parent split's reference to this leaf, or NULL if the leaf is the root. */
+    double gain;   /* The gain of the leaf's best split, or 0 if it cannot be split. */
     uint32_t input, bin;
 };
 
 struct trainer {
     struct arena arena;
     uint32_t n_rows, n_inputs;
-    uint8_t *binned; /* row by row */
-    float *edges;    /* by input and bin: the greatest value in it */
+    uint8_t *binned; /* The bin number of each input value, in row-major order. */
+    float *edges;    /* The greatest value in each bin, indexed by input and then by bin. */
     int32_t *residuals;
     uint32_t *order;
     struct leaf leaves[FOREST_LEAVES_MAX];
@@ -58,7 +60,8 @@ static int compare_floats(const void *a, const void *b, void *ctx)
     return (x > y) - (x < y);
 }
 
-/* Most inputs are zero in most rows: the bins go to the values above the least. */
+/* Computes the bin edges of one input and assigns each row to a bin. Most inputs are zero in most
+ * rows, so the quantiles are taken over the values above the minimum. */
 static void bin_input(struct trainer *t, const float *inputs, uint32_t input, float *sorted)
 {
     float *edges = t->edges + (size_t)input * BINS;
@@ -125,8 +128,9 @@ static void find_split(const struct trainer *t, struct leaf *leaf)
     }
 }
 
-/* The smaller part becomes `other` and is counted; the leaf keeps the rest. True: that is the
- * right part. */
+/* Partitions the rows of `leaf` by its best split. The smaller part becomes `other` and gets a new
+ * histogram, which is subtracted from that of `leaf`. Returns true if `leaf` keeps the right-hand
+ * part. */
 static bool divide(struct trainer *t, struct leaf *leaf, struct leaf *other)
 {
     uint32_t middle = leaf->first;

@@ -1,3 +1,4 @@
+/* model.c: prediction, training and evaluation of the trained cost model. */
 #include "planner/cost/model.h"
 
 #include <math.h>
@@ -5,7 +6,7 @@
 
 #include "base/sort.h"
 
-enum { CORRECTION_MAX = 3, NEIGHBOURS = 16, JUDGED_LEAST = 40 };
+enum { CORRECTION_MAX = 3, NEIGHBORS = 16, JUDGED_LEAST = 40 };
 
 void cost_example_of(const struct cost_shape *s, uint32_t pipeline, const struct cost_rows *rows,
                      struct cost_example *out)
@@ -32,8 +33,8 @@ static double analytic_us(const struct cost_example *e)
     return us;
 }
 
-/* The time a source row is computed anew: examples outlive the constants they were recorded
- * with. */
+/* The CPU time per source row is recomputed here, because stored examples may have been recorded
+ * with older cost constants. */
 double cost_inputs(const struct cost_example *e, float out[MODEL_INPUTS])
 {
     double us = analytic_us(e), rows = expm1((double)e->features[COST_FEATURE_SOURCE_ROWS]);
@@ -46,7 +47,8 @@ double cost_inputs(const struct cost_example *e, float out[MODEL_INPUTS])
     return us;
 }
 
-/* A little beyond what was seen the outermost leaves still hold. */
+/* Returns whether every input is within the range seen in training. The range is widened by a
+ * quarter on each side, because the outermost leaves remain valid a little beyond it. */
 static bool has_seen(const struct cost_model *m, const float *inputs)
 {
     for (uint32_t i = 0; i < MODEL_INPUTS; i++) {
@@ -102,10 +104,10 @@ void cost_model_train(const struct cost_model *base, const struct cost_example *
     arena_done(&arena);
 }
 
-/* ---- judging ---- */
+/* ---- evaluating a model ---- */
 
 struct judged {
-    double key; /* sorted by */
+    double key; /* The sort key. */
     double predicted, measured;
 };
 
@@ -119,7 +121,7 @@ static void grade_pairs(const struct judged *all, uint32_t n, struct cost_grade 
 {
     double right = 0, lost = 0;
     for (const struct judged *a = all; a < all + n; a++) {
-        for (const struct judged *b = a + 1; b < all + n && b <= a + NEIGHBOURS; b++) {
+        for (const struct judged *b = a + 1; b < all + n && b <= a + NEIGHBORS; b++) {
             if (b->key > 2 * a->key || b->key == a->key)
                 continue;
             double named = b->predicted < a->predicted ? b->measured : a->measured;

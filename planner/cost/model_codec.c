@@ -1,14 +1,23 @@
-/* model_codec.c: a cost model as bytes.
+/* model_codec.c: serialization of cost models and machine calibrations.
  *
- *     0  u8 version = 1   1  u64 hash of the inputs' names and the constants
- *     9  u32 trees       13  u32 examples
- *    17  f32 least, greatest of each input
- *        each tree: u8 splits; each split: f32 threshold, u8 input, left, right; f32 each leaf
- *        u64 hash of all before
+ * A cost model has this format. The numbers are byte offsets.
  *
- * and a machine:
+ *      0  u8   version = 1
+ *      1  u64  hash of the feature names and the cost constants
+ *      9  u32  number of trees
+ *     13  u32  number of examples
+ *     17  f32  minimum and maximum of each input
+ *         for each tree:
+ *             u8 number of splits
+ *             for each split: f32 threshold, u8 input, u8 left, u8 right
+ *             for each leaf: f32 value
+ *         u64  hash of all preceding bytes
  *
- *     0  u8 version = 1   1  f32 each resource   13  u64 hash of all before
+ * A machine calibration has this format:
+ *
+ *      0  u8   version = 1
+ *      1  f32  for each resource
+ *     13  u64  hash of all preceding bytes
  */
 #include <math.h>
 #include <string.h>
@@ -68,12 +77,13 @@ void cost_model_encode(const struct cost_model *m, struct buf *out)
     buf_put_le64(out, hash_bytes(out->data + start, out->len - start, 0));
 }
 
-static bool leads_on(const struct forest_tree *t, uint32_t from, uint8_t to)
+static bool is_valid_child(const struct forest_tree *t, uint32_t from, uint8_t to)
 {
     return to >= FOREST_LEAF ? to - FOREST_LEAF <= t->n_splits : to > from && to < t->n_splits;
 }
 
-/* Bytes read; 0 = malformed. */
+/* Decodes one tree from the `left` bytes at `at`. Returns the number of bytes read, or 0 if the
+ * data is malformed. */
 static size_t read_tree(const uint8_t *at, size_t left, struct forest_tree *t)
 {
     t->n_splits = left ? *at++ : 0;
@@ -83,8 +93,8 @@ static size_t read_tree(const uint8_t *at, size_t left, struct forest_tree *t)
     for (uint32_t i = 0; i < t->n_splits; i++, at += SPLIT_BYTES) {
         struct forest_split *s = &t->splits[i];
         *s = (struct forest_split){.input = at[4], .next = {at[5], at[6]}};
-        if (!read_float(at, &s->threshold) || s->input >= MODEL_INPUTS || !leads_on(t, i, at[5]) ||
-            !leads_on(t, i, at[6]))
+        if (!read_float(at, &s->threshold) || s->input >= MODEL_INPUTS ||
+            !is_valid_child(t, i, at[5]) || !is_valid_child(t, i, at[6]))
             return 0;
     }
     for (size_t i = 0; i <= t->n_splits; i++)
