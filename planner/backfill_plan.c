@@ -2,9 +2,9 @@
 
 #include "planner/opt/node/opt.h"
 
-/* The table as if it had no other secondary index. */
-static const struct cat_object *with_only(const struct cat_object *table, const struct cat_index *x,
-                                          struct arena *arena)
+/* Returns a copy of `table` whose only indexes are its primary key and `x`. */
+static const struct cat_object *copy_with_only_index(const struct cat_object *table,
+                                                     const struct cat_index *x, struct arena *arena)
 {
     struct cat_object *copy = arena_memdup(arena, table, sizeof *table);
     struct cat_relation *r = copy->relation = arena_memdup(arena, table->relation, sizeof *r);
@@ -27,8 +27,8 @@ int plan_fill(const struct fill_wish *wish, const struct planner_options *option
     own.view = &as_owner;
     bind_init(&b, &own, arena);
     struct planner p = {.b = &b, .opt = &own, .arena = arena, .writes = true};
-    struct rel *rel =
-        bind_object_rel(&b, wish->index ? with_only(wish->table, wish->index, arena) : wish->table);
+    struct rel *rel = bind_object_rel(
+        &b, wish->index ? copy_with_only_index(wish->table, wish->index, arena) : wish->table);
     struct pnode *source = node_new(&p, PLAN_OP_SOURCE, NULL, NULL);
     struct pnode *fill = node_new(&p, PLAN_OP_FILL, source, NULL);
     source->n_outs = row_width(wish->table->relation) + wish->has_row_ids;

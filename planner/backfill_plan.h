@@ -1,18 +1,23 @@
-/* backfill_plan.h: the plan that gives new storages the rows a table has (struct plan_fill). */
+/* backfill_plan.h: builds the plan that copies a table's existing rows into new physical tables,
+ * for example to build an index or to rewrite the table (struct plan_fill). */
 #ifndef CAIRN_PLANNER_BACKFILL_PLAN_H
 #define CAIRN_PLANNER_BACKFILL_PLAN_H
 
 #include "planner/planner.h"
 
 struct fill_wish {
-    const struct cat_object *table; /* as it is going to be; the view need not have it so */
-    const struct cat_index *index;  /* NULL: the table and all its indexes */
-    bool has_row_ids;               /* the rows that come */
+    /* The table as it will be afterwards. The catalog view may still have the old definition. */
+    const struct cat_object *table;
+    /* The index to fill, or NULL to fill the table and all its indexes. */
+    const struct cat_index *index;
+    bool has_row_ids; /* Whether the input rows include row IDs. */
     bool shared;
-    bool only_checks; /* the index's constraint; not rows come, but their keys */
+    /* Only check the index's constraint. The input then consists of keys instead of rows. */
+    bool only_checks;
 };
 
-/* The root's child is PLAN_OP_SOURCE, with the columns of the full row. */
+/* Builds the backfill plan in `out`. The child of its root is a PLAN_OP_SOURCE that supplies all
+ * columns of each row. Returns 0 or an error code. */
 int plan_fill(const struct fill_wish *wish, const struct planner_options *options,
               struct arena *arena, struct plan *out, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* explain_model.c: the output of EXPLAIN (COST MODEL). */
 #include "planner/explain_model.h"
 
 static void put_choice(const struct cost_choice *c, struct buf *out)
@@ -54,7 +55,7 @@ void plan_explain_model(const struct plan *plan, const struct plan_actual *actua
         struct buf name = {0};
         struct cost_time measured;
         cost_pipeline_name(&s, i, &name);
-        if (name.len) { /* else a subplan's */
+        if (name.len) { /* A pipeline without a name belongs to a subplan and is not listed. */
             buf_printf(out, "CPU of pipeline %u (%s)\n", i, buf_text(&name));
             put_predictions("Estimated", &s, i, planned, model, out);
             buf_put_text(out, "\n");

@@ -1,10 +1,12 @@
-/* rule_plan.h: the plan of a statement to which rules apply (bind/bind_rule.h).
+/* rule_plan.h: plans a statement to which rewrite rules apply (see bind/bind_rule.h).
  *
- * They make any number of statements of it, which run one after the other, each seeing what those
- * before have written: an INSERT itself comes before its rules' actions, an UPDATE or DELETE behind
- * them. Rules apply to actions in turn. Each statement has a plan of its own, and one Steps
- * operator holds them all. The command tag counts the statement's own rows or, if it does not run,
- * those of the last action of its kind that is done instead.
+ * Rules expand one statement into any number of statements. These run in sequence, and each sees
+ * what the earlier ones wrote. An original INSERT runs before the actions of its rules, and an
+ * original UPDATE or DELETE runs after them. Rules also apply recursively to the actions.
+ *
+ * Each resulting statement has its own plan, and one Steps operator holds all of the plans. The
+ * command tag counts the rows of the original statement. If that statement does not run, the tag
+ * counts the rows of the last INSTEAD action of the same command type.
  */
 #ifndef CAIRN_PLANNER_RULE_PLAN_H
 #define CAIRN_PLANNER_RULE_PLAN_H
@@ -14,7 +16,8 @@
 typedef int query_planner(struct binder *b, struct query *q, struct arena *arena, struct plan *out,
                           struct err *err);
 
-/* `q` is `stmt` as `b` has bound it. */
+/* Expands the rules and plans each resulting statement with the callback `plan`. `q` must be the
+ * result of binding `stmt` with `b`. Returns 0 or an error code. */
 int plan_with_rules(struct binder *b, struct query *q, const struct ast_node *stmt,
                     query_planner *plan, struct plan *out, struct err *err) MUST_CHECK;
 
