@@ -44,9 +44,15 @@ HARDEN := -fPIE -fsanitize=thread
 LDFLAGS_ALL += -fsanitize=thread
 ALLOCATOR :=
 endif
+ifeq ($(VARIANT),coverage)
+# -Og keeps the lines apart, and the tests run much faster than with -O0.
+OPT := -Og
+HARDEN := -fPIE --coverage
+LDFLAGS_ALL += --coverage
+endif
 # Instrumentation causes false maybe-uninitialized warnings in gcc; the plain build checks for those.
 # Sanitizer reports need only line tables, which compile faster than full debug information.
-ifneq ($(filter asan tsan,$(VARIANT)),)
+ifneq ($(filter asan tsan coverage,$(VARIANT)),)
 WARN += -Wno-maybe-uninitialized
 DEBUG_INFO := -g1
 endif
@@ -176,6 +182,12 @@ sanitize-build:
 	done
 sanitize-programs: $(addprefix $(B)/,cairnd cairnctl cairnsql tests/sql/slt tests/sql/iso tests/sql/wire \
 	tests/cluster/load tests/cluster/clock.so)
+# Prints the line coverage of each top-level folder. PATTERN selects tests by name.
+.PHONY: coverage
+coverage:
+	@deploy/deps.sh build test
+	@$(MAKE) --no-print-directory -j"$$(nproc)" VARIANT=coverage B=$(B)/coverage test-programs
+	@tests/coverage.sh $(B)/coverage '$(PATTERN)'
 # A compilation database for clangd and other editor tools. It has the options that all sources share.
 .PHONY: compile_commands.json
 compile_commands.json: $(foreach f,$(LAYERS),$(GEN_HDR_$(f)))
@@ -199,6 +211,7 @@ help:
 	@echo 'make check           run only the unit tests'
 	@echo 'make asan, tsan      run the unit tests under AddressSanitizer or ThreadSanitizer'
 	@echo 'make sanitize        run the SQL tests and some cluster scripts under both sanitizers'
+	@echo 'make coverage        print the line coverage of each folder; PATTERN=text selects tests by name'
 	@echo 'make fuzz            run each fuzzer under the sanitizers, on FUZZ_RUNS=20000 inputs'
 	@echo 'make sim-many        run each simulator with N=1000 seeds'
 	@echo 'make sim-bugs        check that the simulators find every injected bug'

@@ -3,8 +3,9 @@
 #
 #   tests/run.sh [LIST] BUILD_DIR [PATTERN]
 #
-# Only tests whose name contains PATTERN run. LIST is --short (make test), --long (make test-long) or
-# --sanitizers (make sanitize). Without it, the tests come from both the short and the long list.
+# Only tests whose name contains PATTERN run. LIST is --short (make test), --long (make test-long),
+# --sanitizers (make sanitize) or --coverage (make coverage). Without it, the tests come from both the
+# short and the long list.
 #
 #   JOBS           the number of tests that run at once (the number of processors, at most 8)
 #   TEST_TIMEOUT   the seconds after which a test fails (900); a background test gets four times that
@@ -15,10 +16,10 @@
 # "N passed, N failed", or counts as one test by its exit status. The output of a test is printed
 # only if it fails, and then in one piece.
 set -u
-USAGE='usage: tests/run.sh [--short | --long | --sanitizers] BUILD_DIR [PATTERN]'
+USAGE='usage: tests/run.sh [--short | --long | --sanitizers | --coverage] BUILD_DIR [PATTERN]'
 LISTS='short long'
 case ${1:-} in
---short | --long | --sanitizers) LISTS=${1#--} && shift ;;
+--short | --long | --sanitizers | --coverage) LISTS=${1#--} && shift ;;
 -*) echo "$USAGE" >&2 && exit 2 ;;
 esac
 # shellcheck disable=SC2034 # The lists use B.

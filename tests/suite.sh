@@ -29,14 +29,12 @@ list_short() {
     list_cluster_scripts
     list_unit_tests
     list_simulations
+    list_fuzzers
 
     suite 'model checkers'
     for checker in "$B"/tests/model/*_explorer; do
         background "model/${checker##*/}" "$checker" check
     done
-
-    suite fuzzers
-    shared fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
 
     suite 'conventions and tools'
     background bench/tpch_gen tests/bench/tpch_test.sh "$B/tests/bench/tpch_gen"
@@ -99,6 +97,11 @@ list_unit_tests() {
     done
 }
 
+list_fuzzers() {
+    suite fuzzers
+    shared fuzz/all tests/fuzz/run_all.sh 1000 "$B"/tests/fuzz/fuzz_*
+}
+
 list_simulations() {
     suite simulations
     simulation raft raft --seeds 1..500
@@ -147,4 +150,24 @@ list_long() {
     for name in changing_tables flips late_start no_room rebalance; do
         script alone "$name"
     done
+}
+
+# ---- make coverage ----
+
+# These are the tests of `make test` that run Cairn's code, with fewer seeds for the simulators. To
+# save time, no test runs alone, so a test that is sensitive to load may fail here.
+list_coverage() {
+    alone() { shared "$@"; }
+    list_sql_files
+    list_cluster_scripts
+    list_unit_tests
+    list_fuzzers
+
+    suite simulations
+    simulation raft raft --seeds 1..100
+    simulation store store --seeds 1..5
+    simulation engine engine --seeds 1..10
+    simulation kv kv --seeds 1..50
+    simulation cluster_everything cluster --seeds 1..5 --everything
+    simulation cluster_big cluster --seeds 1..1 --big --everything
 }
