@@ -1,3 +1,4 @@
+/* batch_queue.c: a queue of batches that continues in a temporary file when memory is short. */
 #include "executor/batch_queue.h"
 
 #include "executor/spill.h"

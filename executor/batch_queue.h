@@ -16,14 +16,14 @@ struct spill;
 
 struct batch_queue {
     struct batch_list memory;
-    struct spill *file; /* Holds the batches that follow those in memory, or is NULL. */
+    struct spill *file; /* The file with the batches that follow those in memory, or NULL. */
     uint64_t pushed_count, popped_count;
 };
 
 /* Appends a copy of the batch's live rows. `what` names the operator in an out_of_memory error. */
 MUST_CHECK int batch_queue_push(struct exec *x, struct batch_queue *queue, const struct batch *rows,
                                 const char *what, struct err *err);
-/* Appends all rows that an operator returns. */
+/* Reads `child` to its end and appends all its rows to the queue. */
 MUST_CHECK int batch_queue_fill(struct batch_queue *queue, struct op *child, const char *what,
                                 struct err *err);
 /* Removes the oldest batch and gives it to the caller. *out is NULL if the queue is empty. */

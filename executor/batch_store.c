@@ -1,5 +1,9 @@
-/* A segment is a sequence of records: the length of the encoded batch (u32, little endian), its
- * number of rows (u32), and the batch (batch_codec.h). The file does not outlive the process. */
+/* batch_store.c: an append-only row store that continues in a temporary file.
+ *
+ * A segment of the file is a sequence of records. Each record has the length of the encoded batch
+ * (u32, little endian), its number of rows (u32), and the batch (batch_codec.h). The file does not
+ * outlive the process.
+ */
 #include "executor/batch_store.h"
 
 #include <stdio.h>
@@ -15,7 +19,7 @@
 
 enum { HEADER_BYTES = 8, LIMIT_SHARE = 8, SMALL_BYTES = 256 * 1024 };
 
-/* A batch in memory, or a segment of the file. */
+/* A range of the store's rows: either a batch in memory or a segment of the file. */
 struct piece {
     uint64_t first_row;
     struct batch *batch;
@@ -29,7 +33,7 @@ struct batch_store {
     size_t piece_count, piece_capacity;
     uint64_t row_count, memory_bytes, file_bytes;
     bool spills;
-    struct buf tail; /* The records that follow the last piece. */
+    struct buf tail; /* The encoded records that have not been written to the file yet. */
     uint64_t tail_row;
     struct file *file;
     char path[560];
@@ -75,7 +79,8 @@ uint64_t batch_store_bytes(const struct batch_store *store)
     return store ? store->memory_bytes + store->file_bytes + store->tail.len : 0;
 }
 
-/* Copies `count` live rows. The copy is incomplete if the statement was canceled meanwhile. */
+/* Copies `count` live rows, starting at live row `first`, into a new batch. Fails if the statement
+ * was canceled during the copy, because the copy may then be incomplete. */
 static int copy_rows(const struct batch *from, uint32_t first, uint32_t count,
                      struct mem_account *account, struct batch **out, struct err *err)
 {
@@ -196,7 +201,7 @@ void batch_reader_done(struct batch_reader *reader)
     *reader = (struct batch_reader){0};
 }
 
-/* The row is not in the tail. */
+/* Returns the piece that contains `row`. The row must not be in the unwritten tail. */
 static const struct piece *find_piece(const struct batch_store *store, uint64_t row)
 {
     size_t low = 0, high = store->piece_count;
@@ -226,7 +231,8 @@ static int read_segment(struct task *task, struct batch_store *store, struct bat
     return 0;
 }
 
-/* Makes the reader hold the segment that has the row, positioned at or before the row. */
+/* Loads the segment that contains `row` into the reader, and positions the reader at or before that
+ * row. */
 static int load_segment(struct task *task, struct batch_store *store, struct batch_reader *reader,
                         uint64_t row, struct err *err)
 {
@@ -248,7 +254,7 @@ static int load_segment(struct task *task, struct batch_store *store, struct bat
     return 0;
 }
 
-/* Makes the reader's batch the record that has the row. */
+/* Decodes the record that contains `row` into reader->batch, unless it is already there. */
 static int load_record(struct task *task, struct batch_store *store, struct batch_reader *reader,
                        uint64_t row, struct err *err)
 {

@@ -16,21 +16,21 @@
 
 struct batch_store;
 
-/* What one reader has last read from the file. All zero is a new reader. It must be reset with
- * batch_reader_done before it is used with another store. */
+/* A reader's cache of the data that it last read from the store's file. A zeroed struct is a new
+ * reader. A reader must be reset with batch_reader_done before it is used with another store. */
 struct batch_reader {
-    struct buf bytes;    /* A segment. */
-    uint64_t next_row;   /* The first row of the record at next_offset. */
-    size_t next_offset;  /* In bytes. */
-    uint64_t end_row;    /* The row after the last one in bytes. */
-    struct batch *batch; /* The record before next_offset, decoded, or NULL. */
+    struct buf bytes;    /* The contents of the current segment. */
+    uint64_t next_row;   /* The number of the first row of the record at next_offset. */
+    size_t next_offset;  /* The offset in `bytes` of the next record to decode. */
+    uint64_t end_row;    /* The number of the row that follows the last row in `bytes`. */
+    struct batch *batch; /* The decoded record that precedes next_offset, or NULL. */
 };
 
 void batch_reader_done(struct batch_reader *reader);
 
-/* Without a space, all rows stay in memory. The account may be NULL. */
+/* Creates an empty store. If `space` is NULL, all rows stay in memory. `account` may be NULL. */
 struct batch_store *batch_store_create(struct mem_account *account, struct spill_space *space);
-/* Removes the file. NULL is allowed. */
+/* Frees the store and removes its temporary file. Does nothing if `store` is NULL. */
 void batch_store_destroy(struct task *task, struct batch_store *store);
 
 /* Appends a copy of the batch's live rows. The caller checks the account's limit. */
@@ -42,7 +42,8 @@ MUST_CHECK int batch_store_read(struct task *task, struct batch_store *store,
                                 struct batch_reader *reader, uint64_t row, uint64_t rows_max,
                                 struct batch **out, struct err *err);
 
-/* These return 0 for NULL. The size counts both memory and the file. */
+/* Return the number of rows in the store and its size in bytes, which includes both memory and the
+ * file. Both functions return 0 if `store` is NULL. */
 uint64_t batch_store_rows(const struct batch_store *store);
 uint64_t batch_store_bytes(const struct batch_store *store);
 

@@ -13,7 +13,8 @@ static double fullness(const struct mem_account *a)
     return a && a->limit_bytes ? (double)mem_used(a) / (double)a->limit_bytes : 0;
 }
 
-/* The limit that was met is rather that of all statements together. */
+/* Returns true if an out-of-memory error is better explained by the node's limit for all statements
+ * than by the statement's own limit. */
 static bool is_node_full(const struct mem_account *account)
 {
     const struct mem_account *top = account;
@@ -80,7 +81,8 @@ struct batch *batch_charged(struct exec *x, struct batch *take_batch)
 struct batch *batch_keep(struct exec *x, const struct batch *b, const char *what, struct err *err)
 {
     struct mem_account *a = x->env.account;
-    /* The copy is charged as it grows; asked first, so that the error names who wanted it. */
+    /* The copy is charged as it grows. Check the limit first, so that the error names the operator
+     * that needs the memory. */
     if (mem_is_over(a)) {
         exec_no_memory(x, what, err);
         return NULL;

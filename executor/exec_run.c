@@ -1,3 +1,4 @@
+/* exec_run.c: runs a plan that returns no rows. */
 #include "executor/exec_run.h"
 
 int exec_run(const struct plan *plan, const struct exec_env *env, struct err *err)

@@ -1,4 +1,4 @@
-/* exec_run.h: a plan that gives no rows, from its bytes to its end. */
+/* exec_run.h: exec_run loads a plan that returns no rows, runs it to completion and frees it. */
 #ifndef CAIRN_EXECUTOR_EXEC_RUN_H
 #define CAIRN_EXECUTOR_EXEC_RUN_H
 

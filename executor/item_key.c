@@ -1,3 +1,4 @@
+/* item_key.c: encodes and decodes the keys of inverted index entries. */
 #include "executor/item_key.h"
 
 #include "base/encoding/key.h"

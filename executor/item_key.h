@@ -1,10 +1,13 @@
-/* item_key.h: the keys of an inverted index, for who writes them and who searches.
+/* item_key.h: the key format of an inverted index, shared by index maintenance and searches.
  *
- *     +-----------------------------------+------------------+
- *     | BYTES part: key's number, item    | the table's key  |     parts as in base/encoding/key.h
- *     +-----------------------------------+------------------+
+ * An item is a part of a value for which the index has an entry, such as an array element, a word
+ * or a trigram. The key of an entry has two parts, encoded as in base/encoding/key.h:
  *
- * So the rows of one item follow each other in the order of the table.
+ *     +---------------------------------------+------------------+
+ *     | BYTES part: index key number, item    | the table's key  |
+ *     +---------------------------------------+------------------+
+ *
+ * The entries for one item are therefore adjacent and sorted by the table's key.
  */
 #ifndef CAIRN_EXECUTOR_ITEM_KEY_H
 #define CAIRN_EXECUTOR_ITEM_KEY_H
@@ -12,10 +15,13 @@
 #include "base/buf.h"
 #include "base/column.h"
 
-enum { ITEM_KEY_END_BYTES = 2 }; /* without them a part is the prefix of all longer items' */
+/* The length of the terminator of the BYTES part. Without the terminator, an encoded item is a
+ * prefix of the encodings of all longer items that start with it. */
+enum { ITEM_KEY_END_BYTES = 2 };
 
+/* Appends the first part of an entry's key, which consists of `key_number` and `item`. */
 void item_key_put(struct buf *out, uint8_t key_number, const struct bytes_view *item);
-/* The table's key within an entry's; borrows from it. */
+/* Returns the table's key from the key of an index entry. The result may point into `entry`. */
 struct bytes_view item_key_row(const struct bytes_view *entry);
 
 #endif

@@ -1,3 +1,4 @@
+/* key_filter.c: builds and applies runtime join filters, and pushes them down to scans. */
 #include "executor/key_filter.h"
 
 #include <stdlib.h>
@@ -11,8 +12,9 @@
 #define INLINED static inline __attribute__((always_inline))
 
 enum {
-    SPARSE_WORDS_MAX = 1 << 20, /* of an exact set that only the probe side's length pays for */
-    HASHED_BITS = 16,           /* for each key */
+    /* The maximum size of a sparse exact bitmap, which is built only for a large probe side. */
+    SPARSE_WORDS_MAX = 1 << 20,
+    HASHED_BITS = 16, /* The number of bits per key in a hashed filter. */
 };
 
 bool key_filter_suits(uint32_t type)
@@ -28,7 +30,8 @@ INLINED int64_t value_at(const void *data, uint32_t row, size_t width)
                         : ((const int64_t *)data)[row];
 }
 
-/* Without the instruction, which the oldest processors of this architecture lack. */
+/* Counts the set bits without the POPCNT instruction, which the oldest supported processors lack.
+ */
 INLINED uint32_t count_bits(uint32_t x)
 {
     x -= x >> 1 & 0x55555555u;
@@ -36,7 +39,8 @@ INLINED uint32_t count_bits(uint32_t x)
     return ((x + (x >> 4)) & 0x0f0f0f0fu) * 0x01010101u >> 24;
 }
 
-/* The word of a key and its bits there. Keys out of bounds go to the last word, which has none. */
+/* Returns the index of the bitmap word for `key` and sets *bits to the key's bits in that word. In
+ * an exact filter, an out-of-range key maps to an extra last word in which no bit is set. */
 INLINED uint32_t find_word(const struct key_filter *filter, int64_t key, bool exact, uint32_t *bits)
 {
     if (exact) {
@@ -126,9 +130,10 @@ struct datum key_filter_bound(const struct key_filter *filter, bool upper)
     return d;
 }
 
-/* ---- testing ---- */
+/* ---- testing rows against a filter ---- */
 
-/* No branch hangs on a value: which rows pass cannot be foretold. */
+/* Writes the rows that pass the filter to `out` and returns their number. The loop does not branch
+ * on the values, because the processor cannot predict which rows pass. */
 INLINED uint32_t select_rows(struct key_filter filter, const void *data, const uint16_t *sel,
                              uint32_t n, uint16_t *out, bool exact, size_t width)
 {
@@ -153,7 +158,7 @@ INLINED uint32_t select_by_width(const struct key_filter *filter, const struct v
     return select_rows(*filter, v->data, b->sel, n, out, exact, 8);
 }
 
-/* A null may pass: the join drops it. */
+/* A row with a null key may pass the filter. The join discards that row later. */
 void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column)
 {
     struct vec *v = &b->cols[column];
@@ -188,7 +193,7 @@ void key_filter_rank(const struct key_filter *filter, const struct vec *keys, ui
         rank_rows(*filter, data, sel, n, ranks, 4);
     else if (keys->kind == PHYS_INT64)
         rank_rows(*filter, data, sel, n, ranks, 8);
-    else /* nulls alone may come in any kind */
+    else /* A vector of only nulls can have any kind. */
         memset(ranks, 0xff, n * sizeof *ranks);
     for (uint32_t i = 0; keys->valid && i < n; i++)
         if (!bit_get(keys->valid, first + (sel ? sel[i] : i)))
@@ -196,7 +201,7 @@ void key_filter_rank(const struct key_filter *filter, const struct vec *keys, ui
     compute_tick(1 + n / 32);
 }
 
-/* ---- where it goes ---- */
+/* ---- pushing a filter down to a scan ---- */
 
 static struct op *trace_projection(struct op *op, uint32_t *column)
 {
@@ -206,7 +211,7 @@ static struct op *trace_projection(struct op *op, uint32_t *column)
     uint32_t len;
     const void *code =
         plan_program_code(plan, plan_list_get(plan, project->programs, *column), &len);
-    /* Loaded and put out. */
+    /* A plain column reference has two instructions: one load and one output. */
     if (!expr_program_info(code, len, &info) || info.n_instructions != 2 || info.n_columns != 1)
         return NULL;
     *column = info.columns[0];
@@ -257,7 +262,8 @@ static struct op *trace_column(struct op *op, uint32_t *column)
 
 struct op *key_filter_target(struct op *op, uint32_t *column)
 {
-    /* Rows left out must not be missed by a call with effects. */
+    /* Stop at an operator that calls functions with side effects (`in_turn`), because those calls
+     * must also run for the rows that the filter would remove. */
     while (op && !op->in_turn && op->plan->kind != PLAN_OP_SCAN)
         op = trace_column(op, column);
     return op && !op->in_turn ? op : NULL;

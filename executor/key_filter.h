@@ -1,14 +1,17 @@
-/* key_filter.h: what a hash join knows of an integer key once its build side is complete, for the
- * scans below its probe side: a row that fails it will find no partner.
+/* key_filter.h: runtime join filters on integer keys.
  *
- * A filter is the bounds of the keys, which storage tests on zone maps and packed values, and a set
- * of bits, which the scan tests before it decodes any other column. Keys that lie close together
- * have a bit each: the set is exact, and the number of bits before a key's is a perfect hash of it.
- * Others share bits by their hash.
+ * When the build side of a hash join is complete, the join gives a filter to the scans below its
+ * probe side. A row that fails the filter has no join partner.
  *
- * A filter belongs to one filling of a build side. It is immutable; cores may share it.
+ * A filter consists of the minimum and maximum key, which the storage layer tests against zone maps
+ * and packed values, and a bitmap, which the scan tests before it decodes any other column. If the
+ * keys are dense, each key has its own bit. The filter is then exact, and the number of set bits
+ * before a key's bit is a perfect hash of the key. Otherwise keys share bits by their hash, as in a
+ * Bloom filter.
  *
- * Learned from Barber and others, "Memory-efficient hash joins" (concise array tables).
+ * A filter is valid for one build of the hash table. It is immutable, so cores may share it.
+ *
+ * See Barber et al., "Memory-efficient hash joins" (concise array tables).
  */
 #ifndef CAIRN_EXECUTOR_KEY_FILTER_H
 #define CAIRN_EXECUTOR_KEY_FILTER_H
@@ -19,38 +22,43 @@ struct op;
 
 struct key_word {
     uint32_t bits;
-    uint32_t before; /* exact: bits set in all earlier words */
+    uint32_t before; /* In an exact filter, the number of bits set in all earlier words. */
 };
 
 struct key_filter {
-    uint8_t kind; /* enum phys_kind; 0: there is no filter */
+    uint8_t kind; /* The keys' enum phys_kind, or 0 if there is no filter. */
     bool exact;
     int64_t min, max;
-    uint32_t n_keys; /* exact: different ones */
+    uint32_t n_keys; /* In an exact filter, the number of distinct keys. */
     uint32_t n_words;
     struct key_word *words;
     uint64_t charged_bytes;
 };
 
-/* Values of this type are integers, equal when those are. */
+/* Returns true if values of `type` are stored as integers and are equal exactly when those integers
+ * are equal, so that a filter can be built for them. */
 bool key_filter_suits(uint32_t type);
-/* Of the values of a FLAT vector of any length. Without any, or not of integers: kind 0.
- * rows_probed: about how many will be tested; more of them pay for a larger set. */
+/* Builds a filter from `keys`, a flat vector of any length. Leaves filter->kind 0 if the keys are
+ * not integers or none is non-null. `rows_probed` estimates how many rows will be tested. A higher
+ * estimate justifies a larger bitmap. */
 void key_filter_init(struct key_filter *filter, const struct vec *keys, double rows_probed,
                      struct mem_account *account);
 void key_filter_done(struct key_filter *filter, struct mem_account *account);
-/* Its bounds as values. */
+/* Returns the filter's maximum key as a datum if `upper` is true, and otherwise its minimum key. */
 struct datum key_filter_bound(const struct key_filter *filter, bool upper);
 
-/* Takes the rows that fail out of the batch's selection. The column is flattened. */
+/* Removes the rows that fail the filter from the batch's selection. Flattens the tested column. */
 void key_filter_apply(const struct key_filter *filter, struct batch *b, uint32_t column);
-/* An exact filter's numbers, below n_keys, for rows first + sel[0..n) (sel NULL: first + 0..n) of a
- * FLAT vector; KEY_NONE for nulls and other keys. */
+/* Maps `n` keys of a flat vector to their ranks in an exact filter. A rank is less than
+ * filter->n_keys, or is KEY_NONE for a null or absent key. The i-th key is in row first + sel[i],
+ * or in row first + i if `sel` is NULL. */
 void key_filter_rank(const struct key_filter *filter, const struct vec *keys, uint32_t first,
                      const uint16_t *sel, uint32_t n, uint32_t *ranks);
 
-/* The scan that a column of `op` comes from unchanged, where leaving out its rows of some values
- * leaves out just op's rows of these values; *column becomes the scan's. NULL: there is none. */
+/* Finds the scan to which a filter on output column *column of `op` can be pushed down. The column
+ * must come from the scan unchanged, and removing the scan's rows with certain values must remove
+ * only the rows of `op` with those values. Returns the scan and sets *column to the scan's column
+ * number, or returns NULL if there is no such scan. */
 struct op *key_filter_target(struct op *op, uint32_t *column);
 
 #endif

@@ -1,3 +1,4 @@
+/* key_ranges.c: groups nearby integer keys into ranges and filters the rows read for them. */
 #include "executor/key_ranges.h"
 
 #include "base/buf.h"
@@ -5,13 +6,16 @@
 #include "base/runtime/compute.h"
 #include "base/sort.h"
 
-/* RUN_MEAN: keys of a run, for each tablet. A request holds points or ranges, so a lonely key
- * becomes a range too, and is asked of all tablets. */
+/* GAP_MAX is the largest distance between consecutive keys of a run. RUN_MEAN is the average number
+ * of keys per run and tablet below which ranges are not used. A request holds either points or
+ * ranges, so an isolated key also becomes a range and is sent to every tablet. */
 enum { GAP_MAX = 8, RUN_MEAN = 4 };
 
 struct near_run {
     uint64_t first;
-    int32_t *points; /* by distance from the first; -1: nobody asked */
+    /* Indexed by key - first. Holds the lookup's position in the request, or -1 if the key was not
+     * requested. */
+    int32_t *points;
 };
 
 struct point {
@@ -25,7 +29,8 @@ static int compare_points(const void *a, const void *b, void *ctx)
     return (x->key > y->key) - (x->key < y->key);
 }
 
-/* In order; NULL: few are near others, or one comes twice. */
+/* Returns the keys of the point lookups in sorted order. Returns NULL if a span is not a point
+ * lookup of the given width, if few keys are close to others, or if a key occurs twice. */
 static struct point *read_points(const struct kv_scan_spec *spec, uint32_t width,
                                  struct arena *arena)
 {
@@ -68,7 +73,7 @@ static void make_run(const struct kv_span *asked, const struct point *points, ui
         run->points[points[i].key - run->first] = (int32_t)points[i].ordinal;
 }
 
-static void ask_for_key(struct near_keys *near, uint32_t id, struct arena *arena)
+static void add_key_column(struct near_keys *near, uint32_t id, struct arena *arena)
 {
     uint32_t n = near->n_columns = near->spec.n_columns;
     uint32_t *ids = arena_array(arena, uint32_t, n + 1);
@@ -108,7 +113,7 @@ bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, s
     near->spec.with_span = true;
     near->spec.spans = spans;
     near->spec.n_spans = n_runs;
-    ask_for_key(near, key->id, arena);
+    add_key_column(near, key->id, arena);
     return OPTIMIZATION_CHOOSES(key_range_lookup,
                                 (uint64_t)n_runs * RUN_MEAN * schema->n_shards <= n);
 }

@@ -1,7 +1,8 @@
-/* key_ranges.h: look-ups of integer keys that lie close together, as ranges.
+/* key_ranges.h: converts point lookups of nearby integer keys into range scans.
  *
- * The rows of an hour have neighbouring ids. Finding one row by its key costs as much as passing
- * over dozens, so each run of near keys is read as one span and the rows between are dropped.
+ * Rows that are requested together, such as the rows inserted in one hour, often have nearby IDs.
+ * One point lookup costs as much as scanning dozens of rows. Each run of nearby keys is therefore
+ * read as one span, and the rows that were not requested are discarded.
  */
 #ifndef CAIRN_EXECUTOR_KEY_RANGES_H
 #define CAIRN_EXECUTOR_KEY_RANGES_H
@@ -9,18 +10,19 @@
 #include "storage/kv.h"
 
 struct near_keys {
-    struct kv_scan_spec spec; /* what to ask instead */
-    struct near_run *runs;    /* by its spans */
-    uint32_t key_column;      /* among the spec's */
-    uint32_t n_columns;       /* that were asked for */
-    bool with_span;           /* likewise */
-    uint64_t flip;            /* a value's bits to those of its key */
+    struct kv_scan_spec spec; /* The range scan to run instead of the point lookups. */
+    struct near_run *runs;    /* One run of keys for each span of `spec`. */
+    uint32_t key_column;      /* The position of the key column among the columns of `spec`. */
+    uint32_t n_columns;       /* The number of columns that the caller requested. */
+    bool with_span;           /* Whether the caller requested the span number of each row. */
+    uint64_t flip;            /* The XOR mask that turns a column value into its encoded key. */
 };
 
-/* points: without locks, and not under SERIALIZABLE: the rows between would count as read.
- * False: they are better asked for as they are. */
+/* Builds near->spec from the point lookups in `points`. Returns false if the point lookups should
+ * be run unchanged. The lookups must not take locks or run under SERIALIZABLE, because the rows
+ * between the keys would count as read. */
 bool near_keys_init(struct near_keys *near, const struct kv_scan_spec *points, struct arena *arena);
-/* Makes an answer to near->spec one to the points. */
+/* Converts a batch read with near->spec into the result of the original point lookups. */
 void near_keys_pick(const struct near_keys *near, struct batch *b);
 
 #endif

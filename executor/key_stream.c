@@ -1,3 +1,4 @@
+/* key_stream.c: inverted index searches, and intersections and unions of their key streams. */
 #include "executor/key_stream.h"
 
 #include <string.h>
@@ -9,8 +10,8 @@
 
 enum {
     PAGE_LEAST = 16,
-    /* Of an intersection so many parts are looked at, and the sparsest of them are read: asking a
-     * further one for a key costs as much as looking at the row. */
+    /* The maximum number of inputs that are opened for an intersection. Only the sparsest of them
+     * are read, because probing one more input for a key costs as much as checking the row. */
     PARTS_SEEN_MAX = 64,
     KEYS_FEW = 4,
     COLLECTED_BYTES_MAX = 256 << 20,
@@ -23,16 +24,19 @@ struct key_stream {
     struct key_streams *all;
     struct key_stream *made_before;
     bool begun;
-    struct bytes_view *keys; /* a page, the whole set, or the one key at which parts stand */
-    uint32_t n, at;          /* at == n: at the end */
-    bool is_last;            /* no keys follow these */
+    /* The current page, the whole set, or the current key of a union or intersection. */
+    struct bytes_view *keys;
+    /* The number of `keys` and the position in them. The stream has ended if they are equal. */
+    uint32_t n, at;
+    bool is_last; /* True if no page follows `keys`. */
 
-    const struct kv_schema *index; /* ITEM */
-    struct buf item;               /* what its entries begin with */
+    const struct kv_schema *index; /* The index that a STREAM_ITEM reads. */
+    struct buf item;               /* The key prefix of the item's index entries. */
     struct batch *page;
     uint32_t page_rows, n_seeks;
 
-    struct key_stream **parts; /* UNION; INTERSECTION: the sparsest first */
+    /* The inputs of a union or intersection. An intersection has the sparsest input first. */
+    struct key_stream **parts;
     uint32_t n_parts;
 };
 
@@ -84,9 +88,10 @@ static struct bytes_view row_key_at(const struct batch *entries, uint32_t i)
     return item_key_row((const struct bytes_view *)keys->data + batch_row(entries, i));
 }
 
-/* ---- the rows of one item ---- */
+/* ---- reading the entries of one item ---- */
 
-/* view_of for the end of an entry. A short one is loaded together with the bytes before it. */
+/* Returns a view of the last `len` bytes of an entry, as view_of would. A short suffix is read with
+ * whole-word loads, which may include the bytes before it. */
 static inline struct bytes_view view_of_end(const struct bytes_view *entry, uint32_t len)
 {
     const uint8_t *end = view_data(entry) + entry->len;
@@ -117,7 +122,8 @@ static void take_page(struct key_stream *s, struct batch *page)
     }
 }
 
-/* Pages grow while several keys of each are wanted, and shrink while they are skipped. */
+/* Returns the number of rows to request for the next page. The page size grows while several keys
+ * of each page are used, and shrinks while most keys are skipped. */
 static uint32_t size_page(const struct key_stream *s)
 {
     if (!s->page)
@@ -163,15 +169,16 @@ static int read_page(struct key_stream *s, const struct bytes_view *from, bool b
     return rc;
 }
 
-/* ---- moving on ---- */
+/* ---- advancing a stream ---- */
 
 static int compare_keys(const void *a, const void *b, void *ctx)
 {
     return view_compare(a, b);
 }
 
-/* view_compare for what most keys of tables are: short, and so within their views. */
-static inline int order_of(const struct bytes_view *a, const struct bytes_view *b)
+/* Compares like view_compare, with a fast path for the common case of keys that have equal lengths
+ * and are stored inline in their views. */
+static inline int compare_short_keys(const struct bytes_view *a, const struct bytes_view *b)
 {
     if (a->len != b->len || a->len > VIEW_INLINE)
         return view_compare(a, b);
@@ -183,17 +190,19 @@ static inline int order_of(const struct bytes_view *a, const struct bytes_view *
     return (x > y) - (x < y);
 }
 
-/* The stream's first key from `at` on that is not below `least`: mostly one of the next. */
+/* Returns the position of the first key at or after s->at that is not less than `least`. Uses a
+ * galloping search, because the key is usually close. */
 static uint32_t gallop(const struct key_stream *s, const struct bytes_view *least)
 {
     uint32_t low = s->at, high = low;
-    for (uint32_t stride = 1; high < s->n && order_of(&s->keys[high], least) < 0; stride *= 2) {
+    for (uint32_t stride = 1; high < s->n && compare_short_keys(&s->keys[high], least) < 0;
+         stride *= 2) {
         low = high + 1;
         high += stride;
     }
     for (high = high < s->n ? high : s->n; low < high;) {
         uint32_t middle = low + (high - low) / 2;
-        if (order_of(&s->keys[middle], least) < 0)
+        if (compare_short_keys(&s->keys[middle], least) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -201,29 +210,30 @@ static uint32_t gallop(const struct key_stream *s, const struct bytes_view *leas
     return low;
 }
 
-static int settle(struct key_stream *s, struct err *err);
+static int align_intersection(struct key_stream *s, struct err *err);
 
-/* A union stands at the least key of its parts. */
+/* Positions a union at the smallest current key of its inputs. */
 static void take_least(struct key_stream *s)
 {
     s->n = s->at = 0;
     for (uint32_t i = 0; i < s->n_parts; i++) {
         struct key_stream *part = s->parts[i];
-        if (part->at < part->n && (!s->n || order_of(&part->keys[part->at], s->keys) < 0)) {
+        if (part->at < part->n &&
+            (!s->n || compare_short_keys(&part->keys[part->at], s->keys) < 0)) {
             s->keys = &part->keys[part->at];
             s->n = 1;
         }
     }
 }
 
-/* To the first key that is not below `least`. */
+/* Advances the stream to the first key that is not less than `least`. */
 static int seek(struct key_stream *s, const struct bytes_view *least, struct err *err)
 {
-    if (s->at == s->n || order_of(&s->keys[s->at], least) >= 0)
+    if (s->at == s->n || compare_short_keys(&s->keys[s->at], least) >= 0)
         return 0;
     if (s->kind == STREAM_INTERSECTION) {
         int rc = seek(s->parts[0], least, err);
-        return rc ? rc : settle(s, err);
+        return rc ? rc : align_intersection(s, err);
     }
     if (s->kind == STREAM_UNION) {
         int rc = 0;
@@ -239,7 +249,8 @@ static int seek(struct key_stream *s, const struct bytes_view *least, struct err
 
 static int step(struct key_stream *s, struct err *err);
 
-/* The part that has the union's key moves last: its page may go. */
+/* Advances a union past its current key. The input that owns the memory of that key advances last,
+ * because advancing it may free its page. */
 static int step_union(struct key_stream *s, struct err *err)
 {
     struct key_stream *owner = NULL;
@@ -263,30 +274,30 @@ static int step(struct key_stream *s, struct err *err)
         return step_union(s, err);
     if (s->kind == STREAM_INTERSECTION) {
         int rc = step(s->parts[0], err);
-        return rc ? rc : settle(s, err);
+        return rc ? rc : align_intersection(s, err);
     }
     s->n_seeks++;
     return ++s->at < s->n || s->is_last ? 0 : read_page(s, &s->keys[s->n - 1], true, err);
 }
 
-/* An intersection goes on to the next key at which all its parts stand. */
-static int settle(struct key_stream *s, struct err *err)
+/* Advances an intersection until all its inputs are positioned at the same key, or one ends. */
+static int align_intersection(struct key_stream *s, struct err *err)
 {
-    struct key_stream *lead = s->parts[0];
+    struct key_stream *driver = s->parts[0];
     s->n = s->at = 0;
-    for (uint32_t i = 1; lead->at < lead->n;) {
+    for (uint32_t i = 1; driver->at < driver->n;) {
         if (i == s->n_parts) {
-            s->keys = &lead->keys[lead->at];
+            s->keys = &driver->keys[driver->at];
             s->n = 1;
             return 0;
         }
         struct key_stream *part = s->parts[i];
-        int rc = seek(part, &lead->keys[lead->at], err);
+        int rc = seek(part, &driver->keys[driver->at], err);
         if (rc || part->at == part->n)
             return rc;
-        bool same = !order_of(&part->keys[part->at], &lead->keys[lead->at]);
+        bool same = !compare_short_keys(&part->keys[part->at], &driver->keys[driver->at]);
         i = same ? i + 1 : 1;
-        rc = same ? compute_check(1, err) : seek(lead, &part->keys[part->at], err);
+        rc = same ? compute_check(1, err) : seek(driver, &part->keys[part->at], err);
         if (rc)
             return rc;
     }
@@ -337,14 +348,14 @@ int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uin
     struct key_stream *s = *out = make_stream(all, STREAM_INTERSECTION);
     s->parts = parts;
     s->n_parts = kept;
-    return settle(s, err);
+    return align_intersection(s, err);
 }
 
-/* ---- sets that are collected ---- */
+/* ---- sets that are collected and sorted in memory ---- */
 
 struct collector {
     struct key_streams *all;
-    struct arena arena; /* until it is known that they fit */
+    struct arena arena; /* Holds the keys until the set is known to fit in memory. */
     struct item_list keys;
     bool overflows;
 };
@@ -363,7 +374,8 @@ static void collect(struct collector *c, const struct bytes_view *key)
     c->overflows |= c->arena.total_bytes > room || c->arena.total_bytes > COLLECTED_BYTES_MAX;
 }
 
-/* The keys that were collected at least `least` times. */
+/* Finishes the collector and returns a stream of the keys that were collected at least `least`
+ * times. Returns NULL, which stands for all keys, if the set did not fit in memory. */
 static struct key_stream *end_set(struct collector *c, uint32_t least)
 {
     struct key_stream *s = c->overflows ? NULL : make_stream(c->all, STREAM_SET);
@@ -478,8 +490,8 @@ static int compare_spans(const void *a, const void *b, void *ctx)
     return key_compare(x->start, x->start_len, y->start, y->start_len);
 }
 
-/* Ascending and disjoint. */
-static uint32_t join_spans(struct kv_span *spans, uint32_t n)
+/* Sorts the spans, drops empty ones and merges those that overlap. Returns the number left. */
+static uint32_t merge_spans(struct kv_span *spans, uint32_t n)
 {
     uint32_t kept = 0;
     sort_stable(spans, n, sizeof *spans, compare_spans, NULL, compute_over);
@@ -501,7 +513,7 @@ static int collect_spans(struct collector *c, const struct item_source *from, st
                          uint32_t n, struct err *err)
 {
     struct kv_scan_spec spec = {
-        .schema = from->index, .spans = spans, .n_spans = join_spans(spans, n), .with_key = true};
+        .schema = from->index, .spans = spans, .n_spans = merge_spans(spans, n), .with_key = true};
     struct kv_scan *scan;
     struct batch *b = NULL;
     int rc = spec.n_spans ? open_entries(c->all, &spec, &scan, err) : 0;
@@ -523,7 +535,8 @@ static int collect_spans(struct collector *c, const struct item_source *from, st
 static int search_items(const struct item_source *from, const struct item_search *search,
                         struct key_stream **out, struct err *err);
 
-/* Items and spans of them are read by one scan. */
+/* Creates a stream of the keys that at least `least` of the searches in `parts` find. All single
+ * items and item ranges among them are read with one scan. */
 static int search_any(const struct item_source *from, const struct item_search *const *parts,
                       uint32_t n, uint32_t least, struct key_stream **out, struct err *err)
 {
@@ -546,7 +559,8 @@ static int search_any(const struct item_source *from, const struct item_search *
     return rc;
 }
 
-/* A few single items are merged while they are read, so that an intersection may skip in them. */
+/* Returns true if an OR search has only a few single items. Their streams are merged while they are
+ * read, so that an enclosing intersection can skip ahead in them. */
 static bool is_merged(const struct item_search *search)
 {
     bool merged = search->least == 1 && search->n_parts &&

@@ -1,10 +1,14 @@
-/* key_stream.h: sets of a table's keys, read in ascending order with skipping: what inverted
- * indexes find, and intersections and unions of that.
+/* key_stream.h: sorted streams of a table's keys that support skipping ahead.
  *
- * The rows of one item are read a page at a time from where they are wanted, so a rare item that is
- * intersected with a common one costs what the rare one has. All else is collected and sorted
- * first. A stream may hold more keys than were asked for, never fewer; NULL is the stream of all
- * keys, which is also what becomes of a set that outgrows the statement's memory.
+ * A stream holds the result of an inverted index search, or an intersection or union of other
+ * streams.
+ *
+ * The entries of a single index item (such as a word) are read one page at a time, starting at the
+ * key that is needed next. Intersecting a rare item with a common one therefore costs about as much
+ * as reading the rare one. Most other sets are collected and sorted first.
+ *
+ * A stream may contain more keys than the search matches, but never fewer. A NULL stream stands for
+ * all keys. A set that exceeds its share of the statement's memory also becomes NULL.
  */
 #ifndef CAIRN_EXECUTOR_KEY_STREAM_H
 #define CAIRN_EXECUTOR_KEY_STREAM_H
@@ -14,34 +18,37 @@
 
 struct key_stream;
 
-/* The streams of one search. */
+/* The context that owns all streams of one search. */
 struct key_streams {
     struct exec *x;
     const struct kv_read *read;
-    struct plan_actual *actual; /* is told what was read */
+    struct plan_actual *actual; /* Receives the read statistics for EXPLAIN ANALYZE. */
     struct arena arena;
     struct key_stream *made;
-    bool loose; /* some stream has more keys than its parts say */
+    bool loose; /* True if some stream may contain keys that do not match the search. */
 };
 
 void key_streams_init(struct key_streams *all, struct exec *x, const struct kv_read *read,
                       struct plan_actual *actual);
-void key_streams_done(struct key_streams *all); /* it may be used again */
+void key_streams_done(struct key_streams *all); /* Frees all streams. `all` can be reused. */
 
+/* Creates a stream of the keys of the rows that `search` finds in an inverted index. */
 int key_stream_of_items(struct key_streams *all, const struct kv_schema *index, uint8_t key_number,
                         const struct item_search *search, struct key_stream **out,
                         struct err *err) MUST_CHECK;
-/* Of the rows that `rows` gives; its columns are the parts of the key. */
+/* Creates a stream of the keys that the operator `rows` returns. Its columns are the key parts
+ * described by `parts`. */
 int key_stream_of_rows(struct key_streams *all, struct op *rows,
                        const struct plan_key_part *const *parts, struct key_stream **out,
                        struct err *err) MUST_CHECK;
-/* The parts, which nobody has read, are used up. */
+/* Create the intersection or the union of `n` streams. The input streams must not have been read,
+ * and the caller must not use them afterward. */
 int key_stream_intersect(struct key_streams *all, struct key_stream **parts, uint32_t n,
                          struct key_stream **out, struct err *err) MUST_CHECK;
 int key_stream_unite(struct key_streams *all, struct key_stream **parts, uint32_t n,
                      struct key_stream **out, struct err *err) MUST_CHECK;
 
-/* *key is good until the next call; NULL at the end. */
+/* Sets *key to the next key, or to NULL at the end. The key is valid until the next call. */
 int key_stream_next(struct key_stream *s, const struct bytes_view **key,
                     struct err *err) MUST_CHECK;
 

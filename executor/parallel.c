@@ -1,3 +1,4 @@
+/* parallel.c: starts parallel workers for a pipeline, runs their rounds and gathers their rows. */
 #include "executor/parallel.h"
 
 #include <stdatomic.h>
@@ -11,8 +12,12 @@
 #include "types/type/type.h"
 
 enum {
-    LANE_BYTES_MIN = 4 * 1024 * 1024,    /* the statement has free for each, or runs alone */
-    GRANT_BYTES_FIRST = 4 * 1024 * 1024, /* a lane may grow by in a round, or by what it has */
+    /* The free memory that the statement needs for each worker. With less, it starts fewer workers
+     * or runs serially. */
+    LANE_BYTES_MIN = 4 * 1024 * 1024,
+    /* How much a worker's memory may grow in one round. A worker that feeds a consumer and already
+     * uses more than this may double its memory instead. */
+    GRANT_BYTES_FIRST = 4 * 1024 * 1024,
     PART_ROWS = 32 * 1024,
     PARTS_A_LANE_MIN = 8,
     PARTS_MAX = 1 << 14,
@@ -25,18 +30,19 @@ struct exec_lane {
     struct exec *x;
     struct op *scan, *twin;
     struct mem_account account;
-    uint64_t charged_bytes; /* to the statement */
-    uint64_t kept_bytes;    /* of rows gathered and not taken yet */
-    uint64_t kept_rows;     /* ever */
+    uint64_t charged_bytes; /* The worker's memory that is currently charged to the statement. */
+    uint64_t kept_bytes;    /* The size of the gathered rows that the consumer has not taken yet. */
+    uint64_t kept_rows;     /* The total number of rows that this worker has gathered. */
     uint64_t grant_bytes;
     uint32_t part;
     bool in_part;
-    struct err err; /* code 0: none */
+    struct err err; /* The worker's error. Its code is 0 if there is none. */
 };
 
-/* Written by its lane alone, read between rounds. */
+/* One morsel of the scan and its result rows. During a round, only the worker that runs the morsel
+ * writes this struct. The statement's fiber reads it between rounds. */
 struct part {
-    struct exec_lane *lane; /* NULL: not begun */
+    struct exec_lane *lane; /* The worker that took the morsel, or NULL if none has yet. */
     struct batch_list rows;
     uint32_t taken;
     bool done;
@@ -47,17 +53,19 @@ struct lanes {
     uint32_t n, n_parts;
     struct exec_lane **lanes;
     struct part *parts;
-    struct type_env types; /* the statement's, without what only its core may ask */
+    /* A copy of the statement's type environment, without the callbacks that only the statement's
+     * core may call. */
+    struct type_env types;
     struct type_names names;
-    uint32_t at_part;    /* those before it are through, and their rows taken */
-    lanes_take_fn *take; /* NULL: rows are gathered */
+    uint32_t at_part;    /* The first morsel that is unfinished or still has rows to return. */
+    lanes_take_fn *take; /* The consumer's callback, or NULL if rows are gathered. */
     void *ctx;
     _Atomic uint32_t next_part;
-    _Atomic bool pause;  /* the round ends */
-    _Atomic bool failed; /* no part is begun any more */
+    _Atomic bool pause;  /* Tells all workers to end the current round. */
+    _Atomic bool failed; /* A worker has failed, so no further morsel is started. */
 };
 
-/* ---- a lane ---- */
+/* ---- running one worker ---- */
 
 static bool begin_part(struct exec_lane *lane)
 {
@@ -99,8 +107,9 @@ static int step_lane(struct task *task, struct exec_lane *lane, bool *enough, st
     return 0;
 }
 
-/* A lane whose rows still wait for earlier parts' sits the round out. The one with the earliest
- * part never does, and takes a step whatever the others do. */
+/* Runs one worker for one round. A worker whose grant is used up by rows that wait for earlier
+ * morsels skips the round. The worker with the earliest morsel never skips, and it takes at least
+ * one step even if another worker has ended the round, which guarantees progress. */
 static void run_lane(struct task *task, void *arg)
 {
     struct exec_lane *lane = arg;
@@ -138,7 +147,7 @@ static uint64_t find_free_bytes(const struct exec *x)
     return room < admitted ? room : admitted;
 }
 
-static void settle(struct exec_lane *lane)
+static void charge_statement(struct exec_lane *lane)
 {
     struct mem_account *account = lane->all->top->x->env.account;
     mem_release(account, lane->charged_bytes);
@@ -175,7 +184,8 @@ static int run_round(struct lanes *all, struct err *err)
     uint64_t share = find_free_bytes(x) / all->n;
     atomic_store(&all->pause, false);
     task_group_init(&group, task_core(x->env.task));
-    for (uint32_t i = all->n; i-- > 0;) { /* the other cores hear of it before this one is busy */
+    /* Start worker 0 last, so that the other cores are notified before this core gets busy. */
+    for (uint32_t i = all->n; i-- > 0;) {
         grant_memory(all, all->lanes[i], share > LANE_BYTES_MIN ? share : LANE_BYTES_MIN);
         task_group_spawn(&group, TASK_ANALYTICS, "lane", call_lane, all->lanes[i]);
     }
@@ -184,7 +194,7 @@ static int run_round(struct lanes *all, struct err *err)
     admit_set_delegating(x->env.task, false);
     for (uint32_t i = 0; i < all->n; i++) {
         exec_set_task(all->lanes[i]->x, x->env.task);
-        settle(all->lanes[i]);
+        charge_statement(all->lanes[i]);
     }
     return rc;
 }
@@ -203,8 +213,9 @@ static int raise_error(struct lanes *all, const struct exec_lane *lane, struct e
     return err->code;
 }
 
-/* On to the first part that has rows to take, or is not through. */
-static int pass_parts(struct lanes *all, struct err *err)
+/* Advances all->at_part to the first morsel that has rows to return or is unfinished. If that
+ * morsel has no rows left and its worker has failed, returns the worker's error. */
+static int skip_finished_parts(struct lanes *all, struct err *err)
 {
     for (; all->at_part < all->n_parts; all->at_part++) {
         struct part *part = &all->parts[all->at_part];
@@ -223,12 +234,13 @@ int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended,
     int rc = run_round(lanes, err);
     lanes->take = NULL;
     if (!rc)
-        rc = pass_parts(lanes, err);
+        rc = skip_finished_parts(lanes, err);
     *ended = lanes->at_part == lanes->n_parts;
     return rc;
 }
 
-/* From its lane's account to the statement's. */
+/* Removes the morsel's next batch and moves its memory charge from the worker's account to the
+ * statement's account. */
 static struct batch *take_batch(struct lanes *all, struct part *part)
 {
     struct batch *b = part->rows.batches[part->taken];
@@ -245,7 +257,7 @@ int lanes_next(struct op *op, struct batch **out, struct err *err)
 {
     struct lanes *all = op->lanes;
     int rc;
-    while (!(rc = pass_parts(all, err)) && all->at_part < all->n_parts) {
+    while (!(rc = skip_finished_parts(all, err)) && all->at_part < all->n_parts) {
         struct part *part = &all->parts[all->at_part];
         if (part->taken < part->rows.n) {
             *out = take_batch(all, part);
@@ -259,7 +271,7 @@ int lanes_next(struct op *op, struct batch **out, struct err *err)
     return rc;
 }
 
-/* ---- twins ---- */
+/* ---- per-worker instances of the consumer ---- */
 
 uint32_t lanes_count(const struct lanes *lanes)
 {
@@ -285,19 +297,19 @@ void lanes_close_twin(struct lanes *lanes, uint32_t lane)
     l->x->ops[l->twin->plan->id] = NULL;
     op_close(l->twin);
     l->twin = NULL;
-    settle(l);
+    charge_statement(l);
 }
 
 /* ---- opening and closing ---- */
 
-/* What it gives for a left row hangs on no other left row. */
+/* Returns true if the join's output for one left row does not depend on any other left row. */
 static bool streams(uint16_t join_type)
 {
     return join_type != PLAN_JOIN_FULL && join_type != PLAN_JOIN_RIGHT_SEMI &&
            join_type != PLAN_JOIN_RIGHT_ANTI;
 }
 
-/* The operator whose rows stream through op; NULL: op cannot run in lanes. */
+/* Returns the operator whose rows stream through `op`, or NULL if `op` cannot run in a worker. */
 static struct op *find_source(struct op *op)
 {
     if (op->stays)
@@ -307,7 +319,8 @@ static struct op *find_source(struct op *op)
         return ((const struct plan_filter *)op->plan)->once ? NULL : op->child[0];
     case PLAN_OP_PROJECT:
         return op->child[0];
-    case PLAN_OP_LOOKUP_JOIN: /* a lane reads without the transaction, which must know of it */
+    /* Workers read outside the transaction, but SERIALIZABLE must track every read. */
+    case PLAN_OP_LOOKUP_JOIN:
         return op->x->read.isolation == KV_SERIALIZABLE ? NULL : op->child[0];
     case PLAN_OP_HASH_JOIN:
         return streams(((const struct plan_hash_join *)op->plan)->join_type) ? op->child[0] : NULL;
@@ -326,7 +339,8 @@ static bool is_join(const struct op *op)
     return op->vt->build != NULL;
 }
 
-/* The scan at the bottom, if the pipeline may run in lanes and is worth it. */
+/* Returns the scan at the bottom of the pipeline, or NULL if the pipeline cannot run in parallel or
+ * is too cheap to benefit. */
 static struct op *find_scan(struct op *top)
 {
     double cost = (double)top->plan->cost_est;
@@ -340,7 +354,9 @@ static struct op *find_scan(struct op *top)
                : NULL;
 }
 
-/* From the top down, as one core would: each join's filters reach those below. */
+/* Builds the pipeline's joins from the top down, as a serial execution does, so that each join's
+ * runtime filters reach the joins below it. Clears *shared if a build side cannot be shared with
+ * the workers. */
 static int build_joins(struct op *top, bool *shared, struct err *err)
 {
     int rc = 0;
@@ -382,13 +398,15 @@ static int open_lane(struct lanes *all, uint32_t index, struct err *err)
     int rc = exec_open(x->plan, &env, &lane->x, err);
     if (rc)
         return rc;
-    lane->x->has_impure |= x->has_impure; /* its batches may be fed to the statement's programs */
+    /* The worker's batches may be passed to the statement's programs. */
+    lane->x->has_impure |= x->has_impure;
     for (struct op *op = lane->x->root; op; op = find_source(op))
         lane->scan = op;
     return bug_if(lane->scan->plan != all->scan->plan, err) ? err->code : 0;
 }
 
-/* As for fragments on other nodes: of names, those of time zones. */
+/* Copies the statement's type environment for the workers. As in a fragment on another node, time
+ * zones are the only names that a worker can look up. */
 static void copy_types(struct lanes *all, const struct type_env *types)
 {
     all->types = types ? *types : type_env_default;
@@ -417,13 +435,14 @@ static int open_lanes(struct op *top, struct op *scan, struct err *err)
     all->parts = mem_zalloc(n_parts, sizeof *all->parts);
     all->lanes = mem_zalloc(n, sizeof(struct exec_lane *));
     copy_types(all, top->x->expr_env.env);
-    top->x->recorded = false; /* the cost model is of one core */
+    /* Do not record timings for the cost model, which describes serial execution. */
+    top->x->recorded = false;
     for (uint32_t i = 0; !rc && i < n && i < n_parts; i++)
         rc = open_lane(all, i, err);
     return rc;
 }
 
-/* All rows of these children will be asked for, if all of op's are. */
+/* Marks the children whose rows will all be read, given that all rows of `op` will be read. */
 static void drain_sources(struct op *op)
 {
     uint16_t kind = op->plan->kind;
@@ -465,7 +484,7 @@ static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
         struct plan_actual *to = &x->ops[id]->actual;
         if (x->ops[id] != all->top || !lane->kept_rows)
             to->time_ns += from->time_ns / all->n;
-        /* The top counts gathered rows itself, and the time it waits for them. */
+        /* The top operator itself counts the gathered rows and the time spent waiting for them. */
         to->rows += x->ops[id] == all->top ? from->rows - lane->kept_rows : from->rows;
         to->scanned += from->scanned;
         to->asked += from->asked;
@@ -481,7 +500,8 @@ static void add_actuals(const struct lanes *all, const struct exec_lane *lane)
     }
 }
 
-/* A scan may have a request under way on the lane's core. */
+/* Abandons a worker's unfinished morsel. This must run on the worker's core, because the scan may
+ * have a request in progress there. */
 static void leave_part(struct task *task, void *arg)
 {
     struct exec_lane *lane = arg;

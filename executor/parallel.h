@@ -1,32 +1,34 @@
-/* parallel.h: one pipeline of a statement on all cores of its node.
+/* parallel.h: runs one pipeline of a statement on all cores of its node.
  *
- * A pipeline is a scan and the operators its rows stream through: filters, projections, the probe
- * sides of joins, look-ups. When its consumer will take all rows (op->drained) and it is expected
- * to take long enough, its joins are built, its scan is cut into parts (storage/kv_scan_split.h),
- * and each core gets a lane: an execution of its own of the same operators, which reads the joins'
- * tables and takes the next part whenever it is through with one.
+ * A pipeline is a scan and the operators through which its rows stream: filters, projections, the
+ * probe sides of hash joins, and lookup joins. A pipeline runs in parallel if its consumer will
+ * read all rows (op->drained) and it is expected to take long enough. The statement first builds
+ * the hash tables and splits the scan into morsels (storage/kv_scan_split.h). Each core then gets a
+ * worker (a "lane"), which is a separate execution of the same operators. A worker reads the shared
+ * hash tables and takes the next morsel whenever it finishes one.
  *
- *     statement   -- build -- cut --+. . . . . . +-- takes rows --+. . . . . +-- takes rows -->
- *     lane 0                        | 0  2  3  6 |                | 6  8     |
- *     lane 1                        | 1   4  5 7 |                | 7  9  10 |
+ *     statement  -- build -- split -+. . . . . . +-- takes rows --+. . . . . +-- takes rows -->
+ *     worker 0                      | 0  2  3  6 |                | 6  8     |
+ *     worker 1                      | 1   4  5 7 |                | 7  9  10 |
  *                                      a round
  *
- * Lanes run in rounds, while the statement's fiber waits for them; a round ends when the parts do,
- * or when a lane has used the memory it was granted. Between rounds nothing runs and all is the
- * statement's: there are no queues and no locks, a portal may be suspended, and a cancellation is
- * that of a task_group.
+ * Workers run in rounds while the statement's fiber waits for them. A round ends when no morsels
+ * are left or when a worker has used up its memory grant. Between rounds no worker runs, and the
+ * statement's fiber owns all state. No queues or locks are needed, a portal can be suspended, and
+ * cancellation works through a task_group.
  *
- * Rows are gathered (lanes_next), or fed to a consumer's twin in each lane (lanes_feed), whose
- * results the consumer merges.
+ * Rows are either gathered (lanes_next) or fed to a per-worker instance of the consumer
+ * (lanes_feed). In the second case, the consumer merges the results of its instances.
  *
- * Invariants
- * 1. Gathered rows, and the error behind them, are those of one core, in the same order.
- * 2. Only programs that need nothing of the session run in lanes (op->stays).
- * 3. A lane's memory is counted in an account of its own, and charged to the statement's at the end
- *    of each round. Together lanes never take more than that had free.
- * 4. Lane 0 runs on the statement's core.
+ * Invariants:
+ * 1. Gathered rows, and any error that follows them, are the same and in the same order as in a
+ *    serial execution.
+ * 2. Workers run only programs that do not need session state (see op->stays).
+ * 3. Each worker has its own memory account, which is charged to the statement's account at the end
+ *    of each round. Together, the workers never use more than the statement had free.
+ * 4. Worker 0 runs on the statement's core.
  *
- * Learned from Leis and others, "Morsel-driven parallelism".
+ * See Leis et al., "Morsel-driven parallelism".
  */
 #ifndef CAIRN_EXECUTOR_PARALLEL_H
 #define CAIRN_EXECUTOR_PARALLEL_H
@@ -35,26 +37,31 @@
 
 struct lanes;
 
-/* Decides, once until the next rewind and before a row is asked for, whether a drained operator
- * runs in lanes: op->lanes. If not, what streams into it is drained and may. */
+/* Decides whether an operator whose rows will all be read (op->drained) runs in parallel, and sets
+ * op->lanes if so. Otherwise marks its streaming input as drained, so that the input may run in
+ * parallel. The decision is made before the first row is requested and holds until a rewind. */
 MUST_CHECK int lanes_try(struct op *op, struct err *err);
-/* Instead of the operator's own next. Closes the lanes at the end. */
+/* Returns the next batch gathered from the workers, replacing the operator's own `next` function.
+ * Closes the workers after the last batch. */
 MUST_CHECK int lanes_next(struct op *op, struct batch **out, struct err *err);
-/* Without lanes it does nothing. */
+/* Closes the operator's parallel workers. Does nothing if it has none. */
 void lanes_close(struct op *op);
 
 uint32_t lanes_count(const struct lanes *lanes);
 uint64_t lanes_bytes(const struct lanes *lanes);
-/* An operator like `consumer`, without children, in a lane's execution. It is closed by
- * lanes_close_twin, else with the lanes. */
+/* Opens a per-worker instance of the operator `consumer`, without children, in the execution of
+ * worker `lane`. The instance is closed by lanes_close_twin, or otherwise when the workers are
+ * closed. */
 MUST_CHECK int lanes_open_twin(struct lanes *lanes, uint32_t lane, const struct op *consumer,
                                struct op **out, struct err *err);
 void lanes_close_twin(struct lanes *lanes, uint32_t lane);
 
-/* Called in the lane's fiber. *enough ends the round. */
+/* The callback that consumes a worker's batch and takes ownership of it. It runs in the worker's
+ * fiber, and can set *enough to end the round. */
 typedef int lanes_take_fn(struct task *task, void *ctx, uint32_t lane, struct batch *take_batch,
                           bool *enough, struct err *err);
-/* One round. What is not fed can be gathered afterwards; not the other way round. */
+/* Runs one round and passes the workers' batches to `take`. The remaining rows can be gathered with
+ * lanes_next afterward, but lanes_feed must not be called once gathering has begun. */
 MUST_CHECK int lanes_feed(struct lanes *lanes, lanes_take_fn *take, void *ctx, bool *ended,
                           struct err *err);
 

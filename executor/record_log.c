@@ -1,3 +1,4 @@
+/* record_log.c: an append-only sequence of records that continues in a temporary file. */
 #include "executor/record_log.h"
 
 #include <stdio.h>
@@ -53,7 +54,8 @@ int record_log_end(struct task *task, struct record_log *log, uint64_t offset, s
     return is_full && log->space ? write_tail(task, log, err) : 0;
 }
 
-/* Appends `count` bytes that are either all in the file or all in memory. */
+/* Appends `count` bytes from position `offset` of the log to `out`. The range must be either
+ * entirely in the file or entirely in memory. */
 static int read_bytes(struct task *task, const struct record_log *log, uint64_t offset,
                       size_t count, struct buf *out, struct err *err)
 {

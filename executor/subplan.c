@@ -1,6 +1,9 @@
-/* subplan.c: subqueries in expressions: a plan opened for each row of a program, as APPLY
- * (op/apply.c) does for each outer row; its answers are kept where they depend on the arguments
- * alone. */
+/* subplan.c: evaluates subqueries in expressions.
+ *
+ * The subquery's plan runs once for each input row of the expression, as APPLY (op/apply.c) runs
+ * its inner plan for each outer row. Results are cached if they depend only on the subquery's
+ * arguments.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,13 +24,14 @@ void exec_set_slots(struct exec *x, struct plan_list slots, const struct datum *
     exec_set_outer(x);
 }
 
-/* Answers by argument values, for subplans whose answer depends on nothing else. */
+/* A cache of subquery results by argument values. It is used only for subplans whose result depends
+ * on nothing but their arguments. */
 struct memo {
     struct row_table table;
     struct arena arena;
     struct datum *answers;
     uint32_t cap;
-    uint64_t asked, known; /* since the table is full */
+    uint64_t asked, known; /* The number of lookups and of hits since the cache became full. */
 };
 
 enum { MEMO_TRIAL = 4096, MEMO_KNOWN_LEAST = MEMO_TRIAL / 16 };
@@ -40,7 +44,7 @@ void memo_close(struct memo *m)
     arena_done(&m->arena);
 }
 
-static int ask_exists(struct op *root, struct datum *out, struct err *err)
+static int eval_exists(struct op *root, struct datum *out, struct err *err)
 {
     struct batch *b;
     int rc = op_next(root, 1, &b, err);
@@ -51,7 +55,7 @@ static int ask_exists(struct op *root, struct datum *out, struct err *err)
     return 0;
 }
 
-static int ask_scalar(struct op *root, struct arena *arena, struct datum *out, struct err *err)
+static int eval_scalar(struct op *root, struct arena *arena, struct datum *out, struct err *err)
 {
     struct batch *b;
     const struct plan_col *col = plan_at(&root->x->plan->plan, root->plan->cols, struct plan_col);
@@ -74,12 +78,15 @@ static int ask_scalar(struct op *root, struct arena *arena, struct datum *out, s
     return rc;
 }
 
-/* ANY: true as soon as one is true, else null if one is null, else false. ALL: the mirror. */
-static int ask_quantified(struct op *root, bool all, struct datum *out, struct err *err)
+/* Evaluates an ANY or ALL subquery whose rows are the results of the comparison. ANY is true as
+ * soon as a row is true. Otherwise it is null if a row is null, and false if none is. ALL is the
+ * same with true and false exchanged. */
+static int eval_quantified(struct op *root, bool all, struct datum *out, struct err *err)
 {
     bool seen_null = false;
     *out = (struct datum){.kind = PHYS_BOOL, .dec_scale = -1, .u.b = all};
-    /* The first few rows often decide; where they do not, small portions only cost. */
+    /* Request a small first batch, because the first few rows often decide the result. If they do
+     * not, full batches are cheaper. */
     for (uint32_t rows_max = 64;; rows_max = BATCH_ROWS) {
         struct batch *b;
         int rc = op_next(root, op_want(root, rows_max), &b, err);
@@ -100,9 +107,9 @@ static int ask_quantified(struct op *root, bool all, struct datum *out, struct e
     }
 }
 
-/* ARRAY(SELECT ...): all rows in order; none gives an empty array, arrays one of a dimension more.
- */
-static int ask_array(struct op *root, struct arena *arena, struct datum *out, struct err *err)
+/* Evaluates ARRAY(SELECT ...) by collecting all rows in order. No rows give an empty array. If the
+ * rows are arrays, the result has one more dimension than they do. */
+static int eval_array(struct op *root, struct arena *arena, struct datum *out, struct err *err)
 {
     const struct plan_col *col = plan_at(&root->x->plan->plan, root->plan->cols, struct plan_col);
     struct array_builder builder;
@@ -139,15 +146,15 @@ static int ask(struct exec_subplan *s, struct arena *arena, struct datum *out, s
     op_rewind(s->root);
     switch (s->plan->kind) {
     case PLAN_SUB_EXISTS:
-        return ask_exists(s->root, out, err);
+        return eval_exists(s->root, out, err);
     case PLAN_SUB_SCALAR:
-        return ask_scalar(s->root, arena, out, err);
+        return eval_scalar(s->root, arena, out, err);
     case PLAN_SUB_ANY:
-        return ask_quantified(s->root, false, out, err);
+        return eval_quantified(s->root, false, out, err);
     case PLAN_SUB_ALL:
-        return ask_quantified(s->root, true, out, err);
+        return eval_quantified(s->root, true, out, err);
     default:
-        return ask_array(s->root, arena, out, err);
+        return eval_array(s->root, arena, out, err);
     }
 }
 
@@ -161,13 +168,13 @@ static struct memo *memo_of(struct exec *x, struct exec_subplan *s, uint32_t n_a
     return s->memo;
 }
 
-/* A full table that knows hardly any of the rows only costs. */
+/* Returns true if the cache is full and its hit rate is too low to justify the lookups. */
 static bool is_useless(const struct memo *m)
 {
     return m && m->asked >= MEMO_TRIAL && m->known * MEMO_TRIAL < m->asked * MEMO_KNOWN_LEAST;
 }
 
-/* ---- many rows at once ---- */
+/* ---- evaluating a subquery for a batch of outer rows ---- */
 
 enum { TRIAL_ROWS = 64 };
 
@@ -204,7 +211,9 @@ static bool is_value_error(const struct err *err)
     return strncmp(err_sqlstate(err->code), "22", 2) == 0;
 }
 
-/* For the entries that x->asked names. */
+/* Runs the batched subplan for `n_asking` outer rows. Each row is repeated once for each of the
+ * index entries that x->asked selects. Leaves *out NULL if the result is incomplete or a data
+ * exception (class 22) occurred, so that the caller evaluates the rows one at a time. */
 static int ask_copies(struct exec *x, struct exec_subplan *s, const struct vec *args,
                       const uint32_t *rows, uint32_t n_asking, struct batch **out, struct err *err)
 {
@@ -228,16 +237,18 @@ static int ask_copies(struct exec *x, struct exec_subplan *s, const struct vec *
     return 0;
 }
 
-/* Rows whose entries have all failed the rest of WHERE so far. */
-struct open_rows {
+/* The outer rows that have no result yet, because all index entries tried for them so far have
+ * failed the rest of the WHERE clause. */
+struct unanswered_rows {
     uint32_t n;
-    uint32_t places[BATCH_ROWS]; /* among those that ask */
-    uint32_t rows[BATCH_ROWS];   /* of the arguments */
-    struct datum *answers;       /* of all that ask, row after row */
+    uint32_t places[BATCH_ROWS]; /* Each row's position among the outer rows of the call. */
+    uint32_t rows[BATCH_ROWS];   /* Each row's number in the argument vectors. */
+    struct datum *answers; /* The results for all outer rows of the call, in row-major order. */
     struct arena *arena;
 };
 
-static void take_answer(struct open_rows *o, uint32_t place, const struct batch *b, uint32_t row)
+static void take_answer(struct unanswered_rows *o, uint32_t place, const struct batch *b,
+                        uint32_t row)
 {
     for (uint32_t c = 0; c < b->n_cols; c++) {
         struct datum d = vec_datum(&b->cols[c], row);
@@ -245,9 +256,10 @@ static void take_answer(struct open_rows *o, uint32_t place, const struct batch 
     }
 }
 
-/* One round, over x->asked's entries. Rows that find no answer in it stay open. */
-static int ask_open(struct exec *x, struct exec_subplan *s, const struct vec *args,
-                    struct open_rows *o, struct err *err)
+/* Tries the index entries that x->asked selects for every unanswered outer row. Rows that still
+ * have no result remain in `o`. */
+static int retry_unanswered(struct exec *x, struct exec_subplan *s, const struct vec *args,
+                            struct unanswered_rows *o, struct err *err)
 {
     uint32_t repeats = x->asked.repeats, left = 0;
     for (uint32_t from = 0, n; from < o->n; from += n) {
@@ -274,12 +286,13 @@ static int ask_open(struct exec *x, struct exec_subplan *s, const struct vec *ar
     return 0;
 }
 
-/* Mends the answers by further entries, twice as many each round. */
-static int search_on(struct exec *x, struct exec_subplan *s, const struct vec *args,
-                     const uint32_t *rows, struct batch *b, struct err *err)
+/* Completes the results in `b` by trying further index entries for the unanswered outer rows. Each
+ * round tries twice as many entries as the previous one. */
+static int try_further_entries(struct exec *x, struct exec_subplan *s, const struct vec *args,
+                               const uint32_t *rows, struct batch *b, struct err *err)
 {
     const struct plan_col *declared = plan_at(&x->plan->plan, s->root->plan->cols, struct plan_col);
-    struct open_rows *o = arena_alloc(b->arena, sizeof *o);
+    struct unanswered_rows *o = arena_alloc(b->arena, sizeof *o);
     int rc = 0;
     o->n = 0;
     for (uint32_t i = 0; i < b->n_rows; i++) {
@@ -297,7 +310,7 @@ static int search_on(struct exec *x, struct exec_subplan *s, const struct vec *a
            x->asked.skipped + 3 * x->asked.repeats <= x->asked.most) {
         x->asked.skipped += x->asked.repeats;
         x->asked.repeats *= 2;
-        rc = ask_open(x, s, args, o, err);
+        rc = retry_unanswered(x, s, args, o, err);
     }
     for (uint32_t c = 0; !rc && c < b->n_cols; c++) {
         vec_alloc(&b->cols[c], (enum phys_kind)b->cols[c].kind, b->n_rows, b->arena);
@@ -316,21 +329,22 @@ int ask_many(struct exec *x, uint32_t many, const struct vec *args, const uint32
     x->asked = (struct entries_asked){.repeats = repeats};
     int rc = ask_copies(x, s, args, rows, n, out, err);
     if (*out && repeats == 1 && x->asked.most > 1)
-        rc = search_on(x, s, args, rows, *out, err);
+        rc = try_further_entries(x, s, args, rows, *out, err);
     s->n_asked += (uint64_t)n * repeats;
     for (uint32_t i = 0; *out && i < n * repeats; i++)
         s->n_known += many_says(*out, PLAN_MANY_KNOWN, i);
     return rc;
 }
 
-/* The rows of one call. */
+/* The input rows of one evaluation of a subquery expression. */
 struct asking {
     const struct vec *args;
     const uint16_t *sel;
     uint32_t n;
     const uint64_t *hashes;
-    struct batch *answers; /* of the subplan for many; NULL: none */
-    uint32_t *answer_of;   /* by asking row; UINT32_MAX: the memo had it */
+    struct batch *answers; /* The results of the batched subplan (PLAN_SUB_MANY), or NULL. */
+    /* For each input row, its row in `answers`, or UINT32_MAX if its result was already cached. */
+    uint32_t *answer_of;
 };
 
 static uint32_t row_of(const struct exec_subplan *s, const struct asking *a, uint32_t i)
@@ -338,7 +352,7 @@ static uint32_t row_of(const struct exec_subplan *s, const struct asking *a, uin
     return s->plan->outer.n == 0 ? 0 : a->sel ? a->sel[i] : i;
 }
 
-static int ask_together(struct exec *x, struct exec_subplan *s, struct asking *a,
+static int eval_batched(struct exec *x, struct exec_subplan *s, struct asking *a,
                         struct arena *arena, struct err *err)
 {
     uint32_t *rows = arena_array(arena, uint32_t, a->n), n = 0;
@@ -355,8 +369,8 @@ static int ask_together(struct exec *x, struct exec_subplan *s, struct asking *a
                : 0;
 }
 
-static int ask_row(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
-                   struct arena *scratch, struct arena *arena, struct datum *out, struct err *err)
+static int eval_row(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
+                    struct arena *scratch, struct arena *arena, struct datum *out, struct err *err)
 {
     uint32_t n_args = s->plan->outer.n, at = a->answers ? a->answer_of[i] : UINT32_MAX;
     if (at != UINT32_MAX && many_says(a->answers, PLAN_MANY_KNOWN, at)) {
@@ -373,7 +387,8 @@ static int ask_row(struct exec *x, struct exec_subplan *s, const struct asking *
         values[k] = vec_datum(&a->args[k], row_of(s, a, i));
     }
     exec_set_slots(x, s->plan->outer, values);
-    /* The cost model learns nothing from a subplan's times, and clocks are dear here. */
+    /* Time the subplan only if the caller asked for timing. The cost model does not use a subplan's
+     * times, and reading the clock for each row is expensive. */
     bool timing = x->timing;
     x->timing = x->env.timing;
     int rc = ask(s, arena, out, err);
@@ -382,8 +397,8 @@ static int ask_row(struct exec *x, struct exec_subplan *s, const struct asking *
     return rc;
 }
 
-static int ask_once(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
-                    struct arena *arena, struct datum *out, struct err *err)
+static int eval_cached(struct exec *x, struct exec_subplan *s, const struct asking *a, uint32_t i,
+                       struct arena *arena, struct datum *out, struct err *err)
 {
     uint32_t n_args = s->plan->outer.n;
     struct memo *m = OPTIMIZATION(subquery_memo) && s->plan->memoise && !is_useless(s->memo)
@@ -400,10 +415,11 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct asking 
             return 0;
         }
     }
-    int rc = ask_row(x, s, a, i, arena, entry != UINT32_MAX ? &m->arena : arena, out, err);
+    int rc = eval_row(x, s, a, i, arena, entry != UINT32_MAX ? &m->arena : arena, out, err);
     if (m && entry != UINT32_MAX) {
         if (rc) {
-            /* A failed answer is no answer: the entry would hold garbage for an equal row. */
+            /* The new cache entry has no result. Clear the cache so that a later row with equal
+             * arguments does not read an uninitialized value. */
             row_table_done(&m->table);
             row_table_init(&m->table, n_args, &m->arena);
             return rc;
@@ -421,7 +437,7 @@ static int ask_once(struct exec *x, struct exec_subplan *s, const struct asking 
     return rc;
 }
 
-/* The memo's slots are fetched ahead. */
+/* Returns the hash of each row's arguments and prefetches the corresponding cache slots. */
 static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec *args,
                                  const uint16_t *sel, uint32_t n, struct arena *arena)
 {
@@ -440,7 +456,7 @@ static const uint64_t *hash_args(const struct exec_subplan *s, const struct vec 
     return hashes;
 }
 
-/* ---- x IN (subquery): a set ---- */
+/* ---- x IN (subquery), evaluated with a hash set ---- */
 
 struct in_set {
     struct row_table whole, with_nulls;
@@ -456,7 +472,8 @@ void in_set_close(struct in_set *set)
     arena_done(&set->arena);
 }
 
-/* The keys of a batch's live rows, in its arena. */
+/* Returns the canonical keys of the batch's live rows and sets *hashes to their hashes. Both are
+ * allocated in the batch's arena. */
 static struct vec *hash_rows(struct exec *x, const struct exec_subplan *s, struct batch *b,
                              uint64_t **hashes)
 {
@@ -504,7 +521,8 @@ static int fill_set(struct exec *x, struct exec_subplan *s, struct err *err)
     }
 }
 
-/* Is there an entry that differs from the row only where one of them is null? */
+/* Returns true if the table has an entry that equals the row in every column in which neither is
+ * null. Such an entry makes the result of IN null rather than false. */
 static bool may_match(const struct row_table *t, const struct vec *keys, uint32_t row)
 {
     for (size_t e = 0; e < t->n && !compute_over(1); e++) {
@@ -520,9 +538,11 @@ static bool may_match(const struct row_table *t, const struct vec *keys, uint32_
     return false;
 }
 
-/* Of nothing: false, even for null. */
-static int ask_set(struct exec *x, struct exec_subplan *s, struct vec *args, const uint16_t *sel,
-                   uint32_t n, struct vec *out, struct arena *arena, struct err *err)
+/* Evaluates `x IN (subquery)` for `n` rows, building the hash set on first use. If the subquery
+ * returns no rows, the result is false even for a null x. */
+static int eval_in_set(struct exec *x, struct exec_subplan *s, struct vec *args,
+                       const uint16_t *sel, uint32_t n, struct vec *out, struct arena *arena,
+                       struct err *err)
 {
     int rc = s->set ? 0 : fill_set(x, s, err);
     if (rc) {
@@ -579,16 +599,16 @@ int exec_subplan_call(struct task *task, void *ctx, uint32_t index, const struct
     }
     if (s->plan->kind == PLAN_SUB_IN) {
         *failed = 0;
-        return ask_set(x, s, flat, sel, n, out, arena, err);
+        return eval_in_set(x, s, flat, sel, n, out, arena, err);
     }
     struct asking a = {flat, sel, n, hash_args(s, flat, sel, n, arena)};
-    int rc = may_ask_many(x, s->plan->many, n) ? ask_together(x, s, &a, arena, err) : 0;
+    int rc = may_ask_many(x, s->plan->many, n) ? eval_batched(x, s, &a, arena, err) : 0;
     uint32_t type = is_bool ? TYPE_BOOL : is_array ? TYPE_BYTEA : col->type_oid;
     *failed = 0;
     for (uint32_t i = 0; !rc && i < n; i++) {
         struct datum d;
         *failed = i;
-        rc = ask_once(x, s, &a, i, arena, &d, err);
+        rc = eval_cached(x, s, &a, i, arena, &d, err);
         if (!rc)
             vec_put_value(out, row_of(s, &a, i), type, &d, arena);
     }

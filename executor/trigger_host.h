@@ -1,45 +1,52 @@
-/* trigger_host.h: what the executor asks of the session when a table has triggers: the one door
- * from a writing operator up to the functions that users wrote (server/sql/routine). */
+/* trigger_host.h: the session callbacks that the executor needs for tables with triggers or rules.
+ *
+ * This is the only interface through which a writing operator calls user-defined trigger functions
+ * (server/sql/routine).
+ */
 #ifndef CAIRN_EXECUTOR_TRIGGER_HOST_H
 #define CAIRN_EXECUTOR_TRIGGER_HOST_H
 
 #include "base/column.h"
 
-/* One run of a trigger's function. Rows have a value for each live column of the table. */
+/* One call of a trigger function. Each row has a value for every column of the table that has not
+ * been dropped. */
 struct trigger_call {
     uint32_t trigger_oid;
-    uint32_t event;    /* TRIGGER_INSERT ... */
-    uint32_t read_seq; /* of the statement that fires it */
+    uint32_t event;    /* TRIGGER_INSERT, TRIGGER_UPDATE and so on. */
+    uint32_t read_seq; /* The read sequence number of the statement that fires the trigger. */
     uint32_t n_columns;
-    const struct datum *old; /* NULL: the event has no such row */
-    struct datum *new_row;   /* BEFORE ROW: gets the row that the function returns */
-    struct arena *arena;     /* for its values */
-    bool skips;              /* BEFORE ROW: it returned null */
-    /* Transition tables: arrays of rows; null where no trigger of the statement asks for them. */
+    const struct datum *old; /* The OLD row, or NULL if the event has none. */
+    /* The NEW row. A BEFORE ROW trigger overwrites it with the row that the function returns. */
+    struct datum *new_row;
+    struct arena *arena; /* Holds the values of the returned row. */
+    bool skips;          /* Set if a BEFORE ROW trigger returned null, which skips the row. */
+    /* The transition tables, as arrays of rows. They are null if no trigger of the statement uses
+     * them. */
     struct datum old_table, new_table;
 };
 
 struct after_queue;
 struct batch;
 
-/* One of the statements that rules have made of the one that runs. */
+/* A request to run one of the statements into which rules rewrote the current statement. */
 struct step_call {
     const uint8_t *plan;
     uint32_t plan_len, n_params;
     const struct datum *params;
-    int (*each)(void *ctx, struct batch *batch, struct err *err); /* NULL: nobody wants its rows */
+    /* Receives each batch of result rows. NULL discards the rows. */
+    int (*each)(void *ctx, struct batch *batch, struct err *err);
     void *ctx;
-    uint64_t affected; /* set by the run */
+    uint64_t affected; /* Output: the number of rows that the statement affected. */
 };
 
 enum { TRIGGER_WRITE_COUNTS = 32 };
 
-/* One a session. */
+/* The callbacks and trigger state that a session gives to its executions. Each session has one. */
 struct trigger_host {
     void *ctx;
     int (*fire)(void *ctx, struct task *task, struct trigger_call *call, struct err *err);
-    /* *quiet: the function surely reads and writes no table, so that it cannot tell whether the
-     * rows before its own are stored yet. */
+    /* Sets *quiet if the trigger's function is known not to read or write any table. Such a
+     * function cannot observe whether the statement's earlier rows have been stored yet. */
     int (*is_quiet)(void *ctx, struct task *task, uint32_t trigger_oid, bool *quiet,
                     struct err *err);
     int (*run_step)(void *ctx, struct task *task, struct step_call *call, struct err *err);
@@ -48,13 +55,16 @@ struct trigger_host {
     bool (*is_order_free)(void *ctx, const uint32_t *table_oids, uint32_t count);
     /* Removes the values from a constraint violation if the user may not read the table. */
     void (*hide_detail)(void *ctx, uint32_t table_oid, struct err *err);
-    /* While the session starts a referential action: the queue that receives its events. */
+    /* The queue that receives the events of a referential action. It is set only while the session
+     * starts such an action. */
     struct after_queue *action_queue;
-    /* session_replication_role = replica: only triggers enabled for that fire, and foreign keys
-     * neither check nor act. */
+    /* True if session_replication_role is `replica`. Only triggers enabled for that role fire, and
+     * foreign keys are neither checked nor acted on. */
     bool is_replica;
-    /* How often an UPDATE, DELETE or ON CONFLICT DO UPDATE has begun, by its table's OID: what a
-     * statement calls may have changed the rows that it has read only if this moved. */
+    /* Counts the UPDATE, DELETE and ON CONFLICT DO UPDATE statements that have started, indexed by
+     * table OID modulo the array size. If a table's counter is unchanged, the functions and
+     * triggers that a statement called cannot have modified the rows that it read from that table.
+     */
     uint32_t writes[TRIGGER_WRITE_COUNTS];
 };
 

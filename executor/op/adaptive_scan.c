@@ -1,7 +1,8 @@
-/* adaptive_scan.c: EITHER: by an index if its spans hold few entries, else by the whole table.
+/* adaptive_scan.c: the EITHER operator, shown as "Index or Table" in EXPLAIN. It uses an index if
+ * the requested spans contain few entries, and otherwise scans the whole table.
  *
- * How many rows lie between $1 and $2 is not known when a plan is made. Counting entries costs a
- * hundredth of following them, so the count is taken at each start.
+ * The planner cannot know how many rows fall between $1 and $2. Counting index entries costs about
+ * a hundredth of fetching their rows, so the operator counts them each time it starts.
  */
 #include "executor/exec_int.h"
 
@@ -11,10 +12,12 @@ struct either_op {
     struct op op;
     const struct plan_either *plan;
     struct op *entries;
-    struct op *chosen; /* NULL: not yet, since the last start */
+    /* The child that runs, or NULL if none has been chosen since the last rewind. */
+    struct op *chosen;
 };
 
-/* Entries that came as one batch are given again; more are read again. */
+/* Counts the index entries up to the plan's limit and sets *are_few if it is not exceeded. Entries
+ * that arrived in one batch are kept for the index plan. Otherwise the index scan is rewound. */
 static int count_entries(struct either_op *e, bool *are_few, struct err *err)
 {
     struct op *entries = e->entries;

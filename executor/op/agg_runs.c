@@ -1,3 +1,4 @@
+/* agg_runs.c: splits the sorted input of an aggregation at run boundaries. */
 #include "executor/op/agg_runs.h"
 
 #include <string.h>
@@ -19,7 +20,8 @@ static bool has_key(const struct agg_runs *r, struct batch *b, uint32_t live_row
     return is_same;
 }
 
-/* The first row that has the key, or that has not; all behind it are like it in that. */
+/* Returns the first live row whose key equals `key` (if `has` is true) or differs from it (if
+ * false). The search is binary, so the condition must also hold for all later rows. */
 static uint32_t find_first(const struct agg_runs *r, struct batch *b, const struct buf *key,
                            bool has)
 {

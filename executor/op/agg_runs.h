@@ -1,25 +1,28 @@
-/* agg_runs.h: an aggregation's input that is sorted by some group columns, in portions.
+/* agg_runs.h: splits an aggregation's input into portions when it is sorted by some of the grouping
+ * columns.
  *
- * A run is the rows with one value of these columns. A portion ends where a run does, so its groups
- * are complete and can leave before more is read.
+ * A run consists of the rows with equal values in those columns. A portion always ends at the end
+ * of a run, so its groups are complete and can be returned before more input is read.
  */
 #ifndef CAIRN_EXECUTOR_OP_AGG_RUNS_H
 #define CAIRN_EXECUTOR_OP_AGG_RUNS_H
 
 #include "executor/exec_int.h"
 
-/* Zero but for the first two fields: nothing was read. */
+/* The state of the splitter. To initialize it, set `input` and `keys` and zero the rest. */
 struct agg_runs {
     struct op *input;
-    struct plan_list keys; /* plan_sort_key */
-    struct buf open;       /* the key of the portion's one run so far; empty: it has no rows */
-    struct batch *rest;    /* what was read beyond the portion */
+    struct plan_list keys; /* The sorted columns, as a list of plan_sort_key. */
+    /* The key of the portion's current run, or empty if the portion has no rows yet. */
+    struct buf open;
+    struct batch *rest; /* Rows that have been read but belong to the next portion. */
     bool is_complete;
 };
 
-/* *out NULL: the portion is through. one_run: it is to end with the run that it has. */
+/* Returns the next batch of the current portion, or NULL in *out at its end. If `one_run` is true,
+ * the portion ends with its current run. */
 int agg_runs_next(struct agg_runs *r, bool one_run, struct batch **out, struct err *err) MUST_CHECK;
-/* Begins the next portion; false: there is none. */
+/* Starts the next portion. Returns false if the input is exhausted. */
 bool agg_runs_advance(struct agg_runs *r);
 void agg_runs_clear(struct agg_runs *r);
 

@@ -1,5 +1,9 @@
-/* apply_batch.c: the scan is not run for each outer row: it only says what its span would be. The
- * spans of a batch go to storage together, those that overlap in a further request. */
+/* apply_batch.c: finds the first row of a scan for a whole batch of outer rows.
+ *
+ * The inner scan is not run for each outer row. It only computes the key span that it would read.
+ * The spans of a batch are sent to the storage layer in one request, and overlapping spans are left
+ * for further requests.
+ */
 #include "executor/op/apply_batch.h"
 
 #include <string.h>
@@ -12,30 +16,33 @@
 
 #define NONE UINT32_MAX
 
-/* Rows behind their spans' first that a request may bring, as storage is free to. */
+/* The maximum number of unneeded rows to read for one batch. The storage layer may return rows
+ * beyond the first of each span. Past this limit, the operator gives up on the batch. */
 enum { SURPLUS_MAX = 32 * BATCH_ROWS };
 
 struct want {
     struct kv_span span;
-    uint32_t row;     /* of the outer batch */
-    uint32_t ordinal; /* of its span in the request */
+    uint32_t row;     /* The row of the outer batch that needs this span. */
+    uint32_t ordinal; /* The span's position in the current request, or NONE if it is not in it. */
 };
 
-/* One of the first rows of a span so far. */
+/* A candidate for one of the first rows of a span. */
 struct first {
-    uint32_t row;          /* of `found`, or NONE */
-    struct bytes_view key; /* by the plan's order */
+    uint32_t row;          /* The row's number in search.found, or NONE if the position is empty. */
+    struct bytes_view key; /* The row's sort key in the plan's order. */
 };
 
 struct search {
     struct op *op, *scan;
     const struct plan_apply *plan;
-    uint32_t repeats, n_firsts; /* of a span's n_firsts entries the last `repeats` are asked for */
+    /* The first n_firsts entries of each span are read, and the last `repeats` of them are
+     * returned. */
+    uint32_t repeats, n_firsts;
     struct arena arena;
     struct kv_scan_spec spec;
     struct want *wants;
-    uint32_t n_wants;  /* that are not answered yet */
-    uint32_t *answers; /* by outer row: one of `found` */
+    uint32_t n_wants;  /* The number of spans in `wants` that have not been read yet. */
+    uint32_t *answers; /* For each outer row, the number of its result row in `found`, or NONE. */
     struct row_store found;
     uint64_t surplus;
 };
@@ -54,7 +61,8 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
     struct datum *values = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     struct datum *before = arena_array(&s->arena, struct datum, plan->outer.n + 1);
     int rc = 0;
-    for (uint32_t k = 0; k < plan->outer.n; k++) /* a slot may be an enclosing query's too */
+    /* Save the slots' values, because an enclosing query may use the same slots. */
+    for (uint32_t k = 0; k < plan->outer.n; k++)
         before[k] = x->outer[plan_list_get(&x->plan->plan, plan->outer, k)];
     for (uint32_t i = 0; !rc && i < batch_count(left); i += s->repeats) {
         struct want *w = &s->wants[s->n_wants];
@@ -74,19 +82,20 @@ static int make_wants(struct search *s, const struct batch *left, struct err *er
     return rc;
 }
 
-static bool lies_before(const struct kv_span *a, const struct kv_span *b)
+static bool ends_before(const struct kv_span *a, const struct kv_span *b)
 {
     return a->point || (a->end && key_compare(a->end, a->end_len, b->start, b->start_len) <= 0);
 }
 
-/* Gives ordinals to the wants of the next request. */
+/* Chooses disjoint spans for the next request and returns their number. Sets each ordinal in
+ * s->wants to the position of its span in the request, or to NONE if the span has to wait. */
 static uint32_t choose_spans(struct search *s, struct kv_span *spans)
 {
     const struct want *last = NULL;
     uint32_t n = 0;
     for (struct want *w = s->wants; w < s->wants + s->n_wants; w++) {
         bool is_same = last && compare_wants(last, w, NULL) == 0;
-        bool is_next = !is_same && (!last || lies_before(&last->span, &w->span));
+        bool is_next = !is_same && (!last || ends_before(&last->span, &w->span));
         if (is_next) {
             spans[n++] = w->span;
             last = w;
@@ -97,7 +106,8 @@ static uint32_t choose_spans(struct search *s, struct kv_span *spans)
     return n;
 }
 
-/* Among a span's firsts, behind its equals. False: it is none of them. */
+/* Inserts a row into the sorted list of a span's first rows, after any rows with an equal key.
+ * Returns false if the row sorts after all of them and the list is full. */
 static bool place_row(struct search *s, struct first *firsts, uint32_t row, const struct buf *key)
 {
     uint32_t n = s->n_firsts, at = n;
@@ -117,7 +127,8 @@ static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
     uint16_t *sel = arena_alloc(b->arena, (live + 1) * sizeof *sel);
     struct vec *ordinals = &b->cols[b->n_cols - 1];
     struct buf key = {0};
-    buf_extend(&key, 1); /* without an order keys are empty, but not NULL */
+    /* Without a sort order the keys are empty, but their data pointer must not be NULL. */
+    buf_extend(&key, 1);
     for (uint32_t c = s->plan->order.n ? 0 : b->n_cols - 1; c < b->n_cols; c++)
         vec_flatten(&b->cols[c], b->sel, b->n_sel, b->arena);
     for (uint32_t i = 0; i < live; i++) {
@@ -137,7 +148,7 @@ static void keep_firsts(struct search *s, struct batch *b, struct first *firsts)
         row_store_add(&s->found, b, NULL);
 }
 
-/* firsts: n_firsts for each span. */
+/* Reads the spans of s->spec and records the first s->n_firsts rows of each span in `firsts`. */
 static int read_spans(struct search *s, struct first *firsts, struct err *err)
 {
     struct exec *x = s->op->x;
@@ -166,7 +177,7 @@ static int answer_wants(struct search *s, struct err *err)
     struct first *firsts = arena_array(&s->arena, struct first, s->n_wants * s->n_firsts + 1);
     s->spec.spans = spans;
     s->spec.with_span = true;
-    s->spec.ordered = false; /* within a span they are */
+    s->spec.ordered = false; /* The rows within one span still arrive in order. */
     while (s->n_wants && s->surplus <= SURPLUS_MAX) {
         uint32_t left = 0;
         s->spec.n_spans = choose_spans(s, spans);
@@ -211,7 +222,8 @@ static int next_firsts(struct op *op, uint32_t rows_max, struct batch **out, str
     struct search s = {.op = op, .scan = op->child[1], .plan = (const struct plan_apply *)op->plan};
     struct batch *b;
     bool is_empty;
-    int rc = op_next(op->child[0], BATCH_ROWS, &b, err); /* repeats are not torn apart */
+    /* Request a whole batch, so that the copies of one outer row stay together. */
+    int rc = op_next(op->child[0], BATCH_ROWS, &b, err);
     if (rc || !b)
         return rc;
     s.repeats = op->x->asked.repeats;

@@ -1,4 +1,5 @@
-/* apply_batch.h: the APPLY that takes the first row of a scan (plan_apply.takes_first). */
+/* apply_batch.h: a batched APPLY operator that returns the first row of a scan for each outer row
+ * (plan_apply.takes_first). */
 #ifndef CAIRN_EXECUTOR_OP_APPLY_BATCH_H
 #define CAIRN_EXECUTOR_OP_APPLY_BATCH_H
 

@@ -1,3 +1,4 @@
+/* apply_memo.c: the result cache of the APPLY operator. */
 #include "executor/op/apply_memo.h"
 
 #include "base/config/optimization.h"

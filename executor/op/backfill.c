@@ -1,8 +1,10 @@
-/* backfill.c: FILL: the rows a table has, into a new index or into the table's new storages.
+/* backfill.c: the FILL operator, which writes a table's existing rows into a new index or into the
+ * new physical tables of a table rewrite.
  *
- * Storage writes keys that come in their order once, and merges scattered ones again and again. So
- * rows are held until they fill a share of the statement's memory, and each such run is written
- * sorted. Rows that are in the order of the only storage need not wait for so many.
+ * The storage layer writes sorted keys once, but must merge scattered keys repeatedly. Rows are
+ * therefore buffered until they fill a share of the statement's memory, and each such run is sorted
+ * before it is written. If only one physical table is filled and the rows already arrive in its
+ * order, smaller runs are used.
  */
 #include <stdio.h>
 
@@ -15,20 +17,23 @@
 enum {
     ITEMS_BYTES_MAX = 128 << 20,
     ORDERED_BYTES = 4 << 20,
-    WRITE_ROWS = 4 * BATCH_ROWS, /* each write waits for the log */
+    /* Writes are larger than a batch because each waits for the Raft log. */
+    WRITE_ROWS = 4 * BATCH_ROWS,
 };
 
 struct fill_op {
     struct op op;
     const struct plan_fill *plan;
     struct target target;
-    struct batch_list run; /* full rows */
+    struct batch_list run; /* The buffered rows, with all columns of the table. */
     uint64_t run_bytes_max;
-    bool in_order; /* as far as was seen; only where one storage is filled */
+    /* True if only one physical table is filled and all rows so far were in its order. */
+    bool in_order;
     struct buf last_key;
 };
 
-/* The entries that a run has in one storage; keys and values by batch of the run. */
+/* The entries that one run adds to one physical table or index. `keys` and `values` have one
+ * element for each batch of the run. */
 struct entries {
     struct key_ref *refs;
     size_t n;
@@ -55,7 +60,8 @@ static int check_key_nulls(struct target *t, const struct batch *rows, struct er
     return 0;
 }
 
-/* Among other writers: the entry that is in the way may be the row's own. */
+/* Adds index entries while other transactions write the table. A conflicting entry is a duplicate
+ * only if it is not the row's own entry, which a concurrent writer may have added. */
 static int add_entries(struct target *t, uint32_t index, struct batch *rows, struct err *err)
 {
     uint8_t *results = arena_array(rows->arena, uint8_t, rows->n_rows + 1);
@@ -89,7 +95,7 @@ static int write_items(struct fill_op *f, uint32_t index, struct err *err)
     return rc;
 }
 
-/* Long bytes stay the run's. */
+/* Copies one column of the entries `refs` into `out`. Long strings still point into the run. */
 static void gather_values(const struct entries *e, uint32_t column, const struct key_ref *refs,
                           uint32_t n, struct vec *out, struct arena *arena)
 {
@@ -108,7 +114,8 @@ static void gather_values(const struct entries *e, uint32_t column, const struct
     }
 }
 
-/* Each lies two misses of the CPU's cache away. Asked for ahead and copied, they lie together. */
+/* Copies the keys of the entries `refs` into `keys`. Reaching a key costs two CPU cache misses, so
+ * the keys are prefetched, and short ones are copied into contiguous memory. */
 static void gather_keys(const struct entries *e, const struct key_ref *refs, uint32_t n,
                         struct bytes_view *keys, struct arena *arena)
 {
@@ -172,7 +179,8 @@ static int list_entries(struct fill_op *f, uint32_t index, struct entries *e, st
     return rc;
 }
 
-/* Do they go on in order from those written before? */
+/* Returns true if the entries are sorted and do not precede the last key written. If so, remembers
+ * their last key. */
 static bool follow_last(struct fill_op *f, const struct entries *e)
 {
     struct bytes_view last = view_of(f->last_key.data, (uint32_t)f->last_key.len);
@@ -189,7 +197,8 @@ static bool follow_last(struct fill_op *f, const struct entries *e)
     return true;
 }
 
-/* *held (may be NULL): they were thought to be in order and are not; nothing was written. */
+/* Sorts the run's entries for an ordered index and writes them. If `held` is not NULL and the
+ * entries turn out not to be in order already, writes nothing and sets *held. */
 static int write_ordered(struct fill_op *f, uint32_t index, bool *held, struct arena *arena,
                          struct err *err)
 {
@@ -239,7 +248,8 @@ static bool is_left_out(const struct vec *v)
     return v->form == VEC_CONST && vec_is_null(v, 0);
 }
 
-/* Onto the run. Columns that no entry is made of come as one null, and stay that. */
+/* Appends a copy of the rows to the run. Columns that no index entry needs arrive as a constant
+ * null and are stored that way. */
 static int keep_rows(struct fill_op *f, const struct batch *in, struct err *err)
 {
     struct batch needed = *in;
@@ -266,7 +276,8 @@ static int keep_rows(struct fill_op *f, const struct batch *in, struct err *err)
     return 0;
 }
 
-/* in: full rows. */
+/* Adds the rows of `in`, which has all columns of the table, to the run. Writes the run when it is
+ * large enough. */
 static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
 {
     enum { ENTRY_BYTES = 2 * sizeof(struct key_ref) + sizeof(struct bytes_view) };
@@ -280,7 +291,8 @@ static int take_rows(struct fill_op *f, const struct batch *in, struct err *err)
     for (uint32_t i = 1; i < t->n_indexes && !rc; i++)
         if (t->indexes[i].exclusion)
             rc = target_note_rows(t, i, rows, NULL, err);
-    uint64_t bytes = 2 * f->run.bytes + f->run.rows * ENTRY_BYTES; /* keys are copies */
+    /* The rows count twice because their keys will be copies. */
+    uint64_t bytes = 2 * f->run.bytes + f->run.rows * ENTRY_BYTES;
     if (rc || (bytes < f->run_bytes_max && !(f->in_order && bytes >= ORDERED_BYTES)))
         return rc;
     return write_run(f, bytes < f->run_bytes_max, err);
@@ -324,8 +336,8 @@ static void close_fill(struct op *op)
     buf_done(&f->last_key);
 }
 
-/* A quarter of the tightest limit; half of that where keys are computed, and nobody knows how long
- * they will be. */
+/* Returns the size of a run, which is at most a quarter of the tightest memory limit. It is at most
+ * an eighth if keys are computed from expressions, because their length is then unknown. */
 static uint64_t choose_run_bytes(const struct target *t)
 {
     uint64_t bytes = (uint64_t)OPTIMIZATION(index_build_run_bytes), share = 4;

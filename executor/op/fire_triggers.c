@@ -1,5 +1,5 @@
-/* fire_triggers.c: the triggers of a view, or of a table whose partitions or heirs are written
- * (planner/plan/plan_write.h, plan_fire). */
+/* fire_triggers.c: fires the triggers of a view, or of a table whose partitions or child tables are
+ * written (see plan_fire in planner/plan/plan_write.h). */
 #include <string.h>
 
 #include "executor/write/trigger.h"
@@ -25,10 +25,11 @@ static int compute_new_rows(struct fire_op *f, struct batch *old, struct batch *
     return rc;
 }
 
-/* `rows` is a dense copy of `in`. It becomes the rows as the triggers have returned them, followed
- * by what is carried; *kept: those for which they have returned one. */
-static int hand_over(struct fire_op *f, struct batch *in, struct batch *rows, struct batch **kept,
-                     struct err *err)
+/* Runs the INSTEAD OF triggers. `rows` is a dense copy of `in`. It is overwritten with the rows
+ * that the triggers return, while the extra columns after them are carried along. Sets *kept to the
+ * rows for which the triggers did not return null. */
+static int fire_instead_triggers(struct fire_op *f, struct batch *in, struct batch *rows,
+                                 struct batch **kept, struct err *err)
 {
     struct target *t = &f->target;
     uint8_t command = f->plan->command;
@@ -59,7 +60,7 @@ static int write_instead(struct fire_op *f, struct batch *take_in, struct batch 
 {
     struct batch *in = batch_slice(f->op.x, take_in, 0, batch_count(take_in)),
                  *rows = batch_slice(f->op.x, in, 0, in->n_rows), *kept = NULL;
-    int rc = hand_over(f, in, rows, &kept, err);
+    int rc = fire_instead_triggers(f, in, rows, &kept, err);
     if (!rc && f->plan->role.returns)
         *out = kept;
     else

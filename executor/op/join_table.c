@@ -1,3 +1,4 @@
+/* join_table.c: builds and probes the in-memory table of a join. */
 #include "executor/op/join_table.h"
 
 #include <stdlib.h>
@@ -49,7 +50,8 @@ uint64_t join_table_bytes(const struct join_table *table)
 
 uint64_t join_table_growth(const struct join_table *table)
 {
-    enum { LINK_BYTES = 32, WORD_BYTES = 16 }; /* a row, with arrays half empty */
+    /* The estimated bytes per row and per key word, assuming that the arrays are half empty. */
+    enum { LINK_BYTES = 32, WORD_BYTES = 16 };
     uint64_t long_keys = table->codec.n_views ? table->rows.bytes.total_bytes : 0;
     return row_store_growth(&table->rows) + long_keys +
            (uint64_t)table->rows.n * (LINK_BYTES + WORD_BYTES * table->codec.n_words);
@@ -62,7 +64,8 @@ static void *alloc_charged(struct join_table *table, size_t bytes, uint8_t fill)
     return alloc_filled(bytes, fill);
 }
 
-/* Entries of rows [first, first + n); `first` begins a word of validity. */
+/* Adds the keys of rows [first, first + n) and stores their entry numbers in `entries`. `first`
+ * must be a multiple of 64, so that it starts a word of the validity bitmap. */
 static int add_keys(struct join_table *table, uint32_t first, uint32_t n, uint32_t *entries,
                     struct err *err)
 {
@@ -85,7 +88,8 @@ static int add_keys(struct join_table *table, uint32_t first, uint32_t n, uint32
     return rc;
 }
 
-/* From the last row to the first, so that chains are in the rows' order. */
+/* Prepends each row to the chain for its key. Rows are processed from last to first, so that the
+ * chains end up in insertion order. */
 static void chain_rows(struct join_table *table, uint32_t first, uint32_t n,
                        const uint32_t *entries)
 {
@@ -160,7 +164,8 @@ int join_table_find(const struct join_table *table, struct batch *b, const uint3
     return 0;
 }
 
-/* Marks are never taken back, so whichever core's link stays, it passes over marked rows only. */
+/* Several cores may shorten the same link at once. This is safe because a match flag is never
+ * cleared, so whichever link is stored last skips only matched rows. */
 uint32_t join_table_next_unmarked(const struct join_table *table, uint32_t row)
 {
     uint32_t next = join_table_next(table, row), passed = 0;

@@ -1,12 +1,13 @@
-/* join_table.h: the build side of a join: its rows, and the way from a key to them.
+/* join_table.h: the build side of a join, which stores the rows and finds them by key.
  *
- *     key -> entry -> heads[entry] -> row -> next[row] -> row ...     in the order they came
+ *     key -> entry -> heads[entry] -> row -> next[row] -> row ...     in insertion order
  *
- * One integer key whose values lie close together finds its entry by counting bits (key_filter.h),
- * any other in a hash table (key_table.h). A join without keys has one chain of all rows.
+ * If the join has one integer key with dense values, a key's entry is its rank in a bitmap
+ * (key_filter.h). Other keys use a hash table (key_table.h). A join without keys has a single chain
+ * of all rows.
  *
- * Once linked nothing of it changes but the marks, and links that pass over marked rows: cores may
- * share it.
+ * After join_table_link, only the match flags (`marks`) and the links that skip matched rows
+ * change. Both are atomic, so cores may share the table.
  */
 #ifndef CAIRN_EXECUTOR_OP_JOIN_TABLE_H
 #define CAIRN_EXECUTOR_OP_JOIN_TABLE_H
@@ -19,35 +20,40 @@
 
 struct join_table {
     struct key_codec codec;
-    const uint32_t *cols; /* of the keys */
+    const uint32_t *cols; /* The column numbers of the keys. */
     struct row_store rows;
     struct key_table keys;
-    struct key_filter *filters; /* by key */
-    bool ranks;                 /* filters[0] gives the entries */
+    struct key_filter *filters; /* One runtime filter for each key column. */
+    bool ranks; /* True if a key's entry is its rank in filters[0], so that `keys` is unused. */
     uint32_t *heads;
-    _Atomic uint32_t *next; /* NULL: no key comes twice */
-    _Atomic uint8_t *marks; /* by row: it found a partner; for the joins that ask */
+    /* For each row, the next row with the same key. NULL if all keys are unique. */
+    _Atomic uint32_t *next;
+    /* For each row, whether it has been matched. NULL unless the join needs it. */
+    _Atomic uint8_t *marks;
     bool has_null_key;
-    uint64_t charged_bytes; /* of heads, next and marks */
+    uint64_t charged_bytes; /* The memory charged for `heads`, `next` and `marks`. */
 };
 
 void join_table_init(struct join_table *table, uint32_t n_cols, const uint32_t *key_cols,
                      const uint32_t *key_types, uint32_t n_keys, struct arena *arena);
-/* Empty again; also its end. */
+/* Frees all memory of the table and leaves it empty and reusable. There is no separate destructor.
+ */
 void join_table_clear(struct join_table *table);
 uint64_t join_table_bytes(const struct join_table *table);
-/* What linking its rows, and a batch more, will take. */
+/* Estimates the additional bytes needed to add one more batch and then call join_table_link. */
 uint64_t join_table_growth(const struct join_table *table);
 
-/* When all rows were added. rows_probed: an estimate. */
+/* Builds the filters, the hash table and the row chains after all rows have been added.
+ * `rows_probed` is the estimated number of rows on the probe side. */
 MUST_CHECK int join_table_link(struct join_table *table, bool with_marks, double rows_probed,
                                struct err *err);
-/* firsts[i]: the first row with the key of b's i-th live row; KEY_NONE: none. */
+/* Sets firsts[i] to the first build row that has the key of the i-th live row of `b`, or to
+ * KEY_NONE if there is none. */
 MUST_CHECK int join_table_find(const struct join_table *table, struct batch *b,
                                const uint32_t *cols, uint32_t *firsts, struct err *err);
 
-/* For a join that wants no marked row again: the next of the chain that has no mark. Those between
- * are left out of it from then on. */
+/* Returns the next unmatched row in the chain after `row`, or KEY_NONE. The matched rows in between
+ * are unlinked for good, so use it only in joins that never need a matched row again. */
 uint32_t join_table_next_unmarked(const struct join_table *table, uint32_t row);
 
 static inline uint32_t join_table_next(const struct join_table *table, uint32_t row)

@@ -1,4 +1,5 @@
-/* key_scan.c: KEY_SCAN: a table's rows by the keys that indexes give (executor/key_stream.h). */
+/* key_scan.c: the KEY_SCAN operator, which fetches a table's rows by the keys that index searches
+ * return (executor/key_stream.h). It is similar to PostgreSQL's bitmap heap scan. */
 #include "base/config/optimization.h"
 #include "base/runtime/compute.h"
 #include "executor/key_ranges.h"
@@ -19,10 +20,10 @@ struct key_scan_op {
     struct search search;
     struct program recheck;
     struct key_streams streams;
-    struct key_stream *keys; /* NULL: all */
+    struct key_stream *keys; /* The keys of the rows to fetch, or NULL to read the whole table. */
     bool searched, has_more;
     uint32_t n_wanted;
-    struct arena arena; /* of one request */
+    struct arena arena; /* Memory for the current storage request. */
     struct kv_scan_spec spec;
     struct near_keys near;
     bool by_runs;
@@ -64,7 +65,9 @@ static int search_items(struct key_scan_op *k, struct search *s, struct key_stre
         items = item_search_join(c.arena, ITEM_OR, NULL, 0);
     else if (!rc)
         rc = s->plan->each ? search_each(way, c, &items, err) : way->search(&c, &items, err);
-    if (rc || !items) { /* it is for a row to find that out */
+    /* The index cannot evaluate this condition. Read all rows and let the recheck decide, which
+     * raises any error only if a row is actually tested. */
+    if (rc || !items) {
         err_clear(err);
         k->streams.loose = true;
         *out = NULL;
@@ -102,10 +105,10 @@ static int find_keys(struct key_scan_op *k, struct err *err)
     k->n_wanted = (uint32_t)OPTIMIZATION(key_scan_first_keys);
     if (!rc)
         rc = key_stream_unite(&k->streams, parts, n, &k->keys, err);
-    return rc ? rc : compute_check(0, err); /* sorting may have broken off */
+    return rc ? rc : compute_check(0, err); /* A cancellation may have left the keys unsorted. */
 }
 
-/* ---- the rows ---- */
+/* ---- fetching the rows ---- */
 
 static int take_keys(struct key_scan_op *k, struct err *err)
 {
@@ -199,7 +202,8 @@ static void close_key_scan(struct op *op)
 static const struct op_vtable key_scan_vtable = {
     .next = next_key_scan, .rewind = rewind_key_scan, .close = close_key_scan};
 
-/* The planner keeps searches shallow. */
+/* Opens the programs of a search tree. The recursion is safe because the planner limits the depth
+ * of the tree. */
 static int open_search(struct exec *x, plan_off at, struct search *out, struct err *err)
 {
     const struct plan *bytes = &x->plan->plan;

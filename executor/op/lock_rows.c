@@ -1,4 +1,5 @@
-/* lock_rows.c: SELECT ... FOR UPDATE, and the part of MERGE that says what becomes of each row. */
+/* lock_rows.c: the LOCK_ROWS operator. It implements SELECT ... FOR UPDATE, and the step of MERGE
+ * that chooses the action for each row. */
 #include <string.h>
 
 #include "executor/write/lock_recheck.h"
@@ -7,10 +8,11 @@ struct lock_op {
     struct op op;
     uint32_t n_rels;
     struct relock *rels;
-    const struct plan_lock_rel **plans; /* of them */
+    const struct plan_lock_rel **plans; /* The plan node of each element of `rels`. */
     struct program recheck;
-    struct program choice;   /* MERGE */
-    struct row_table merged; /* its target's rows that have an action */
+    struct program choice; /* For MERGE, the program that chooses a row's action. */
+    /* For MERGE, the keys of the target rows that already have an action. */
+    struct row_table merged;
 };
 
 static void select_rows(struct batch *rows, const bool *picked)
@@ -51,7 +53,8 @@ static int lock_all(struct lock_op *l, struct batch *rows, bool *live, bool *cha
 
 /* ---- MERGE ---- */
 
-/* chosen[i] for the rows that are asked; live[i]: it is an action. */
+/* Chooses the MERGE action for each row for which asked[i] is set, and stores it in chosen[i]. Sets
+ * live[i] to whether the row has an action. */
 static int choose(struct lock_op *l, const struct batch *rows, const bool *asked, int32_t *chosen,
                   bool *live, struct err *err)
 {
@@ -83,8 +86,8 @@ static void unmatch(const struct relock *target, struct batch *rows, uint32_t ro
     put_null(&rows->cols[target->key], row, rows->arena);
 }
 
-static int refuse_repeats(struct lock_op *l, const struct batch *rows, const bool *live,
-                          struct err *err)
+static int reject_repeated_rows(struct lock_op *l, const struct batch *rows, const bool *live,
+                                struct err *err)
 {
     const struct vec keys[2] = {rows->cols[l->rels[0].key], rows->cols[l->plans[0]->oid]};
     uint64_t *hashes = arena_array(rows->arena, uint64_t, rows->n_rows + 1);
@@ -102,8 +105,9 @@ static int refuse_repeats(struct lock_op *l, const struct batch *rows, const boo
     return 0;
 }
 
-/* Only rows with an action are locked. One that has changed by then chooses again: as the row it is
- * now, or as none if it is gone or matches no longer. */
+/* Chooses and appends the MERGE action for each row. Only rows with an action are locked. If a
+ * target row changed before it was locked, its action is chosen again from its newest version, or
+ * as NOT MATCHED if it was deleted or no longer matches. */
 static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *changed,
                       struct err *err)
 {
@@ -125,7 +129,7 @@ static int merge_rows(struct lock_op *l, struct batch *rows, bool *live, bool *c
     memcpy(cols, rows->cols, rows->n_cols * sizeof *cols);
     rows->cols = cols;
     rows->n_cols++;
-    return rc ? rc : refuse_repeats(l, rows, live, err);
+    return rc ? rc : reject_repeated_rows(l, rows, live, err);
 }
 
 /* ---- the operator ---- */

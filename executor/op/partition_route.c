@@ -1,5 +1,6 @@
-/* partition_route.c: hands each row to one of several writers (planner/plan/plan_route.h). A writer
- * is built when its first row comes. */
+/* partition_route.c: the ROUTE operator, which passes each row to one of several writers, such as
+ * the writer of its partition (planner/plan/plan_route.h). A writer is created when its first row
+ * arrives. */
 #include <stdlib.h>
 
 #include "base/config/optimization.h"
@@ -14,10 +15,11 @@ struct route_op {
     struct op op;
     const struct plan_route *plan;
     const struct plan_route_way *ways;
-    struct op **writers;        /* by way */
-    struct batch_queue *inputs; /* By way: the rows that the writer has not read yet. */
+    struct op **writers; /* The writer for each element of `ways`, or NULL until it is needed. */
+    /* For each element of `ways`, the rows that its writer has not read yet. */
+    struct batch_queue *inputs;
     struct batch_queue out;
-    uint8_t order; /* enum plan_route_order */
+    uint8_t order; /* The current enum plan_route_order. */
     bool has_begun, is_done;
 };
 
@@ -46,8 +48,8 @@ static int put_key(struct exec *x, const struct plan_route_way *way, struct batc
     return 0;
 }
 
-static int refuse_row(struct exec *x, const struct plan_route_way *way, const struct batch *rows,
-                      struct err *err)
+static int report_no_partition(struct exec *x, const struct plan_route_way *way,
+                               const struct batch *rows, struct err *err)
 {
     const struct plan *bytes = &x->plan->plan;
     struct batch *row = batch_slice(x, rows, 0, 1);
@@ -65,7 +67,8 @@ static int refuse_row(struct exec *x, const struct plan_route_way *way, const st
     return err->code;
 }
 
-/* Runs a way's writer until it has written all rows of its input, even if there are none. */
+/* Runs the writer of destination `way` until it has written all its queued rows. The writer runs
+ * even if no rows are queued. */
 static int run_writer(struct route_op *r, size_t way, struct err *err)
 {
     struct exec *x = r->op.x;
@@ -86,7 +89,7 @@ static int write_rows(struct route_op *r, uint32_t oid, const struct batch *rows
     if (!way)
         return err_set(err, ERR_INTERNAL_ERROR, "a row is routed to unknown table %u", oid);
     if (!way->writer)
-        return refuse_row(x, way, rows, err);
+        return report_no_partition(x, way, rows, err);
     if (way->holds_back) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED,
                 "moving a row out of a partition with a BEFORE UPDATE trigger is not supported");
@@ -150,7 +153,8 @@ static int route_next_batch(struct route_op *r, struct err *err)
     struct batch *in;
     uint32_t rows_max = choose_order(r);
     int rc = 0;
-    /* BEFORE STATEMENT triggers fire for INSERT first, and AFTER triggers for DELETE first. */
+    /* Start the writers of a MERGE in reverse order. BEFORE STATEMENT triggers must fire for INSERT
+     * first, whereas AFTER triggers fire for DELETE first. */
     if (r->plan->is_merge && !r->has_begun && r->order != PLAN_ROUTE_PHASES)
         for (uint32_t way = r->plan->n_ways; !rc && way-- > 0;)
             rc = run_writer(r, way, err);
@@ -158,7 +162,8 @@ static int route_next_batch(struct route_op *r, struct err *err)
     if (rc || op_next(r->op.child[0], rows_max, &in, err))
         return err->code;
     r->is_done = !in;
-    /* A route that deletes moving rows ends only after its consumer has inserted all of them. */
+    /* A ROUTE that deletes rows that move between partitions ends only after its consumer has
+     * inserted all of them. */
     rc = in ? write_batch(r, in, err) : after_queue_finish_moves(r->op.x, err);
     batch_destroy(in);
     for (uint32_t way = 0; !rc && r->is_done && r->plan->is_merge && way < r->plan->n_ways; way++)
@@ -209,6 +214,8 @@ int op_plan_route(struct exec *x, const struct plan_route *plan, struct op **out
     r->writers = op_alloc(x, sizeof(struct op *) * plan->n_ways);
     r->inputs = op_alloc(x, sizeof *r->inputs * plan->n_ways);
     r->order = plan->order;
-    x->env.before = NULL; /* Its writers have checked the exclusion constraints of every batch. */
+    /* There are no unchecked rows to take over from a previous execution, because the writers check
+     * the exclusion constraints after every batch. */
+    x->env.before = NULL;
     return 0;
 }

@@ -1,5 +1,5 @@
-/* rule_actions.c: the statements that rules have made of one (planner/rule_plan.h). The session
- * runs each as a statement within this one. */
+/* rule_actions.c: the STEPS operator, which runs the statements into which rules rewrote a
+ * statement (planner/rule_plan.h). The session runs each of them as a nested statement. */
 #include "base/runtime/compute.h"
 #include "executor/exec_int.h"
 #include "executor/trigger_host.h"

@@ -1,22 +1,25 @@
-/* scan.h: SCAN, for the operators above it that know more than the plan did. */
+/* scan.h: functions through which other operators add runtime filters to a SCAN or read its data
+ * themselves. */
 #ifndef CAIRN_EXECUTOR_OP_SCAN_H
 #define CAIRN_EXECUTOR_OP_SCAN_H
 
 #include "executor/key_filter.h"
 #include "storage/kv.h"
 
-/* Rows whose column fails the filter may be left out. Before the first row is asked for; the filter
- * is not looked at after the next rewind. */
+/* Adds a runtime filter, which allows the scan to omit the rows whose `column` fails it. Call this
+ * before the first row is requested. The scan stops using the filter at the next rewind. */
 void scan_add_filter(struct op *op, uint32_t column, const struct key_filter *filter);
 
-/* For who reads in its place, with spans of his own. What it would ask of storage, but those; it
- * holds until the next call. is_empty: no row can pass. */
+/* Builds the scan's storage request without its spans, for an operator that reads the table itself
+ * with its own spans. *out is valid until the next call. Sets *is_empty if no row can pass the
+ * scan's conditions. */
 int scan_make_spec(struct op *op, struct kv_scan_spec *out, bool *is_empty,
                    struct err *err) MUST_CHECK;
-/* Its only span, for the outer values as they are. */
+/* Computes the scan's single key span for the current outer values. Sets *is_empty if no row can be
+ * in it. */
 int scan_make_span(struct op *op, struct arena *arena, struct kv_span *out, bool *is_empty,
                    struct err *err) MUST_CHECK;
-/* Counts that reading as its own. */
+/* Adds the statistics of `scan`, which another operator ran on this SCAN's behalf, to its own. */
 void scan_count(struct op *op, const struct kv_scan *scan);
 
 #endif

@@ -1,3 +1,4 @@
+/* sort_peers.c: a quicksort that orders equal keys exactly as PostgreSQL's does. */
 #include "executor/op/sort_peers.h"
 
 #include <assert.h>
@@ -5,13 +6,14 @@
 #include "base/runtime/compute.h"
 
 enum {
-    PARTITION_MIN = 7, /* fewer are sorted by insertion; more have a median of three as pivot */
-    NINTHER_MIN = 41,  /* from here on, a median of three medians */
+    /* Smaller inputs use insertion sort. Larger ones use a median of three as the pivot. */
+    PARTITION_MIN = 7,
+    NINTHER_MIN = 41, /* Inputs of at least this size use a median of three medians as the pivot. */
     LONG_KEY = 1024,
 };
 
-/* Each ref's word: the first bytes in which keys may differ, filled up with zeros. True: keys with
- * equal words are equal. */
+/* Sets each reference's word to the eight key bytes after the keys' common prefix, padded with
+ * zeros. Returns true if equal words imply equal keys. */
 static bool make_words(const struct bytes_view *keys, struct key_ref *refs, size_t n)
 {
     const struct bytes_view *first = &keys[refs[0].row];
@@ -36,14 +38,15 @@ static bool make_words(const struct bytes_view *keys, struct key_ref *refs, size
     return is_whole && first->len <= shared + sizeof refs->word;
 }
 
-/* keys NULL: the words say it all. */
+/* Compares two references by their words and then by their keys. `keys` is NULL if the words alone
+ * determine the order. */
 static inline int compare(const struct bytes_view *keys, const struct key_ref *a,
                           const struct key_ref *b)
 {
     if (a->word != b->word || !keys)
         return (a->word > b->word) - (a->word < b->word);
     if (keys[a->row].len >= LONG_KEY && compute_over(keys[a->row].len / LONG_KEY))
-        return 0; /* the order does not matter any more */
+        return 0; /* The statement was canceled, so the order no longer matters. */
     return view_compare(&keys[a->row], &keys[b->row]);
 }
 
@@ -56,7 +59,8 @@ static void exchange(struct key_ref *a, struct key_ref *b, size_t n)
     }
 }
 
-/* Of three refs; which one where some are equal is part of the order. */
+/* Returns the median of three references. The choice among equal keys affects the final order of
+ * peers, so it must match PostgreSQL's. */
 static struct key_ref *median(const struct bytes_view *keys, struct key_ref *a, struct key_ref *b,
                               struct key_ref *c)
 {
@@ -80,7 +84,8 @@ static struct key_ref *choose_pivot(const struct bytes_view *keys, struct key_re
                   median(keys, last - 2 * step, last - step, last));
 }
 
-/* Around refs[0]. Its peers gather at both ends, and change places with the others afterwards:
+/* Partitions `refs` around the pivot refs[0]. Keys equal to the pivot are collected at both ends
+ * and then swapped into the middle:
  *
  *     [ equal | less | not seen | greater | equal ]     [ less | equal | greater ]
  *            left   low       high      right
@@ -108,7 +113,8 @@ static void partition(const struct bytes_view *keys, struct key_ref *refs, size_
     exchange(refs + high, refs + n - moved, moved);
 }
 
-/* Each call is for fewer refs than its caller's. */
+/* Sorts `refs` with quicksort. Each recursive call gets fewer references than its caller, so the
+ * depth is at most SORT_PEERS_MAX. */
 static void sort_part(const struct bytes_view *keys, struct key_ref *refs, size_t n)
 {
     size_t ordered = 1, n_less, n_greater;

@@ -1,11 +1,14 @@
-/* sort_peers.h: the order of a few rows under a window, as PostgreSQL has it.
+/* sort_peers.h: sorts a small input of a window function so that peers are in PostgreSQL's order.
  *
- * SQL leaves the order of peers open, but row_number(), lag() and frames of ROWS show it in their
- * values, and applications' tests hold what PostgreSQL answered for their small fixtures. It sorts
- * by the quicksort of Bentley and McIlroy ("Engineering a Sort Function", 1993), leaving alone each
- * part that is in order already. Peers so stay as they came among fewer than seven rows and in
- * sorted input; else the partitioning decides. More rows than SORT_PEERS_MAX are sorted faster by
- * ../key_sort.h, and their peers stay as they came.
+ * SQL does not define the order of peers (rows with equal sort keys). However, the results of
+ * row_number(), lag() and ROWS frames depend on it, and applications' tests record what PostgreSQL
+ * returned for their small fixtures.
+ *
+ * PostgreSQL uses the quicksort of Bentley and McIlroy ("Engineering a Sort Function", 1993), and
+ * skips any partition that is already sorted. Peers therefore keep their input order if there are
+ * fewer than seven rows or the input is sorted. Otherwise the partitioning determines their order.
+ *
+ * Inputs with more than SORT_PEERS_MAX rows use the faster stable sort in executor/rows/key_sort.h.
  */
 #ifndef CAIRN_EXECUTOR_OP_SORT_PEERS_H
 #define CAIRN_EXECUTOR_OP_SORT_PEERS_H
@@ -14,7 +17,8 @@
 
 enum { SORT_PEERS_MAX = 128 };
 
-/* The key of a ref is keys[row]. n <= SORT_PEERS_MAX. Fails when the statement is ended. */
+/* Sorts `n` references, at most SORT_PEERS_MAX. The key of a reference is keys[ref.row]. Fails if
+ * the statement is canceled. */
 int sort_peers(struct key_ref *refs, size_t n, const struct bytes_view *keys,
                struct err *err) MUST_CHECK;
 

@@ -1,10 +1,10 @@
-/* subquery_cache.c: KEPT: the rows of a subquery that is asked again and again, for other keys each
- * time.
+/* subquery_cache.c: the KEPT operator, shown as "Keep by Key" in EXPLAIN. It caches the rows of a
+ * correlated subquery that runs repeatedly with different keys.
  *
- * It begins by running the plan for one key each time. When that has cost as much as the rows of
- * all keys cost, those are read once and hashed: no estimate of how often it will be asked is
- * needed, and neither choice is ever much dearer than the other would have been. If memory does not
- * hold them it goes on as before.
+ * The operator starts by running the single-key plan for each outer row. Once that has cost as much
+ * as reading the rows for all keys would, it reads all of them once into a hash table. This needs
+ * no estimate of the number of outer rows, and never costs much more than the better of the two
+ * plans. If the rows do not fit in memory, the operator continues with the single-key plan.
  */
 #include "base/config/optimization.h"
 #include "base/mem.h"
@@ -15,7 +15,8 @@
 
 enum { ALL = 0, ONE = 1 };
 
-/* Microseconds to keep a row. Generous, as the estimate for one key is. */
+/* The cost of caching one row, in microseconds. It errs on the high side, as the estimate for the
+ * single-key plan does. */
 #define ROW_KEPT 0.1
 
 struct kept_op {
@@ -24,17 +25,21 @@ struct kept_op {
     struct program *keys, filter;
     uint32_t *key_types, *key_places;
     struct join_table table;
-    struct op *one; /* no child once the rows are kept: it is started over only when it runs */
+    /* The single-key plan. Once the rows are cached, it is no longer listed as a child, so that it
+     * is rewound only when it actually runs. */
+    struct op *one;
     bool is_tried, is_kept;
-    double spent_us, patience_us; /* key by key, as estimated */
+    /* The estimated cost of the single-key runs so far, and the cost at which to build the cache.
+     */
+    double spent_us, switch_cost_us;
     uint32_t n_starts;
-    /* Of one start. */
+    /* The remaining fields describe the current run of the subquery. */
     bool is_started, is_by_one;
-    uint32_t cursor; /* the next of the key's rows */
+    uint32_t cursor; /* The next cached row for the current key, or KEY_NONE. */
     uint32_t portion;
 };
 
-/* ---- key by key ---- */
+/* ---- running the single-key plan ---- */
 
 static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
 {
@@ -42,13 +47,14 @@ static int next_of_one(struct kept_op *k, uint32_t rows_max, struct batch **out,
     int rc = op_next(k->one, rows_max, out, err);
     double rows = *out ? batch_count(*out) : 0;
     k->portion += (uint32_t)rows;
-    if (!rc && !*out && (double)one->rows_est > k->portion) /* it was looked through all the same */
+    /* The plan returned fewer rows than estimated, but still had to search for them. */
+    if (!rc && !*out && (double)one->rows_est > k->portion)
         rows = (double)one->rows_est - k->portion;
     k->spent_us += (double)(one->cost_est - one->start_est) * rows / (double)one->rows_est;
     return rc;
 }
 
-/* ---- all keys ---- */
+/* ---- caching the rows for all keys ---- */
 
 static bool is_too_much(const struct kept_op *k)
 {
@@ -90,7 +96,8 @@ static int keep_all(struct kept_op *k, struct err *err)
     return 0;
 }
 
-/* A key that cannot be computed is left to the plan for one: it knows whether a row asks. */
+/* Computes the current key and positions the cursor at its first cached row. If computing the key
+ * fails, falls back to the single-key plan, which raises the error only if a row needs the key. */
 static int find_first(struct kept_op *k, struct err *err)
 {
     struct batch *b = batch_for(k->op.x, k->plan->keys.n);
@@ -111,7 +118,8 @@ static int find_first(struct kept_op *k, struct err *err)
     return rc;
 }
 
-/* The first rows often decide: portions grow. */
+/* Returns the next batch of cached rows for the current key. Batches start small and grow, because
+ * the first rows often decide the subquery's result. */
 static int next_of_all(struct kept_op *k, uint32_t rows_max, struct batch **out, struct err *err)
 {
     uint32_t rows[BATCH_ROWS], n = 0, seen, most = rows_max;
@@ -142,7 +150,7 @@ static int start(struct kept_op *k, struct err *err)
     k->is_started = k->is_by_one = true;
     k->portion = 0;
     if (!k->is_tried && k->n_starts++ > 1 &&
-        OPTIMIZATION_CHOOSES(subquery_cache_switch, k->spent_us >= k->patience_us))
+        OPTIMIZATION_CHOOSES(subquery_cache_switch, k->spent_us >= k->switch_cost_us))
         rc = keep_all(k, err);
     if (rc || k->is_kept)
         return rc ? rc : find_first(k, err);
@@ -186,7 +194,7 @@ int op_plan_kept(struct exec *x, const struct plan_kept *plan, struct op **out, 
     uint32_t n = plan->keys.n;
     k->plan = plan;
     k->one = k->op.child[ONE];
-    k->patience_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
+    k->switch_cost_us = (double)all->cost_est + (double)all->rows_est * ROW_KEPT;
     k->op.keeps_first = k->op.child[ALL]->drained = true;
     k->keys = op_alloc(x, n * sizeof *k->keys);
     k->key_types = op_alloc(x, n * sizeof *k->key_types);

@@ -1,3 +1,4 @@
+/* topn_threshold.c: filters the input of a top-N sort by its first key. */
 #include "executor/op/topn_threshold.h"
 
 #include "base/buf.h"
@@ -30,7 +31,8 @@ static uint64_t rank_integer(int64_t value)
     return (uint64_t)value ^ (uint64_t)1 << 63;
 }
 
-/* Both zeros are one value, and so are all NaNs: the greatest. */
+/* Maps a float to an order-preserving rank. Positive and negative zero have the same rank, and all
+ * NaNs have the highest rank. */
 static uint64_t rank_float(double value)
 {
     uint64_t bits;
@@ -98,7 +100,8 @@ void sort_bar_apply(struct sort_bar *bar, struct batch *b)
         uint32_t row = batch_row(b, i);
         ranks[i] = vec_is_null(v, row) ? null : rank_value(v, row) ^ flip;
     }
-    /* The newest rows are often both the last and the wanted ones. */
+    /* If the ranks fall within the batch, add them from the end to avoid heap updates. This is
+     * common when a query wants the newest rows, which are stored last. */
     bool backwards = ranks[live - 1] < ranks[0];
     for (uint32_t i = 0; i < live; i++) {
         uint64_t rank = ranks[backwards ? live - 1 - i : i];

@@ -1,7 +1,9 @@
-/* topn_threshold.h: which rows a top-N sort need not look at, by its first key alone.
+/* topn_threshold.h: discards the rows that cannot be in the result of a top-N sort, using only the
+ * first sort key.
  *
- * Each value has a rank of 64 bits that never contradicts the order. A heap holds the N lowest
- * ranks so far; a row above them all has N rows before it. Nothing of it is decoded but that key.
+ * Each key value maps to a 64-bit rank that never contradicts the sort order. A heap holds the N
+ * lowest ranks seen so far. A row whose rank is higher than all of them has at least N rows before
+ * it, so it is discarded without decoding its other columns.
  */
 #ifndef CAIRN_EXECUTOR_OP_TOPN_THRESHOLD_H
 #define CAIRN_EXECUTOR_OP_TOPN_THRESHOLD_H
@@ -11,16 +13,18 @@
 
 struct sort_bar {
     const struct plan_sort_key *key;
-    uint64_t *heap; /* the highest first; NULL: it bars nothing */
+    uint64_t *heap; /* A max-heap of the lowest ranks, or NULL if the threshold is disabled. */
     uint32_t n, keep;
-    uint8_t kind; /* the form of the values that it has ranked: those of others all pass */
+    /* The physical kind of the ranked values. Batches of another kind or scale pass unfiltered. */
+    uint8_t kind;
     int16_t dec_scale;
 };
 
-/* keep: rows that can matter; 0 = all. */
+/* Initializes a threshold that retains the first `keep` rows. If `keep` is 0, no row is discarded.
+ */
 void sort_bar_init(struct sort_bar *bar, const struct plan_sort_key *key, uint64_t keep,
                    struct arena *arena);
-/* Leaves in b's selection the rows that may be among the first. */
+/* Narrows the selection of `b` to the rows that may be among the first N. */
 void sort_bar_apply(struct sort_bar *bar, struct batch *b);
 
 #endif

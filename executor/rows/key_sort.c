@@ -1,3 +1,4 @@
+/* key_sort.c: a most-significant-digit radix sort of byte-string keys. */
 #include "executor/rows/key_sort.h"
 
 #include <string.h>
@@ -8,18 +9,18 @@
 #include "base/sort.h"
 
 enum {
-    HEAD_BYTES = 64, /* of a key: where differences are looked for */
+    HEAD_BYTES = 64, /* The number of leading key bytes that are searched for differences. */
     WORD_BYTES = 8,
     DIGITS = 256,
-    SMALL = 32,    /* refs that are sorted by insertion */
-    STRIDE = 4096, /* refs between two looks at the clock */
+    SMALL = 32,    /* The work units counted for sorting one small bucket. */
+    STRIDE = 4096, /* The number of keys processed between two checks of the time slice. */
 };
 
 struct sorting {
     struct bytes_view *const *keys;
-    uint8_t places[WORD_BYTES]; /* of a key's bytes that make its word */
+    uint8_t places[WORD_BYTES]; /* The byte positions in a key that make up its sort word. */
     uint32_t n_places;
-    bool ended; /* nobody wants the result */
+    bool ended; /* True if the statement was canceled, so that the sort can stop. */
 };
 
 static const struct bytes_view *key_of(const struct sorting *s, const struct key_ref *ref)
@@ -34,7 +35,8 @@ static inline bool is_ended(struct sorting *s, size_t i)
     return s->ended;
 }
 
-/* A short key counts as filled up with zeros, which keeps the order but for ties. */
+/* Finds the first eight byte positions in which any keys differ. A short key is treated as if
+ * padded with zeros, which can create ties but never reverses the order of two keys. */
 static void choose_places(struct sorting *s, const struct key_ref *refs, size_t n)
 {
     uint8_t first[HEAD_BYTES] = {0}, differ[HEAD_BYTES] = {0};
@@ -74,7 +76,7 @@ static int compare_keys(const void *a, const void *b, void *ctx)
 {
     const struct bytes_view *x = key_of(ctx, a), *y = key_of(ctx, b);
     if (compute_over(1 + (x->len < y->len ? x->len : y->len) / 1024))
-        return 0; /* the order does not matter any more */
+        return 0; /* The statement was canceled, so the order no longer matters. */
     return view_compare(x, y);
 }
 
@@ -89,7 +91,8 @@ static void insert_by_word(struct key_ref *refs, size_t n)
     }
 }
 
-/* The words are equal above their last `digits` bytes: so deep it goes at most. */
+/* Sorts `refs` by their words, which must differ only in the lowest `digits` bytes. The recursion
+ * is therefore at most `digits` levels deep. */
 static void sort_words(struct sorting *s, struct key_ref *refs, struct key_ref *spare, size_t n,
                        uint32_t digits)
 {

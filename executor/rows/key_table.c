@@ -1,3 +1,4 @@
+/* key_table.c: the key codec and the open-addressing hash table for grouping and joins. */
 #include "executor/rows/key_table.h"
 
 #include <stdlib.h>
@@ -14,7 +15,7 @@ enum { FETCH_AHEAD = 16, SLOTS_MIN = 16 };
 
 /* ---- the codec ---- */
 
-/* Bits of the last word while they last, then of a new one. */
+/* Allocates `bits` bits in the key's last word, or in a new word if they do not fit. */
 static void take_bits(struct key_codec *codec, uint32_t *bits_used, uint32_t bits, uint32_t *word,
                       uint8_t *shift)
 {
@@ -62,7 +63,8 @@ void key_codec_init(struct key_codec *codec, const uint32_t *types, uint32_t n_k
         codec->n_words = 1;
 }
 
-/* A key's canonical values: that of live row i is values.data[at[i]], or [i] without `at`. */
+/* The canonical values of one key column. The value of live row i is values.data[at[i]], or
+ * values.data[i] if `at` is NULL. */
 struct key_values {
     struct vec values;
     const uint16_t *at;
@@ -129,7 +131,8 @@ static void put_column(const struct key_place *place, const struct key_values *f
     }
 }
 
-/* What lay under a null goes. Returns how many there are. */
+/* Marks the null values of one key column, and zeroes the value bits of those rows so that they do
+ * not affect hashing or equality. Returns the number of nulls. */
 static uint32_t put_nulls(const struct key_codec *codec, const struct key_place *place,
                           const struct vec *v, struct batch *b, struct key_rows *rows)
 {
@@ -164,7 +167,7 @@ int key_rows_encode(const struct key_codec *codec, struct batch *b, const uint32
         const struct key_place *place = &codec->places[k];
         struct vec *v = &b->cols[cols[k]];
         struct key_values from = find_values(place->type, b, v);
-        bool fits = from.values.kind == place->kind; /* nulls alone may come in any kind */
+        bool fits = from.values.kind == place->kind; /* A vector of only nulls can have any kind. */
         if (fits)
             put_column(place, &from, n, out->words, codec->n_words);
         uint32_t n_nulls = put_nulls(codec, place, v, b, out);
@@ -278,7 +281,7 @@ static void fill_slots(struct key_table *table)
     }
 }
 
-/* At most half of the slots are taken. */
+/* Keeps the load factor at or below one half by allocating two slots per entry. */
 void key_table_reserve(struct key_table *table, uint32_t n)
 {
     if (table->n + n <= table->cap)
@@ -315,8 +318,9 @@ static bool are_keys_equal(const struct key_codec *codec, const uint64_t *a, con
     return true;
 }
 
-/* The key's entry, or KEY_NONE and the free slot where the search ended. width: the words of a key
- * without views, where the compiler is to know them; else 0. */
+/* Returns the entry number of `key`. If the key is absent, returns KEY_NONE and sets *free_at to
+ * the empty slot at which the search ended. `width` is a compile-time key width in words for keys
+ * without strings, or 0 for the general case. */
 INLINED uint32_t find_key(const struct key_table *table, const uint64_t *key, uint32_t hash,
                           uint32_t *free_at, size_t width)
 {
@@ -349,8 +353,9 @@ static void keep_key(const struct key_codec *codec, uint64_t *to, const uint64_t
         to[codec->n_words] = hash;
 }
 
-/* bytes: where long ones of new keys go; NULL: nothing is added. Returns the number of entries. The
- * table comes by value, so that its fields stay in registers. */
+/* Looks up all keys in `rows`. If `bytes` is not NULL, absent keys are added and their long strings
+ * are copied into that arena. Returns the new number of entries. The table is passed by value so
+ * that its fields stay in registers. */
 INLINED uint32_t look_up(struct key_table table, const struct key_rows *rows, uint32_t *entries,
                          struct arena *bytes, size_t width)
 {
@@ -416,7 +421,8 @@ static int add_rows(struct key_table *table, struct batch *b, const uint32_t *co
     return rc;
 }
 
-/* How many combinations the keys' codes have; 0: they are no codes, or too many to gain by. */
+/* Returns the number of possible combinations of the key columns' dictionary codes. Returns 0 if a
+ * column is not dictionary-encoded or there are too many combinations to save any lookups. */
 static uint32_t count_combinations(const struct key_codec *codec, const struct batch *b,
                                    const uint32_t *cols)
 {
@@ -455,7 +461,8 @@ int key_table_add_batch(struct key_table *table, struct batch *b, const uint32_t
     if (!count)
         return add_rows(table, b, cols, entries, err);
     const uint16_t *combined = combine_codes(table->codec, b, cols);
-    uint16_t *rank = arena_array(b->arena, uint16_t, count); /* among the firsts, from 1 */
+    /* For each combination of codes, its 1-based position in `firsts`, or 0 if not seen yet. */
+    uint16_t *rank = arena_array(b->arena, uint16_t, count);
     uint16_t *firsts = arena_alloc(b->arena, count * sizeof *firsts);
     uint32_t *found = arena_alloc(b->arena, count * sizeof *found);
     for (uint32_t i = 0; i < n; i++) {

@@ -1,24 +1,28 @@
-/* key_table.h: keys of rows as words, and a hash table that numbers them: what grouping, hash
- * joins, DISTINCT and the set operations work on.
+/* key_table.h: a hash table that assigns a number to each distinct key. Grouping, hash joins,
+ * DISTINCT and set operations use it.
  *
- * A codec is chosen once, from the keys' SQL types. It puts the canonical form (type_canon) of each
- * key into a fixed place of a few 64-bit words, so that SQL's equality is that of words:
+ * A codec is chosen once from the SQL types of the key columns. It stores the canonical form
+ * (type_canon) of each column at a fixed position in a few 64-bit words, so that SQL equality
+ * becomes equality of words:
  *
  *     | view of bytes (2 words) ... | integers and null bits, packed ... |
  *
- * An integer, or two of 32 bits, is one word: one multiplication to hash, one load to compare. Only
- * bytes too long for their view are followed, and only when all else is equal.
+ * One integer, or two 32-bit integers, fit in one word, which takes one multiplication to hash and
+ * one load to compare. A pointer is followed only for a string that is too long to be inline in its
+ * view, and only if the rest of the key is equal.
  *
- * The table takes a batch at a time: hashes first, then the slots, fetched ahead. A slot has 32
- * bits: the entry's number and as many bits of its hash as are left. Keys that all come as codes of
- * dictionaries are looked up once for each combination of codes.
+ * The table processes a batch at a time. It computes all hashes first and then probes the slots
+ * with prefetching. A slot has 32 bits, which hold the entry's number and as many bits of its hash
+ * as fit. If all key columns are dictionary-encoded, each combination of codes is looked up only
+ * once.
  *
- * Invariants
- * 1. Entries are numbered from 0 in the order in which their keys first came.
- * 2. Equal keys have one hash, whatever form their vectors had: spill.h cuts by its upper bits.
- * 3. Looking up without adding writes nothing: cores may share a table that nobody adds to.
+ * Invariants:
+ * 1. Entries are numbered from 0 in the order in which their keys first appeared.
+ * 2. Equal keys have the same hash regardless of the form of their vectors. spill.h relies on this
+ *    when it partitions rows by the upper bits of the hash.
+ * 3. A lookup that does not insert writes nothing, so cores may share a table that no longer grows.
  *
- * Learned from DuckDB (salted slots) and Velox (normalised keys).
+ * The design follows DuckDB (salted slots) and Velox (normalized keys).
  */
 #ifndef CAIRN_EXECUTOR_ROWS_KEY_TABLE_H
 #define CAIRN_EXECUTOR_ROWS_KEY_TABLE_H
@@ -29,65 +33,76 @@
 
 struct key_place {
     uint32_t type;
-    uint8_t kind; /* enum phys_kind of its canonical form */
+    uint8_t kind; /* The enum phys_kind of the column's canonical form. */
     uint8_t shift, null_shift;
     uint32_t word, null_word;
 };
 
 struct key_codec {
     uint32_t n_keys, n_words;
-    uint32_t n_views; /* the first words, two each */
-    bool nulls_equal; /* else a key with a null in it equals none */
+    /* The number of string columns. They come first in the key and take two words each. */
+    uint32_t n_views;
+    /* Whether nulls equal each other. If false, a key that contains a null matches no key. */
+    bool nulls_equal;
     struct key_place *places;
 };
 
 void key_codec_init(struct key_codec *codec, const uint32_t *types, uint32_t n_keys,
                     bool nulls_equal, struct arena *arena);
 
-/* The keys of a batch's live rows. Long bytes are borrowed from the batch. */
+/* The encoded keys of a batch's live rows. Long strings point into the batch's memory. */
 struct key_rows {
     uint32_t n;
-    uint64_t *words;  /* n_words a row */
-    uint64_t *hashes; /* by key_rows_hash */
-    bool *null;       /* unless nulls are equal: the key has one. NULL: none has */
+    uint64_t *words;  /* The encoded keys, with codec->n_words words per row. */
+    uint64_t *hashes; /* The hash of each key, filled in by key_rows_hash. */
+    /* For each row, whether its key contains a null. NULL if no key does or if the codec treats
+     * nulls as equal. */
+    bool *null;
 };
 
-/* Of columns cols[0..n_keys) of b, which may be flattened; in b's arena. */
+/* Encodes columns cols[0..n_keys) of the live rows of `b`. The result is allocated in the batch's
+ * arena. The columns may be flattened in place. */
 MUST_CHECK int key_rows_encode(const struct key_codec *codec, struct batch *b, const uint32_t *cols,
                                struct key_rows *out, struct err *err);
 void key_rows_hash(const struct key_codec *codec, struct key_rows *rows, struct arena *arena);
-/* Both. */
+/* Encodes and hashes the keys of a batch, by calling key_rows_encode and key_rows_hash. */
 MUST_CHECK int key_rows_of(const struct key_codec *codec, struct batch *b, const uint32_t *cols,
                            struct key_rows *out, struct err *err);
 
 struct key_table {
     const struct key_codec *codec;
     uint32_t n, cap;
-    uint32_t mask; /* slots - 1 */
+    uint32_t mask; /* The number of slots minus 1. */
     uint32_t *slots;
-    uint64_t *words;    /* by entry; with views, its hash is one more word */
-    struct arena bytes; /* long ones */
+    /* The encoded key of each entry. A key with strings is followed by its hash. */
+    uint64_t *words;
+    struct arena bytes; /* Holds copies of the strings that are too long to be inline. */
     uint64_t charged_bytes;
 };
 
-/* Takes no memory before the first key. */
+/* Initializes an empty table. No memory is allocated until the first key is added. */
 void key_table_init(struct key_table *table, const struct key_codec *codec,
                     struct mem_account *account);
-/* Empty again; also its end. */
+/* Frees all memory of the table and leaves it empty and reusable. There is no separate destructor.
+ */
 void key_table_clear(struct key_table *table);
 uint64_t key_table_bytes(const struct key_table *table);
-/* Room for so many more keys. */
+/* Grows the table if necessary so that it has room for `n` more keys. */
 void key_table_reserve(struct key_table *table, uint32_t n);
 
-/* entries[i]: of the i-th of the hashed rows; KEY_NONE for one that is absent or equals none. */
+/* Looks up the keys in `rows`, which must have been hashed. Sets entries[i] to the entry number of
+ * row i, or to KEY_NONE if the key is absent or contains a null that matches nothing. */
 void key_table_find(const struct key_table *table, const struct key_rows *rows, uint32_t *entries);
-/* The same, but absent keys are added: a row is the first of its key iff its entry is the next one
- * after all before. */
+/* Looks up the keys in `rows`, which must have been hashed, and adds those that are absent. Sets
+ * entries[i] as key_table_find does. A row is the first with its key exactly if its entry number is
+ * one more than the highest number assigned before it. */
 void key_table_add(struct key_table *table, const struct key_rows *rows, uint32_t *entries);
-/* Encodes and adds the keys of a batch's live rows. */
+/* Encodes the keys of a batch's live rows, adds them to the table, and stores each row's entry
+ * number in `entries`. */
 MUST_CHECK int key_table_add_batch(struct key_table *table, struct batch *b, const uint32_t *cols,
                                    uint32_t *entries, struct err *err);
-/* Adds them too, and leaves in the batch's selection the rows whose keys were new. */
+/* Adds the keys of a batch's live rows to the table, and narrows the batch's selection to the rows
+ * whose keys were new. */
 MUST_CHECK int key_table_keep_new(struct key_table *table, struct batch *b, const uint32_t *cols,
                                   struct err *err);
 

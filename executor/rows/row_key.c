@@ -1,3 +1,4 @@
+/* row_key.c: encodes a row's sort keys as one byte string. */
 #include "executor/rows/row_key.h"
 
 #include "planner/plan/plan_op.h"

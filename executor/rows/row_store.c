@@ -1,3 +1,4 @@
+/* row_store.c: an in-memory columnar row store. */
 #include "executor/rows/row_store.h"
 
 #include <stdlib.h>
@@ -7,7 +8,7 @@
 #include "executor/rows/vector.h"
 #include "types/type/numeric/numeric_vec.h"
 
-enum { ROWS_FIRST = 64 }; /* a word of validity */
+enum { ROWS_FIRST = 64 }; /* The initial capacity, which fills one word of the validity bitmap. */
 
 void row_store_init(struct row_store *store, uint32_t n_cols, struct mem_account *account)
 {
@@ -49,7 +50,8 @@ static void charge_columns(struct row_store *store)
     store->charged_bytes = bytes;
 }
 
-/* Bits of rows to come are set: only nulls are written. */
+/* Grows the columns to hold `n` more rows. The validity bits of the new rows are set in advance, so
+ * that adding rows only has to clear the bits of nulls. */
 static void make_room(struct row_store *store, uint32_t n)
 {
     uint32_t old = store->cap;
@@ -87,9 +89,10 @@ static void convert_to_num(struct row_store *store, struct vec *v)
     v->dec_scale = -1;
 }
 
-/* Brings the column and what comes to one form. */
-static void agree_on_form(struct row_store *store, struct stored_column *column, struct vec *from,
-                          const struct batch *b)
+/* Converts the stored column, the incoming vector or both so that they have the same physical
+ * representation. */
+static void unify_representation(struct row_store *store, struct stored_column *column,
+                                 struct vec *from, const struct batch *b)
 {
     struct vec *to = &column->values;
     if (to->kind == from->kind && to->dec_scale == from->dec_scale)
@@ -121,8 +124,9 @@ static uint32_t add_nulls(struct row_store *store, struct vec *to, const struct 
     return count;
 }
 
-/* A batch can refer to one large value a thousand times. Once the statement is bound to fail, the
- * last copy stands in for the remaining values, which keeps them valid and takes no more memory. */
+/* Copies the long strings in `views` into the store. A batch can refer to one large value a
+ * thousand times. Once the statement is certain to fail, the remaining large values point to the
+ * last copy, which keeps them valid without using more memory. */
 static void copy_values(struct row_store *store, const struct vec *to, struct bytes_view *views,
                         uint32_t n)
 {
@@ -148,7 +152,7 @@ static void add_column(struct row_store *store, struct stored_column *column, st
     uint32_t n = batch_count(b);
     bool has_value = add_nulls(store, to, &from, b) < n;
     if (has_value || !to->data)
-        agree_on_form(store, column, &from, b);
+        unify_representation(store, column, &from, b);
     column->has_value |= has_value;
     size_t width = phys_width[to->kind];
     void *values = (char *)to->data + store->n * width;

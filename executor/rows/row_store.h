@@ -1,41 +1,47 @@
-/* row_store.h: rows kept as whole columns: the build side of a join, the keys of groups.
+/* row_store.h: an in-memory columnar row store, used for the build side of a join and for group
+ * keys.
  *
- * Each column is one FLAT vector that doubles, so a row is a number and fetching a value is one
- * load. Long bytes are copied. Numerics keep their form while all have one, and become `num` when
- * another comes.
+ * Each column is one flat vector that doubles in size when it is full. A row is identified by its
+ * number, and fetching a value takes one load. Long strings are copied into the store. A numeric
+ * column keeps its physical representation as long as all values share it, and is converted to the
+ * general `num` representation when a different one arrives.
  *
- * Reading writes nothing: cores may share a store that nobody adds to.
+ * Reading does not modify the store, so cores may share a store that no longer grows.
  */
 #ifndef CAIRN_EXECUTOR_ROWS_ROW_STORE_H
 #define CAIRN_EXECUTOR_ROWS_ROW_STORE_H
 
 #include "base/column.h"
 
-/* Row numbers are 32 bits wide, with room for a hash table's slots. */
+/* The maximum number of rows. Row numbers have 32 bits, and a hash table needs more slots than
+ * rows. */
 enum { ROW_STORE_ROWS_MAX = 1 << 30 };
 
 struct stored_column {
     struct vec values;
-    bool has_value; /* not only nulls: its kind is settled */
+    bool has_value; /* True once a non-null value has been stored, which fixes the column's kind. */
 };
 
 struct row_store {
     uint32_t n_cols, n, cap;
-    struct stored_column *cols; /* NULL before the first row */
+    struct stored_column *cols; /* The columns, or NULL until the first row is added. */
     struct arena bytes;
     uint64_t charged_bytes;
 };
 
 void row_store_init(struct row_store *store, uint32_t n_cols, struct mem_account *account);
-/* Empty again; also its end. */
+/* Frees all memory of the store and leaves it empty and reusable. There is no separate destructor.
+ */
 void row_store_clear(struct row_store *store);
 uint64_t row_store_bytes(const struct row_store *store);
-/* What adding a batch may take at once. */
+/* Returns how many bytes the column arrays may grow by when the next batch is added. */
 uint64_t row_store_growth(const struct row_store *store);
 
-/* The live rows of b, whose columns may be flattened. cols: which of them; NULL: the first ones. */
+/* Appends the live rows of `b`. `cols` lists the batch columns to store, or is NULL to store the
+ * leading ones. The batch's columns may be flattened in place. */
 void row_store_add(struct row_store *store, struct batch *b, const uint32_t *cols);
-/* A batch of rows [first, first + n), n > 0. Its long bytes are the store's, unless `copy`. */
+/* Returns a new batch with rows [first, first + n), where n > 0. Its long strings point into the
+ * store unless `copy` is true. */
 struct batch *row_store_batch(const struct row_store *store, uint32_t first, uint32_t n, bool copy,
                               struct mem_account *account);
 

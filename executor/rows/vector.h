@@ -6,47 +6,53 @@
 #include "base/hash.h"
 #include "types/type/type.h"
 
-/* dst: FLAT of n rows; takes src's (FLAT) rows idx[i]; UINT32_MAX = null. copy: long bytes into the
- * arena. */
+/* Makes `dst` a flat vector of `n` rows in which row i is row idx[i] of the flat vector `src`. An
+ * index of UINT32_MAX produces a null. If `copy` is true, long strings are copied into `arena`. */
 void vec_gather(struct vec *dst, const struct vec *src, const uint32_t *idx, uint32_t n, bool copy,
                 struct arena *arena);
-/* to[i] = from[sel[i]] (sel NULL: from[i]) for n values of `width` bytes. */
+/* Copies `n` values of `width` bytes so that to[i] = from[sel[i]], or from[i] if `sel` is NULL. */
 void values_select(void *to, const void *from, size_t width, const uint16_t *sel, uint32_t n);
-/* Some rows of b, in its memory, with vectors of their own: flattening them for these rows leaves
- * b's as they are. */
+/* Returns a view of the rows `sel` of `b`. The view shares the batch's memory but has its own
+ * vector headers, so flattening the view's vectors does not change those of `b`. */
 struct batch batch_view(const struct batch *b, const uint16_t *sel, uint32_t n_sel);
-/* Drops rows from n on. */
+/* Truncates the batch by dropping row `n` and all later rows. */
 void batch_cut(struct batch *b, uint32_t n);
-/* Long texts piece by piece, giving way. Only nodes of one build compare such hashes. */
+/* Hashes a string. A long string is hashed in pieces, and the function yields between them. The
+ * hash is not stable across versions, so only nodes of the same build may compare results. */
 uint64_t hash_text(const uint8_t *p, size_t len);
-/* Hash of rows' key columns (canonical form) and their equality. */
+/* keys_hash computes a hash for each row of the key columns. keys_equal compares row `i` of `a`
+ * with row `j` of `b`. The key columns must be in canonical form. */
 void keys_hash(const struct vec *keys, uint32_t n_keys, uint32_t n_rows, uint64_t *hashes);
 bool keys_equal(const struct vec *a, uint32_t i, const struct vec *b, uint32_t j, uint32_t n_keys,
                 bool nulls_equal);
-/* Puts a value into row `row` of a FLAT vector whatever numeric form either has: the vector is
- * turned to `num` when they differ. */
+/* Stores a value in row `row` of a flat vector. If the value and the vector use different numeric
+ * representations, the vector is first converted to the general `num` representation. */
 void vec_put_value(struct vec *v, uint32_t row, uint32_t type, const struct datum *value,
                    struct arena *arena);
 
-/* ---- hash table from key rows to numbers, asked row by row (batches: key_table.h) ---- */
+/* A hash table that numbers distinct keys and is probed one row at a time. See key_table.h for a
+ * table that processes whole batches. */
 struct row_table {
-    uint32_t *slots; /* entry + 1 */
+    uint32_t *slots; /* Each slot holds an entry number plus 1, or 0 if it is empty. */
     uint32_t mask;
     uint32_t n, cap;
-    uint64_t *hashes;   /* by entry */
-    struct datum *keys; /* n_keys a entry */
+    uint64_t *hashes;   /* The hash of each entry. */
+    struct datum *keys; /* The key values, with n_keys values per entry. */
     uint32_t n_keys;
     struct arena *arena;
-    uint64_t charged_bytes; /* to the arena's account, for what lies outside the arena */
+    /* The memory outside the arena that is charged to the arena's account. */
+    uint64_t charged_bytes;
 };
-/* `used` bytes of `old` in a new array of `bytes`; old is freed. */
+/* Allocates an array of `bytes` bytes, copies the first `used` bytes of `old` into it, and frees
+ * `old`. */
 void *grow_array(void *old, size_t used, size_t bytes);
-/* To be given back by free(); every byte is `fill`. Gives way. */
+/* Allocates `bytes` bytes and sets each to `fill`. May yield. Release the result with free(). */
 void *alloc_filled(size_t bytes, uint8_t fill);
 void row_table_init(struct row_table *t, uint32_t n_keys, struct arena *arena);
 void row_table_done(struct row_table *t);
-/* Entry of a row's key (nulls equal), made when absent and `add`; UINT32_MAX when absent. *added
- * tells. */
+/* Returns the entry number for the key in row `row`, treating nulls as equal. If the key is absent,
+ * adds it if `add` is true and otherwise returns UINT32_MAX. Sets *added to whether it was added.
+ */
 uint32_t row_table_find(struct row_table *t, const struct vec *keys, uint32_t row, uint64_t hash,
                         bool add, bool *added);
 

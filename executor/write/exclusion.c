@@ -1,3 +1,5 @@
+/* exclusion.c: searches for rows that violate an exclusion constraint or a deferrable unique key.
+ */
 #include "executor/write/exclusion.h"
 
 #include <stdio.h>
@@ -22,24 +24,24 @@ void exclusion_take_over(struct target *t, const struct target *before)
 
 /* ---- reading ---- */
 
-/* One look at some rows. */
+/* The state of one check of a set of rows against one constraint. */
 struct check {
     struct target *t;
     uint32_t index;
     struct exclusion *e;
-    enum exclusion_turn turn;
-    const uint32_t *ids; /* of the full row */
+    enum exclusion_turn phase;
+    const uint32_t *ids; /* The IDs of all columns of the table. */
     struct kv_read read;
     struct arena arena;
     struct batch *rows;
     struct bytes_view *row_keys;
     struct index_input in;
-    /* What was found. */
+    /* If a conflict was found, the checked row that conflicts with `other`. */
     uint32_t row;
-    struct batch *other; /* one full row, then its key */
+    struct batch *other; /* The conflicting row followed by its key, or NULL if none was found. */
 };
 
-static int read_anew(struct check *c, struct err *err)
+static int refresh_snapshot(struct check *c, struct err *err)
 {
     struct exec *x = c->t->x;
     const struct kv_schema *schemas[] = {c->t->indexes[0].schema, c->t->indexes[c->index].schema};
@@ -65,7 +67,8 @@ static int read_all(struct check *c, const struct kv_scan_spec *spec, struct bat
     return rc;
 }
 
-/* Full rows, each followed by its key. */
+/* Reads the rows with the given table keys. Each result row has all columns, followed by its key.
+ */
 static int read_rows(struct check *c, const struct bytes_view *keys, uint32_t n,
                      struct batch_list *out, struct err *err)
 {
@@ -82,9 +85,10 @@ static int read_rows(struct check *c, const struct bytes_view *keys, uint32_t n,
     return n ? read_all(c, &spec, out, err) : 0;
 }
 
-/* ---- rows that may conflict ---- */
+/* ---- finding candidate rows that may conflict ---- */
 
-/* The entries of an ordered index that agree with the row in the leading keys compared by =. */
+/* Builds the span of an ordered index whose entries match the row in the leading key columns that
+ * the constraint compares with =. */
 static int make_span(struct check *c, uint32_t row, struct kv_span *out, struct err *err)
 {
     const struct target_index *x = &c->t->indexes[c->index];
@@ -113,8 +117,9 @@ static int compare_spans(const void *a, const void *b, void *ctx)
     return key_compare(x->start, x->start_len, y->start, y->start_len);
 }
 
-/* One request for all rows: those that are alone in their spans need no further look. */
-static int keep_crowded(struct check *c, struct err *err)
+/* Reads the spans of all checked rows with one request, and keeps only the rows whose span has more
+ * than one entry. A row that is alone in its span cannot conflict. */
+static int drop_rows_alone_in_span(struct check *c, struct err *err)
 {
     struct kv_span *own = arena_array(&c->arena, struct kv_span, c->in.n + 1);
     struct batch_list found = {0};
@@ -214,7 +219,7 @@ static int list_inverted(struct check *c, uint32_t row, struct item_list *out, s
     return rc ? rc : compute_check(0, err);
 }
 
-/* ---- rows that do ---- */
+/* ---- testing candidates for a conflict ---- */
 
 static int compare_with(struct check *c, uint32_t row, struct batch *others, struct err *err)
 {
@@ -265,7 +270,8 @@ static int find_other(struct check *c, uint32_t row, struct err *err)
     return rc;
 }
 
-/* Somebody may be about to delete or change the other row. */
+/* Waits for any transaction that is deleting or updating the conflicting row, by briefly locking
+ * the row. Sets *stays if the row is still there unchanged. */
 static int wait_for_other(struct check *c, bool *stays, struct err *err)
 {
     struct exec *x = c->t->x;
@@ -291,19 +297,20 @@ static int check_row(struct check *c, uint32_t row, struct err *err)
     for (;;) {
         bool stays = true;
         int rc = find_other(c, row, err);
-        if (!rc && c->other && c->turn != EXCLUSION_BUILD)
+        if (!rc && c->other && c->phase != EXCLUSION_BUILD)
             rc = wait_for_other(c, &stays, err);
         if (rc || stays)
             return rc;
         batch_destroy(c->other);
         c->other = NULL;
-        if ((rc = read_anew(c, err)))
+        if ((rc = refresh_snapshot(c, err)))
             return rc;
     }
 }
 
-/* The operators are strict. */
-static void keep_values(struct check *c)
+/* Drops the rows that have a null key column, unless the index is NULLS NOT DISTINCT. The
+ * constraint's operators are strict, so such rows cannot conflict. */
+static void drop_null_keys(struct check *c)
 {
     uint16_t *rows = arena_array(&c->arena, uint16_t, c->in.n + 1);
     uint32_t n = 0;
@@ -318,7 +325,8 @@ static void keep_values(struct check *c)
     c->in.n = n;
 }
 
-/* Until one conflicts. are_written: they have their entries. */
+/* Checks `rows` until the first conflict, which is left in c->row and c->other. `are_written` tells
+ * whether the rows already have their index entries. */
 static int check_rows(struct check *c, struct batch *rows, bool are_written, struct err *err)
 {
     struct target *t = c->t;
@@ -329,15 +337,16 @@ static int check_rows(struct check *c, struct batch *rows, bool are_written, str
         rc = target_compute(t, c->index, rows, NULL, &c->in, &c->arena, err);
     if (rc)
         return rc;
-    keep_values(c);
-    if (c->in.n && c->turn != EXCLUSION_BUILD &&
+    drop_null_keys(c);
+    if (c->in.n && c->phase != EXCLUSION_BUILD &&
         !(rc = exclusion_lock(t, c->index, &c->in, &c->arena, err)))
-        rc = read_anew(c, err);
+        rc = refresh_snapshot(c, err);
     if (!rc && are_written && !t->indexes[c->index].plan->items.n)
-        rc = keep_crowded(c, err);
-    /* Of two new rows it is the later one that conflicts with an existing. */
+        rc = drop_rows_alone_in_span(c, err);
+    /* Except in an index build, check the last row first. If two new rows conflict, the error then
+     * reports the earlier one as the existing row. */
     for (uint32_t i = 0; !rc && !c->other && i < c->in.n; i++)
-        rc = check_row(c, c->in.rows[c->turn == EXCLUSION_BUILD ? i : c->in.n - 1 - i], err);
+        rc = check_row(c, c->in.rows[c->phase == EXCLUSION_BUILD ? i : c->in.n - 1 - i], err);
     return rc;
 }
 
@@ -346,7 +355,7 @@ static int report(struct check *c, struct err *err)
     struct target *t = c->t;
     const char *name = plan_str(&t->x->plan->plan, t->indexes[c->index].plan->name);
     struct buf own = {0}, other = {0};
-    bool builds = c->turn == EXCLUSION_BUILD;
+    bool builds = c->phase == EXCLUSION_BUILD;
     if (c->e->plan->is_key)
         return builds ? target_duplicated(t, c->index, c->rows, c->row, err)
                       : target_duplicate(t, c->index, c->rows, c->row, err);
@@ -363,9 +372,10 @@ static int report(struct check *c, struct err *err)
     return err->code;
 }
 
-static void begin_check(struct check *c, struct target *t, uint32_t index, enum exclusion_turn turn)
+static void begin_check(struct check *c, struct target *t, uint32_t index,
+                        enum exclusion_turn phase)
 {
-    *c = (struct check){.t = t, .index = index, .e = t->indexes[index].exclusion, .turn = turn};
+    *c = (struct check){.t = t, .index = index, .e = t->indexes[index].exclusion, .phase = phase};
     if (!t->ids)
         t->ids = target_ids(t);
     c->ids = t->ids;
@@ -392,14 +402,15 @@ int exclusion_probe(struct target *t, uint32_t index, struct batch *row, bool *c
     return rc;
 }
 
-/* The rows as they are now: one that was changed again, or is gone, is no matter. */
-static int check_written(struct target *t, uint32_t index, enum exclusion_turn turn,
+/* Checks the current versions of the rows with the given keys. A version that has since been
+ * updated or deleted is not checked. */
+static int check_written(struct target *t, uint32_t index, enum exclusion_turn phase,
                          const struct bytes_view *keys, uint32_t n, struct err *err)
 {
     struct check c;
     struct batch_list rows = {0};
-    begin_check(&c, t, index, turn);
-    int rc = read_anew(&c, err);
+    begin_check(&c, t, index, phase);
+    int rc = refresh_snapshot(&c, err);
     if (!rc)
         rc = read_rows(&c, keys, n, &rows, err);
     for (uint32_t b = 0; !rc && b < rows.n; b++)
@@ -410,7 +421,8 @@ static int check_written(struct target *t, uint32_t index, enum exclusion_turn t
     return rc;
 }
 
-/* The session keeps the table's storage with each key: in another one it would mean nothing. */
+/* Hands the keys of the written rows to the session if the constraint is deferred. Each key is
+ * stored with the ID of the physical table, because the key is meaningless in a different one. */
 static int defer(struct target *t, struct exclusion *e, bool *deferred, struct err *err)
 {
     static const uint32_t types[] = {TYPE_INT8, TYPE_BYTEA};
@@ -431,7 +443,7 @@ static int defer(struct target *t, struct exclusion *e, bool *deferred, struct e
     return rc;
 }
 
-int exclusion_settle(struct target *t, enum exclusion_turn turn, struct err *err)
+int exclusion_settle(struct target *t, enum exclusion_turn phase, struct err *err)
 {
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
@@ -439,10 +451,10 @@ int exclusion_settle(struct target *t, enum exclusion_turn turn, struct err *err
         bool deferred = false;
         if (!e)
             continue;
-        if (turn == EXCLUSION_STATEMENT && e->plan->deferrable)
+        if (phase == EXCLUSION_STATEMENT && e->plan->deferrable)
             rc = defer(t, e, &deferred, err);
         for (uint32_t at = 0, n = e->written.n; !rc && !deferred && at < n; at += BATCH_ROWS)
-            rc = check_written(t, index, turn, e->written.items + at,
+            rc = check_written(t, index, phase, e->written.items + at,
                                n - at < BATCH_ROWS ? n - at : BATCH_ROWS, err);
         e->written = (struct item_list){.arena = e->written.arena};
     }

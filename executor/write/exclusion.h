@@ -1,32 +1,38 @@
-/* exclusion.h: constraints that no two rows conflict, where entries do not collide by themselves:
- * exclusion constraints and deferrable keys.
+/* exclusion.h: enforces exclusion constraints and deferrable unique keys.
  *
- * Rows are written first and looked at when the statement ends, or the transaction. For each the
- * writer takes locks that the writer of any conflicting row takes too (exclusion_lock.c), and keeps
- * them until it ends; then it searches the index as it is by now. Of two writers of conflicting
- * rows the second therefore waits for the first, and finds its row if that was committed.
+ * For these constraints, conflicting rows do not collide on an index key when they are written.
+ * Rows are therefore written first and checked at the end of the statement or transaction.
+ *
+ * To check a row, the transaction takes locks that the writer of any conflicting row must also take
+ * (exclusion_lock.c), and holds them until it ends. It then searches the latest state of the index.
+ * If two transactions write conflicting rows, the second waits for the first and finds the first
+ * one's row if that transaction committed.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_EXCLUSION_H
 #define CAIRN_EXECUTOR_WRITE_EXCLUSION_H
 
 #include "executor/write/write_int.h"
 
-/* Rows that another execution of the statement has written are this one's. */
+/* Makes `t` responsible for checking the rows that were written through `before`, the target of
+ * another execution of the same statement. */
 void exclusion_take_over(struct target *t, const struct target *before);
 
 enum exclusion_turn {
-    EXCLUSION_STATEMENT, /* what is deferred is left to the session */
-    EXCLUSION_DEFERRED,  /* its turn has come */
-    EXCLUSION_BUILD,     /* nobody else writes the table */
+    EXCLUSION_STATEMENT, /* At the end of a statement. Deferred checks are handed to the session. */
+    EXCLUSION_DEFERRED,  /* When the deferred checks are due. */
+    EXCLUSION_BUILD,     /* While the index is built. No other transaction writes the table. */
 };
-/* Looks at the rows that were noted, in all indexes. */
-int exclusion_settle(struct target *t, enum exclusion_turn turn, struct err *err) MUST_CHECK;
+/* Checks all rows that were recorded as written against the target's exclusion constraints and
+ * deferrable keys. Fails with exclusion_violation (23P01) or unique_violation (23505). */
+int exclusion_settle(struct target *t, enum exclusion_turn phase, struct err *err) MUST_CHECK;
 int exclusion_end_statement(struct target *t, struct err *err) MUST_CHECK;
-/* ON CONFLICT: would this one row conflict with another? */
+/* Sets *conflicts if the single row in `row`, which has not been written yet, would conflict with
+ * an existing row in the given index. ON CONFLICT uses this function. */
 int exclusion_probe(struct target *t, uint32_t index, struct batch *row, bool *conflicts,
                     struct err *err) MUST_CHECK;
 
-/* exclusion_lock.c. in: rows none of whose keys is null. */
+/* Takes the locks that serialize the writers of rows that conflict with those in `in` (see
+ * exclusion_lock.c). No key column of these rows may be null. */
 int exclusion_lock(struct target *t, uint32_t index, const struct index_input *in,
                    struct arena *arena, struct err *err) MUST_CHECK;
 

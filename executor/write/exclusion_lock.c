@@ -1,9 +1,13 @@
-/* exclusion_lock.c: locks that the writers of conflicting rows have in common.
+/* exclusion_lock.c: the locks that serialize the writers of conflicting rows.
  *
- * They are locks on keys of the index that no entry has, made of the values that are compared by =.
- * Where ranges must not overlap, those values have a binary tree over all places: a writer locks
- * the nodes that make up its range, and shares those above them. Ranges that overlap meet in a
- * node; others, the next hour in the same room, do not wait for each other.
+ * The locks are taken on artificial index keys that no entry has. These keys are derived from the
+ * values that the constraint compares with =.
+ *
+ * If the constraint forbids overlapping ranges, each combination of those values has an implicit
+ * binary tree over all 64-bit positions. A writer takes exclusive locks on the tree nodes that make
+ * up its range, and shared locks on their ancestors. Overlapping ranges conflict in at least one
+ * node. Disjoint ranges, such as bookings of one room for consecutive hours, do not block each
+ * other.
  */
 #include <string.h>
 
@@ -21,10 +25,11 @@ struct lock_plan {
     const struct target_index *index;
     struct item_list own, shared;
     struct buf key;
-    uint64_t values; /* hash of those of the row that are compared by = */
+    uint64_t values; /* The hash of the current row's values that are compared with =. */
 };
 
-/* Of an inverted index. The node holds the places that agree with `place` in `depth` bits. */
+/* Adds the lock key for one tree node, in the key format of an inverted index. The node covers the
+ * positions whose first `depth` bits equal those of `place`. */
 static void add_node(struct lock_plan *l, struct item_list *to, uint32_t depth, uint64_t place)
 {
     enum { NO_KEY = 0xff };
@@ -91,7 +96,8 @@ static int plan_ordered(struct lock_plan *l, const struct index_input *in, uint3
     return rc;
 }
 
-/* *busy: with KV_SKIP_LOCKED, the first key that somebody else has; NULL = none. */
+/* Locks `keys`. With KV_SKIP_LOCKED, sets *busy to the first key that another transaction has
+ * locked. *busy is NULL if no key was skipped. */
 static int lock_keys(struct exec *x, struct kv_lock_request request, const struct item_list *keys,
                      const struct bytes_view **busy, struct err *err)
 {
@@ -111,7 +117,9 @@ static int lock_keys(struct exec *x, struct kv_lock_request request, const struc
     return rc;
 }
 
-/* Who waits holds none of the others, so two writers of one row each never wait for each other. */
+/* Takes all locks in `l`. If there are shared locks and a key is busy, releases the locks taken so
+ * far, waits for that key and starts over. A waiting writer thus holds none of its other locks, so
+ * two transactions that write one row each cannot deadlock. */
 static int lock_all(struct exec *x, const struct lock_plan *l, struct err *err)
 {
     struct kv_read read = kv_read_now(x->env.txn, &x->read);

@@ -24,7 +24,8 @@ struct foreign_key {
     struct program choice; /* Finds the referenced partition. It is opened at its first use. */
 };
 
-/* Returns whether writing a row needs a check or an action. `old` or `new_rows` may be NULL. */
+/* Returns whether writing a row needs a foreign key check or a referential action. `old` or
+ * `new_rows` may be NULL. */
 bool foreign_is_affected(struct target *t, const struct plan_foreign_key *f,
                          const struct batch *old, const struct batch *new_rows, uint32_t row);
 /* Checks one key. Fails with foreign_key_violation (23503) unless the constraint is deferred. */

@@ -1,3 +1,4 @@
+/* index_delete_batch.c: deletes the index entries of many rows in key order. */
 #include "executor/write/index_delete_batch.h"
 
 #include "base/runtime/compute.h"
@@ -14,8 +15,10 @@ void removals_done(struct removals *r)
     r->n_batches = 0;
 }
 
-/* An entry a row at most, which is surely that row's. */
-static bool may_wait(const struct target_index *x)
+/* Returns true if deletions from this index can be buffered. That requires an index that is neither
+ * inverted nor partial, so that a row has at most one entry and the entry at the row's key belongs
+ * to that row. */
+static bool can_buffer(const struct target_index *x)
 {
     return !x->plan->items.n && !x->plan->partial;
 }
@@ -32,7 +35,7 @@ int removals_add(struct removals *r, struct target *t, struct batch *old, struct
     }
     int rc = 0;
     for (uint32_t index = 1; index < t->n_indexes && !rc; index++) {
-        if (!may_wait(&t->indexes[index])) {
+        if (!can_buffer(&t->indexes[index])) {
             rc = target_delete_entries(t, index, old, NULL, err);
             continue;
         }
@@ -82,7 +85,7 @@ int removals_write(struct removals *r, struct target *t, struct err *err)
     for (uint32_t index = 1; r->keys && index < t->n_indexes && !rc; index++) {
         struct arena arena;
         arena_init(&arena, t->x->env.account);
-        rc = may_wait(&t->indexes[index]) ? write_index(r, t, index, &arena, err) : 0;
+        rc = can_buffer(&t->indexes[index]) ? write_index(r, t, index, &arena, err) : 0;
         arena_done(&arena);
     }
     removals_done(r);

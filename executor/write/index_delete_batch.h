@@ -1,8 +1,9 @@
-/* index_delete_batch.h: the index entries of many deleted rows, removed in the order of their keys.
+/* index_delete_batch.h: buffers the index entries of deleted rows and deletes them in key order.
  *
- * Rows come in the table's order, which for an index is none, and storage takes scattered keys
- * several times slower. The rows themselves are locked and deleted already; their entries wait here
- * until they are many, or the statement has no more.
+ * Rows arrive in the table's order, which is random with respect to a secondary index, and the
+ * storage layer handles scattered keys several times more slowly than sorted ones. The rows
+ * themselves are already locked and deleted. Their index entries are buffered until the buffer is
+ * full or the statement has no more rows.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_INDEX_DELETE_BATCH_H
 #define CAIRN_EXECUTOR_WRITE_INDEX_DELETE_BATCH_H
@@ -11,21 +12,24 @@
 
 enum { REMOVALS_BATCHES_MAX = 512 };
 
-/* All zero at first. */
-/* Keys are short, and each request of a big transaction waits for the log. */
+/* The number of keys per delete request. It exceeds a batch because keys are short and each request
+ * of a large transaction waits for the Raft log. */
 enum { REMOVALS_REQUEST_ROWS = 4 * BATCH_ROWS };
 
+/* The buffered index keys of one target table. A zeroed struct is empty and ready for use. */
 struct removals {
     struct arena arena;
-    struct bytes_view **keys; /* [index * REMOVALS_BATCHES_MAX + batch]; NULL: none wait */
-    uint32_t *n_rows;         /* [batch] */
+    /* The key arrays, at [index * REMOVALS_BATCHES_MAX + batch]. NULL if nothing is buffered. */
+    struct bytes_view **keys;
+    uint32_t *n_rows; /* The number of rows in each buffered batch. */
     uint32_t n_batches;
 };
 
-/* target_remove for all but the table itself. */
+/* Removes the secondary index entries of the rows in `old`, buffering them where possible. Unlike
+ * target_remove, it does not delete the rows from the table itself. */
 int removals_add(struct removals *r, struct target *t, struct batch *old,
                  struct err *err) MUST_CHECK;
-/* Before anybody looks into the indexes. */
+/* Deletes all buffered entries. Call this before anything reads the indexes. */
 int removals_write(struct removals *r, struct target *t, struct err *err) MUST_CHECK;
 void removals_done(struct removals *r);
 

@@ -1,3 +1,4 @@
+/* key_moves.c: orders the ON UPDATE CASCADE actions of one foreign key. */
 #include "executor/write/key_moves.h"
 
 #include <stdlib.h>
@@ -6,15 +7,16 @@
 #include "types/type/type.h"
 
 struct move {
-    struct move *next; /* In the order of the events. */
+    struct move *next; /* The next move, in the order of the queued events. */
     uint64_t offset;
-    struct move *waits_for; /* The move that gives up this move's new key, or NULL. */
-    struct move *waiter;    /* While a chain is followed, the move that led here. */
+    struct move *waits_for; /* The move whose old key is this move's new key, or NULL. */
+    /* The move that waits for this one. It is set while a chain is followed. */
+    struct move *waiter;
     bool is_visited;
     struct datum keys[]; /* The old key, followed by the new one. */
 };
 
-/* The moves that give up and that take one key. */
+/* For one key value, the move that leaves it (`giver`) and the move that takes it (`taker`). */
 struct key_use {
     struct move *giver, *taker;
 };
@@ -22,8 +24,9 @@ struct key_use {
 struct key_moves {
     struct arena arena, scratch;
     uint32_t column_count;
-    struct row_table keys; /* The statement's number is the last column. */
-    struct key_use *uses;  /* By entry of `keys`. */
+    /* All key values, with the statement's number as an extra last column. */
+    struct row_table keys;
+    struct key_use *uses; /* The moves that use each key, indexed by its entry number in `keys`. */
     uint32_t use_capacity;
     struct move *first, *last; /* `first` is the oldest move whose event has not fired. */
 };

@@ -1,3 +1,4 @@
+/* lock_recheck.c: locks rows and switches to their newest versions after concurrent updates. */
 #include "executor/write/lock_recheck.h"
 
 #include "base/runtime/compute.h"
@@ -5,7 +6,7 @@
 
 enum { MOVES_MAX = 100 };
 
-/* Puts the new version into row i. */
+/* Overwrites row `i` of `rows` with the newer version in row `at` of `changed`. */
 static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
                          struct batch *changed, uint32_t at)
 {
@@ -15,13 +16,16 @@ static void take_version(const struct relock *l, struct batch *rows, uint32_t i,
     }
 }
 
-/* A row whose key changed: its new place is locked in turn, until it stands still. */
+/* Follows a row whose key was changed by a concurrent update. Locks the row at its new key `where`,
+ * and repeats this until the row has not moved again. Fails with serialization_failure (40001)
+ * after MOVES_MAX moves or if the row moved to another partition. */
 static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, struct datum where,
                        bool *gone, bool *changed_out, struct err *err)
 {
     struct bytes_view key = vec_datum(&rows->cols[l->key], i).u.bytes;
     for (int step = 0; step < MOVES_MAX; step++) {
-        if (view_equal(&where.u.bytes, &key)) /* see target_remove */
+        /* A move to the same key marks a move to another partition (see target_remove). */
+        if (view_equal(&where.u.bytes, &key))
             return err_set(err, ERR_SERIALIZATION_FAILURE,
                            "tuple to be locked was already moved to another partition due to "
                            "concurrent update");
@@ -59,7 +63,8 @@ static int follow_move(const struct relock *l, struct batch *rows, uint32_t i, s
                    "could not serialize access due to concurrent update");
 }
 
-/* KEY SHARE does not mind what has become of other columns: the row is as the snapshot shows it. */
+/* Returns true if the newer version has the same values in the columns that a KEY SHARE lock
+ * protects. Changes to other columns do not matter, and the snapshot's version is then used. */
 static bool has_same_keys(const struct relock *l, const struct batch *rows, uint32_t i,
                           const struct batch *changed, uint32_t at)
 {
@@ -73,11 +78,13 @@ static bool has_same_keys(const struct relock *l, const struct batch *rows, uint
     return true;
 }
 
-/* The rows `of` were locked as under READ COMMITTED. Those whose keys are what they were count as
- * unchanged; REPEATABLE READ has its own word about the others. */
-static int judge_keys(const struct relock *l, const struct kv_lock_request *locked,
-                      const struct batch *rows, const uint32_t *of, const struct batch *changed,
-                      uint8_t *results, struct err *err)
+/* Adjusts the results of KEY SHARE locks, which were requested as under READ COMMITTED. A row whose
+ * key columns are unchanged counts as unchanged. At stricter isolation levels, the other changed
+ * rows are locked again at that level, which reports the conflict. `of` maps each locked key to its
+ * row in `rows`. */
+static int check_key_share_results(const struct relock *l, const struct kv_lock_request *locked,
+                                   const struct batch *rows, const uint32_t *of,
+                                   const struct batch *changed, uint8_t *results, struct err *err)
 {
     struct kv_lock_request one = *locked;
     int rc = 0;
@@ -105,7 +112,8 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     uint32_t *of = arena_array(rows->arena, uint32_t, n + 1);
     uint8_t *results = arena_array(rows->arena, uint8_t, n + 1);
     for (uint32_t i = 0; i < n; i++) {
-        if (!live[i] || vec_is_null(&rows->cols[l->key], i)) /* null: an outer join's empty side */
+        /* A null key comes from the null-extended side of an outer join. */
+        if (!live[i] || vec_is_null(&rows->cols[l->key], i))
             continue;
         keys[m] = ((struct bytes_view *)rows->cols[l->key].data)[i];
         of[m++] = i;
@@ -127,7 +135,7 @@ int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *ch
     struct batch *changed = NULL;
     int rc = kv_lock(l->x->env.task, l->x->env.txn, &request, results, &changed, err);
     if (!rc && l->mode == KV_LOCK_KEY_SHARE)
-        rc = judge_keys(l, &request, rows, of, changed, results, err);
+        rc = check_key_share_results(l, &request, rows, of, changed, results, err);
     for (uint32_t k = 0; rc == 0 && k < m; k++) {
         uint32_t i = of[k];
         switch ((enum kv_row_result)results[k]) {

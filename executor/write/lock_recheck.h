@@ -1,8 +1,9 @@
-/* lock_recheck.h: locking rows that were read at the statement's snapshot, for UPDATE, DELETE,
- * MERGE and SELECT ... FOR UPDATE.
+/* lock_recheck.h: locks rows that were read at the statement's snapshot, for UPDATE, DELETE, MERGE
+ * and SELECT ... FOR UPDATE.
  *
- * Under READ COMMITTED a row may have changed while it was waited for. Its newest version then
- * takes the place of the one that was read, and the caller asks its conditions again.
+ * Under READ COMMITTED, another transaction may change a row before its lock is granted. The newest
+ * version then replaces the one that was read, and the caller evaluates its conditions again. This
+ * corresponds to PostgreSQL's EvalPlanQual.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_LOCK_RECHECK_H
 #define CAIRN_EXECUTOR_WRITE_LOCK_RECHECK_H
@@ -13,21 +14,24 @@ struct relock {
     struct exec *x;
     const struct kv_schema *schema;
     uint8_t mode, wait;
-    const char *table;       /* of LOCK_ROWS */
-    const uint32_t *columns; /* columns of the batch that come from this relation ... */
-    const uint32_t *ids;     /* ... and their stable ids */
+    const char *table;       /* The table name for the NOWAIT error message. LOCK_ROWS sets it. */
+    const uint32_t *columns; /* The batch columns that come from this relation. */
+    const uint32_t *ids;     /* The stable column ID of each of `columns`. */
     uint32_t n_columns;
-    uint32_t key; /* column with the key bytes */
+    uint32_t key; /* The batch column that holds each row's encoded key. */
     const uint32_t *types;
-    const uint32_t *keys; /* KEY SHARE: of the columns, those that must not change */
+    /* For KEY SHARE locks, the positions in `columns` of the values that must not change. */
+    const uint32_t *keys;
     uint32_t n_keys;
 };
 
-/* Locks the live rows of a dense batch whose key is not null; live[i] is cleared for rows that are
- * gone, changed[i] set for rows with a new version in place. */
+/* Locks each row of a dense batch for which live[i] is set and the key is not null. Clears live[i]
+ * if the row was deleted or skipped. If the row was updated, replaces it in the batch with its
+ * newest version and sets changed[i]. */
 int relock_rows(const struct relock *l, struct batch *rows, bool *live, bool *changed,
                 struct err *err) MUST_CHECK;
-/* Rows with a new version must still qualify: live[i] is cleared for those that fail p. */
+/* Evaluates the condition `p` again for the changed rows, and clears live[i] for those that fail.
+ */
 int relock_recheck(struct exec *x, struct program *p, struct batch *rows, bool *live,
                    const bool *changed, struct err *err) MUST_CHECK;
 

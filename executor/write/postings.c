@@ -1,3 +1,4 @@
+/* postings.c: collects and sorts inverted index entries. */
 #include "executor/write/postings.h"
 
 #include <string.h>
@@ -40,7 +41,7 @@ void postings_add_row(struct postings *p, const struct bytes_view *key)
     push(p, &p->firsts, p->entries.n);
 }
 
-/* The item's slot, or the free one where it would be. */
+/* Returns the hash slot that holds the item, or the empty slot in which it would be inserted. */
 static uint32_t *find_slot(const struct postings *p, const uint8_t *bytes, uint32_t len)
 {
     for (uint32_t at = (uint32_t)hash_bytes(bytes, len, 0);; at++) {
@@ -90,12 +91,13 @@ static int sort_list(struct item_list *list, struct key_ref **out, struct err *e
     return list->n > 1 ? key_sort(refs, refs + list->n, list->n, &list->items, err) : 0;
 }
 
-/* The rows of item after item, by counting. ends: by item, where its rows end. */
-static uint32_t *deal_rows(struct postings *p, const struct key_ref *items,
-                           const struct key_ref *rows, uint32_t *ends)
+/* Groups the entries by item with a counting sort. Returns their row numbers, ordered by item and
+ * then by row key. Sets ends[item] to the position after that item's last row. */
+static uint32_t *group_rows_by_item(struct postings *p, const struct key_ref *items,
+                                    const struct key_ref *rows, uint32_t *ends)
 {
     enum { STRIDE = 1024 };
-    uint32_t *dealt = arena_alloc(&p->arena, p->entries.n * sizeof *dealt);
+    uint32_t *grouped = arena_alloc(&p->arena, p->entries.n * sizeof *grouped);
     for (uint32_t e = 0; e < p->entries.n; e++) {
         ends[p->entries.items[e]]++;
         if (e % STRIDE == STRIDE - 1)
@@ -111,12 +113,12 @@ static uint32_t *deal_rows(struct postings *p, const struct key_ref *items,
     push(p, &p->firsts, p->entries.n);
     for (const struct key_ref *r = rows; r < rows + p->rows.n; r++) {
         for (uint32_t e = p->firsts.items[r->row]; e < p->firsts.items[r->row + 1]; e++) {
-            dealt[ends[p->entries.items[e]]++] = r->row;
+            grouped[ends[p->entries.items[e]]++] = r->row;
             if (e % STRIDE == STRIDE - 1)
                 compute_tick(STRIDE / 16);
         }
     }
-    return dealt;
+    return grouped;
 }
 
 int postings_write(struct postings *p, uint32_t most, postings_take_fn *take, void *ctx,
@@ -129,7 +131,7 @@ int postings_write(struct postings *p, uint32_t most, postings_take_fn *take, vo
     if (sort_list(&p->items, &items, err) || sort_list(&p->rows, &rows, err))
         return err->code;
     uint32_t *ends = arena_array(&p->arena, uint32_t, p->items.n);
-    const uint32_t *dealt = deal_rows(p, items, rows, ends);
+    const uint32_t *grouped = group_rows_by_item(p, items, rows, ends);
     struct arena arena;
     struct item_list keys = {.arena = &arena};
     struct buf key = {0};
@@ -141,9 +143,9 @@ int postings_write(struct postings *p, uint32_t most, postings_take_fn *take, vo
         buf_reset(&key);
         item_key_put(&key, view_data(numbered)[0], &item);
         for (size_t head = key.len; !rc && e < ends[items[i].row];) {
-            const struct bytes_view *row = &p->rows.items[dealt[e++]];
+            const struct bytes_view *row = &p->rows.items[grouped[e++]];
             if (e + AHEAD < p->entries.n)
-                __builtin_prefetch(&p->rows.items[dealt[e + AHEAD]]);
+                __builtin_prefetch(&p->rows.items[grouped[e + AHEAD]]);
             key.len = head;
             buf_put(&key, view_data(row), row->len);
             item_list_push(&keys, view_copy(&arena, key.data, (uint32_t)key.len));

@@ -1,9 +1,10 @@
-/* postings.h: the entries that many rows add to an inverted index, put in their order.
+/* postings.h: collects the inverted index entries of many rows and returns them in key order.
  *
- * Rows share most of their items. So an item is kept once and an entry is a number; only the items
- * and the rows are sorted, and an entry's key (item_key.h) is made when it is written.
+ * An item is an indexed part of a value, such as a word. Rows share most of their items, so each
+ * item is stored once and an entry is only the item's number. Only the items and the rows are
+ * sorted. The key of an entry (item_key.h) is built when the entry is written.
  *
- * All memory is the arena's. Gives way by compute.h.
+ * All memory is in the struct's arena. The functions yield through compute.h.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_POSTINGS_H
 #define CAIRN_EXECUTOR_WRITE_POSTINGS_H
@@ -17,24 +18,26 @@ struct numbers {
 
 struct postings {
     struct arena arena;
-    struct item_list items;   /* each behind its key part's number */
-    struct numbers last_rows; /* by item: 1 + the last row that had it */
-    uint32_t *slots, n_slots; /* 1 + an item, by its hash */
-    struct item_list rows;    /* their keys */
-    struct numbers firsts;    /* by row: where its entries begin */
-    struct numbers entries;   /* their items */
+    struct item_list items;   /* The distinct items, each prefixed with its index key number. */
+    struct numbers last_rows; /* For each item, 1 plus the number of the last row that had it. */
+    /* A hash table of the items. A used slot holds an item's number plus 1. */
+    uint32_t *slots, n_slots;
+    struct item_list rows;  /* The table key of each row. */
+    struct numbers firsts;  /* For each row, the position of its first entry in `entries`. */
+    struct numbers entries; /* The item number of each entry. */
 };
 
 void postings_init(struct postings *p, struct mem_account *account);
-/* Empty again; also its end. */
+/* Frees all memory and leaves the struct empty and reusable. There is no separate destructor. */
 void postings_clear(struct postings *p);
 
-/* No two rows have the same key. */
+/* Starts a new row with the given table key. The key must differ from those of all earlier rows. */
 void postings_add_row(struct postings *p, const struct bytes_view *key);
-/* To the last row, which may have it already. */
+/* Adds an item to the most recently added row. Does nothing if the row already has the item. */
 void postings_add_item(struct postings *p, uint8_t key_number, const struct bytes_view *item);
 
-/* Hands over all keys, ascending, up to `most` at a time. Then it can only be cleared. */
+/* postings_write passes the keys of all entries to `take` in ascending order, at most `most` per
+ * call. Afterward, the only allowed operation is postings_clear. */
 typedef int postings_take_fn(void *ctx, const struct item_list *keys, struct err *err);
 int postings_write(struct postings *p, uint32_t most, postings_take_fn *take, void *ctx,
                    struct err *err) MUST_CHECK;

@@ -1,3 +1,4 @@
+/* trigger.c: selects and fires the triggers of a target table. */
 #include "executor/write/trigger.h"
 
 #include <string.h>
@@ -7,7 +8,8 @@
 #include "types/type/numeric/numeric.h"
 #include "types/type/numeric/numeric_vec.h"
 
-enum { EVENT_COUNT = 3 }; /* INSERT, DELETE, UPDATE, in the order of their bits */
+/* The events are INSERT, DELETE and UPDATE, in the order of their bits. */
+enum { EVENT_COUNT = 3 };
 
 struct trigger {
     const struct plan_trigger *plan;
@@ -17,9 +19,10 @@ struct trigger {
 
 struct triggers {
     uint32_t n;
-    struct trigger *items; /* In the order of plan_target.triggers. */
-    uint32_t width;        /* of a row without its hidden id */
-    /* The events for which enabled triggers of each kind exist. */
+    struct trigger *items; /* The triggers, in the order of plan_target.triggers. */
+    uint32_t width;        /* The number of columns in a row, excluding the hidden row ID. */
+    /* For each kind of trigger, a bit mask of the events that have an enabled trigger of that kind.
+     */
     uint32_t before_row, after_row, before_statement, after_statement, with_tables;
     bool begun, by_row;
     struct datum *old, *new_row;
@@ -103,7 +106,8 @@ int trigger_fire(struct target *t, const struct plan_trigger *trigger, struct tr
     return rc;
 }
 
-/* WHEN reads the old full row and the new one behind it. */
+/* Evaluates the trigger's WHEN condition into *holds. The condition's input is the full old row
+ * followed by the full new row. */
 static int test_when(struct target *t, struct trigger *g, const struct trigger_call *call,
                      bool *holds, struct err *err)
 {
@@ -187,7 +191,9 @@ static bool is_same_datum(const struct datum *a, const struct datum *b)
                                  : memcmp(&a->u, &b->u, phys_width[a->kind]) == 0;
 }
 
-/* A vector may share its memory with the old row's: own[c] says that it does no longer. */
+/* Stores the row that the BEFORE ROW triggers returned in row `row` of the batch. A column may
+ * share its memory with the old rows, so it is copied before its first change. own[c] records that
+ * column c has been copied. */
 static void write_back(struct target *t, struct batch *rows, uint32_t row, bool *own)
 {
     for (uint32_t c = 0; c < t->triggers->width; c++) {
@@ -198,7 +204,8 @@ static void write_back(struct target *t, struct batch *rows, uint32_t row, bool 
             continue;
         if (!own[c]) {
             vec_flatten(v, NULL, 0, rows->arena);
-            if (numeric && v->kind != PHYS_BYTES) { /* the form that takes any value */
+            /* Convert to the representation that can hold any numeric value. */
+            if (numeric && v->kind != PHYS_BYTES) {
                 uint64_t *valid = v->valid;
                 numeric_vec_to_num(v, NULL, rows->n_rows, rows->arena, v);
                 v->valid = valid;
@@ -220,7 +227,8 @@ static void write_back(struct target *t, struct batch *rows, uint32_t row, bool 
     }
 }
 
-/* The statement locked its rows for the columns that it sets itself. */
+/* Upgrades the row locks to FOR UPDATE if a trigger changed a column of a unique key. The statement
+ * chose its lock mode only from the columns that it sets itself. */
 static int lock_for_keys(struct target *t, const struct bytes_view *keys, struct batch *rows,
                          const bool *changed, struct err *err)
 {
@@ -287,7 +295,7 @@ int trigger_applies(struct target *t, uint32_t index, uint32_t type, const struc
     return test_when(t, g, &call, applies, err);
 }
 
-/* ---- rows that changed under their statement ---- */
+/* ---- detecting rows that were modified during their own statement ---- */
 
 void target_watch(struct target *t)
 {
@@ -298,7 +306,7 @@ void target_watch(struct target *t)
 
 static bool is_same_value(uint32_t type, const struct datum *a, const struct datum *b)
 {
-    /* A numeric has several forms. */
+    /* Equal numeric values can have different physical representations. */
     return is_same_datum(a, b) ||
            (type == TYPE_NUMERIC && !a->null && !b->null && !type_compare(type, a, b));
 }

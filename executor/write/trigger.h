@@ -1,14 +1,15 @@
-/* trigger.h: when the triggers of a written table fire.
+/* trigger.h: fires the triggers of a table that a statement writes. The order is:
  *
  *     BEFORE STATEMENT
  *     for each row:  lock and re-check, new values, BEFORE ROW, generated columns, checks, write
  *     at the statement's end:  the events of after_queue.h
  *
- * Triggers of one kind fire in the order of their names. Rows stay in batches unless a BEFORE ROW
- * trigger may look at tables: then each is written before the next one is shown to it.
+ * Triggers of one kind fire in the order of their names. Rows are processed in batches unless a
+ * BEFORE ROW trigger may access tables. In that case, each row is written before the trigger runs
+ * for the next row.
  *
- * target.triggers is NULL where no trigger applies. triggers_begin, triggers_before and
- * trigger_applies must not be called then.
+ * target.triggers is NULL if no trigger applies. triggers_begin, triggers_before and
+ * trigger_applies must not be called in that case.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_TRIGGER_H
 #define CAIRN_EXECUTOR_WRITE_TRIGGER_H
@@ -19,10 +20,12 @@
 
 int triggers_open(struct target *t, struct err *err) MUST_CHECK;
 
-/* BEFORE STATEMENT, once. *by_row: rows are to come one at a time. */
+/* Fires the BEFORE STATEMENT triggers on the first call. Sets *by_row if the caller must process
+ * rows one at a time. */
 int triggers_begin(struct target *t, bool *by_row, struct err *err) MUST_CHECK;
-/* BEFORE ROW for dense batches (NULL: the event has no such row). keys: the table's, of the old
- * rows. Changes new_rows, and clears live[i] of rows that a trigger leaves out. */
+/* Fires the BEFORE ROW triggers for each row. `old` and `new_rows` are dense batches, or NULL if
+ * the event has no such rows. `keys` holds the table keys of the old rows. Applies the triggers'
+ * changes to `new_rows`, and clears live[i] for each row that a trigger skips. */
 int triggers_before(struct target *t, struct batch *old, const struct bytes_view *keys,
                     struct batch *new_rows, bool *live, struct err *err) MUST_CHECK;
 
@@ -41,9 +44,11 @@ int trigger_applies(struct target *t, uint32_t index, uint32_t type, const struc
 int trigger_fire(struct target *t, const struct plan_trigger *trigger, struct trigger_call *call,
                  struct err *err) MUST_CHECK;
 
-/* Functions and triggers may change the rows that their statement is about to. target_watch before
- * it reads them; then, just before these locked rows (dense; keys: the table's) are replaced, 27000
- * if one is not as it was read. */
+/* These two functions detect that a function or trigger has modified a row that the calling
+ * statement is about to modify. Call target_watch before the statement reads its rows. Call
+ * target_check_untouched just before it replaces the locked rows in the dense batch `old`, whose
+ * table keys are `keys`. The check fails with triggered_data_change_violation (27000) if a row
+ * differs from the version that was read. */
 void target_watch(struct target *t);
 int target_check_untouched(struct target *t, const struct batch *old, const struct bytes_view *keys,
                            const char *verb, struct err *err) MUST_CHECK;

@@ -1,24 +1,27 @@
+/* verify.c: checks a table's indexes against its rows. */
 #include "executor/write/verify.h"
 
 #include "base/runtime/compute.h"
 #include "executor/write/exclusion.h"
 #include "executor/write/postings.h"
 
-enum { INVERTED_ROWS = 64 }; /* rows whose keys are extracted at once; one may have thousands */
+/* The number of rows whose inverted index keys are extracted at once. One row may have thousands.
+ */
+enum { INVERTED_ROWS = 64 };
 
 struct verifier {
     struct target target;
     struct table_verification *result;
-    struct arena arena; /* of one batch and one index */
-    uint32_t index;     /* the one that is being verified */
+    struct arena arena; /* Scratch memory for one batch and one index. */
+    uint32_t index;     /* The index that is being verified. */
 };
 
-/* The entries that some rows require of an index. */
+/* The entries that an index must have for a set of rows. */
 struct expected {
     uint32_t count;
     struct kv_span *keys;
-    uint32_t *rows;           /* of each key, in `values` */
-    const struct vec *values; /* the index's columns outside its key; NULL if it has none */
+    uint32_t *rows;           /* For each key, its row number in `values`. */
+    const struct vec *values; /* The index's non-key columns, or NULL if it has none. */
 };
 
 static int open_scan(const struct verifier *v, const struct kv_scan_spec *spec,
@@ -102,7 +105,7 @@ static int verify_ordered(struct verifier *v, struct batch *rows, struct err *er
         return err->code;
     e.values = values;
     for (uint32_t i = 0; i < rows->n_rows; i++) {
-        if (!keys[i].len) /* the predicate leaves the row out */
+        if (!keys[i].len) /* The predicate of a partial index excludes this row. */
             continue;
         e.rows[e.count] = i;
         e.keys[e.count++] = point_of(&keys[i]);
@@ -138,8 +141,9 @@ static int verify_inverted(struct verifier *v, struct batch *rows, struct err *e
     return rc;
 }
 
-/* Runs the search that ADD CONSTRAINT runs. It takes no locks, and reads the rows again together
- * with those that they may conflict with. */
+/* Checks the rows against the index's exclusion constraint, if any, with the search that ADD
+ * CONSTRAINT uses. The search takes no locks. It reads the rows again, together with those that
+ * they may conflict with. */
 static int verify_exclusion(struct verifier *v, struct batch *rows, struct err *err)
 {
     struct exclusion *e = v->target.indexes[v->index].exclusion;
@@ -172,7 +176,8 @@ static int verify_own_keys(struct verifier *v, struct batch *rows, const struct 
     return 0;
 }
 
-/* `rows` is dense. It has the full rows, followed by the keys under which they are stored. */
+/* Verifies one dense batch against all indexes. `rows` has all columns of the table, followed by
+ * the key under which each row is stored. */
 static int verify_rows(struct verifier *v, struct batch *rows, struct err *err)
 {
     struct target *t = &v->target;

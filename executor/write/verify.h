@@ -2,8 +2,8 @@
  *
  * The table is scanned once. For each batch of rows, the code that INSERT uses computes the entries
  * that each index should have, and these are looked up. Then the entries of each index are counted.
- * An entry names its row, so it matches at most one row, and the entries that matched none are
- * surplus. Memory is that of one batch. Nothing is locked or written.
+ * An entry identifies its row, so it matches at most one row, and the entries that matched none are
+ * surplus. The check needs memory for one batch only. It neither locks nor writes anything.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_VERIFY_H
 #define CAIRN_EXECUTOR_WRITE_VERIFY_H
@@ -11,26 +11,28 @@
 #include "executor/exec.h"
 
 struct index_verification {
-    uint64_t matched;  /* entries that are as their row requires */
-    uint64_t missing;  /* entries that a row requires, and that are absent or have other values */
-    uint64_t surplus;  /* entries that no row requires */
-    bool has_conflict; /* two rows violate its exclusion constraint or deferrable key */
+    uint64_t matched; /* The number of entries that match their row. */
+    uint64_t missing; /* The number of required entries that are absent or have wrong values. */
+    uint64_t surplus; /* The number of entries that no row requires. */
+    /* True if two rows violate the index's exclusion constraint or deferrable key. */
+    bool has_conflict;
 };
 
 struct table_verification {
     uint64_t row_count;
-    /* The first element stands for the table's own key: a row that is stored under another key than
-     * its values require is missing. The secondary indexes follow in the order of the plan. */
+    /* The result for each index. The first element describes the table's own key, and counts a row
+     * as missing if it is stored under a key that does not match its values. The secondary indexes
+     * follow in the order of the plan. */
     struct index_verification *indexes;
-    uint64_t *null_counts; /* by position among the live columns */
-    /* Called after each batch of rows. May be NULL. */
+    uint64_t *null_counts; /* The number of nulls in each column that has not been dropped. */
+    /* Called after each batch with the number of rows checked so far. May be NULL. */
     void (*progress)(void *ctx, uint64_t row_count);
     void *progress_ctx;
 };
 
-/* `plan` is from plan_fill, for the whole table. Everything but exclusion constraints is read at
- * env->read. The caller provides the arrays of `result`, zeroed. Fails as reading does, and as the
- * expressions of the indexes do. */
+/* Verifies the indexes of a table. `plan` must come from plan_fill and cover the whole table. All
+ * data is read at the snapshot env->read, except for the checks of exclusion constraints. The
+ * caller provides the arrays of `result`, zeroed. Fails if a read or an index expression fails. */
 int exec_verify(const struct plan *plan, const struct exec_env *env,
                 struct table_verification *result, struct err *err) MUST_CHECK;
 

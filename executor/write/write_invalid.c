@@ -1,11 +1,13 @@
+/* write_invalid.c: finds the rows that cannot have an entry in an invalid index. */
 #include "executor/write/write_invalid.h"
 
 #include <string.h>
 
 #include "executor/write/postings.h"
 
-/* The listed classes of SQLSTATE depend on the session or the system. A row may have an entry in
- * the index although computing it fails with one of them now. */
+/* Returns true if the error is caused by the row's values. Errors of the listed SQLSTATE classes
+ * depend on the session or the system instead, so a row may have an index entry even though
+ * computing the entry now fails with one of them. */
 static bool is_caused_by_row(const struct err *err)
 {
     static const char classes[][3] = {"08", "25", "40", "42", "53", "55", "57", "58", "72", "XX"};

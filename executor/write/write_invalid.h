@@ -1,4 +1,5 @@
-/* write_invalid.h: existing rows and an index that CREATE INDEX CONCURRENTLY has not completed. */
+/* write_invalid.h: lets statements update and delete existing rows while an index is invalid, that
+ * is, while CREATE INDEX CONCURRENTLY has not completed it. */
 #ifndef CAIRN_EXECUTOR_WRITE_WRITE_INVALID_H
 #define CAIRN_EXECUTOR_WRITE_WRITE_INVALID_H
 

@@ -1,5 +1,9 @@
-/* write_item.c: entries of inverted indexes: one for each item of a row (item_key.h). Who writes
- * them has the row, so they never meet another writer's. */
+/* write_item.c: writes the entries of inverted indexes.
+ *
+ * A row has one entry for each of its items, such as words or array elements (item_key.h). The
+ * writing transaction holds the row's lock, so its entries never conflict with another
+ * transaction's.
+ */
 #include <string.h>
 
 #include "base/runtime/compute.h"
@@ -8,11 +12,11 @@
 #include "executor/write/write_int.h"
 #include "types/index/index_class.h"
 
-/* Entries go to one of the two. */
+/* The destination for computed entries. Exactly one of `keys` and `postings` is set. */
 struct entry_maker {
     struct item_list *keys;
     struct postings *postings;
-    struct item_list items; /* of one value */
+    struct item_list items; /* The items of the current value. */
     struct buf key;
 };
 
@@ -77,7 +81,9 @@ int target_postings(struct target *t, uint32_t index, struct batch *rows, const 
     return make_entries(t, index, rows, pick, (struct entry_maker){.postings = out}, err);
 }
 
-enum { REQUEST_ROWS = 4 * BATCH_ROWS }; /* in a big transaction each waits for the log */
+/* Requests are larger than a batch because each one in a large transaction waits for the Raft log.
+ */
+enum { REQUEST_ROWS = 4 * BATCH_ROWS };
 
 int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk,
                          const struct item_list *entries, struct err *err)
@@ -85,7 +91,7 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
     static const struct vec no_columns;
     struct exec *x = t->x;
     uint8_t results[REQUEST_ROWS];
-    int rc = compute_check(0, err); /* their sorting may have broken off */
+    int rc = compute_check(0, err); /* A cancellation may have left the entries unsorted. */
     for (uint32_t at = 0; !rc && at < entries->n; at += REQUEST_ROWS) {
         struct kv_write w = {.schema = t->indexes[index].schema,
                              .op = op,
@@ -97,13 +103,14 @@ int target_write_entries(struct target *t, uint32_t index, uint8_t op, bool bulk
         rc = bulk ? kv_bulk_write(x->env.task, x->env.txn, &w, results, err)
                   : kv_write(x->env.task, x->env.txn, &w, results, err);
         x->wrote = true;
-        if (!rc) /* one row may have millions */
+        if (!rc) /* Check for cancellation here, because one row may have millions of entries. */
             rc = task_check(x->env.task, err);
     }
     return rc;
 }
 
-/* A document may have thousands of items: the entries of a few rows are made at a time. */
+/* The number of rows whose entries are computed at once. It is small because one document may have
+ * thousands of items. */
 enum { ROWS_AT_ONCE = 256 };
 
 static bool pick_some(const struct batch *rows, const bool *pick, uint32_t from, bool *some)
@@ -146,7 +153,8 @@ static struct postings *gathered_of(struct target *t, uint32_t index)
     return ix->gathered;
 }
 
-/* The more are sorted at once, the less storage has to search for their places. */
+/* Collects as many entries as memory allows before writing them. The more entries are sorted
+ * together, the less the storage layer has to search for their positions. */
 int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batch *rows,
                        const bool *pick, bool bulk, struct err *err)
 {
@@ -161,7 +169,8 @@ int target_write_items(struct target *t, uint32_t index, uint8_t op, struct batc
     for (uint32_t from = 0; !rc && from < rows->n_rows; from += ROWS_AT_ONCE) {
         if (pick_some(rows, pick, from, some))
             rc = target_postings(t, index, rows, some, entries, err);
-        if (!rc && 2 * entries->arena.total_bytes >= room) /* writing takes as much again */
+        /* Writing the entries needs as much memory again. */
+        if (!rc && 2 * entries->arena.total_bytes >= room)
             rc = target_write_postings(t, index, op, bulk, entries, err);
     }
     if (!rc)
@@ -186,7 +195,8 @@ void target_drop_gathered(struct target *t)
             postings_clear(t->indexes[i].gathered);
 }
 
-/* Both are sorted. */
+/* Compares the sorted lists `was` and `is`. Appends the keys that are only in `was` to `gone`, and
+ * those that are only in `is` to `added`. */
 static void keep_differences(const struct item_list *was, const struct item_list *is,
                              struct item_list *gone, struct item_list *added)
 {

@@ -1,5 +1,5 @@
-/* write_key.c: the keys that rows have in a storage. Every entry of every index is made here, by
- * statements that write and by those that build an index. */
+/* write_key.c: computes the keys of rows in a physical table or index. Both writing statements and
+ * index builds use this code for all index entries. */
 #include <string.h>
 
 #include "base/encoding/key_vec.h"
@@ -18,7 +18,8 @@ int target_compute(struct target *t, uint32_t index, struct batch *rows, const b
     *out = (struct index_input){.rows = sel, .n = some.n_sel};
     if (x->plan->inputs.n == 0 || some.n_sel == 0)
         return 0;
-    /* Programs flatten their input in place, and only the rows they are asked for. */
+    /* Copy the vector headers, because programs flatten their input in place and only for the
+     * selected rows. */
     some.cols = arena_memdup(arena, rows->cols, rows->n_cols * sizeof *rows->cols);
     out->exprs = arena_array(arena, struct vec, x->plan->exprs.n + 1);
     int rc = x->predicate.exec ? program_filter(t->x, &x->predicate, &some, n, &n_seen, err) : 0;
@@ -48,7 +49,8 @@ static int put_key(const struct target_index *x, bool has_ties, const struct bat
         struct datum d = target_key_value(x->parts[k], rows, in, row);
         if (k < x->plan->n_unique)
             null |= d.null;
-        /* Equal unique keys must collide; rows whose key has a null must not. */
+        /* Rows with equal unique keys must collide, so the tie-breaking parts are written as null.
+         * A key that contains a null keeps those parts, unless the index is NULLS NOT DISTINCT. */
         if (has_ties && k >= x->plan->n_unique && (!null || x->plan->nulls_not_distinct))
             rc = key_put_null(key, x->parts[k]);
         else
@@ -57,8 +59,8 @@ static int put_key(const struct target_index *x, bool has_ties, const struct bat
     return rc;
 }
 
-/* The commonest keys, column by column: all parts are integers as they are stored, and none is
- * null. False: these are others. */
+/* A fast path that encodes keys column by column. It applies if all key parts are non-null integers
+ * that are already in their stored representation. Returns false if it does not apply. */
 static bool put_integer_keys(const struct target_index *x, bool has_ties, const struct batch *rows,
                              const struct index_input *in, struct bytes_view *keys,
                              struct arena *arena)

@@ -1,3 +1,4 @@
+/* writers.c: coordinates the writing operators of one statement. */
 #include "executor/write/writers.h"
 
 #include "executor/write/after_queue.h"
@@ -9,14 +10,14 @@ struct written {
     struct row_table keys;
 };
 
-struct unsettled {
-    struct unsettled *next;
+struct pending_check {
+    struct pending_check *next;
     struct target *target;
 };
 
 struct writers {
     struct written *tables;
-    struct unsettled *first, **last;
+    struct pending_check *first, **last;
     struct target *whole;
     bool is_known, are_disjoint;
 };
@@ -85,14 +86,15 @@ int writers_settle(struct target *t, struct plan_role role, struct err *err)
     if (!role.shares) {
         if (t->check_rows && t->check_rows(t, err))
             return err->code;
-        /* The consumer of RETURNING may stop before the last row. */
+        /* Fire the AFTER events now, because the consumer of RETURNING may stop before the last
+         * row. */
         return role.returns ? after_queue_fire(t->x, err) : 0;
     }
     if (t->is_settled_later || !t->check_rows)
         return 0;
     t->is_settled_later = true;
     struct writers *all = writers_of(t->x);
-    struct unsettled *u = op_alloc(t->x, sizeof *u);
+    struct pending_check *u = op_alloc(t->x, sizeof *u);
     u->target = t;
     *all->last = u;
     all->last = &u->next;
@@ -106,7 +108,7 @@ bool writers_interleave(const struct target *t, struct plan_role role)
 
 static int finish_writers(struct exec *x, struct err *err)
 {
-    for (struct unsettled *u; x->writers && (u = x->writers->first);) {
+    for (struct pending_check *u; x->writers && (u = x->writers->first);) {
         x->writers->first = u->next;
         if (u->target->check_rows(u->target, err))
             return err->code;

@@ -1,12 +1,12 @@
-/* writers.h: what the writing operators of one statement share, when it has several (a WITH that
- * writes, MERGE).
+/* writers.h: the state shared by the writing operators of one statement. A statement has several of
+ * them if it contains a data-modifying WITH query or is a MERGE.
  *
- * All of them read at the statement's snapshot, so none sees what another wrote.
+ * All of these operators read at the statement's snapshot, so none sees the writes of another.
  *
- * Invariants
- * 1. A row is changed by one of them at most: the first that reaches it.
- * 2. Exclusion constraints are checked, and the events of after_queue.h fire, when the last of them
- *    has written.
+ * Invariants:
+ * 1. A row is changed by at most one writer, namely the first one that reaches it.
+ * 2. Exclusion constraints are checked, and the events of after_queue.h fire, after the last writer
+ *    has finished.
  */
 #ifndef CAIRN_EXECUTOR_WRITE_WRITERS_H
 #define CAIRN_EXECUTOR_WRITE_WRITERS_H
@@ -15,23 +15,26 @@
 
 struct target;
 
-/* Every writing operator calls this when it is created. */
+/* Sets up the execution's shared writer state. Every writing operator calls this function when it
+ * is created. */
 void writers_open(struct exec *x);
 /* Returns whether each row reaches at most one writer, once. That holds for an INSERT and for a
  * MERGE, which rejects repeated rows itself, unless a WITH query writes too. It must not be called
  * before all operators of the plan have been created. */
 bool writers_are_disjoint(struct exec *x);
-/* Of n rows of a table, by their keys: clears live[i] where the statement has written the row. With
- * `note` the other live ones count as written from now on. */
+/* Clears live[i] for each of the `n` rows, identified by `keys`, that the statement has already
+ * written in this table. If `note` is true, records the remaining live rows as written. */
 void writers_claim(struct exec *x, uint32_t table_oid, const struct vec *keys, uint32_t n,
                    bool *live, bool note);
-/* An operator has written its last row. This queues its statement triggers. An operator that shares
- * its statement leaves all other work to the end of the execution. */
+/* Called when an operator has written its last row. Queues the operator's AFTER STATEMENT triggers.
+ * If the statement has other writers, constraint checks are postponed to the end of the execution.
+ * Otherwise they run now. */
 int writers_settle(struct target *t, struct plan_role role, struct err *err) MUST_CHECK;
 /* Returns whether a writer in WITH must return each row before it writes the next one, so that its
  * row triggers and those of its reader are queued alternately. */
 bool writers_interleave(const struct target *t, struct plan_role role);
-/* While an operator writes tables below the one that its statement names: that one's target. */
+/* Returns the location of a pointer to the target of the table that the statement names. The
+ * pointer is set while an operator writes that table's partitions or child tables. */
 struct target **writers_whole(struct exec *x);
 
 #endif
