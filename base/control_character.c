@@ -1,3 +1,4 @@
+/* control_character.c: finds and escapes terminal control characters in UTF-8 text. */
 #include "base/control_character.h"
 
 size_t control_character_size(const void *text, size_t len)

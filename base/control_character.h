@@ -1,4 +1,4 @@
-/* control_character.h: finds and escapes the characters that a terminal executes.
+/* control_character.h: finds and escapes the characters that a terminal interprets as commands.
  *
  * These are U+0001 to U+001F, U+007F, and U+0080 to U+009F. U+009B, for example, starts a control
  * sequence just as ESC [ does. Names and messages can contain any of them.

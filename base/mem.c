@@ -1,10 +1,11 @@
+/* mem.c: wrappers around malloc that abort the process if an allocation fails. */
 #include "base/mem.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE_BYTES = 64 }; /* of a processor's cache */
+enum { LINE_BYTES = 64 }; /* The size of a CPU cache line. */
 
 static void *must_have(void *p, size_t bytes)
 {
@@ -27,7 +28,9 @@ void *mem_zalloc(size_t count, size_t bytes)
 
 void *mem_resize(void *old, size_t bytes)
 {
-    if (!old) /* most buffers never grow, and realloc has no quick way for the first bytes */
+    /* Use malloc for the first allocation. Most buffers never grow, and realloc has no fast path
+     * for a NULL pointer. */
+    if (!old)
         return mem_alloc(bytes);
     return must_have(realloc(old, bytes ? bytes : 1), bytes);
 }

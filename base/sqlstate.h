@@ -1,13 +1,15 @@
-/* sqlstate.h: error codes by their SQLSTATE, also those that users make up (RAISE ... ERRCODE).
+/* sqlstate.h: converts an SQLSTATE to an error code, including user-defined SQLSTATEs (RAISE ...
+ * ERRCODE).
  *
- * One that err.def lacks is kept in the code itself: its five characters, six bits each, above a
- * bit that no line of err.def reaches. err_sqlstate spells both kinds; its text of this kind is
- * good until the thread asks again.
+ * An SQLSTATE that is not in err.def is packed into the error code itself. Its five characters take
+ * six bits each, and a flag bit keeps the code apart from all codes of err.def. err_sqlstate
+ * converts both kinds of code back to text. For a packed code, the text is valid only until the
+ * same thread calls err_sqlstate again.
  */
 #ifndef CAIRN_BASE_SQLSTATE_H
 #define CAIRN_BASE_SQLSTATE_H
 
-/* sqlstate: five digits or capital letters. */
+/* Returns the error code for `sqlstate`, which must consist of five digits or capital letters. */
 int sqlstate_code(const char *sqlstate);
 
 #endif

@@ -1,3 +1,4 @@
+/* trie.c: a copy-on-write crit-bit tree. */
 #include "base/trie.h"
 
 #include <assert.h>
@@ -6,11 +7,13 @@
 
 #include "base/mem.h"
 
-enum { LEAF = 0xffffffff }; /* as a bit: after all others */
+/* The value of `bit` in a leaf. It is greater than every real bit position. */
+enum { LEAF = 0xffffffff };
 
 struct trie_node {
-    int32_t refs; /* atomic */
-    uint32_t bit; /* counted from the first byte's highest */
+    int32_t refs; /* The reference count, which is accessed atomically. */
+    /* The position of the branching bit, counted from the highest bit of the first byte. */
+    uint32_t bit;
 };
 
 struct inner {
@@ -25,15 +28,15 @@ struct leaf {
     uint8_t key[];
 };
 
-/* ---- counting ---- */
+/* ---- reference counting ---- */
 
-static struct trie_node *hold(struct trie_node *n)
+static struct trie_node *ref_node(struct trie_node *n)
 {
     __atomic_add_fetch(&n->refs, 1, __ATOMIC_RELAXED);
     return n;
 }
 
-static bool let_go(struct trie_node *n)
+static bool unref_node(struct trie_node *n)
 {
     return __atomic_sub_fetch(&n->refs, 1, __ATOMIC_ACQ_REL) == 0;
 }
@@ -43,12 +46,13 @@ static bool is_shared(const struct trie_node *n)
     return __atomic_load_n(&n->refs, __ATOMIC_ACQUIRE) > 1;
 }
 
-/* Without recursion: inner nodes on their way out are chained by their first half. */
+/* Releases one reference to `n` and frees all nodes that become unreferenced. To avoid recursion,
+ * inner nodes that await freeing are linked into a list through half[0]. */
 static void release(const struct trie *t, struct trie_node *n)
 {
     struct inner *chain = NULL;
     for (;;) {
-        if (let_go(n)) {
+        if (unref_node(n)) {
             if (n->bit != LEAF) {
                 struct inner *in = (struct inner *)n;
                 n = in->half[0];
@@ -83,18 +87,19 @@ void trie_done(struct trie *t)
 struct trie trie_share(const struct trie *t)
 {
     if (t->root)
-        hold(t->root);
+        ref_node(t->root);
     return *t;
 }
 
-/* ---- looking ---- */
+/* ---- lookups ---- */
 
 static int bit_at(const uint8_t *key, uint32_t len, uint32_t bit)
 {
     return bit / 8 < len ? key[bit / 8] >> (7 - bit % 8) & 1 : 0;
 }
 
-/* The leaf whose key has most in common with this one, as far as the tree compares them. */
+/* Follows the bits of `key` down to a leaf, which has the longest prefix in common with `key`. The
+ * tree must not be empty. */
 static const struct leaf *find_near(const struct trie *t, const uint8_t *key, uint32_t len)
 {
     const struct trie_node *n = t->root;
@@ -103,7 +108,8 @@ static const struct leaf *find_near(const struct trie *t, const uint8_t *key, ui
     return (const struct leaf *)n;
 }
 
-/* The first bit in which they differ, the shorter one read on as zeros; LEAF = none. */
+/* Returns the first bit in which the leaf's key and `key` differ, or LEAF if there is none. The
+ * shorter key is padded with zeros. */
 static uint32_t find_difference(const struct leaf *l, const uint8_t *key, uint32_t len)
 {
     for (uint32_t i = 0; i < l->len || i < len; i++) {
@@ -114,18 +120,18 @@ static uint32_t find_difference(const struct leaf *l, const uint8_t *key, uint32
     return LEAF;
 }
 
-static bool tell(const struct leaf *l, struct trie_entry *out)
+static bool read_entry(const struct leaf *l, struct trie_entry *out)
 {
     *out = (struct trie_entry){.value = l->value, .len = l->len, .key = l->key};
     return true;
 }
 
-/* The first entry below n; NULL = none. */
-static bool tell_first(const struct trie_node *n, struct trie_entry *out)
+/* Stores the smallest entry of the subtree `n` in *out. Returns false if `n` is NULL. */
+static bool read_first_entry(const struct trie_node *n, struct trie_entry *out)
 {
     while (n && n->bit != LEAF)
         n = ((const struct inner *)n)->half[0];
-    return n && tell((const struct leaf *)n, out);
+    return n && read_entry((const struct leaf *)n, out);
 }
 
 bool trie_find(const struct trie *t, const void *key, uint32_t len, struct trie_entry *out)
@@ -133,7 +139,7 @@ bool trie_find(const struct trie *t, const void *key, uint32_t len, struct trie_
     if (!t->root)
         return false;
     const struct leaf *l = find_near(t, key, len);
-    return l->len == len && memcmp(l->key, key, len) == 0 && tell(l, out);
+    return l->len == len && memcmp(l->key, key, len) == 0 && read_entry(l, out);
 }
 
 bool trie_seek(const struct trie *t, const void *key, uint32_t len, struct trie_entry *out)
@@ -143,8 +149,9 @@ bool trie_seek(const struct trie *t, const void *key, uint32_t len, struct trie_
     const struct leaf *near = find_near(t, key, len);
     uint32_t bit = find_difference(near, key, len);
     if (bit == LEAF)
-        return tell(near, out);
-    /* All keys below n agree with each other up to `bit`, where this one differs from them. */
+        return read_entry(near, out);
+    /* Descend to the subtree whose keys all agree up to and including `bit`. The search key differs
+     * from them in that bit, so it sorts before or after the whole subtree. */
     const struct trie_node *n = t->root, *after = NULL;
     while (n->bit < bit) {
         const struct inner *in = (const struct inner *)n;
@@ -152,7 +159,7 @@ bool trie_seek(const struct trie *t, const void *key, uint32_t len, struct trie_
         after = side ? after : in->half[1];
         n = in->half[side];
     }
-    return tell_first(bit_at(key, len, bit) ? after : n, out);
+    return read_first_entry(bit_at(key, len, bit) ? after : n, out);
 }
 
 bool trie_next(const struct trie *t, struct trie_entry *at)
@@ -164,20 +171,20 @@ bool trie_next(const struct trie *t, struct trie_entry *at)
         after = side ? after : in->half[1];
         n = in->half[side];
     }
-    return tell_first(after, at);
+    return read_first_entry(after, at);
 }
 
-/* ---- changing ---- */
+/* ---- modifications ---- */
 
-/* The inner node at *at as one that only this map has. */
-static struct inner *own(const struct trie *t, struct trie_node **at)
+/* Returns the inner node at *at, first replacing it with a private copy if it is shared. */
+static struct inner *unshare(const struct trie *t, struct trie_node **at)
 {
     struct inner *in = (struct inner *)*at;
     if (!is_shared(&in->node))
         return in;
     struct inner *copy = mem_alloc(sizeof *copy);
     *copy = (struct inner){.node = {.refs = 1, .bit = in->node.bit},
-                           .half = {hold(in->half[0]), hold(in->half[1])}};
+                           .half = {ref_node(in->half[0]), ref_node(in->half[1])}};
     release(t, *at);
     *at = &copy->node;
     return copy;
@@ -204,7 +211,7 @@ void trie_put(struct trie *t, const void *key, uint32_t len, const void *value)
     uint32_t bit = find_difference(near, key, len);
     assert(bit != LEAF || near->len == len);
     while ((*at)->bit < bit) {
-        struct inner *in = own(t, at);
+        struct inner *in = unshare(t, at);
         at = &in->half[bit_at(key, len, in->node.bit)];
     }
     if (bit == LEAF) {
@@ -227,7 +234,7 @@ void trie_remove(struct trie *t, const void *key, uint32_t len)
         return;
     struct trie_node **at = &t->root, **above = NULL;
     while ((*at)->bit != LEAF) {
-        struct inner *in = own(t, at);
+        struct inner *in = unshare(t, at);
         above = at;
         at = &in->half[bit_at(key, len, in->node.bit)];
     }
@@ -241,7 +248,8 @@ void trie_remove(struct trie *t, const void *key, uint32_t len)
     free(fork);
 }
 
-/* Goes no deeper than a key has bits. */
+/* Counts the unshared nodes of a subtree. The recursion depth is at most the number of bits in a
+ * key. */
 static size_t count_own(const struct trie_node *n)
 {
     size_t count = 0;

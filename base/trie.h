@@ -1,19 +1,20 @@
-/* trie.h: an ordered map from byte strings to pointers whose versions share what they have in
- * common.
+/* trie.h: a persistent (copy-on-write) ordered map from byte strings to pointers.
  *
- * Taking a version is counting one reference. A change afterwards copies the nodes on the way to
- * its key, about log2(entries) of them, and leaves every other version as it was; a map that nobody
- * shares is changed in place. So a long-lived version costs what has changed since.
+ * Taking a snapshot of the map increments one reference count. A later change copies only the nodes
+ * on the path to its key, about log2(entries) of them, and leaves all other versions intact. A map
+ * that is not shared is changed in place. A long-lived version therefore costs memory only for what
+ * has changed since it was taken.
  *
- * An inner node names the first bit in which its two halves differ (a crit-bit tree), so the shape
- * depends on the keys alone and nothing is ever balanced. Depth is at most the bits of a key.
+ * The map is a crit-bit tree, in which each inner node stores the first bit in which its two
+ * subtrees differ. The shape depends only on the keys, so the tree is never rebalanced. Its depth
+ * is at most the number of bits in a key.
  *
- * A version may be read by any number of threads; a struct trie itself belongs to one at a time.
+ * Any number of threads may read a version, but each struct trie belongs to one thread at a time.
  *
- * Invariants
- * 1. No key is the beginning of another one (keys of fixed length, or with an end mark).
- * 2. The map holds one count of each value for each entry, given by trie_put's caller and given
- *    back by `drop` when the last version with that entry is gone.
+ * Invariants:
+ * 1. No key is a prefix of another key. Keys must have a fixed length or a terminator.
+ * 2. Each entry holds one reference to its value. The caller of trie_put provides that reference,
+ *    and `drop` releases it when the last version with that entry is freed.
  */
 #ifndef CAIRN_BASE_TRIE_H
 #define CAIRN_BASE_TRIE_H
@@ -25,31 +26,34 @@
 struct trie_node;
 
 struct trie {
-    struct trie_node *root; /* NULL = empty */
+    struct trie_node *root; /* The root node, or NULL if the map is empty. */
     void (*drop)(const void *value);
 };
 
 struct trie_entry {
-    const void *value; /* NULL is a value */
+    const void *value; /* The entry's value, which may be NULL. */
     uint32_t len;
     const uint8_t *key;
 };
 
 void trie_init(struct trie *t, void (*drop)(const void *value));
 void trie_done(struct trie *t);
+/* Returns a snapshot of the map in constant time. The caller releases it with trie_done. */
 struct trie trie_share(const struct trie *t);
 
-/* False = none. */
+/* Looks up `key` and stores its entry in *out. Returns false if the key is absent. */
 bool trie_find(const struct trie *t, const void *key, uint32_t len, struct trie_entry *out);
-/* The first entry at or after `key`, which need not be a whole one. */
+/* Finds the first entry whose key is at or after `key`, which may be a prefix of a key. Returns
+ * false if there is none. */
 bool trie_seek(const struct trie *t, const void *key, uint32_t len, struct trie_entry *out);
-/* From an entry of this map to the one after it. */
+/* Advances *at, which must be an entry of this map, to the next entry. Returns false at the end. */
 bool trie_next(const struct trie *t, struct trie_entry *at);
-/* Takes the caller's count of `value`; an entry of that key is replaced. */
+/* Inserts an entry or replaces the one with the same key. Takes over the caller's reference to
+ * `value`. */
 void trie_put(struct trie *t, const void *key, uint32_t len, const void *value);
 void trie_remove(struct trie *t, const void *key, uint32_t len);
 
-/* Nodes that no other version shares: what this one costs. */
+/* Returns the number of nodes that no other version shares, which measures this version's cost. */
 size_t trie_count_own(const struct trie *t);
 
 #endif

@@ -1,10 +1,10 @@
-/* varint.h: buf.h's varints without a call, for loops over rows. */
+/* varint.h: inline versions of the varint functions in buf.h, for loops over many rows. */
 #ifndef CAIRN_BASE_VARINT_H
 #define CAIRN_BASE_VARINT_H
 
 #include "base/buf.h"
 
-/* Returns its end. */
+/* Writes `v` as a varint at `at` and returns the position after it. */
 static inline uint8_t *varint_put(uint8_t *at, uint64_t v)
 {
     for (; v >= 0x80; v >>= 7)
@@ -13,7 +13,7 @@ static inline uint8_t *varint_put(uint8_t *at, uint64_t v)
     return at + 1;
 }
 
-/* Up to 28 bits need no call. */
+/* Reads a varint. Values of up to 28 bits are decoded inline, without a function call. */
 static inline uint64_t varint_take(struct buf_reader *in)
 {
     uint64_t v = 0;
@@ -24,7 +24,8 @@ static inline uint64_t varint_take(struct buf_reader *in)
             return v;
         }
     }
-    struct buf_reader rest = *in; /* so that `in` may stay in registers */
+    /* Pass a copy, so that the compiler can keep `in` in registers. */
+    struct buf_reader rest = *in;
     v = buf_take_varint(&rest);
     *in = rest;
     return v;

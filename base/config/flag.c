@@ -1,3 +1,4 @@
+/* flag.c: prints warnings about command-line flags that have no effect. */
 #include "base/config/flag.h"
 
 #include <stdio.h>

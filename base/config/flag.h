@@ -5,7 +5,8 @@
 #ifndef CAIRN_BASE_CONFIG_FLAG_H
 #define CAIRN_BASE_CONFIG_FLAG_H
 
-/* `reason` completes the sentence "FLAG has no effect ...", for example "with --json". */
+/* Prints a warning that a flag is unused. `reason` completes the sentence "FLAG has no effect ...",
+ * for example with "with --json". */
 void flag_warn_unused(const char *program, const char *flag, const char *reason);
 /* Stores the value of a flag that takes one value. Warns if that replaces a different value. */
 void flag_store(const char *program, const char *flag, const char **slot, const char *value);

@@ -1,3 +1,4 @@
+/* optimization.c: the optimization table and the parser for debug_optimizations. */
 #include "base/config/optimization.h"
 
 #include <stdlib.h>
@@ -34,7 +35,7 @@ static bool is_word(const char *text, size_t len, const char *word)
     return strlen(word) == len && memcmp(text, word, len) == 0;
 }
 
-/* Returns MODE_COUNT if the text names no mode. */
+/* Returns the mode with the given name, or MODE_COUNT if there is none. */
 static enum mode find_mode(const char *text, size_t len)
 {
     static const char *const names[MODE_COUNT] = {"normal", "eager", "off", "retry"};
@@ -44,7 +45,8 @@ static enum mode find_mode(const char *text, size_t len)
     return (enum mode)mode;
 }
 
-/* A mode leaves the kinds that it does not concern as they are, so that modes can be combined. */
+/* Sets *value as the mode requires. A mode does not change the kinds of entry to which it does not
+ * apply, so that modes can be combined. */
 static void apply_mode(const struct optimization_info *info, enum mode mode, int64_t *value)
 {
     bool is_retry = info->kind == OPTIMIZATION_KIND_RETRY;
@@ -60,7 +62,8 @@ static void apply_mode(const struct optimization_info *info, enum mode mode, int
         *value = 1;
 }
 
-/* Only sizes take a number, and none above the default: buffers may be sized for the default. */
+/* Sets *value from a mode name or a number. Only thresholds and capacities accept a number. It must
+ * not exceed the default, because buffers may be sized for the default. */
 static int apply_value(const struct optimization_info *info, const char *text, size_t len,
                        int64_t *value, struct err *err)
 {

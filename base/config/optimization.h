@@ -65,7 +65,8 @@ extern int64_t optimization_values[OPTIMIZATION_COUNT];
 #define OPTIMIZATION(name) (+optimization_values[OPTIMIZATION_ID_##name])
 /* Whether a path that the planner normally chooses by cost must be chosen wherever it is valid. */
 #define OPTIMIZATION_IS_FORCED(name) (OPTIMIZATION(name) == OPTIMIZATION_FORCED)
-/* Whether to take such a path, given whether it is expected to be cheaper. */
+/* Whether to take a path that is normally chosen by cost. The path is taken if it is forced, or if
+ * it is enabled and `is_cheaper` is true. */
 #define OPTIMIZATION_CHOOSES(name, is_cheaper)                                                     \
     (OPTIMIZATION_IS_FORCED(name) || (OPTIMIZATION(name) && (is_cheaper)))
 

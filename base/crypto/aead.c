@@ -1,3 +1,4 @@
+/* aead.c: AES-256-GCM with OpenSSL, key derivation, and the frames of encrypted files. */
 #include "base/crypto/aead.h"
 
 #include <assert.h>
@@ -19,8 +20,9 @@ enum {
     STRIDE = SEAL_FRAME_BYTES + SEAL_TAG_BYTES,
 };
 
-/* With these arguments OpenSSL fails only for want of memory. Going on could store plain text. */
-static void insist(bool done)
+/* Aborts if an OpenSSL call failed. The calls in this file can fail only for lack of memory, and
+ * continuing could store plaintext. */
+static void abort_unless(bool done)
 {
     if (!done)
         abort();
@@ -41,7 +43,7 @@ static struct seal_key derive(const struct seal_key *key, char purpose, const ui
     uint8_t message[1 + SEAL_SALT_BYTES] = {(uint8_t)purpose};
     struct seal_key out = {0};
     memcpy(message + 1, salt, SEAL_SALT_BYTES);
-    insist(
+    abort_unless(
         HMAC(EVP_sha256(), key->bytes, SEAL_KEY_BYTES, message, sizeof message, out.bytes, NULL));
     return out;
 }
@@ -51,12 +53,12 @@ struct seal_key seal_key_derive(const struct seal_key *key, const uint8_t *salt)
     return derive(key, 'k', salt);
 }
 
-/* ---- single texts ---- */
+/* ---- encrypting single messages ---- */
 
 struct sealer *sealer_create(const struct seal_key *key)
 {
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    insist(ctx && EVP_EncryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->bytes, NULL));
+    abort_unless(ctx && EVP_EncryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->bytes, NULL));
     return (struct sealer *)ctx;
 }
 
@@ -73,11 +75,11 @@ static void run_cipher(EVP_CIPHER_CTX *ctx, bool seals, struct seal_label label,
     assert(len <= INT_MAX);
     store_le64(nonce, label.number);
     store_le32(nonce + 8, (uint32_t)len);
-    insist(EVP_CipherInit_ex(ctx, NULL, NULL, NULL, nonce, seals));
+    abort_unless(EVP_CipherInit_ex(ctx, NULL, NULL, NULL, nonce, seals));
     if (label.context_len)
-        insist(EVP_CipherUpdate(ctx, NULL, &n, label.context, (int)label.context_len));
+        abort_unless(EVP_CipherUpdate(ctx, NULL, &n, label.context, (int)label.context_len));
     if (len)
-        insist(EVP_CipherUpdate(ctx, out, &n, in, (int)len));
+        abort_unless(EVP_CipherUpdate(ctx, out, &n, in, (int)len));
 }
 
 void sealer_seal(struct sealer *sealer, struct seal_label label, const void *text, size_t len,
@@ -86,8 +88,8 @@ void sealer_seal(struct sealer *sealer, struct seal_label label, const void *tex
     EVP_CIPHER_CTX *ctx = (EVP_CIPHER_CTX *)sealer;
     int n;
     run_cipher(ctx, true, label, text, len, out);
-    insist(EVP_CipherFinal_ex(ctx, out + len, &n) &&
-           EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, SEAL_TAG_BYTES, out + len));
+    abort_unless(EVP_CipherFinal_ex(ctx, out + len, &n) &&
+                 EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, SEAL_TAG_BYTES, out + len));
 }
 
 bool sealer_open(struct sealer *sealer, struct seal_label label, const uint8_t *sealed, size_t len,
@@ -98,7 +100,7 @@ bool sealer_open(struct sealer *sealer, struct seal_label label, const uint8_t *
     int n;
     memcpy(tag, sealed + len, sizeof tag);
     run_cipher(ctx, false, label, sealed, len, out);
-    insist(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, SEAL_TAG_BYTES, tag));
+    abort_unless(EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, SEAL_TAG_BYTES, tag));
     return EVP_CipherFinal_ex(ctx, tag, &n) == 1;
 }
 

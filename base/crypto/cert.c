@@ -1,3 +1,4 @@
+/* cert.c: reads and creates X.509 certificates with OpenSSL. */
 #include "base/crypto/cert.h"
 
 #include <openssl/err.h>
@@ -31,7 +32,8 @@ static BIO *open_text(const struct buf *pem)
     return pem->len && pem->len < INT32_MAX ? BIO_new_mem_buf(pem->data, (int)pem->len) : NULL;
 }
 
-/* OpenSSL's own would ask at the terminal. */
+/* A passphrase callback that always fails. OpenSSL's default callback would prompt on the terminal.
+ */
 static int refuse_passphrase(char *out, int size, int writing, void *arg)
 {
     return -1;
@@ -121,14 +123,15 @@ bool cert_describe(const struct buf *pem, uint32_t index, struct cert_facts *out
 
 static const char between_serials[] = ", \t\r\n";
 
-/* Moves *at to the next word; its length, 0 at the end. */
+/* Advances *at to the next word of a serial number list and returns its length, or 0 at the end. */
 static size_t find_word(const char **at)
 {
     *at += strspn(*at, between_serials);
     return strcspn(*at, between_serials);
 }
 
-/* A leading zero is refused: such a word would match no certificate, in silence. */
+/* A number with a leading zero is rejected, because it would silently fail to match any
+ * certificate. */
 bool cert_serials_are_valid(const char *list)
 {
     for (size_t len; (len = find_word(&list)); list += len) {
@@ -148,9 +151,10 @@ bool cert_serials_have(const char *list, const char *serial)
     return false;
 }
 
-/* ---- making ---- */
+/* ---- creating certificates ---- */
 
-/* `value` is in the language of openssl.cnf, so never a user's text. */
+/* Adds an X.509 extension. `value` is parsed in openssl.cnf syntax, so it must never be user input.
+ */
 static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context;
@@ -186,7 +190,8 @@ static bool add_names(X509 *cert, const struct cert_wish *wish)
     return ok;
 }
 
-/* All but the extensions and the signature. issuer NULL: itself. */
+/* Creates a certificate without extensions or a signature. If `issuer` is NULL, the certificate is
+ * its own issuer. Returns NULL on failure. */
 static X509 *begin_cert(EVP_PKEY *key, const X509 *issuer, const struct cert_wish *wish)
 {
     X509 *cert = X509_new();

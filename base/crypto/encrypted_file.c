@@ -1,3 +1,4 @@
+/* encrypted_file.c: the file operations that encrypt on write and decrypt on read. */
 #include "base/crypto/encrypted_file.h"
 
 #include <assert.h>
@@ -11,19 +12,19 @@ enum { PIECE_BYTES = 1 << 20, PATH_BYTES = 640 };
 struct writing {
     struct seal_writer writer;
     uint8_t head[SEAL_HEAD_BYTES];
-    bool has_head; /* on the disk */
+    bool has_head; /* The header has been written to the underlying file. */
     bool has_tail;
     struct err failure;
 };
 
 struct sealed_file {
     struct file base;
-    struct env env; /* only leads the calls of `base` here */
+    struct env env; /* A stub env that only directs the operations on `base` to this module. */
     struct file *below;
     char *path;
     struct seal_key key;
     uint32_t key_number;
-    struct writing *writing; /* NULL: it is read */
+    struct writing *writing; /* The write state, or NULL if the file was opened for reading. */
 };
 
 static struct sealed_file *sealed_of(struct file *file)
@@ -101,7 +102,8 @@ static int measure(struct task *task, struct file *file, uint64_t *out, struct e
 
 /* ---- writing ---- */
 
-/* The frames that this text fills; without text the tail. */
+/* Encrypts `text` and writes the frames that it completes. If `len` is 0, writes the incomplete
+ * last frame instead. */
 static void write_frames(struct task *task, struct sealed_file *f, const void *text, size_t len)
 {
     struct writing *w = f->writing;
@@ -116,12 +118,12 @@ static void write_frames(struct task *task, struct sealed_file *f, const void *t
         seal_writer_flush(&w->writer, &frames);
     w->has_head = true;
     w->has_tail = !len;
-    if (frames.len) /* a failure stays in `failure` */
+    if (frames.len) /* A write error is kept in w->failure and reported by the caller. */
         (void)!file_pwrite(task, f->below, frames.data, frames.len, offset, &w->failure);
     buf_done(&frames);
 }
 
-static int tell_failure(const struct writing *w, struct err *err)
+static int report_failure(const struct writing *w, struct err *err)
 {
     if (w->failure.code)
         *err = w->failure;
@@ -133,12 +135,13 @@ static int write_text(struct task *task, struct file *file, const struct file_io
 {
     struct sealed_file *f = sealed_of(file);
     struct writing *w = f->writing;
-    assert(w && (w->failure.code || at == w->writer.size_bytes)); /* else a nonce served twice */
+    /* Writing anywhere but at the end would reuse a nonce. */
+    assert(w && (w->failure.code || at == w->writer.size_bytes));
     for (int i = 0; i < iov_count; i++)
         for (size_t done = 0; done < iov[i].len && !w->failure.code; done += PIECE_BYTES)
             write_frames(task, f, (const uint8_t *)iov[i].data + done,
                          least(iov[i].len - done, PIECE_BYTES));
-    return tell_failure(w, err);
+    return report_failure(w, err);
 }
 
 static void write_tail(struct task *task, struct sealed_file *f)
@@ -150,7 +153,7 @@ static void write_tail(struct task *task, struct sealed_file *f)
 static int finish_text(struct task *task, struct sealed_file *f, struct err *err)
 {
     write_tail(task, f);
-    return f->writing ? tell_failure(f->writing, err) : 0;
+    return f->writing ? report_failure(f->writing, err) : 0;
 }
 
 static int sync_text(struct task *task, struct file *file, struct err *err)
@@ -242,7 +245,7 @@ int sealed_file_open(struct task *task, struct file *take_file, const char *path
     return rc;
 }
 
-/* ---- under another key ---- */
+/* ---- re-encrypting with the current key ---- */
 
 static uint32_t key_of(struct file *file)
 {
@@ -299,7 +302,8 @@ int sealed_file_renew(struct task *task, const char *path, uint32_t current, str
     if (is_older && !rc)
         rc = fs_rename(task, beside, path, err);
     if (rc) {
-        struct err second; /* what stays is an orphan, removed at the next start */
+        /* Ignore this error. A leftover file is removed as an orphan at the next start. */
+        struct err second;
         (void)!fs_unlink(task, beside, &result, &second);
     }
     return rc;

@@ -1,12 +1,13 @@
-/* encrypted_file.h: a struct file whose bytes are sealed on the disk (aead.h). keyring.h makes
- * them.
+/* encrypted_file.h: a struct file that is encrypted on disk in the format of aead.h. The keyring
+ * (keyring.h) creates these files.
  *
- * Positions and sizes are those of the text. A new file is written forwards, without holes, by one
- * writer, who may read it too; the last 4 KiB reach the disk with file_sync or file_close. After a
- * failed write every later one fails alike. It cannot be cut or allocated.
+ * Offsets and sizes refer to the plaintext. A new file is written sequentially, without holes, by a
+ * single writer, which may also read it. The last incomplete 4 KiB frame is written by file_sync or
+ * file_close. After a write has failed, all later writes fail with the same error. The file cannot
+ * be truncated or preallocated.
  *
- * Fails: 58030 for bytes that are not what was written, as for a sector that the disk gives up;
- * F0000 for a whole head that no key opens.
+ * Corrupt data causes io_error (58030), like an unreadable disk sector. An intact header for which
+ * the store has no key causes config_file_error (F0000).
  */
 #ifndef CAIRN_BASE_CRYPTO_ENCRYPTED_FILE_H
 #define CAIRN_BASE_CRYPTO_ENCRYPTED_FILE_H
@@ -14,23 +15,28 @@
 #include "base/crypto/aead.h"
 #include "base/runtime/env.h"
 
-/* take_file is empty. */
+/* Wraps the empty file `take_file` for encrypted writing, and takes ownership of it. */
 struct file *sealed_file_create(struct file *take_file, const char *path,
                                 const struct seal_key *key, uint32_t key_number);
-/* For reading. keys: by number. One that is not sealed is handed back as it is. */
+/* Wraps `take_file` for reading, and takes ownership of it. `keys` is indexed by key number. A file
+ * that is not encrypted is returned unchanged. */
 int sealed_file_open(struct task *task, struct file *take_file, const char *path,
                      const struct seal_key *keys, uint32_t n_keys, struct file **out,
                      struct err *err) MUST_CHECK;
-/* What file_close would write without telling how it went. Any file: others hold nothing back. */
+/* Writes the last incomplete frame and reports errors, which file_close would ignore. Does nothing
+ * for a file that is not encrypted. */
 int sealed_file_finish(struct task *task, struct file *file, struct err *err) MUST_CHECK;
-/* The number of the key that the file at `path` is under; 0: none, or there is no such file. */
+/* Sets *key_number to the number of the key that encrypts the file at `path`, or to 0 if the file
+ * is not encrypted or does not exist. */
 int sealed_file_key(struct task *task, const char *path, enum fs_result *result,
                     uint32_t *key_number, struct err *err) MUST_CHECK;
-/* Puts the same text under the current key in its place, unless it is so. Nobody may write or
- * delete the file meanwhile; who has it open goes on reading. Obeys cancellation. */
+/* Re-encrypts the file at `path` with the current key by replacing it with a copy, unless it
+ * already uses that key. The file must not be written or deleted meanwhile. Existing readers can
+ * continue to read it. The function can be canceled. */
 int sealed_file_renew(struct task *task, const char *path, uint32_t current,
                       struct err *err) MUST_CHECK;
-/* F0000: `what` is under a key that the store has not. Returns the code. */
+/* Sets a config_file_error (F0000) that says that `what` is encrypted with a key that the store
+ * does not have. Returns the error code. */
 int sealed_fail_key(const char *what, struct err *err);
 
 #endif

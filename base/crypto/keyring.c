@@ -1,3 +1,4 @@
+/* keyring.c: maintains the KEYS file, and encrypts a store's files and records. */
 #include "base/crypto/keyring.h"
 
 #include <assert.h>
@@ -11,22 +12,26 @@
 #include "base/mem.h"
 
 enum { PATH_BYTES = 512, COPIES = 2, AT_NONCE = 4 + SEAL_SALT_BYTES, AT_TEXT = AT_NONCE + 8 };
-#define RUN_RECORDS_MAX (UINT64_C(1) << 24) /* keeps what one key seals far from GCM's bounds */
+/* The maximum number of records per derived key, which stays far below the usage limits of GCM. */
+#define RUN_RECORDS_MAX (UINT64_C(1) << 24)
 
 struct keyring {
-    struct env_ops ops; /* the env's own, but for file_open */
+    struct env_ops ops; /* A copy of the env's operations in which file_open is replaced. */
     const struct env_ops *below;
     struct env *env;
     char store[PATH_BYTES];
     struct seal_key operator_key;
-    _Atomic uint32_t current; /* 0: not open. Keys up to it never change */
+    /* The number of the newest key, or 0 until the keyring is opened. Keys up to this number never
+     * change. */
+    _Atomic uint32_t current;
     _Atomic uint32_t renewed;
-    struct seal_key keys[1 + KEYRING_KEYS_MAX]; /* 0 is for temp/, and kept nowhere */
+    /* The store keys by number. Key 0 encrypts temporary files and is never stored. */
+    struct seal_key keys[1 + KEYRING_KEYS_MAX];
 };
 
-/* ---- over the env ---- */
+/* ---- intercepting the env's file_open ---- */
 
-static bool lies_in(const struct keyring *ring, const char *path, const char *folder)
+static bool is_in_folder(const struct keyring *ring, const char *path, const char *folder)
 {
     size_t n = strlen(ring->store);
     return strncmp(path, ring->store, n) == 0 && strncmp(path + n, folder, strlen(folder)) == 0;
@@ -38,8 +43,9 @@ static int open_file(struct task *task, struct env *env, const char *path, unsig
     const struct keyring *ring = keyring_of(env);
     assert(ring);
     uint32_t current = atomic_load(&ring->current);
-    bool is_temp = current && lies_in(ring, path, "/temp/");
-    bool is_kept = current && (lies_in(ring, path, "/sst/") || lies_in(ring, path, "/state/"));
+    bool is_temp = current && is_in_folder(ring, path, "/temp/");
+    bool is_kept =
+        current && (is_in_folder(ring, path, "/sst/") || is_in_folder(ring, path, "/state/"));
     struct file *file = NULL;
     int rc = ring->below->file_open(task, env, path, flags, result, &file, err);
     if (rc || *result != FS_OK)
@@ -50,7 +56,8 @@ static int open_file(struct task *task, struct env *env, const char *path, unsig
     }
     if (!(flags & FILE_WRITE))
         return sealed_file_open(task, file, path, ring->keys, current + 1, out, err);
-    assert(flags & (FILE_TRUNCATE | FILE_EXCLUSIVE)); /* written once */
+    /* An encrypted file can only be written once, from its start. */
+    assert(flags & (FILE_TRUNCATE | FILE_EXCLUSIVE));
     uint32_t number = is_temp ? 0 : current;
     *out = sealed_file_create(file, path, &ring->keys[number], number);
     return 0;
@@ -133,7 +140,9 @@ struct copy {
     enum { COPY_MISSING, COPY_DAMAGED, COPY_LOCKED, COPY_OPEN } state;
     bool is_under_first;
     uint32_t n, renewed;
-    uint32_t store_crc; /* of its first key, which no rotation changes */
+    /* The checksum of the first store key, which identifies the store because rotation never
+     * changes it. */
+    uint32_t store_crc;
 };
 
 static void take_text(struct keyring *ring, const struct seal_key *key, struct buf *bytes,
@@ -154,14 +163,15 @@ static void take_text(struct keyring *ring, const struct seal_key *key, struct b
     free(text);
 }
 
-/* Its keys go into the ring. */
+/* Reads one copy of the KEYS file and returns its state. If it can be decrypted, its keys are
+ * loaded into the keyring. */
 static struct copy read_copy(struct task *task, struct keyring *ring, int which,
                              const struct operator_keys *keys)
 {
     char path[PATH_BYTES + 16];
     struct copy copy = {.state = COPY_DAMAGED};
     struct buf bytes = {0};
-    struct err unread; /* the other copy may do */
+    struct err unread; /* A read error is not reported, because the other copy may be usable. */
     enum fs_result result;
     uint32_t number;
     name_copy(ring->store, which, path);
@@ -197,8 +207,9 @@ static int fail_unopened(const char *store, bool is_locked, struct err *err)
                          "gets its copies anew.");
 }
 
-/* A start without both makes new ones. Nothing here tells which of the two was put back since. */
-static int fail_strangers(const char *store, struct err *err)
+/* Reports that KEYS and KEYS.copy hold unrelated keys. A node that starts without both files
+ * creates new ones, and one old file may have been restored later. The node cannot tell which. */
+static int fail_mismatched_copies(const char *store, struct err *err)
 {
     err_set(err, ERR_CONFIG_FILE_ERROR, "KEYS and KEYS.copy of store \"%s\" hold different keys",
             store);
@@ -212,7 +223,8 @@ int keyring_open(struct task *task, struct keyring *ring, const char *store,
     snprintf(ring->store, sizeof ring->store, "%s", store);
     ring->operator_key = keys->keys[0];
     env_random(ring->env, ring->keys, 2 * sizeof *ring->keys);
-    /* KEYS is written first: what the copy has alone was never used. */
+    /* Read KEYS last so that its keys take precedence. KEYS is always written first, so a key that
+     * appears only in KEYS.copy was never used. */
     struct copy second = read_copy(task, ring, 1, keys), first = read_copy(task, ring, 0, keys);
     struct copy best = first.state >= second.state ? first : second;
     if (best.state == COPY_MISSING)
@@ -221,7 +233,7 @@ int keyring_open(struct task *task, struct keyring *ring, const char *store,
         return fail_unopened(store, best.state == COPY_LOCKED, err);
     if (first.state == COPY_OPEN && second.state == COPY_OPEN &&
         first.store_crc != second.store_crc)
-        return fail_strangers(store, err);
+        return fail_mismatched_copies(store, err);
     if (second.n > best.n)
         best = second;
     bool is_whole = first.state == COPY_OPEN && second.state == COPY_OPEN && first.n == second.n &&

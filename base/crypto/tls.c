@@ -1,3 +1,4 @@
+/* tls.c: TLS contexts, handshakes and the inspection of peer certificates. */
 #include "base/crypto/tls.h"
 
 #include <assert.h>
@@ -11,10 +12,12 @@
 #include "base/lock.h"
 #include "base/mem.h"
 
-enum { CHAIN_BYTES_MAX = 16 * 1024 }; /* what a stranger can make us keep */
+/* Limits the size of the certificate chain that an unauthenticated peer can make the node buffer.
+ */
+enum { CHAIN_BYTES_MAX = 16 * 1024 };
 
 struct tls {
-    struct lock lock; /* of context and has_certificate */
+    struct lock lock; /* Protects `context` and `has_certificate`. */
     SSL_CTX *context;
     bool has_certificate;
     BIO_METHOD *method;
@@ -22,11 +25,11 @@ struct tls {
     void *arg;
 };
 
-/* As on the wire: the length first. */
+/* The ALPN protocol name of each port, in wire format with a leading length byte. */
 static const char *const protocols[] = {
     [TLS_SQL] = "\012postgresql", [TLS_HTTP] = "\010http/1.1", [TLS_NODES] = "\005cairn"};
 
-/* ---- what OpenSSL asks during a handshake ---- */
+/* ---- callbacks that OpenSSL calls during a handshake ---- */
 
 static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_len,
                            const unsigned char *offered, unsigned offered_len, void *arg)
@@ -85,7 +88,8 @@ static SSL_CTX *make_context(void)
     SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
     if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) &&
         SSL_CTX_set_num_tickets(context, 0) &&
-        SSL_CTX_set1_groups_list(context, "X25519:P-256") && /* others cost ten times as much */
+        /* Other key exchange groups cost ten times as much CPU. */
+        SSL_CTX_set1_groups_list(context, "X25519:P-256") &&
         SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") &&
         SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                           "TLS_CHACHA20_POLY1305_SHA256"))
@@ -144,7 +148,8 @@ static int add_own(SSL_CTX *context, const struct cert_pair *own, struct err *er
     return ok ? 0 : cert_fail(err, ERR_CONFIG_FILE_ERROR, what);
 }
 
-/* As the other nodes will: a node is both server and client to them. */
+/* Verifies the node's own certificate for one purpose, as other nodes will. A node acts as both a
+ * server and a client toward them. */
 static int check_own(SSL_CTX *context, int purpose, struct err *err)
 {
     STACK_OF(X509) *chain = NULL;
@@ -185,7 +190,7 @@ int tls_set_certificate(struct tls *tls, const struct cert_pair *own, const stru
     tls->context = context;
     tls->has_certificate = true;
     lock_give(&tls->lock);
-    SSL_CTX_free(old); /* each connection has a reference of its own */
+    SSL_CTX_free(old); /* Existing connections hold their own references to the old context. */
     return 0;
 }
 
@@ -214,33 +219,35 @@ static struct tls_sock *wrap(struct task *task, struct tls *tls, enum tls_use us
     s->use = (uint8_t)use;
     if (use == TLS_NODES)
         SSL_set_min_proto_version(s->ssl, TLS1_3_VERSION);
+    /* Free the buffers of idle connections, because clients are numerous and mostly idle. */
     else
-        SSL_set_mode(s->ssl, SSL_MODE_RELEASE_BUFFERS); /* clients are many, and mostly idle */
+        SSL_set_mode(s->ssl, SSL_MODE_RELEASE_BUFFERS);
     *sock = &s->sock;
     return s;
 }
 
-struct greeting {
+struct server_handshake {
     struct tls_sock *sock;
     const void *early;
     size_t early_len;
 };
 
-static void run_greeting(struct task *task, void *arg)
+static void run_server_handshake(struct task *task, void *arg)
 {
-    const struct greeting *g = arg;
+    const struct server_handshake *g = arg;
     struct err err;
     if (tls_sock_handshake(task, g->sock, g->early, g->early_len, &err))
         task_group_fail(task->group, &err);
 }
 
-/* In a low class: a flood of handshakes takes a small share of a core that has work. */
-static int greet_stranger(struct task *task, struct greeting *g, struct err *err)
+/* Runs a server handshake in a low scheduling class, so that a flood of handshakes gets only a
+ * small share of a busy core. */
+static int handshake_at_low_priority(struct task *task, struct server_handshake *g, struct err *err)
 {
     struct task_group group;
     task_group_init(&group, task->core);
     task_group_spawn(&group, task->cls > TASK_ANALYTICS ? task->cls : TASK_ANALYTICS, "handshake",
-                     run_greeting, g);
+                     run_server_handshake, g);
     return task_group_wait(task, &group, err);
 }
 
@@ -253,11 +260,12 @@ int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void 
     SSL_set_accept_state(s->ssl);
     SSL_set_verify(
         s->ssl, SSL_VERIFY_PEER | (use == TLS_NODES ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), NULL);
-    /* To OpenSSL a token resumes a session, which a server that verifies must have a name for. */
+    /* OpenSSL treats a pre-shared key as a resumed session, and a server that verifies peers needs
+     * a session ID context to resume one. */
     if (use == TLS_NODES && tls->find_token &&
         SSL_set_session_id_context(s->ssl, (const unsigned char *)"cairn", 5))
         SSL_set_psk_server_callback(s->ssl, look_up_token);
-    return greet_stranger(task, &(struct greeting){s, early, early_len}, err);
+    return handshake_at_low_priority(task, &(struct server_handshake){s, early, early_len}, err);
 }
 
 int tls_connect(struct task *task, struct tls *tls, const struct token *token, struct sock **sock,
@@ -275,7 +283,7 @@ int tls_connect(struct task *task, struct tls *tls, const struct token *token, s
     return tls_sock_handshake(task, s, NULL, 0, err);
 }
 
-/* ---- facts ---- */
+/* ---- properties of a connection ---- */
 
 static SSL *ssl_of(const struct sock *sock)
 {
@@ -285,7 +293,8 @@ static SSL *ssl_of(const struct sock *sock)
 
 bool tls_came_by_token(const struct sock *sock)
 {
-    return SSL_session_reused(ssl_of(sock)); /* nothing else can be resumed */
+    /* Resumption is disabled, so only a token can cause a reused session. */
+    return SSL_session_reused(ssl_of(sock));
 }
 
 static X509 *find_peer(const struct sock *sock)
@@ -294,7 +303,8 @@ static X509 *find_peer(const struct sock *sock)
     return SSL_get_verify_result(ssl) == X509_V_OK ? SSL_get0_peer_certificate(ssl) : NULL;
 }
 
-/* "" for one that does not fit or has a NUL in it: a part of a name is somebody else's. */
+/* Copies a name from a certificate. Writes "" if the name is too long or contains a NUL, because a
+ * truncated name could match a different identity. */
 static void copy_whole(const unsigned char *text, int len, char *out, size_t size)
 {
     bool fits = len > 0 && (size_t)len < size && !memchr(text, 0, (size_t)len);

@@ -1,24 +1,27 @@
-/* tls.h: TLS over any socket of the env.
+/* tls.h: TLS on top of any socket of the env.
  *
- * A handshake replaces a socket by one that seals what is written and opens what is read; every
- * call of env_sock.h works on it as before, and whoever uses no TLS pays nothing. OpenSSL never
- * sees a descriptor: it is handed bytes that have arrived, and what it writes is queued.
+ * A handshake replaces a socket with a wrapper that encrypts writes and decrypts reads. All
+ * functions of env_sock.h work on the wrapper, and connections without TLS have no overhead.
+ * OpenSSL never sees a file descriptor. It is given the bytes that have arrived, and its output is
+ * queued on the underlying socket.
  *
- * A struct tls is a node's: its certificate, whom it trusts, which tokens it takes. Any core may
- * use it.
+ * A struct tls holds a node's certificate, its trusted certificate authorities, and the callback
+ * that checks join tokens. Any core may use it.
  *
- * Invariants
- * 1. No call into OpenSSL waits: it asks for more bytes, and the fiber sleeps outside. So one task
- *    may read while others write, and the thread's queue of errors is never another fiber's.
- * 2. A new certificate serves new handshakes; connections live on with the one they began with.
- * 3. Each port has its protocol's name (ALPN), and a client that lists others alone is refused: no
- *    port can be played against another.
- * 4. Between nodes: TLS 1.3, and a certificate on both sides or a token. Clients: TLS 1.2 and up.
- *    No resumption, renegotiation, compression or early data.
- * 5. A stranger decides neither over memory nor over the core: what he makes OpenSSL answer is
- *    bounded, and tls_accept computes in a class below that of sessions.
+ * Invariants:
+ * 1. No call into OpenSSL blocks. When OpenSSL needs more input, it returns and the fiber waits
+ *    outside it. One task can therefore read while others write, and a fiber never sees another
+ *    fiber's entries in the thread's OpenSSL error queue.
+ * 2. A new certificate applies to new handshakes. Existing connections keep their certificate.
+ * 3. Each port has an ALPN protocol name, and a client that offers only other protocols is
+ *    rejected. This prevents cross-protocol attacks between ports.
+ * 4. Connections between nodes use TLS 1.3, with either certificates on both sides or a join token.
+ *    Clients may use TLS 1.2 or later. Resumption, renegotiation, compression and early data are
+ *    disabled.
+ * 5. An unauthenticated peer cannot exhaust memory or CPU. The responses that it can make OpenSSL
+ *    send are bounded, and tls_accept runs in a lower scheduling class than sessions.
  *
- * Fails: CONNECTION_FAILURE with the reason, for handshakes and records alike.
+ * Failed handshakes, reads and writes report connection_failure (08006) with the reason.
  */
 #ifndef CAIRN_BASE_CRYPTO_TLS_H
 #define CAIRN_BASE_CRYPTO_TLS_H
@@ -27,32 +30,39 @@
 #include "base/crypto/token.h"
 #include "base/runtime/env.h"
 
-enum { TLS_FIRST_BYTE = 0x16, TLS_BINDING_MAX = 64 }; /* of a client's hello; of a hash */
+/* The first byte of a ClientHello record, and the maximum size of a channel binding hash. */
+enum { TLS_FIRST_BYTE = 0x16, TLS_BINDING_MAX = 64 };
 
 enum tls_use { TLS_SQL, TLS_HTTP, TLS_NODES };
 
 struct tls;
 
-/* Fills in the key of the token with this name; false: it lets nobody in. On any core. */
+/* A callback that fills in the key for token->name. It returns false if the token is not valid. It
+ * may be called on any core. */
 typedef bool tls_token_fn(void *arg, struct token *token);
 
-/* It has no certificate yet: tokens alone work. find_token may be NULL. */
+/* Creates a TLS context without a certificate, so that only token authentication works until
+ * tls_set_certificate is called. `find_token` may be NULL. */
 struct tls *tls_create(tls_token_fn *find_token, void *arg);
 void tls_destroy(struct tls *tls);
-/* own->cert: the node's, then those between it and `trusted`, by which it must be valid now. After
- * an error all is as before. */
+/* Installs the node's certificate and the trusted certificate authorities. own->cert has the node's
+ * certificate, followed by any intermediate certificates. The chain must currently be valid under
+ * `trusted`. On failure, the previous configuration stays in effect. */
 MUST_CHECK int tls_set_certificate(struct tls *tls, const struct cert_pair *own,
                                    const struct buf *trusted, struct err *err);
 bool tls_has_certificate(struct tls *tls);
 
-/* Each replaces *sock, also when it fails: the caller closes what is there then. */
+/* tls_accept and tls_connect replace *sock even when they fail. The caller must then close the new
+ * *sock. */
 
-/* `early`: what was read of the client's hello already. */
+/* Runs the server side of a handshake. `early` has the bytes of the ClientHello that the caller has
+ * already read. */
 MUST_CHECK int tls_accept(struct task *task, struct tls *tls, enum tls_use use, const void *early,
                           size_t early_len, struct sock **sock, struct err *err);
-/* To a node, whose certificate is a trusted one; whose it is, the caller judges. With a token
- * nothing is known of the other side unless tls_came_by_token says so. PROTOCOL_VIOLATION: it does
- * not speak TLS. */
+/* Runs the client side of a handshake with another node. Without a token, the peer must present a
+ * trusted certificate, and the caller checks whom it identifies. With a token, the peer is
+ * authenticated only if tls_came_by_token returns true. Fails with protocol_violation (08P01) if
+ * the peer does not speak TLS. */
 MUST_CHECK int tls_connect(struct task *task, struct tls *tls, const struct token *token,
                            struct sock **sock, struct err *err);
 
@@ -60,26 +70,27 @@ MUST_CHECK int tls_connect(struct task *task, struct tls *tls, const struct toke
  * the error after rpc.h has passed it on under another code. */
 bool tls_error_is_refused_certificate(const struct err *err);
 
-/* ---- about a socket, after its handshake ---- */
+/* ---- properties of a socket after its handshake ---- */
 
 bool tls_is_on(const struct sock *sock);
-/* The socket below, or the socket itself. */
+/* Returns the socket underneath a TLS socket, or `sock` itself if it does not use TLS. */
 const struct sock *tls_carrier(const struct sock *sock);
-/* Both sides have proved that they know the token. */
+/* Returns true if the handshake used a join token, which proves that both sides know the token. */
 bool tls_came_by_token(const struct sock *sock);
 
 struct tls_facts {
-    const char *version, *cipher; /* static */
+    const char *version, *cipher; /* The protocol version and cipher name, as static strings. */
     int bits;
-    bool has_protocol; /* the client has named it */
-    bool has_peer;     /* a valid certificate was shown; "" below otherwise */
+    bool has_protocol; /* The client named the application protocol with ALPN. */
+    bool has_peer; /* The peer presented a valid certificate. If not, the fields below are empty. */
     char peer_name[64], peer_dn[128], issuer_dn[128], serial[CERT_SERIAL_BYTES];
-    char peer_uri[80]; /* the first that begins with "cairn:" */
+    char peer_uri[80]; /* The certificate's first URI that begins with "cairn:". */
 };
 void tls_describe(const struct sock *sock, struct tls_facts *out);
-/* Is the host among the alternative names of the other side's certificate? */
+/* Returns true if `host` is among the subject alternative names of the peer's certificate. */
 bool tls_peer_names(const struct sock *sock, const char *host);
-/* RFC 5929's tls-server-end-point, of the certificate this handshake used; 0: it has no hash. */
+/* Computes the tls-server-end-point channel binding (RFC 5929) of the certificate that this
+ * handshake used. Returns its length, or 0 if the certificate's signature algorithm has no hash. */
 size_t tls_binding(const struct sock *sock, uint8_t out[TLS_BINDING_MAX]);
 
 #endif

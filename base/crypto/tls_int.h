@@ -1,4 +1,5 @@
-/* tls_int.h: what tls.c (contexts, handshakes, facts) and tls_sock.c (the stream) share. */
+/* tls_int.h: the definitions shared by tls.c (contexts and handshakes) and tls_sock.c (the
+ * encrypted stream). */
 #ifndef CAIRN_BASE_CRYPTO_TLS_INT_H
 #define CAIRN_BASE_CRYPTO_TLS_INT_H
 
@@ -9,27 +10,28 @@
 
 struct tls_sock {
     struct sock sock;
-    struct env env; /* sock.env: has the calls of tls_sock.c */
+    struct env env; /* The env of `sock`, which directs its operations to tls_sock.c. */
     struct sock *below;
     struct core *core;
     SSL *ssl;
-    const uint8_t *fresh; /* has arrived, and OpenSSL has not taken it yet */
+    const uint8_t *fresh; /* Received bytes that OpenSSL has not consumed yet. */
     size_t fresh_len;
-    uint8_t *kept;   /* where `fresh` lies between two reads */
-    bool has_failed; /* nothing more is said over it */
+    uint8_t *kept;   /* The allocation that holds the `fresh` bytes between two reads. */
+    bool has_failed; /* The connection has failed or was shut down, so nothing more is sent. */
     bool has_heard;
-    uint64_t queued_bytes;  /* all that OpenSSL has written */
-    uint64_t unasked_bytes; /* of them: while it was reading, since the last write from above */
+    uint64_t queued_bytes; /* The total number of bytes that OpenSSL has written. */
+    /* The bytes that OpenSSL wrote on its own during reads since the application's last write. */
+    uint64_t unasked_bytes;
     sock_ready_fn *ready_fn;
     void *ready_arg;
     struct core_timer ready_timer;
-    /* For OpenSSL's callbacks during the handshake. */
+    /* The remaining fields are used by OpenSSL's callbacks during the handshake. */
     struct tls *tls;
     const struct token *token;
-    uint8_t use; /* enum tls_use */
+    uint8_t use; /* The kind of port, as an enum tls_use. */
 };
 
-/* How OpenSSL reads from and writes to a tls_sock. */
+/* Creates the BIO method through which OpenSSL reads from and writes to a tls_sock. */
 BIO_METHOD *tls_sock_method(void);
 struct tls_sock *tls_sock_create(struct core *core, const BIO_METHOD *method, SSL *take_ssl,
                                  struct sock *take_below);

@@ -1,4 +1,4 @@
-/* A socket that seals and opens records: see tls.h. */
+/* tls_sock.c: a socket that encrypts and decrypts TLS records (see tls.h). */
 #include <openssl/err.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,8 @@
 enum { RECORD_BYTES = 16 * 1024, RECORD_EXTRA_BYTES = 256, LONG_WRITE_BYTES = 256 * 1024 };
 enum { UNASKED_BYTES_MAX = 256 };
 #define REFUSED_PREFIX "the certificate of "
-/* A signature, a key exchange, or so many bytes of records that each bring a new key. */
+/* STEP_UNITS is the work that the scheduler is charged for one signature, for one key exchange, or
+ * for STEP_BYTES of records that could each be a key update. */
 enum { STEP_UNITS = 2000, STEP_BYTES = 1024 };
 
 static struct tls_sock *sock_of(const struct sock *sock)
@@ -17,7 +18,7 @@ static struct tls_sock *sock_of(const struct sock *sock)
     return container_of(sock, struct tls_sock, sock);
 }
 
-/* ---- below OpenSSL ---- */
+/* ---- the BIO between OpenSSL and the underlying socket ---- */
 
 static int give_bytes(BIO *bio, char *out, size_t len, size_t *got)
 {
@@ -60,8 +61,9 @@ BIO_METHOD *tls_sock_method(void)
     return method;
 }
 
-/* SSL_get_error goes by the thread's queue, in which others may have left something. Records do
- * not pay for looking: for them the queue decides only how an end is worded. */
+/* Clears the thread's OpenSSL error queue. SSL_get_error depends on the queue, in which other code
+ * may have left errors. Reads and writes skip this step to save time, because for them the queue
+ * only affects how the end of the connection is reported. */
 static void forget_errors(void)
 {
     if (ERR_peek_error())
@@ -91,7 +93,8 @@ bool tls_error_is_refused_certificate(const struct err *err)
 
 /* ---- reading ---- */
 
-/* What OpenSSL has left of a reader's own memory must outlive that reader. */
+/* Copies the input that OpenSSL has not consumed to the heap, because it points into a buffer that
+ * does not outlive the current call. */
 static void keep_fresh(struct tls_sock *s)
 {
     uint8_t *rest = s->fresh_len ? memcpy(mem_alloc(s->fresh_len), s->fresh, s->fresh_len) : NULL;
@@ -104,9 +107,10 @@ static bool has_input(const struct tls_sock *s)
     return s->fresh_len || SSL_has_pending(s->ssl);
 }
 
-/* As much as has arrived and fits. *ended: the other side has said that this is all. */
-static int open_records(struct tls_sock *s, uint8_t *out, size_t len, size_t *got, bool *ended,
-                        struct err *err)
+/* Decrypts as much of the received data as fits in `out`. Sets *ended if the peer has sent a
+ * close_notify alert. */
+static int decrypt_records(struct tls_sock *s, uint8_t *out, size_t len, size_t *got, bool *ended,
+                           struct err *err)
 {
     while (*got < len && has_input(s)) {
         size_t n;
@@ -122,8 +126,9 @@ static int open_records(struct tls_sock *s, uint8_t *out, size_t len, size_t *go
     return 0;
 }
 
-/* OpenSSL answers some records by itself, a wish to renegotiate for one, and no writer waits for
- * the other side to take those answers. */
+/* Fails the connection if OpenSSL has sent too many responses of its own. OpenSSL answers some
+ * records by itself, such as renegotiation requests, and those responses are queued without
+ * backpressure. */
 static int check_unasked(struct tls_sock *s, uint64_t queued_before, struct err *err)
 {
     s->unasked_bytes += s->queued_bytes - queued_before;
@@ -134,7 +139,8 @@ static int check_unasked(struct tls_sock *s, uint64_t queued_before, struct err 
                    sock_peer(s->below));
 }
 
-/* An end without TLS's notice is an end too: each protocol above knows where its messages stop. */
+/* Reads decrypted data. The end of the stream is accepted without a close_notify alert, because
+ * every protocol above TLS can detect a truncated message itself. */
 static int read_sock(struct task *task, struct sock *sock, void *out, size_t len, size_t *got,
                      struct err *err)
 {
@@ -146,12 +152,13 @@ static int read_sock(struct task *task, struct sock *sock, void *out, size_t len
     while (!rc && !ended) {
         uint64_t queued_before = s->queued_bytes;
         size_t fresh_before = s->fresh_len;
-        rc = open_records(s, out, len, got, &ended, err);
+        rc = decrypt_records(s, out, len, got, &ended, err);
         if (!rc)
             rc = check_unasked(s, queued_before, err);
         if (rc || ended || *got)
             break;
-        /* They were a part of a record, or records that bring no data. */
+        /* The input was an incomplete record or records without application data. Account for the
+         * work of processing it before reading more. */
         task_tick(task, fresh_before / STEP_BYTES * STEP_UNITS);
         size_t n = 0;
         rc = sock_read(task, s->below, sealed, sizeof sealed, &n, err);
@@ -163,7 +170,7 @@ static int read_sock(struct task *task, struct sock *sock, void *out, size_t len
     return rc;
 }
 
-static void tell_ready(struct tls_sock *s)
+static void notify_ready(struct tls_sock *s)
 {
     sock_ready_fn *fn = s->ready_fn;
     s->ready_fn = NULL;
@@ -173,15 +180,16 @@ static void tell_ready(struct tls_sock *s)
 
 static void pass_ready_on(struct sock *below, void *arg)
 {
-    tell_ready(arg);
+    notify_ready(arg);
 }
 
 static void fire_ready(struct core *core, struct core_timer *timer)
 {
-    tell_ready(container_of(timer, struct tls_sock, ready_timer));
+    notify_ready(container_of(timer, struct tls_sock, ready_timer));
 }
 
-/* The socket below knows nothing of what is left of a record. */
+/* Registers a callback for when the socket is readable. If input is already buffered here, the
+ * callback runs from a timer, because the underlying socket does not know about that input. */
 static void watch_sock(struct sock *sock, sock_ready_fn *fn, void *arg)
 {
     struct tls_sock *s = sock_of(sock);
@@ -206,7 +214,7 @@ static int seal(struct tls_sock *s, const void *data, size_t len, struct err *er
     return 0;
 }
 
-/* Short pieces share a record. */
+/* Encrypts and queues the buffers in `iov`. Short buffers are combined into one TLS record. */
 static int queue_sock(struct sock *sock, const struct file_iov *iov, int iov_count, struct err *err)
 {
     struct tls_sock *s = sock_of(sock);
@@ -229,7 +237,8 @@ static int queue_sock(struct sock *sock, const struct file_iov *iov, int iov_cou
     return seal(s, record, filled, err);
 }
 
-/* Waits before it seals: a record that has its number must be sent. */
+/* Waits for room in the underlying socket before encrypting. Once a record has its sequence number
+ * it must be sent, so the write must not be canceled after that. */
 static int write_sock(struct task *task, struct sock *sock, const struct file_iov *iov,
                       int iov_count, struct err *err)
 {
@@ -245,7 +254,7 @@ static int write_sock(struct task *task, struct sock *sock, const struct file_io
     return rc;
 }
 
-/* ---- as the socket below ---- */
+/* ---- operations forwarded to the underlying socket ---- */
 
 static size_t count_queued(const struct sock *sock)
 {
@@ -273,7 +282,7 @@ static void shut_sock(struct sock *sock)
     sock_shutdown(sock_of(sock)->below);
 }
 
-/* ---- life ---- */
+/* ---- creating, moving and closing ---- */
 
 static void destroy_sock(struct tls_sock *s)
 {
@@ -341,7 +350,8 @@ struct tls_sock *tls_sock_create(struct core *core, const BIO_METHOD *method, SS
     return s;
 }
 
-/* One that knows no TLS hangs up on a client's hello. */
+/* Reports that the peer closed the connection during the handshake. A server without TLS does this
+ * in response to the ClientHello, before it has sent anything. */
 static int fail_ended(struct tls_sock *s, struct err *err)
 {
     if (!s->has_heard && !SSL_is_server(s->ssl))

@@ -1,3 +1,4 @@
+/* token.c: creates, formats and parses join tokens. */
 #include "base/crypto/token.h"
 
 #include <assert.h>

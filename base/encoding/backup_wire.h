@@ -1,10 +1,12 @@
-/* backup_wire.h: what cairnctl and a node say to each other about backups.
+/* backup_wire.h: the protocol between cairnctl and a node for backup and restore.
  *
- * One statement, CALL cairn_backup(), is a conversation: the node asks for a COPY FROM STDIN, which
- * is a request, and answers with a COPY TO STDOUT, again and again. So an error is heard at once,
- * and all that the node holds for it ends with the connection. A request begins with its number
- * (u8); another form takes another number. Integers are little endian; range, page and versions are
- * those of history.h.
+ * The whole exchange runs inside one statement, CALL cairn_backup(). The node repeatedly reads a
+ * request with COPY FROM STDIN and sends the response with COPY TO STDOUT. Errors therefore reach
+ * the client at once, and the node releases all its state when the connection ends.
+ *
+ * A request begins with its type (u8). A changed format must get a new type. Integers are little
+ * endian. The formats of range, page and versions are defined in history.h. `storage` is the ID of
+ * a physical table, and `level` is the cluster version.
  *
  *     HELLO    nothing                             -> cluster (sized text), u32 level (rpc.h),
  *                                                     u64 ts of the node's start
@@ -16,13 +18,14 @@
  *                                                  -> table x n; nothing is changed yet
  *     BEGIN    nothing                             -> nothing
  *     ROWS     u64 storage, versions               -> nothing
- *     INDEX    u64 storage: it has all its rows    -> nothing
+ *     INDEX    u64 storage (all its rows are sent) -> nothing
  *     COMMIT   nothing                             -> nothing, and the statement ends
  *
  *     table := u64 storage, u16 shards, name (sized; empty: a part of the catalog)
  *
- * OPEN keeps versions above floor from being collected until the next OPEN. Its `from` is the last
- * moment in [floor, ts] at which a table or a column went: what they held before cannot be read.
+ * OPEN protects the row versions above `floor` from garbage collection until the next OPEN. In its
+ * response, `from` is the latest time in [floor, ts] at which a table or a column was dropped. The
+ * dropped data cannot be read for earlier times.
  */
 #ifndef CAIRN_BASE_ENCODING_BACKUP_WIRE_H
 #define CAIRN_BASE_ENCODING_BACKUP_WIRE_H
@@ -40,8 +43,9 @@ enum backup_request {
 };
 
 enum {
-    BACKUP_OBJECTS = 1,                   /* the storage of the catalog's objects */
-    BACKUP_BYTES_MAX = 260 * 1024 * 1024, /* of a request or a block: a page and the longest row */
+    BACKUP_OBJECTS = 1, /* The ID of the physical table that holds the catalog's objects. */
+    /* The maximum size of a request or block, which allows for a page plus the longest row. */
+    BACKUP_BYTES_MAX = 260 * 1024 * 1024,
 };
 
 #endif

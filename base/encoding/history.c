@@ -1,3 +1,4 @@
+/* history.c: encodes and decodes the row versions and ranges of backups. */
 #include "base/encoding/history.h"
 
 #include "base/encoding/key.h"

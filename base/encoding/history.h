@@ -1,10 +1,11 @@
-/* history.h: versions of rows one after the other: what tablets give to a backup, and what it
- * keeps.
+/* history.h: the encoding of a sequence of row versions, which tablets return to a backup and which
+ * the backup stores.
  *
  *     version := u8 kind, u64 commit timestamp, key (sized), row (sized; base/encoding/row.h)
  *
- * They stand by ascending key, those of one key newest first. Only a PUT has a row. Backups hold
- * these bytes, so they are read for ever. Pure.
+ * Versions are sorted by ascending key, and the versions of one key are sorted newest first. Only a
+ * PUT has a row. Backups contain this format, so it must remain readable forever. The module does
+ * no I/O.
  */
 #ifndef CAIRN_BASE_ENCODING_HISTORY_H
 #define CAIRN_BASE_ENCODING_HISTORY_H
@@ -15,32 +16,38 @@
 enum history_kind {
     HISTORY_PUT = 1,
     HISTORY_DELETE,
-    HISTORY_KNOWN, /* a PUT that who asked has already; never stored */
+    HISTORY_KNOWN, /* A PUT whose row the requester already has. It is never stored in a backup. */
 };
 
-enum { HISTORY_PAGE_BYTES = 256 * 1024 }; /* a page ends with the version that passes this */
+/* A page ends with the version that takes it past this size. */
+enum { HISTORY_PAGE_BYTES = 256 * 1024 };
 
 struct history_version {
-    uint8_t kind; /* enum history_kind */
+    uint8_t kind; /* An enum history_kind. */
     hlc_time ts;
-    const uint8_t *key, *row; /* borrowed; no key is empty */
+    const uint8_t *key, *row; /* These point into the encoded data. The key is never empty. */
     size_t key_len, row_len;
 };
 
 void history_put(struct buf *out, const struct history_version *v);
-/* False: the end, or in->bad. */
+/* Decodes the next version. Returns false at the end of the input, or for malformed input, in which
+ * case in->bad is set. */
 bool history_take(struct buf_reader *in, struct history_version *out);
 int history_compare(const struct history_version *a, const struct history_version *b);
 
-/* Which versions of a tablet are wanted: all in (floor, ts], and unless floor == known also the
- * rows as they were at floor.
+/* Selects the versions to read from a tablet. These are all versions in (floor, ts] and, unless
+ * `floor` equals `known`, also the rows as they were at `floor`.
  *
  *     range := u64 known, u64 floor, u64 ts, u64 after_ts, after (sized)
  */
 struct history_range {
-    hlc_time known; /* who asks has the rows as of then; 0: none. known <= floor <= ts */
+    /* The time as of which the requester already has the rows, or 0 if it has none. known <= floor
+     * <= ts holds. */
+    hlc_time known;
     hlc_time floor, ts;
-    hlc_time after_ts; /* the last version of the page before; no key: from the start */
+    /* The timestamp and key of the last version on the previous page. An empty key starts from the
+     * beginning. */
+    hlc_time after_ts;
     const uint8_t *after;
     size_t after_len;
 };
@@ -48,12 +55,13 @@ struct history_range {
 void history_range_put(struct buf *out, const struct history_range *range);
 bool history_range_take(struct buf_reader *in, struct history_range *out);
 
-/* What a leader answers: u8 flags, then versions. */
+/* The flags of a page. A leader's response is a u8 of these flags, followed by versions. */
 enum history_flag {
-    HISTORY_LAST = 1,      /* no page follows */
-    HISTORY_COLLECTED = 2, /* versions above floor may be gone: answered as if floor were ts */
-    HISTORY_NARROWED = 4,  /* a column was dropped after ts, and the rows may lack it */
-    HISTORY_DROPPED = 8,   /* the tablet is gone */
+    HISTORY_LAST = 1, /* This is the last page. */
+    /* Versions above `floor` may have been garbage collected, so `ts` was used as the floor. */
+    HISTORY_COLLECTED = 2,
+    HISTORY_NARROWED = 4, /* A column was dropped after `ts`, and the rows may lack it. */
+    HISTORY_DROPPED = 8,  /* The tablet has been dropped. */
 };
 
 #endif

@@ -1,3 +1,4 @@
+/* key_vec.c: encodes integer vectors as key parts. */
 #include "base/encoding/key_vec.h"
 
 #include "base/buf.h"

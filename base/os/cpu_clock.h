@@ -1,8 +1,9 @@
-/* cpu_clock.h: the time that one fiber has computed, also on a busy machine.
+/* cpu_clock.h: measures the CPU time of one fiber, accurately even on a busy machine.
  *
- * task_ran_ns counts the time in which the system ran other threads; the thread's own clock counts
- * other fibers, and costs a system call. So a short step of the first is believed, and a long one
- * is cut to what the second has seen. In a simulator there is only the first.
+ * task_ran_ns includes time during which the operating system ran other threads. The thread's CPU
+ * clock includes other fibers, and reading it costs a system call. This clock therefore trusts
+ * short increments of task_ran_ns, and limits long ones to the increase of the thread's CPU clock.
+ * In a simulator, only task_ran_ns is available.
  */
 #ifndef CAIRN_BASE_OS_CPU_CLOCK_H
 #define CAIRN_BASE_OS_CPU_CLOCK_H
@@ -10,17 +11,18 @@
 #include "base/runtime/env.h"
 #include "base/runtime/task.h"
 
-struct cpu_clock { /* begins as zeros */
+struct cpu_clock { /* A zeroed struct is ready for use. */
     const struct task *task;
-    uint64_t ns;        /* counted */
-    uint64_t ran_ns;    /* task_ran_ns at the last reading */
-    uint64_t thread_ns; /* the thread's clock by now, at least */
+    uint64_t ns;        /* The CPU time counted so far. */
+    uint64_t ran_ns;    /* The value of task_ran_ns at the last reading. */
+    uint64_t thread_ns; /* An estimate of the thread's CPU clock at the last reading. */
 };
 
-/* CPU time of the calling thread; 0: the environment has no such clock. */
+/* Returns the CPU time of the calling thread, or 0 if the env has no such clock. */
 uint64_t env_thread_cpu_ns(const struct env *env);
 
-/* Only differences mean something. now: env_mono_ns of this moment. */
+/* Returns the fiber's CPU time in nanoseconds. Only differences between readings are meaningful.
+ * `now` is the current value of env_mono_ns. */
 static inline uint64_t cpu_clock_read(struct cpu_clock *c, const struct task *task, mono_ns now)
 {
     enum { BELIEVED_NS = 100000 };

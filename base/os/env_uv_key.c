@@ -1,3 +1,4 @@
+/* env_uv_key.c: reads encryption keys from a file or from the output of a command. */
 #include "base/os/env_uv_key.h"
 
 #include <ctype.h>
@@ -17,7 +18,7 @@ static const char file_prefix[] = "file:", command_prefix[] = "command:";
 struct text {
     char bytes[TEXT_MAX];
     size_t len;
-    int steps; /* that were waited */
+    int steps; /* The number of STEP_MS intervals spent waiting so far. */
 };
 
 static const char *after(const char *source, const char *prefix)
@@ -26,7 +27,8 @@ static const char *after(const char *source, const char *prefix)
     return strncmp(source, prefix, n) == 0 && source[n] ? source + n : NULL;
 }
 
-/* Returns 0 or an errno. */
+/* Reads from `fd` until the end of the file, subject to a size limit and a timeout. Returns 0 or an
+ * errno value. */
 static int read_to_end(int fd, struct text *text)
 {
     while (text->len < TEXT_MAX) {
@@ -55,7 +57,8 @@ static int read_file(const char *path, struct text *text, struct err *err)
     return 0;
 }
 
-/* In a process group of its own, with none of a server's signals blocked or ignored. */
+/* Starts a shell command in its own process group, with the signals that the server blocks or
+ * ignores restored to their defaults. Returns 0 or an errno value. */
 static int spawn_shell(const char *line, int out_fd, pid_t *pid)
 {
     char shell[] = "sh", option[] = "-c";
@@ -79,7 +82,8 @@ static int spawn_shell(const char *line, int out_fd, pid_t *pid)
     return failure;
 }
 
-/* failure: so far. Returns 0 or an errno. */
+/* Waits for the command to exit. Kills its process group on a timeout or if `failure`, an earlier
+ * errno value, is not 0. Returns 0 or an errno value. */
 static int reap(pid_t pid, int failure, struct text *text, int *status)
 {
     while (!failure) {

@@ -1,10 +1,12 @@
-/* env_uv_key.h: the operator's keys, from "file:PATH" or "command:LINE" (encryption.md).
+/* env_uv_key.h: reads the operator's encryption keys from "file:PATH" or "command:LINE"
+ * (encryption.md).
  *
- * The text is lines of 64 hex digits: the key in use, then those that were. Empty lines and lines
- * that begin with # do not count. A command runs in /bin/sh, for half a minute at most.
+ * The text has one key per line, as 64 hex digits. The current key comes first, followed by earlier
+ * keys. Empty lines and lines that begin with # are ignored. A command runs in /bin/sh for at most
+ * 30 seconds.
  *
- * Asks the operating system itself and blocks: a server calls it in a job. No error quotes the
- * text, or a command, which may hold a secret.
+ * The function calls the operating system directly and blocks, so a server must run it as a job on
+ * a worker thread. Error messages never quote the text or the command, which may contain secrets.
  */
 #ifndef CAIRN_BASE_OS_ENV_UV_KEY_H
 #define CAIRN_BASE_OS_ENV_UV_KEY_H
@@ -12,7 +14,7 @@
 #include "base/crypto/aead.h"
 #include "base/err.h"
 
-/* F0000 for all that goes wrong. */
+/* Reads the keys from `source`. Every failure is reported as config_file_error (F0000). */
 int key_source_read(const char *source, struct operator_keys *out, struct err *err) MUST_CHECK;
 
 #endif

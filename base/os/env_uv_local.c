@@ -1,4 +1,4 @@
-/* The env_local of Linux. */
+/* env_uv_local.c: the Linux implementation of env_local.h. */
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -13,10 +13,11 @@
 #include "base/os/env_uv_int.h"
 #include "base/runtime/env_local.h"
 
-/* One end of a connection. IPv4 behind an IPv6 socket counts as IPv4, as in the kernel's tables. */
+/* One endpoint of a TCP connection. An IPv4-mapped IPv6 address is stored as IPv4, as in the
+ * kernel's tables. */
 struct end {
     uint8_t family;
-    uint16_t port; /* in network order */
+    uint16_t port; /* The port in network byte order. */
     uint32_t address[4];
 };
 
@@ -40,8 +41,9 @@ static bool is_loopback(const struct end *end)
                : memcmp(end->address, &in6addr_loopback, sizeof end->address) == 0;
 }
 
-/* The socket that has `theirs` as its own end. Only one that is connected and that a process holds
- * counts: for a closed one the kernel says root, and without an exact match it gives a listener. */
+/* Asks the kernel which user owns the peer's socket, whose local endpoint is `theirs`. Accepts only
+ * a connected socket that a process holds open, because the kernel reports root for a closed socket
+ * and returns a listener if there is no exact match. Returns false if the owner is unknown. */
 static bool find_owner(const struct end *theirs, const struct end *ours, uint32_t *user)
 {
     struct {

@@ -7,13 +7,13 @@
 
 #include "base/os/mem_trim.h"
 
-/* This is jemalloc's, when it is linked. */
+/* jemalloc's control function. The symbol is weak, so it is NULL if jemalloc is not linked. */
 extern int mallctl(const char *name, void *old, size_t *old_len, void *new_value, size_t new_len)
     __attribute__((weak));
 
 enum { CHECKS_PER_LIMIT = 32 };
 
-/* The process has one allocator. */
+/* The trimming state, which is global because the process has a single allocator. */
 struct trim {
     _Atomic uint64_t limit_bytes;
     _Atomic uint64_t unchecked_bytes;
@@ -30,7 +30,7 @@ void mem_trim_open(uint64_t limit_bytes)
     atomic_store(&get_trim()->limit_bytes, mallctl ? limit_bytes : 0);
 }
 
-/* Returns 0 if the size cannot be read. */
+/* Returns the resident set size of the process, or 0 if it cannot be read. */
 static uint64_t read_resident_bytes(void)
 {
     char text[128] = "";

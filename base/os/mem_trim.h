@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Smaller allocations need not be reported. */
+/* Allocations smaller than this need not be reported to mem_trim_before. */
 enum { MEM_TRIM_BYTES_MIN = 64 * 1024 };
 
 /* Sets the memory limit of the process. Without this call nothing is purged. */

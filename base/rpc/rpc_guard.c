@@ -1,3 +1,4 @@
+/* rpc_guard.c: TLS setup and certificate checks for the connections between nodes. */
 #include "base/rpc/rpc_guard.h"
 
 #include <stdio.h>
@@ -23,7 +24,7 @@ void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, char out[RPC_URI_BY
         snprintf(out, RPC_URI_BYTES, "%s", any_node);
 }
 
-/* ---- before the hello ---- */
+/* ---- the TLS handshake, before the hello message ---- */
 
 int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct err *err)
 {
@@ -33,7 +34,8 @@ int rpc_guard_dial(struct task *task, struct rpc_conn *conn, struct err *err)
     int rc = tls_connect(task, guard->tls, NULL, &conn->sock, err);
     if (rc == ERR_PROTOCOL_VIOLATION && guard->plain == RPC_PLAIN_NOBODY)
         return err_set(err, rc, "%s:%u runs with --insecure", conn->host, conn->port);
-    /* While a cluster becomes secure, the other may also be one that has no certificate yet. */
+    /* While a cluster is switching to TLS, the peer may not have a certificate yet, so any
+     * handshake failure falls back to plaintext. */
     bool goes_plain = guard->plain == RPC_PLAIN_ANYBODY ? rc != 0 : rc == ERR_PROTOCOL_VIOLATION;
     if (!goes_plain || conn->state == RPC_BROKEN)
         return rc;
@@ -53,19 +55,21 @@ int rpc_guard_accept(struct task *task, struct rpc_conn *conn, bool *over, struc
     }
     *over = !guard;
     if (!guard)
-        return 0; /* hanging up tells him */
+        return 0; /* Closing the connection tells the peer that this node does not use TLS. */
     bool could_answer = tls_has_certificate(guard->tls);
     rc = tls_accept(task, guard->tls, TLS_NODES, conn->in, got, &conn->sock, err);
-    /* Before it has a certificate most handshakes fail here, and the callers say why. */
+    /* Until this node has a certificate, most handshakes fail. End such a connection without an
+     * error of its own, because the connecting nodes report the reason. */
     *over = rc ? !could_answer : tls_came_by_token(conn->sock);
     if (*over && !rc)
         guard->admit(task, guard->arg, conn->sock);
     return rc;
 }
 
-/* ---- after it ---- */
+/* ---- checking the hello message against the certificate ---- */
 
-static int judge_plain(const struct rpc_guard *guard, const struct rpc_conn *conn, struct err *err)
+static int check_plaintext_peer(const struct rpc_guard *guard, const struct rpc_conn *conn,
+                                struct err *err)
 {
     struct local_peer peer = {0};
     if (guard->plain == RPC_PLAIN_OWN_USER)
@@ -102,7 +106,8 @@ static bool names_a_peer(const struct rpc_conn *conn)
     return false;
 }
 
-static bool bears_out(const struct rpc_conn *conn, const char *uri, const struct rpc_hello *theirs)
+static bool certificate_matches_hello(const struct rpc_conn *conn, const char *uri,
+                                      const struct rpc_hello *theirs)
 {
     char claimed[RPC_URI_BYTES];
     if (strstr(uri, "/node/")) {
@@ -126,12 +131,12 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
     if (!guard)
         return 0;
     if (!tls_is_on(conn->sock))
-        return judge_plain(guard, conn, err);
+        return check_plaintext_peer(guard, conn, err);
     tls_describe(conn->sock, &facts);
     if (guard->is_revoked(guard->arg, facts.serial))
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION, "certificate %s is revoked",
                        facts.serial);
-    if (bears_out(conn, facts.peer_uri, theirs))
+    if (certificate_matches_hello(conn, facts.peer_uri, theirs))
         return 0;
     if (theirs->self)
         return err_set(err, ERR_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -142,7 +147,7 @@ int rpc_guard_judge(const struct rpc_conn *conn, const struct rpc_hello *theirs,
                    facts.peer_dn, any_node);
 }
 
-/* ---- while it is up ---- */
+/* ---- established connections ---- */
 
 void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes)
 {

@@ -1,17 +1,19 @@
-/* rpc_guard.h: who may be at the other end of a connection between nodes.
+/* rpc_guard.h: authenticates the connections between nodes.
  *
- * With a guard both sides show a certificate of a trusted authority, and the hello is believed only
- * as far as the certificate bears it out (cert.h):
+ * With a guard, both sides present a certificate from a trusted certificate authority. The identity
+ * that a peer claims in its hello message is accepted only if its certificate (cert.h) supports it:
  *
- *     one with cluster and number   the hello says the same, or that the node is starting
- *     another, of a known node      it names the host at which that node is known
- *     another, of a newcomer        it says cairn:node, or names a host of `addresses`
+ *     certificate with a node URI    the hello has the same cluster and node ID, or says
+ *                                    that the node is starting
+ *     other, from a known node       it names the host at which that node is known
+ *     other, from a new node         it has the URI cairn:node, or names a host in `addresses`
  *
- * So a client's certificate opens nothing here. Who comes with a token in its place is handed to
- * `admit` and never speaks rpc. Without a guard everybody is believed.
+ * A client certificate therefore gives no access. A connection that authenticates with a join token
+ * instead of a certificate is passed to `admit` and never carries RPCs. Without a guard, every
+ * hello is accepted.
  *
- * A revoked certificate is refused. A node that is gone for good may call two methods alone, by
- * which it finds that out.
+ * Revoked certificates are rejected. A node that was permanently removed from the cluster may call
+ * only two methods, from which it learns of its removal.
  */
 #ifndef CAIRN_BASE_RPC_RPC_GUARD_H
 #define CAIRN_BASE_RPC_RPC_GUARD_H
@@ -20,29 +22,33 @@
 #include "base/rpc/rpc.h"
 #include "base/runtime/env_local.h"
 
-/* With whom a node also speaks in the clear, if he knows no better. */
+/* The peers with which a node also communicates without TLS, if the peer does not support it. */
 enum rpc_plain { RPC_PLAIN_NOBODY, RPC_PLAIN_OWN_USER, RPC_PLAIN_ANYBODY };
 
 struct rpc_guard {
     struct tls *tls;
     enum rpc_plain plain;
-    const struct env_local *local; /* for RPC_PLAIN_OWN_USER */
-    const char *addresses;         /* host:port, parted by commas; may be NULL */
+    const struct env_local *local; /* Identifies a local peer's user for RPC_PLAIN_OWN_USER. */
+    const char *addresses; /* A comma-separated list of host:port addresses of nodes, or NULL. */
     void (*admit)(struct task *task, void *arg, struct sock *sock);
-    bool (*is_revoked)(void *arg, const char *serial); /* on any core */
+    /* Checks a certificate's serial number. May be called on any core. */
+    bool (*is_revoked)(void *arg, const char *serial);
     void *arg;
-    uint16_t for_gone[2]; /* methods */
+    uint16_t for_gone[2]; /* The two RPC methods that a removed node may still call. */
 };
 
-/* Before rpc_listen. The guard outlives rpc_stop. */
+/* Installs the guard. Call this before rpc_listen. The guard must stay valid until after rpc_stop.
+ */
 void rpc_guard_set(struct rpc *rpc, const struct rpc_guard *guard);
-/* Node 1 is the lowest bit. Any core. */
+/* Sets the bit mask of removed nodes, in which node 1 is the lowest bit. May be called on any core.
+ */
 void rpc_guard_set_gone(struct rpc *rpc, uint64_t nodes);
-/* More certificates are revoked: ends the connections that were made with one of them. */
+/* Closes all connections whose peer certificate is now revoked. Call this after revoking one. */
 void rpc_guard_review(struct task *task, struct rpc *rpc);
 
 enum { RPC_URI_BYTES = 64 };
-/* What stands in that node's certificate; id 0: it has no number yet. */
+/* Writes the URI that identifies a node in its certificate. `id` is 0 for a node without an ID yet.
+ */
 void rpc_guard_uri(const uint8_t cluster_id[16], node_id id, char out[RPC_URI_BYTES]);
 
 #endif

@@ -1,5 +1,8 @@
-/* Frames out of a connection's byte stream: small ones where they were read, long ones in memory of
- * their own, those that came in parts once they are whole. */
+/* rpc_read.c: reads frames from a connection's byte stream.
+ *
+ * Small frames are used in place in the read buffer. Large frames get their own allocation. A frame
+ * that was sent in parts is returned once its last part has arrived.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +19,8 @@ static int wire_read(struct task *task, struct rpc_conn *conn, void *out, size_t
     return rc;
 }
 
-/* Until at least `want` bytes lie at in_start. *ended when the stream did before. */
+/* Reads until at least `want` bytes are buffered at conn->in_start. Sets *ended if the stream ends
+ * first. */
 static int fill(struct task *task, struct rpc_conn *conn, size_t want, bool *ended, struct err *err)
 {
     while (conn->in_end - conn->in_start < want) {
@@ -48,7 +52,7 @@ static int refuse_frame(struct rpc_conn *conn, const char *what, struct err *err
     return err_set(err, ERR_PROTOCOL_VIOLATION, "bad frame from node %u: %s", conn->remote, what);
 }
 
-/* The next `len` bytes to where they belong; goes on with their checksum. */
+/* Reads the next `len` bytes of the stream into `to` and adds them to the checksum in *crc. */
 static int take_body(struct task *task, struct rpc_conn *conn, uint8_t *to, size_t len,
                      uint32_t *crc, bool *ended, struct err *err)
 {
@@ -70,7 +74,8 @@ static int take_body(struct task *task, struct rpc_conn *conn, uint8_t *to, size
     }
 }
 
-/* A frame that does not fit the read buffer: its body is read straight into memory of its own. */
+/* Reads a frame that does not fit in the read buffer. Its body is read directly into a new
+ * allocation. */
 static int read_large(struct task *task, struct rpc_conn *conn, const struct rpc_header *h,
                       struct rpc_frame **out, bool *ended, struct err *err)
 {
@@ -89,7 +94,9 @@ static int read_large(struct task *task, struct rpc_conn *conn, const struct rpc
     return 0;
 }
 
-/* The first part brings the header of the whole. NULL: it does not fit what came before. */
+/* Returns the reassembly state for a part of a frame. The first part carries the header of the
+ * whole frame and creates the state. Returns NULL if the part is inconsistent with earlier parts.
+ */
 static struct rpc_parts *find_parts(struct rpc_conn *conn, const struct rpc_header *h,
                                     const uint8_t *msg)
 {
@@ -98,7 +105,7 @@ static struct rpc_parts *find_parts(struct rpc_conn *conn, const struct rpc_head
     uint32_t at = h->msg_len >= 4 ? load_le32(msg) : UINT32_MAX;
     if (at == 0 && h->msg_len == 4 + RPC_HEADER_BYTES && rpc_header_load(msg + 4, &whole) &&
         whole.corr == h->corr && whole.cls == h->cls && whole.kind != RPC_PART) {
-        rpc_parts_drop(conn, h->corr); /* of a caller that gave up */
+        rpc_parts_drop(conn, h->corr); /* Drop any incomplete frame that a caller abandoned. */
         p = mem_alloc(sizeof *p);
         *p = (struct rpc_parts){.frame = rpc_frame_make(&whole, NULL, NULL)};
         intmap_put(&conn->parts, h->corr, p);
@@ -109,7 +116,8 @@ static struct rpc_parts *find_parts(struct rpc_conn *conn, const struct rpc_head
     return p;
 }
 
-/* One part, to its place in the whole. *whole: it was the last. */
+/* Reads one part into the frame that is being reassembled. After the last part, returns the frame
+ * in *whole. */
 static int read_part(struct task *task, struct rpc_conn *conn, const struct rpc_header *h,
                      struct rpc_frame **whole, bool *ended, struct err *err)
 {
@@ -158,7 +166,8 @@ int rpc_read_frame(struct task *task, struct rpc_conn *conn, struct rpc_header *
         return refuse_frame(conn, "header", err);
     size_t total = (size_t)h->msg_len + h->payload_len;
     bool large = RPC_HEADER_BYTES + total > RPC_READ_BYTES;
-    if (large && conn->state != RPC_UP) /* a stranger's: memory is for those who said hello */
+    /* Do not allocate memory for a peer that has not completed the hello exchange. */
+    if (large && conn->state != RPC_UP)
         return refuse_frame(conn, "too large before the hello", err);
     if (large || h->kind == RPC_PART) {
         rc = h->kind == RPC_PART ? read_part(task, conn, h, owned, ended, err)

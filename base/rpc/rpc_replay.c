@@ -40,7 +40,8 @@ void rpc_replay_delay(struct task *task, const struct rpc_core *rc)
         sleep_drawn(task, rc);
 }
 
-/* Only the opening of a stream is repeated. Its opener never sends or reads an element. */
+/* Replays the request that opens a stream. The duplicate stream never sends or reads an element,
+ * and its handler is canceled after a random delay. */
 static void replay_stream(struct task *task, struct rpc_conn *conn, struct rpc_frame *take_frame)
 {
     uint64_t corr = take_frame->header.corr |= COPY_CORRELATION_BIT;

@@ -1,3 +1,4 @@
+/* admit_queue.c: grants CPU slots and memory to statements, and queues those that must wait. */
 #include "base/runtime/admit_queue.h"
 
 #include <assert.h>
@@ -12,32 +13,34 @@
 
 /* A statement that has entered the queue is examined at this interval. */
 #define TICK_NS (50 * MS)
-/* A waiter is placed behind those that arrive up to DELAY_FACTOR times its cost later. */
+/* A waiting statement is queued as if it had arrived DELAY_FACTOR times its cost later. */
 #define DELAY_FACTOR 10
 #define DELAY_NS_MAX (10000 * MS)
-/* The primary is replaced when it has been blocked for this long. It gets more time when memory is
- * short, because its successor might then fail. */
+/* The primary (the statement that may grow to its memory limit) is replaced when it has been
+ * blocked for this long. It gets more time when memory is short, because its successor might then
+ * fail. */
 #define BLOCKED_NS (1000 * MS)
 #define BLOCKED_NS_WHEN_SHORT (10000 * MS)
 /* The primary is also replaced when it runs but has not grown for this long. */
 #define STEADY_NS (60000 * MS)
 
 enum {
-    /* What a scan holds without charging it: decoded blocks, prefetched batches and output. */
+    /* An estimate of the memory that a scan holds without charging it, such as decoded blocks,
+     * prefetched batches and output. */
     UNCHARGED_BYTES = 1024 * 1024,
     STEP_BYTES_MIN = 64 * 1024,
-    /* The statements beside the primary get at least this fraction of the pool. */
+    /* The statements other than the primary share at least 1/SHARED_DIVISOR of the pool. */
     SHARED_DIVISOR = 4,
 };
 
 struct admit_queue {
     struct mem_pool *pool;
-    uint64_t allowance_bytes; /* A statement may hold this much without entering. */
+    uint64_t allowance_bytes; /* A statement may use this much memory without entering the queue. */
     struct lock lock;
-    struct list waiters; /* Ordered by admit_ticket.due. */
+    struct list waiters; /* The waiting tickets, ordered by admit_ticket.due. */
     struct admit_ticket *primary;
-    uint64_t granted_bytes; /* To all tickets, including the primary. */
-    uint64_t exempt_bytes;  /* Subtracted from the pool's used bytes. */
+    uint64_t granted_bytes; /* The memory granted to all tickets, including the primary. */
+    uint64_t exempt_bytes;  /* The amount currently subtracted from the pool's used bytes. */
     uint32_t free_slots;
 };
 
@@ -64,7 +67,7 @@ void admit_queue_destroy(struct admit_queue *queue)
     free(queue);
 }
 
-/* ---- decisions, all made under the lock ---- */
+/* ---- admission decisions, all made while holding the lock ---- */
 
 static uint64_t subtract(uint64_t a, uint64_t b)
 {
@@ -77,7 +80,7 @@ static uint64_t free_bytes(const struct admit_queue *queue)
     return subtract(limit - limit / 8, mem_pool_used(queue->pool));
 }
 
-/* The most that a ticket other than the primary may be granted. */
+/* Returns the most memory that may be granted to a ticket that is not the primary. */
 static uint64_t share_bytes(const struct admit_queue *queue, const struct admit_ticket *ticket)
 {
     const struct admit_ticket *primary = queue->primary;
@@ -86,8 +89,9 @@ static uint64_t share_bytes(const struct admit_queue *queue, const struct admit_
     uint64_t others =
         queue->granted_bytes - ticket->granted_bytes - (primary ? primary->granted_bytes : 0);
     budget = budget > limit / SHARED_DIVISOR ? budget : limit / SHARED_DIVISOR;
+    /* Leave half of the budget for short statements and for the growth of running ones. */
     if (ticket->needs_slot)
-        budget /= 2; /* The rest is for short statements and for the growth of running ones. */
+        budget /= 2;
     uint64_t share = subtract(budget, others) / 2;
     uint64_t available = ticket->granted_bytes + free_bytes(queue);
     return share < available ? share : available;
@@ -99,7 +103,8 @@ static void set_granted(struct admit_queue *queue, struct admit_ticket *ticket, 
     ticket->granted_bytes = bytes;
 }
 
-/* Ends every section that holds the lock and may have changed a grant or the primary. */
+/* Updates the memory that is exempt from the pool's limit and releases the queue's lock. Every
+ * critical section that may have changed a grant or the primary must end with this function. */
 static void unlock(struct admit_queue *queue)
 {
     uint64_t most = queue->pool->limit_bytes / SHARED_DIVISOR;
@@ -117,7 +122,8 @@ static void give_slot(struct admit_queue *queue, struct admit_ticket *ticket)
     ticket->has_slot = false;
 }
 
-/* Grants what the ticket wants, or returns what it must wait for. */
+/* Grants the memory and the CPU slot that the ticket wants and returns ADMIT_WAIT_NONE, or returns
+ * the resource that it must wait for. */
 static enum admit_wait try_grant(struct admit_queue *queue, struct admit_ticket *ticket)
 {
     if (queue->primary != ticket && ticket->wanted_bytes > ticket->granted_bytes &&
@@ -193,7 +199,7 @@ static struct admit_ticket *find_successor(const struct admit_queue *queue, mono
     return must_yield ? first : NULL;
 }
 
-/* ---- the ticket's own core ---- */
+/* ---- functions that run on the ticket's own core ---- */
 
 static uint64_t held_bytes(const struct admit_ticket *ticket)
 {
@@ -236,7 +242,7 @@ static void tick(struct core *core, struct core_timer *timer)
     core_timer_start(core, timer, core->now + TICK_NS);
 }
 
-/* Returns false if the wait was canceled before the grant. */
+/* Parks the fiber until its ticket is granted. Returns false if the task was canceled first. */
 static bool await_grant(struct task *task, struct admit_ticket *ticket)
 {
     struct admit_queue *queue = ticket->queue;
@@ -250,7 +256,8 @@ static bool await_grant(struct task *task, struct admit_ticket *ticket)
         ticket->is_woken = true;
     }
     lock_give(&queue->lock);
-    while (!ticket->is_woken) /* The message with the grant is on its way. */
+    /* Wait for the message with the grant, which has already been posted. */
+    while (!ticket->is_woken)
         task_park_always(task);
     return is_granted;
 }
@@ -282,7 +289,8 @@ static void enter(struct admit_ticket *ticket)
     core_timer_start(core, &ticket->timer, core->now + TICK_NS);
 }
 
-/* Asks for `bytes` in all. A cost other than 0 marks the statement as expensive. */
+/* Requests a total of `bytes` of memory for the task's statement and waits for the grant. A nonzero
+ * `cost_ns` marks the statement as expensive, so that it also needs a CPU slot. */
 static int request(struct task *task, uint64_t bytes, uint64_t cost_ns, struct err *err)
 {
     struct admit_ticket *ticket = task->ticket;
@@ -304,7 +312,8 @@ static int request(struct task *task, uint64_t bytes, uint64_t cost_ns, struct e
     enum admit_wait wait = try_grant(queue, ticket);
     ticket->wait = (uint8_t)wait;
     if (wait != ADMIT_WAIT_NONE) {
-        if (held_bytes(ticket) > ticket->granted_bytes) /* It has been taken already. */
+        /* Count the memory that the statement has already allocated as granted. */
+        if (held_bytes(ticket) > ticket->granted_bytes)
             set_granted(queue, ticket, held_bytes(ticket));
         give_slot(queue, ticket);
         add_waiter(queue, ticket);
@@ -378,7 +387,8 @@ int admit_expect(struct task *task, double cost_us, struct err *err)
                    cost_ns < (double)DELAY_NS_MAX ? (uint64_t)cost_ns : DELAY_NS_MAX, err);
 }
 
-/* Copies of values are charged without being asked for, and one operator can make many of them. */
+/* Returns true if the statement is large and the node is far over its memory limit. This can happen
+ * because copies of values are charged without a check, and one operator can make many. */
 static bool is_runaway(const struct admit_ticket *ticket)
 {
     const struct mem_pool *pool = ticket->queue->pool;

@@ -42,44 +42,46 @@ enum { ADMIT_BUFFER_BYTES_MIN = 256 * 1024 };
 
 enum admit_wait { ADMIT_WAIT_NONE, ADMIT_WAIT_CPU, ADMIT_WAIT_MEMORY };
 
-/* A ticket that is all zero is not in use. */
+/* A session's state in the admission queue. A zeroed ticket is not in use. */
 struct admit_ticket {
     struct admit_queue *queue;
-    struct task *task; /* NULL between statements. */
+    struct task *task; /* The fiber that runs the statement, or NULL between statements. */
     const struct mem_account *account;
-    uint64_t base_bytes;  /* What the account held before the statement. */
-    uint64_t check_bytes; /* The queue is asked when the account holds more than this. */
+    uint64_t base_bytes;  /* The account's usage when the statement started. */
+    uint64_t check_bytes; /* The queue is consulted when the account's usage exceeds this. */
     uint64_t base_ran_ns;
-    uint64_t check_ran_ns; /* The queue is asked when the fiber has run for longer than this. */
+    uint64_t check_ran_ns; /* The queue is consulted when the fiber's run time exceeds this. */
     uint8_t base_class;
     bool has_entered;
     bool is_woken;
-    bool made_progress; /* It has passed a check since the last tick. */
-    bool is_delegating; /* Its fiber waits for its own parallel workers. */
+    bool made_progress; /* The statement has passed an admission check since the last timer tick. */
+    bool is_delegating; /* The statement's fiber is waiting for its own parallel workers. */
     uint64_t peak_bytes;
     mono_ns grown_at, progressed_at;
     struct core_timer timer;
     struct core_msg wake_msg;
     struct core *core;
 
-    /* Shared. */
-    struct list_node link; /* Among the waiters. */
-    mono_ns due;           /* Its place among the waiters. */
+    /* The remaining fields are shared between cores and protected by the queue's lock. */
+    struct list_node link; /* The link in the queue's list of waiters. */
+    mono_ns due;           /* The time by which the list of waiters is ordered. */
     uint64_t granted_bytes, wanted_bytes, limit_bytes;
-    bool in_transaction; /* Earlier statements of its transaction may hold locks. */
+    bool in_transaction; /* Earlier statements of the same transaction may hold locks. */
     bool is_expensive;
     bool needs_slot, has_slot;
-    _Atomic uint8_t wait; /* enum admit_wait */
+    _Atomic uint8_t wait; /* What the statement is waiting for, as an enum admit_wait. */
 };
 
-/* The pool must outlive the queue. slot_count is at least 1. */
+/* Creates a node's admission queue with `slot_count` CPU slots, at least 1. The pool must outlive
+ * the queue. */
 struct admit_queue *admit_queue_create(struct mem_pool *pool, uint32_t slot_count);
-/* No ticket may be in use. NULL is allowed. */
+/* Frees the queue, in which no ticket may be in use. Does nothing if `queue` is NULL. */
 void admit_queue_destroy(struct admit_queue *queue);
 
 struct admit_statement {
-    const struct mem_account *account; /* Its growth from now on counts as the statement's. */
-    uint64_t limit_bytes;              /* The most that the statement may take. */
+    /* Any growth of this account after admit_begin counts as the statement's. */
+    const struct mem_account *account;
+    uint64_t limit_bytes; /* The statement's memory limit. */
     bool in_transaction;
 };
 
@@ -87,7 +89,7 @@ struct admit_statement {
  * already in use. It does not touch the queue. */
 void admit_begin(struct task *task, struct admit_queue *queue, struct admit_ticket *ticket,
                  const struct admit_statement *statement);
-/* Gives back all that the ticket holds. It does nothing if the ticket is not in use. */
+/* Releases the ticket's CPU slot and memory grant. Does nothing if the ticket is not in use. */
 void admit_end(struct admit_ticket *ticket);
 
 /* The following functions do nothing for a task without a ticket, such as a parallel worker. Those
@@ -103,7 +105,8 @@ MUST_CHECK int admit_check(struct task *task, uint64_t more_bytes, struct err *e
  * admit_check, and it fails with out_of_memory (53200) if the process has no room for the buffer.
  * `what` names the contents for the error. */
 MUST_CHECK int admit_buffer(struct task *task, uint64_t bytes, const char *what, struct err *err);
-/* Tells whether the fiber now waits for its parallel workers, which does not count as blocked. */
+/* Records whether the fiber is waiting for its parallel workers, which does not count as being
+ * blocked. */
 void admit_set_delegating(struct task *task, bool is_delegating);
 /* Returns true if an operator that can spill should do so rather than take more_bytes. */
 bool admit_should_spill(struct task *task, uint64_t more_bytes);

@@ -1,34 +1,37 @@
-/* env_local.h: what the system knows of its own machine: who is at the other end of a connection
- * within it, its name, sockets that are files.
+/* env_local.h: facilities of the local machine: the operating system user at the other end of a
+ * local connection, the host name, and Unix sockets.
  *
- * Beside the env, since only a real machine has it: a node without one trusts nobody for where he
- * comes from.
+ * This interface is separate from struct env because only a real machine provides it. A node
+ * without it does not trust any connection because of its origin.
  */
 #ifndef CAIRN_BASE_RUNTIME_ENV_LOCAL_H
 #define CAIRN_BASE_RUNTIME_ENV_LOCAL_H
 
 #include "base/runtime/env.h"
 
-/* sock_peer of a connection through a Unix socket. */
+/* The text that sock_peer returns for a connection through a Unix socket. */
 #define LOCAL_PEER "[local]"
 
 struct local_peer {
-    bool is_here;     /* its bytes never leave the machine */
-    bool has_user;    /* the kernel has said whose socket that is */
-    bool is_own_user; /* whom this process runs as */
+    bool is_here;     /* The peer is on this machine, so the traffic never leaves it. */
+    bool has_user;    /* The kernel reported which user owns the peer's socket. */
+    bool is_own_user; /* That user is the one that this process runs as. */
     uint32_t user;
 };
 
 struct env_local {
-    /* Of an env's own socket (tls_carrier). Asks the kernel; does not wait. */
+    /* Identifies the peer of a socket by asking the kernel, without waiting. `sock` must be a plain
+     * socket of the env, so use tls_carrier for a TLS socket. */
     void (*peer)(const struct sock *sock, struct local_peer *out);
-    /* "": it has none. Waits for the system's directory of users. */
+    /* Stores the name of a user ID in `out`, or "" if it has none. Waits for the system's user
+     * database. */
     void (*user_name)(struct task *task, uint32_t user, char *out, size_t size);
     void (*host_name)(char *out, size_t size);
-    /* A Unix socket that every user may reach who gets to its directory. Replaces one that nobody
-     * listens at; the file goes with the listener. */
+    /* Listens on a Unix socket to which any user with access to its directory may connect. Replaces
+     * a stale socket file. The file is removed when the listener is closed. */
     int (*listen)(struct task *task, const char *path, struct listener **out, struct err *err);
-    /* May none but its owner, or the group of a file of root's, read it? */
+    /* Returns true if only the file's owner has access to it. A file owned by root may also be
+     * readable by its group. */
     bool (*is_private)(const char *path);
 };
 

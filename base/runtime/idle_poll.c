@@ -1,9 +1,11 @@
+/* idle_poll.c: the policy for polling on an idle core. */
 #include "base/runtime/idle_poll.h"
 
 enum {
     CREDIT_NEEDED = 4,
     CREDIT_MAX = 8,
-    UNTAKEN_NS_MAX = 5 * 1000, /* an offer that nobody takes is one system call */
+    /* The longest time that a yield takes if no other thread runs, which is one system call. */
+    UNTAKEN_NS_MAX = 5 * 1000,
     SHORT_NS_MAX = 1000 * 1000 * 1000,
 };
 

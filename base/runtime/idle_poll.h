@@ -1,19 +1,20 @@
-/* idle_poll.h: whether a core that has run out of work stays awake for the next.
+/* idle_poll.h: decides whether a core that has run out of work polls for more or goes to sleep.
  *
- * Waking a thread whose CPU has gone idle takes longer than a point query, on a virtual machine
- * several times as long. A client that sends statement after statement would pay that for each, and
- * again for each sync of the log. So a core goes on polling for a moment, and offers its CPU to the
- * system between two looks.
+ * Waking a thread on an idle CPU takes longer than a point query, and several times as long on a
+ * virtual machine. A client that sends one statement after another would pay this cost for each
+ * statement, and again for each WAL sync. A core therefore keeps polling for a short time, and
+ * yields its CPU to the operating system between polls.
  *
- * Invariants
- * 1. It polls for IDLE_POLL_NS at most, and only while most of its recent pauses were shorter than
- *    that: a node with few requests sleeps between them.
- * 2. When somebody took the CPU it offered, CPUs are short: it does not poll again for
- *    IDLE_POLL_SHORT_TIMES as long as that took, a second at most.
+ * Invariants:
+ * 1. A core polls for at most IDLE_POLL_NS, and only while most of its recent idle periods were
+ *    shorter than that. A node with few requests therefore sleeps between them.
+ * 2. If another thread ran when the core yielded, CPUs are scarce. The core then does not poll for
+ *    IDLE_POLL_SHORT_TIMES times the duration of that yield, up to one second.
  *
- * Pure: the caller has the clock. All zeros is a core that has not worked yet.
+ * The module has no side effects, and the caller supplies all times. A zeroed struct describes a
+ * core that has not done any work yet.
  *
- * Learned from: Linux's haltpoll governor.
+ * The design follows Linux's haltpoll governor.
  */
 #ifndef CAIRN_BASE_RUNTIME_IDLE_POLL_H
 #define CAIRN_BASE_RUNTIME_IDLE_POLL_H
@@ -28,11 +29,12 @@ enum { IDLE_POLL_NS = 200 * 1000, IDLE_POLL_SHORT_TIMES = 50 };
 struct idle_poll {
     mono_ns idle_since;
     mono_ns not_before;
-    uint32_t credit; /* short pauses raise it, long ones lower it twice as much */
+    uint32_t credit; /* A short idle period adds 1, and a long one subtracts 2. */
 };
 
+/* Records that the core did work from `began` to `ended`. */
 void idle_poll_note_work(struct idle_poll *idle, mono_ns began, mono_ns ended);
-/* The thread offered its CPU, and had it back. */
+/* Records that the thread yielded its CPU at time `offered` and ran again at time `back`. */
 void idle_poll_note_offer(struct idle_poll *idle, mono_ns offered, mono_ns back);
 bool idle_poll_is_worthwhile(const struct idle_poll *idle, mono_ns now);
 
