@@ -1,3 +1,4 @@
+/* bind_access.c: records how a statement uses each relation and checks privileges on functions. */
 #include "planner/bind/bind_access.h"
 
 #include <string.h>
@@ -25,7 +26,8 @@ void bind_access_named(struct binder *b, struct rel *rel)
     uint32_t role = b->as_role            ? b->as_role
                     : b->view->is_trusted ? OID_ROLE_CAIRN
                                           : b->view->role_oid;
-    /* What is done with a view matters to its owner, whoever does it. */
+    /* A superuser needs no record for a table. For a view, the record is needed regardless of the
+     * user, because the view's owner must have the same privileges on the underlying relations. */
     if (rel->object->relation->kind != 'v' && role_is_superuser(b->view, role))
         return;
     struct rel_access *access = make_access(b, rel, role);
@@ -39,7 +41,8 @@ void bind_access_target(struct rel *rel, const char *verb)
         return;
     const struct cat_object *table = rel->access->object;
     if (cat_relkind(table->relation) == 'm' && rel->access->role == table->owner) {
-        rel->access = NULL; /* REFRESH, whatever the owner has revoked from himself */
+        /* This is a REFRESH, which works even if the owner has revoked its own privileges. */
+        rel->access = NULL;
         return;
     }
     rel->access->is_scanned = false;

@@ -1,12 +1,13 @@
-/* bind_access.h: the privileges that a statement needs, and the policies that hold for it.
+/* bind_access.h: collects the privileges that a statement needs and applies row security policies.
  *
- * While names are bound, each relation collects what is done with it: as whom (the current user,
- * or the owner of the view that names it), by which commands, and which columns are read and
- * written. bind_access_settle then judges it all, and adds the policies.
+ * While the binder resolves names, it records for each relation how the statement uses it: as which
+ * role (the current user, or the owner of the view that names the relation), with which commands,
+ * and which columns are read and written. When the whole statement is bound, bind_access_settle
+ * checks the privileges and adds the policies.
  *
- * A privilege that is missing is no error of planning: PREPARE succeeds, as in PostgreSQL. It is
- * left in binder.refusal and goes with the plan, which is made for one role and one version of the
- * catalog: so running a cached plan costs the test of one pointer.
+ * A missing privilege is not a planning error, so PREPARE succeeds as it does in PostgreSQL. The
+ * error is saved in binder.refusal and stored with the plan. A plan is made for one role and one
+ * catalog version, so the privilege check of a cached plan only has to test that pointer.
  */
 #ifndef CAIRN_PLANNER_BIND_BIND_ACCESS_H
 #define CAIRN_PLANNER_BIND_BIND_ACCESS_H
@@ -14,6 +15,7 @@
 #include "planner/bind/binder.h"
 #include "planner/catalog/privilege/acl.h"
 
+/* A set of attribute numbers. */
 struct column_set {
     uint32_t n, capacity;
     int32_t *attnums;
@@ -27,63 +29,89 @@ static inline bool column_set_has(const struct column_set *set, int32_t attnum)
     return false;
 }
 
+/* Adds `attnum` to the set unless the set already contains it. */
 void column_set_add(struct binder *b, struct column_set *set, int32_t attnum);
 
+/* Records how a statement uses one relation, for privilege checks and row security. */
 struct rel_access {
     const struct rel *rel;
     const struct cat_object *object;
     uint32_t role;
-    uint32_t commands; /* enum acl_privilege; SELECT follows from `read` too */
+    /* The required privileges (enum acl_privilege). Any column in `read` also requires SELECT. */
+    uint32_t commands;
     struct column_set read, inserted, updated;
     bool reads_whole;
-    bool is_scanned; /* its rows come from FROM: the policies for reading are its guard */
-    bool is_passed;  /* below a view that is written: it is read only if that is */
-    bool is_settled; /* what its policies read is not asked of the role */
-    /* Whose policy has named it; NULL: the statement has. */
+    /* True if the relation is read in FROM, so that its SELECT policies must filter the rows. */
+    bool is_scanned;
+    /* True if the relation is below a view that is written. It needs SELECT only if the view is
+     * read. */
+    bool is_passed;
+    /* True once privileges were checked. Columns that policies read afterwards need no privilege.
+     */
+    bool is_settled;
+    /* The relation whose policy refers to this relation, or NULL if the statement itself refers to
+     * it. */
     const struct rel_access *within;
 };
 
-/* A relation that was found by its name, to be read. */
+/* Starts recording the use of a relation that was looked up by name. The relation is assumed to be
+ * read until bind_access_target says otherwise. */
 void bind_access_named(struct binder *b, struct rel *rel);
-/* It is written instead. verb: as for bind_dml_target. */
+/* Records that `rel` is the target of a write instead of being read. `verb` names the command, as
+ * for bind_dml_target. */
 void bind_access_target(struct rel *rel, const char *verb);
-/* `view` is bound only to be written through: it and what lies below it are not read. */
+/* Records that `view` is bound only so that the statement can write through it. Neither the view
+ * nor the relations below it count as read. */
 void bind_access_pass(struct binder *b, struct rel *view);
-/* `target` is what a statement that names the view writes: a table, or a view with triggers. */
+/* Records that a statement which names `view` actually writes to `target`, which is a table or a
+ * view with INSTEAD OF triggers. */
 void bind_access_through(struct binder *b, const struct rel *view, struct rel *target,
                          const char *verb);
-/* Around the binding of a view's query: returns what binder.as_role is to be afterwards. */
+/* Switches to the role whose privileges apply inside the view's query. Returns the previous value
+ * of binder.as_role, which the caller passes to bind_access_leave_view after binding the query. */
 uint32_t bind_access_enter_view(struct binder *b, const struct cat_object *view);
 void bind_access_leave_view(struct binder *b, struct rel *view, uint32_t as_role);
+/* Returns true if the view has the security_barrier option. */
 bool bind_view_is_barrier(const struct cat_object *view);
+/* Returns true if the view has the security_invoker option. */
 bool bind_view_is_invokers(const struct cat_object *view);
 
-/* A name has meant this column; anything else is let be. */
+/* Records that the statement reads the column. Does nothing if `column` is not a column reference.
+ */
 void bind_access_read(struct binder *b, const struct expr *column);
+/* Records a whole-row reference to `rel`, which reads all of its columns. */
 void bind_access_read_whole(struct binder *b, const struct rel *rel);
-/* tableoid, which no column's list allows. */
+/* Records that the statement reads a system column such as tableoid, which privileges on individual
+ * columns do not cover. */
 void bind_access_read_system(struct binder *b, const struct rel *rel);
-/* privilege: ACL_INSERT or ACL_UPDATE. */
+/* Records that the statement writes a column of `target`. `privilege` is ACL_INSERT or ACL_UPDATE.
+ */
 void bind_access_write(struct binder *b, const struct rel *target, uint32_t privilege,
                        int32_t attnum);
-/* EXECUTE, which the current user needs even within a view. */
+/* Checks the EXECUTE privilege on a function. The current user needs it even if the call is inside
+ * a view. A failure is saved in binder.refusal. */
 void bind_access_call(struct binder *b, uint32_t function);
-/* USAGE of the schema that a call names: CALL and the formulas of routines have no plan whose names
- * the session would look through. */
+/* Checks the USAGE privilege on the schema of a qualified function name. The binder must do this
+ * because CALL and the simple expressions of routines have no plan, and the session checks schemas
+ * only for plans. */
 void bind_access_schema(struct binder *b, uint32_t oid);
 
-/* The one relation that a view's writes go on to; NULL: `rel` is no such view. */
+/* Returns the single base relation to which writes on the view `rel` are passed, or NULL if `rel`
+ * is not such a view. */
 struct rel *bind_access_below(const struct binder *b, const struct rel *rel);
-/* The first one stays. */
+/* Saves a "permission denied" error in binder.refusal, unless an earlier one is already saved. */
 void bind_access_refuse(struct binder *b, uint32_t role, const struct acl_subject *subject,
                         uint32_t privileges);
 
-/* An INSERT, UPDATE, DELETE or MERGE is bound; stmt NULL: a COPY. */
+/* Checks privileges and adds row security policies for the target of a bound INSERT, UPDATE, DELETE
+ * or MERGE. `stmt` is NULL for COPY. */
 int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, struct query *q,
                              struct err *err) MUST_CHECK;
-/* For an expression that is computed without a plan, which would have carried the refusal. */
+/* Fails with the saved "permission denied" error, if there is one and privileges are enforced. Used
+ * for expressions that are evaluated without a plan, since the plan normally carries that error. */
 int bind_access_verdict(const struct binder *b, struct err *err) MUST_CHECK;
-/* The whole statement is bound. */
+/* Checks the privileges on all relations and adds the row security policies of those that are
+ * scanned. Call it after the whole statement is bound. */
 int bind_access_settle(struct binder *b, struct err *err) MUST_CHECK;
 
 #endif

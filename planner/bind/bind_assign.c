@@ -1,3 +1,4 @@
+/* bind_assign.c: assignments to array elements, slices, fields and jsonb subscripts. */
 #include "planner/bind/bind_assign.h"
 
 #include <string.h>
@@ -7,12 +8,12 @@
 enum { FUNC_ARRAY_ASSIGN = 12962, FUNC_ARRAY_ASSIGN_SLICE = 12963, FUNC_JSONB_ASSIGN = 12964 };
 enum { STEPS_MAX = 32 };
 
-/* A field, or subscripts that stand together. */
+/* One step of an assignment path: either a field name or a run of consecutive subscripts. */
 struct step {
     const struct ast_list *list;
     uint32_t first, end;
     bool is_slice;
-    uint32_t field; /* its place in the row */
+    uint32_t field; /* The position of the field in the row. */
     struct cat_column part;
 };
 
@@ -57,7 +58,8 @@ static int find_items(struct binder *b, const struct cat_column *whole, struct s
         return err_set(err, ERR_PROGRAM_LIMIT_EXCEEDED,
                        "number of array dimensions (%u) exceeds the maximum allowed (%d)",
                        step->end - step->first, ARRAY_DIMS_MAX);
-    /* Below the domains over the array there may be one of its items. */
+    /* Skip any domains over the array type, because the array's elements may themselves be of a
+     * domain. */
     for (const struct cat_object *domain;
          !(declared & USER_TYPE_ARRAY) && (domain = catalog_domain(b->view, declared));)
         declared = domain->type->base.domain_oid;
@@ -117,7 +119,8 @@ static int bind_index(struct binder *b, struct scope *s, const struct ast_node *
     return rc ? rc : coerce_to(b, *out, TYPE_INT4, -1, COERCE_ASSIGNMENT, out, err);
 }
 
-/* ARRAY[...] of the upper or the lower bounds. */
+/* Builds an ARRAY[...] expression of the step's upper bounds, or of its lower bounds if `upper` is
+ * false. */
 static int bind_bounds(struct binder *b, struct scope *s, const struct step *step, bool upper,
                        struct expr **out, struct err *err)
 {
@@ -158,7 +161,7 @@ static int assign_jsonb(struct binder *b, struct scope *s, const struct step *st
     return 0;
 }
 
-/* ---- the whole ---- */
+/* ---- building the new value ---- */
 
 struct assignment {
     struct scope *scope;
@@ -169,7 +172,8 @@ struct assignment {
 static int assign_from(struct binder *b, const struct assignment *a, const struct cat_column *whole,
                        uint32_t first, struct expr *old, struct expr **out, struct err *err);
 
-/* What the step's part is afterwards; `old` is what it was. */
+/* Builds the new value of the part that `step` selects. `old` is the previous value of that part.
+ */
 static int make_part(struct binder *b, const struct assignment *a, const struct step *step,
                      struct expr *old, struct expr **out, struct err *err)
 {
@@ -199,7 +203,8 @@ static int assign_items(struct binder *b, const struct assignment *a, const stru
         rc = bind_bounds(b, a->scope, step, false, &args[2], err);
     if (rc)
         return rc;
-    /* Nothing can follow a slice: an array has no fields. */
+    /* `item` is the old element, which only later steps use. No step can follow a slice, because an
+     * array has no fields. */
     struct expr *item =
         expr_new(b->arena, EXPR_SUBSCRIPT, step->part.type_oid, -1, upper->n_args + 1);
     item->args[0] = old;
@@ -235,7 +240,8 @@ static int assign_from(struct binder *b, const struct assignment *a, const struc
         return err->code;
     if (!old->n_args || old->op == EXPR_ROW)
         return assign_step(b, a, &step, old, out, err);
-    /* It is read several times, and may be the outcome of the assignment before. */
+    /* The old value is read several times and may be the result of a previous assignment, so
+     * evaluate it once with EXPR_LET. */
     struct expr *bound = expr_new(b->arena, EXPR_BOUND, old->type, old->typmod, 0);
     struct expr *let = *out = expr_new(b->arena, EXPR_LET, old->type, -1, 2);
     bound->index = let->index = EXPR_LET_DOMAIN;

@@ -1,3 +1,4 @@
+/* bind_current.c: WHERE CURRENT OF and the row-identifying columns of cursors. */
 #include "planner/bind/bind_current.h"
 
 #include <string.h>
@@ -12,7 +13,8 @@ static struct expr *make_number(struct binder *b, uint32_t type, int64_t value)
     return expr_const(b->arena, type, -1, &d);
 }
 
-/* NULL: it has none such. */
+/* Returns a reference to the column of `rel` with this attribute number, or NULL if there is none.
+ */
 static struct expr *find_column(struct binder *b, struct rel *rel, int32_t attnum)
 {
     for (uint32_t i = 0; i < rel->n_columns; i++)
@@ -32,14 +34,16 @@ static uint32_t list_keys(struct binder *b, struct rel *rel, struct expr *out[KE
     out[n++] = find_column(b, rel, REL_KEY);
     if (r->hidden_rowid && !rel->partitioned)
         out[n++] = find_column(b, rel, CATALOG_ROWID);
-    /* An heir need not have its parent's key, and may hold nulls there. */
+    /* A child table need not have its parent's primary key, and may contain nulls in those columns.
+     */
     bool has_heirs = rel->partitioned && !r->partition_key.n;
     for (uint32_t i = 0; key && !has_heirs && i < key->n_keys && n < KEYS_MAX; i++)
         out[n++] = find_column(b, rel, key->keys[i].attnum);
     return n;
 }
 
-/* Before those that only ORDER BY needs. */
+/* Adds the row-identifying columns of `rel` to the query's targets, before the junk targets that
+ * only ORDER BY needs. */
 static void add_keys(struct binder *b, struct query *q, struct rel *rel)
 {
     struct expr *keys[KEYS_MAX];
@@ -58,7 +62,8 @@ static void add_keys(struct binder *b, struct query *q, struct rel *rel)
     q->n_targets += n;
 }
 
-/* As deep as the joins, of REL_MAX relations at most. */
+/* Calls add_keys for every locked table in the join tree. The recursion depth is bounded because a
+ * join tree has at most REL_MAX relations. */
 static void add_keys_below(struct binder *b, struct query *q, const struct join_node *j)
 {
     if (!j->is_leaf) {
@@ -77,7 +82,8 @@ void bind_cursor_keys(struct binder *b, struct query *q)
         add_keys_below(b, q, q->from);
 }
 
-/* A routine's variable of that name holds the cursor's. */
+/* Returns an expression for the cursor's name. If a routine has a refcursor variable called `name`,
+ * the variable holds the cursor's name. Otherwise the name is a constant. */
 static struct expr *name_cursor(struct binder *b, const char *name)
 {
     struct ast_column_ref *ref = ast_new(b->arena, column_ref);

@@ -1,22 +1,25 @@
-/* bind_current.h: UPDATE and DELETE ... WHERE CURRENT OF.
+/* bind_current.h: binds UPDATE and DELETE ... WHERE CURRENT OF.
  *
- * A cursor's query gives, behind its own columns, nameless ones that tell which row it has of each
- * table that it locks. The portal keeps those of the row it stands on (portal_key.h), and WHERE
- * CURRENT OF compares the table's columns with them. A table's are numbered:
+ * After its own columns, a cursor's query returns unnamed columns that identify the current row of
+ * each table that the query locks. The portal saves these values for the row that the cursor is
+ * positioned on (portal_key.h), and WHERE CURRENT OF compares the table's columns with them. The
+ * extra columns of each table are numbered as follows:
  *
- *     0      its storage, a constant: the keys of a table that was rewritten since mean nothing
+ *     0      the ID of the physical table, a constant (keys are invalid after a table rewrite)
  *     1      tableoid
- *     2      the key as it is stored
- *     3 ...  the key's columns, by which the row is looked up
+ *     2      the encoded row key
+ *     3 ...  the primary key columns, which are used to look up the row
  */
 #ifndef CAIRN_PLANNER_BIND_BIND_CURRENT_H
 #define CAIRN_PLANNER_BIND_BIND_CURRENT_H
 
 #include "planner/bind/binder.h"
 
-/* To a cursor's bound query. The targets' table_oid is the table's, attnum is their number. */
+/* Adds the row-identifying columns to a cursor's bound query. In each added target, table_oid is
+ * the table's OID and attnum is the column's number in the list above. */
 void bind_cursor_keys(struct binder *b, struct query *q);
-/* The condition of an UPDATE or DELETE, whose target is bound. */
+/* Binds WHERE CURRENT OF and stores the condition in q->where. The target of the UPDATE or DELETE
+ * must already be bound. */
 int bind_current_of(struct binder *b, struct query *q, const struct ast_current_of *of,
                     struct err *err) MUST_CHECK;
 

@@ -1,4 +1,5 @@
-/* bind_domain.c: the checks and defaults of domains, as expressions (coerce_user.h). */
+/* bind_domain.c: builds expressions for the constraints and defaults of domains (see
+ * coerce_user.h). */
 #include <string.h>
 
 #include "parser/parser.h"
@@ -7,7 +8,8 @@
 #include "planner/bind/collate.h"
 
 enum { FUNC_DOMAIN_CHECK = 12960, FUNC_DOMAIN_CHECK_ITEMS = 12961 };
-enum { DOMAIN_DEPTH_MAX = 64 }; /* of domains in the checks of domains, and of views around them */
+/* Limits the nesting of domains within domain checks, counting any enclosing views. */
+enum { DOMAIN_DEPTH_MAX = 64 };
 
 int bind_domain_check(struct binder *b, const struct ast_node *check, struct expr *value,
                       struct expr **out, struct err *err)
@@ -25,8 +27,9 @@ static struct expr *make_text(struct binder *b, const char *text)
     return expr_const(b->arena, TYPE_TEXT, -1, &value);
 }
 
-/* True, or the error. `shown`: the domain that was asked for, which may be one over the one that
- * has the constraint. */
+/* Builds a call that returns true if `passes` holds and otherwise raises the constraint violation.
+ * `shown` is the domain named in the message. It is the target of the conversion, and may be
+ * derived from the domain that defines the constraint. */
 static struct expr *make_test(struct binder *b, struct expr *passes, const struct cat_object *shown,
                               const char *constraint)
 {
@@ -91,7 +94,8 @@ static void add_items_test(struct binder *b, struct tests *t, uint32_t domain)
     add_test(b, t, expr_call(b->arena, FUNC_DOMAIN_CHECK_ITEMS, TYPE_BOOL, args, 2));
 }
 
-/* Those of the domain it is over come first. CREATE DOMAIN bounds how many there are. */
+/* Adds a test for each constraint of the domain `declared`, starting with those of its base domain.
+ * CREATE DOMAIN limits the length of that chain, which bounds the recursion. */
 static int add_tests(struct binder *b, struct tests *t, uint32_t declared, struct err *err)
 {
     const struct cat_object *domain = catalog_domain(b->view, declared);
@@ -109,7 +113,7 @@ static int add_tests(struct binder *b, struct tests *t, uint32_t declared, struc
     return rc;
 }
 
-/* CASE WHEN tests THEN value END, with the value computed once. */
+/* Replaces *e with CASE WHEN tests THEN value END, evaluating the value only once. */
 int bind_domain_constraints(struct binder *b, struct expr **e, uint32_t declared, struct err *err)
 {
     struct expr *value = *e;

@@ -1,12 +1,13 @@
-/* bind_extension.h: an extension's operators in what is stored. */
+/* bind_extension.h: records uses of extension operators in stored expressions. */
 #ifndef CAIRN_PLANNER_BIND_BIND_EXTENSION_H
 #define CAIRN_PLANNER_BIND_BIND_EXTENSION_H
 
 #include "planner/bind/binder.h"
 #include "types/type/extension.h"
 
-/* Such an operator gets its OID in place of a schema. So what is stored depends on the extension,
- * and a dump says OPERATOR(public.->), which PostgreSQL needs to restore it. */
+/* If an expression that will be stored uses an extension's operator, rewrites the syntax tree to
+ * qualify the operator with its OID in place of a schema. The stored expression then depends on the
+ * extension, and a dump prints OPERATOR(public.->), which PostgreSQL needs to restore it. */
 static inline void bind_pin_operator(struct binder *b, const struct ast_a_expr *written,
                                      const struct expr *bound)
 {

@@ -1,32 +1,37 @@
-/* bind_in.c: IN and BETWEEN: one value against several. */
+/* bind_in.c: binds IN lists and BETWEEN, which compare one value with several others. */
 #include <assert.h>
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/binder.h"
 
-/* ---- a constant, in what will be stored ---- */
+/* ---- expanding comparisons of a string literal in stored expressions ---- */
 
-/* Each value it is compared with decides by its own type how the constant is read, while the text
- * that is kept has room for one reading: there 'x' BETWEEN a AND b becomes 'x' >= a AND 'x' <= b,
- * as PostgreSQL keeps all of them. */
+/* Returns true if the node is a string literal.
+ *
+ * Such a literal takes its type from each value that it is compared with, but stored text can
+ * record only one type for it. In a stored expression, 'x' BETWEEN a AND b is therefore expanded to
+ * 'x' >= a AND 'x' <= b, which is how PostgreSQL stores every BETWEEN.
+ */
 
 static bool is_string(const struct ast_node *node)
 {
     return ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_STRING;
 }
 
-/* A string, or a row of some. */
-static bool spell_needed(const struct binder *b, const struct ast_node *value)
+/* Returns true if the comparison must be expanded: the expression will be stored, and `value` is a
+ * string literal or a row that contains one. */
+static bool needs_expansion(const struct binder *b, const struct ast_node *value)
 {
     bool found = is_string(value);
     const struct ast_list *row = ast_is(row_expr, value) ? ast_to(row_expr, value)->args : NULL;
     for (uint32_t i = 0; i < ast_count(row); i++)
-        found |= spell_needed(b, row->items[i]);
+        found |= needs_expansion(b, row->items[i]);
     return found && bind_stores(b);
 }
 
-/* The constant gets a node of its own, with room for a cast: see bound.c. */
+/* Builds a comparison of e's first argument with its argument number `with`. The first argument is
+ * copied so that each comparison can add its own cast to the literal (see bound.c). */
 static struct ast_node *compare(struct arena *arena, const struct ast_a_expr *e, const char *name,
                                 uint32_t with)
 {
@@ -49,7 +54,7 @@ static struct ast_node *join(struct arena *arena, const struct ast_a_expr *e, bo
     return &both->node;
 }
 
-/* Takes e's place. */
+/* Overwrites the node `e` in place with the Boolean expression `with`, and returns it. */
 static const struct ast_node *replace(struct ast_a_expr *e, const struct ast_node *with)
 {
     static_assert(sizeof(struct ast_bool_expr) <= sizeof(struct ast_a_expr), "takes its place");
@@ -57,7 +62,7 @@ static const struct ast_node *replace(struct ast_a_expr *e, const struct ast_nod
     return &e->node;
 }
 
-static const struct ast_node *spell_between(struct binder *b, const struct ast_a_expr *e)
+static const struct ast_node *expand_between(struct binder *b, const struct ast_a_expr *e)
 {
     bool negated = e->kind == AST_EXPR_NOT_BETWEEN || e->kind == AST_EXPR_NOT_BETWEEN_SYM;
     bool symmetric = e->kind == AST_EXPR_BETWEEN_SYM || e->kind == AST_EXPR_NOT_BETWEEN_SYM;
@@ -72,9 +77,11 @@ static const struct ast_node *spell_between(struct binder *b, const struct ast_a
                    symmetric ? join(b->arena, e, negated, ranges) : ranges->items[0]);
 }
 
-/* apart: the items to compare one by one; NULL: all. */
-static const struct ast_node *spell_in(struct binder *b, const struct ast_a_expr *e,
-                                       const bool *apart)
+/* Expands an IN list in place into separate comparisons. `apart` marks the items to compare
+ * individually, and the others remain in an IN list. If `apart` is NULL, all items are compared
+ * individually. */
+static const struct ast_node *expand_in(struct binder *b, const struct ast_a_expr *e,
+                                        const bool *apart)
 {
     const char *name = ast_string_at(e->name, 0);
     struct ast_a_expr *rest = arena_memdup(b->arena, e, sizeof *e);
@@ -92,7 +99,8 @@ static const struct ast_node *spell_in(struct binder *b, const struct ast_a_expr
 
 /* ---- IN ---- */
 
-/* value IN (list) as one EXPR_IN, where all can share a type: items[0] is the value. */
+/* Binds value IN (list) as a single EXPR_IN, where items[0] is the value. Sets *out to NULL if the
+ * items have no suitable common type. */
 static int in_as_list(struct binder *b, struct expr **items, uint32_t n, const struct ast_node *at,
                       struct expr **out, struct err *err)
 {
@@ -103,11 +111,13 @@ static int in_as_list(struct binder *b, struct expr **items, uint32_t n, const s
     for (uint32_t i = 0; i < n; i++)
         if (!coerce_possible(items[i]->type, type, COERCE_IMPLICIT))
             return 0;
-    /* One item is an equality, whose operator may take other types than the common one. */
+    /* A list with one item is a plain equality, whose operator may take argument types other than
+     * the common type. */
     if (n == 2 && items[1]->type != TYPE_UNKNOWN &&
         !type_is_equal_alike(items[0]->type, items[1]->type))
         return 0;
-    /* No operator rounds another number to a real: both meet as double precision. */
+    /* No comparison operator rounds another numeric type to real, so compare both sides as double
+     * precision. */
     bool widens = type == TYPE_FLOAT4 && items[0]->type != type && items[0]->type != TYPE_UNKNOWN;
     uint32_t compared = widens ? TYPE_FLOAT8 : type;
     struct expr *e = expr_new(b->arena, EXPR_IN, TYPE_BOOL, -1, n);
@@ -126,8 +136,8 @@ static int bind_in_rows(struct binder *b, struct scope *s, const struct ast_a_ex
                         struct expr **out, struct err *err)
 {
     uint32_t n = ast_count(e->args);
-    if (n > 2 && spell_needed(b, e->args->items[0]))
-        return bind_expr(b, s, spell_in(b, e, NULL), out, err);
+    if (n > 2 && needs_expansion(b, e->args->items[0]))
+        return bind_expr(b, s, expand_in(b, e, NULL), out, err);
     struct expr **terms = arena_array(b->arena, struct expr *, n);
     struct ast_list *equal = ast_name_list(b->arena, NULL, "=");
     for (uint32_t i = 1; i < n; i++) {
@@ -141,7 +151,8 @@ static int bind_in_rows(struct binder *b, struct scope *s, const struct ast_a_ex
     return 0;
 }
 
-static bool has_users_oper(struct binder *b, const char *name, struct expr **items, uint32_t n)
+static bool has_user_defined_operator(struct binder *b, const char *name, struct expr **items,
+                                      uint32_t n)
 {
     for (uint32_t i = 1; i < n; i++)
         if ((i == 1 || items[i]->type != items[i - 1]->type) &&
@@ -150,7 +161,8 @@ static bool has_users_oper(struct binder *b, const char *name, struct expr **ite
     return false;
 }
 
-/* Nothing is known of a user's operator: it is asked of each item, and NOT IN asks <>. */
+/* Binds IN with a user-defined operator. Nothing can be assumed about such an operator, so it is
+ * called for each item, and NOT IN calls <> instead of negating =. */
 static int in_one_by_one(struct binder *b, const struct ast_a_expr *e, struct expr **items,
                          uint32_t n, struct expr **out, struct err *err)
 {
@@ -165,8 +177,9 @@ static int in_one_by_one(struct binder *b, const struct ast_a_expr *e, struct ex
     return 0;
 }
 
-/* As in PostgreSQL, what names columns decides by itself how it is compared; the rest has one type,
- * if there is one for all. */
+/* Binds IN and NOT IN with a list of values. As in PostgreSQL, the operator is resolved separately
+ * for each item that refers to columns. The other items are converted to their common type if they
+ * have one. */
 int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struct expr **out,
             struct err *err)
 {
@@ -178,7 +191,7 @@ int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struc
     int rc = bind_list(b, s, e->args, &items, &n, err);
     if (rc)
         return rc;
-    if (has_users_oper(b, negated ? "<>" : "=", items, n))
+    if (has_user_defined_operator(b, negated ? "<>" : "=", items, n))
         return in_one_by_one(b, e, items, n, out, err);
     struct expr **listed = arena_array(b->arena, struct expr *, n), *list;
     struct expr **terms = arena_array(b->arena, struct expr *, n);
@@ -200,8 +213,8 @@ int bind_in(struct binder *b, struct scope *s, const struct ast_a_expr *e, struc
             rc = resolve_oper_name(b, "=", items[0], items[i], &e->node, &terms[n_terms++], err);
     if (rc)
         return rc;
-    if (n_terms > 1 && spell_needed(b, e->args->items[0]))
-        return bind_expr(b, s, spell_in(b, e, list ? apart : NULL), out, err);
+    if (n_terms > 1 && needs_expansion(b, e->args->items[0]))
+        return bind_expr(b, s, expand_in(b, e, list ? apart : NULL), out, err);
     *out = expr_or(b->arena, terms, n_terms);
     if (list && n_terms == 1)
         list->sub = negated;
@@ -229,8 +242,8 @@ static int bind_range(struct binder *b, struct expr *v, struct expr *low, struct
 int bind_between(struct binder *b, struct scope *s, const struct ast_a_expr *e, struct expr **out,
                  struct err *err)
 {
-    if (spell_needed(b, e->args->items[0]))
-        return bind_expr(b, s, spell_between(b, e), out, err);
+    if (needs_expansion(b, e->args->items[0]))
+        return bind_expr(b, s, expand_between(b, e), out, err);
     struct expr **args;
     uint32_t n;
     int rc = bind_list(b, s, e->args, &args, &n, err);

@@ -1,3 +1,4 @@
+/* bind_index.c: binds index expressions and infers the arbiter indexes of ON CONFLICT. */
 #include "planner/bind/bind_index.h"
 
 #include <string.h>
@@ -59,11 +60,12 @@ int bind_key_operator(const struct planner_options *options, const struct ast_li
 
 /* ---- ON CONFLICT ---- */
 
-/* What the clause says of the index. */
+/* The conflict target of an ON CONFLICT clause, from which the arbiter indexes are inferred. */
 struct inference {
     uint32_t n;
-    int32_t *attnums;    /* 0: an expression */
-    struct expr **exprs; /* of those */
+    /* The attribute number of each element, or 0 if the element is an expression. */
+    int32_t *attnums;
+    struct expr **exprs; /* The bound expression of each element whose attribute number is 0. */
     const struct ast_list *elems;
     struct expr *where;
 };
@@ -115,7 +117,8 @@ static bool names_key(const struct inference *in, uint32_t at, const struct cat_
            strcmp(ast_string_at(class, ast_count(class) - 1), index_class_name(x, k)) == 0;
 }
 
-/* The same set of keys, in any order, over the rows that the clause is about. */
+/* Returns true if index `x` matches the conflict target: it has the same set of keys in any order,
+ * and its predicate, if any, is implied by the target's WHERE clause. */
 static bool is_inferred(const struct inference *in, const struct cat_index *x,
                         const struct bound_index *bound)
 {

@@ -1,4 +1,5 @@
-/* bind_init.c: a binder, with the way back up that its conversions need. */
+/* bind_init.c: initializes a binder, including the callbacks through which type coercion calls the
+ * higher-level binding code. */
 #include "planner/bind/bind_routine.h"
 #include "planner/bind/coerce_user.h"
 
@@ -21,6 +22,7 @@ void bind_init(struct binder *b, const struct planner_options *options, struct a
     if (b->n_params)
         b->param_types =
             arena_memdup(arena, options->param_types, b->n_params * sizeof *b->param_types);
-    for (uint32_t i = 0; i < b->n_params; i++) /* a client may name a domain */
+    /* A client may declare a parameter as a domain, so use the base type. */
+    for (uint32_t i = 0; i < b->n_params; i++)
         b->param_types[i] = catalog_type_base(b->view, b->param_types[i], NULL);
 }

@@ -1,5 +1,8 @@
-/* bind_inline.c: a function in SQL that is one expression takes the place of its call, as in
- * PostgreSQL: it runs on whole batches and on any node, and indexes serve what it compares. */
+/* bind_inline.c: inlines SQL functions whose body is a single expression, as PostgreSQL does.
+ *
+ * An inlined body is evaluated on whole batches, can run on any node, and can use indexes for its
+ * comparisons.
+ */
 #include <string.h>
 
 #include "base/config/optimization.h"
@@ -24,7 +27,8 @@ struct naming {
     bool is_simple;
 };
 
-/* The parameter that a name means, with or without the function's before it; -1: none. */
+/* Returns the position of the parameter that `names` refers to, or -1 if there is none. The name
+ * may be qualified with the function's name. */
 static int32_t find_param(const struct cat_object *function, const struct ast_list *names)
 {
     const struct cat_function *f = function->function;
@@ -54,7 +58,9 @@ static int number_params(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* SELECT of one value and nothing else, over $1, $2, ...; NULL: it is something else. */
+/* Parses the function's body and returns its only expression, with parameter names replaced by $1,
+ * $2 and so on. Returns NULL unless the body is a SELECT of one simple expression with no other
+ * clauses. */
 static const struct ast_node *read_body(struct binder *b, const struct cat_object *function)
 {
     const char *source = function->function->source;
@@ -73,7 +79,9 @@ static const struct ast_node *read_body(struct binder *b, const struct cat_objec
     return w.is_simple ? value : NULL;
 }
 
-/* In a binder of its own, whose parameters are the arguments. An error is left to the run. */
+/* Binds the function's body in a separate binder, `inner`, whose parameters have the types of the
+ * call's arguments. Returns NULL if the body cannot be inlined. Errors are ignored here because the
+ * ordinary call reports them at execution time. */
 static struct expr *bind_body(struct binder *b, const struct ast_node *value,
                               const struct expr *call, struct binder *inner)
 {
@@ -102,14 +110,14 @@ static struct expr *bind_body(struct binder *b, const struct ast_node *value,
     return body;
 }
 
-struct survey {
-    uint32_t *uses; /* of each parameter */
-    bool is_strict; /* a null anywhere makes the whole null */
+struct body_usage {
+    uint32_t *uses; /* The number of times that the body uses each parameter. */
+    bool is_strict; /* True if a null in any subexpression makes the whole body null. */
 };
 
-static bool survey_node(const struct expr *e, void *ctx, bool *stop)
+static bool collect_usage(const struct expr *e, void *ctx, bool *stop)
 {
-    struct survey *s = ctx;
+    struct body_usage *s = ctx;
     const struct func_info *f = e->op == EXPR_FUNC ? func_info(e->func) : NULL;
     if (e->op == EXPR_PARAM)
         s->uses[e->index]++;
@@ -118,14 +126,16 @@ static bool survey_node(const struct expr *e, void *ctx, bool *stop)
     return true;
 }
 
-/* Would the body do just what the call does? An argument is computed once, and before the body. */
-static bool is_same(struct binder *b, const struct cat_function *f, const struct expr *call,
-                    const struct expr *body)
+/* Returns true if the inlined body would behave exactly like the call, which evaluates each
+ * argument once, before the body. */
+static bool is_equivalent_to_call(struct binder *b, const struct cat_function *f,
+                                  const struct expr *call, const struct expr *body)
 {
-    struct survey s = {arena_array(b->arena, uint32_t, call->n_args), true};
+    struct body_usage s = {arena_array(b->arena, uint32_t, call->n_args), true};
     uint32_t traits = expr_traits(body);
-    expr_walk(body, survey_node, &s);
-    /* What needs the session, other routines too, may ask for privileges at each call. */
+    expr_walk(body, collect_usage, &s);
+    /* An expression that needs the session (EXPR_HAS_HOST), including a call of another routine,
+     * may check privileges on every call, so it is not inlined. */
     if ((traits & (EXPR_HAS_VOLATILE | EXPR_HAS_HOST)) || (f->strict && !s.is_strict) ||
         (f->volatility == 'i' && (traits & (EXPR_HAS_STABLE | EXPR_HAS_SETTING))))
         return false;
@@ -142,7 +152,8 @@ static bool is_same(struct binder *b, const struct cat_function *f, const struct
 
 static struct expr *put_argument(struct expr *e, void *call, struct err *err)
 {
-    e->position = 0; /* in a text that the client has not sent */
+    /* The position refers to the function's source, not to the client's statement. */
+    e->position = 0;
     return e->op == EXPR_PARAM ? ((struct expr *)call)->args[e->index + 1] : e;
 }
 
@@ -157,7 +168,7 @@ int bind_inline_call(struct binder *b, const struct cat_object *function, struct
         return 0;
     const struct ast_node *value = read_body(b, function);
     struct expr *body = value ? bind_body(b, value, *call, &inner) : NULL;
-    if (!body || !is_same(b, f, *call, body))
+    if (!body || !is_equivalent_to_call(b, f, *call, body))
         return 0;
     for (uint32_t i = 0; i < inner.n_depends; i++)
         bind_use(b, inner.depends[i], inner.locks[i]);

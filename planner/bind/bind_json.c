@@ -1,5 +1,9 @@
-/* bind_json.c: JSON objects as rows: json_to_record, json_populate_recordset and their kin. Each
- * becomes a query that takes the columns out of the object, or out of each in an array. */
+/* bind_json.c: binds json_to_record, json_populate_recordset and related functions, which turn JSON
+ * objects into rows.
+ *
+ * Each call is rewritten as a query that extracts the columns from the object, or from each object
+ * of an array.
+ */
 #include <string.h>
 
 #include "planner/bind/bind_type.h"
@@ -13,19 +17,21 @@ struct member {
     const char *name;
     uint32_t type;
     int32_t typmod;
-    uint32_t domain; /* over that type, or the array of one; 0 = none */
+    /* The column's domain (or array of a domain) over `type`, or 0 if it has none. */
+    uint32_t domain;
 };
 
 struct json_record {
-    const char *prefix; /* json or jsonb */
+    const char *prefix; /* The prefix of the function's name: "json" or "jsonb". */
     bool set;
     struct ast_node *arg;
     struct member *members;
     uint32_t n;
-    uint32_t row_type; /* in place of members: that of a set's rows */
+    uint32_t row_type; /* The composite type of the rows of a set, used instead of `members`. */
 };
 
-/* A text as its type reads it: what is too long is refused there, where a cast would cut it. */
+/* Appends SQL that converts `text` to the type as the type's input function would. A string that is
+ * too long raises an error, whereas an explicit cast would truncate it. */
 static void put_value(const char *text, uint32_t type, int32_t typmod, struct buf *sql)
 {
     const char *name = type == TYPE_VARCHAR ? "varchar" : "bpchar";
@@ -37,7 +43,7 @@ static void put_value(const char *text, uint32_t type, int32_t typmod, struct bu
     type_format(type, typmod, sql);
 }
 
-/* An array of JSON values, or of arrays of them. */
+/* Appends SQL that converts a JSON array with one or two dimensions to an SQL array. */
 static void put_array(const char *prefix, const char *value, uint32_t type, int32_t typmod,
                       struct buf *sql)
 {
@@ -89,7 +95,7 @@ static void put_member(struct binder *b, const struct member *m, const char *obj
     buf_done(&name);
 }
 
-/* AS t (a int, b text) */
+/* Fills r->members from a column definition list such as AS t (a int, b text). */
 static int take_definitions(struct binder *b, const struct ast_list *defs, struct json_record *r,
                             struct err *err)
 {
@@ -115,7 +121,8 @@ static bool is_null(const struct ast_node *node)
     return ast_is(a_const, node) && ast_to(a_const, node)->kind == AST_CONST_NULL;
 }
 
-/* null::some_table; 0: it is something else. */
+/* Returns the composite type of an argument of the form NULL::some_table, or 0 if the argument has
+ * another form. */
 static uint32_t find_row_type(const struct binder *b, const struct ast_node *base)
 {
     uint32_t type;
@@ -128,7 +135,8 @@ static uint32_t find_row_type(const struct binder *b, const struct ast_node *bas
     return type_is_named_row(type) ? type : 0;
 }
 
-/* Which of the functions it is, if one: *out has no members else. */
+/* Recognizes a call of one of the JSON record functions and describes it in *out. For any other
+ * function, *out is left without members or a row type. */
 static int read_call(struct binder *b, const struct ast_range_function *f, struct json_record *out,
                      struct err *err)
 {
@@ -180,7 +188,8 @@ int json_record_query(struct binder *b, const struct ast_range_function *f, stru
                    r.prefix, r.prefix, type_name(r.row_type, b->arena));
         return 0;
     }
-    /* Each column asks for the object: what must be computed is a row of its own, taken once. */
+    /* Every column refers to the object. Unless the argument is a plain column, evaluate it once in
+     * a one-row FROM item. */
     bool once = !r.set && !ast_is(column_ref, r.arg);
     const char *object = r.set || once ? "o" : arena_printf(b->arena, "($1)::%s", r.prefix);
     buf_put_text(sql, "SELECT ");

@@ -1,7 +1,8 @@
-/* bind_merge.c: MERGE.
+/* bind_merge.c: binds MERGE.
  *
- * The source is joined with the target, and each pair chooses the first WHEN that fits it. All
- * WHENs of one kind together are one DELETE, UPDATE or INSERT, whose values ask for that choice:
+ * The source is joined with the target, and a "choice" expression computes the number of the first
+ * WHEN clause that applies to each joined row. All WHEN clauses with the same action are combined
+ * into one DELETE, UPDATE or INSERT, whose values depend on the chosen number:
  *
  *     WHEN MATCHED AND c THEN UPDATE SET a = x     choice  CASE WHEN matched AND c THEN 1
  *     WHEN MATCHED THEN UPDATE SET b = y                        WHEN matched THEN 2 ELSE 0 END
@@ -10,15 +11,17 @@
 #include "planner/bind/bind_dml.h"
 #include "planner/bind/binder.h"
 
-struct merging {
+struct merge_state {
     struct binder *b;
     struct query *q;
     struct rel *target;
-    struct scope both, source; /* what WHEN MATCHED sees, and WHEN NOT MATCHED */
+    /* WHEN MATCHED clauses are bound in `both`, and WHEN NOT MATCHED clauses in `source`. */
+    struct scope both, source;
     uint32_t n;
     const struct ast_merge_when **whens;
-    struct expr **is_chosen; /* by WHEN */
-    struct expr ***rows;     /* by WHEN: what its UPDATE or INSERT writes */
+    /* For each WHEN clause, an expression that is true if that clause was chosen. */
+    struct expr **is_chosen;
+    struct expr ***rows; /* For each WHEN clause, the row that its UPDATE or INSERT writes. */
 };
 
 static struct expr *make_number(struct binder *b, uint32_t number)
@@ -27,7 +30,7 @@ static struct expr *make_number(struct binder *b, uint32_t number)
     return expr_const(b->arena, TYPE_INT4, -1, &value);
 }
 
-static int check_reachable(const struct merging *m, struct err *err)
+static int check_reachable(const struct merge_state *m, struct err *err)
 {
     bool ended[2] = {false, false};
     for (uint32_t i = 0; i < m->n; i++) {
@@ -40,7 +43,7 @@ static int check_reachable(const struct merging *m, struct err *err)
     return 0;
 }
 
-static int find_target(struct merging *m, const struct ast_range_var *rv, struct err *err)
+static int find_target(struct merge_state *m, const struct ast_range_var *rv, struct err *err)
 {
     int rc = bind_table_rel(m->b, rv, &m->target, err);
     if (rc)
@@ -55,7 +58,7 @@ static int find_target(struct merging *m, const struct ast_range_var *rv, struct
                                                    : "materialized views");
 }
 
-static int bind_pairs(struct merging *m, const struct ast_merge_stmt *stmt, struct err *err)
+static int bind_pairs(struct merge_state *m, const struct ast_merge_stmt *stmt, struct err *err)
 {
     struct binder *b = m->b;
     struct join_node *join = m->q->from = arena_new(b->arena, struct join_node);
@@ -77,13 +80,14 @@ static int bind_pairs(struct merging *m, const struct ast_merge_stmt *stmt, stru
     return rc ? rc : bind_bool(b, &m->both, stmt->on, CLAUSE_ON, "JOIN/ON", &m->q->recheck, err);
 }
 
-static int bind_condition(struct merging *m, const struct ast_merge_when *when, struct expr **out,
-                          struct err *err)
+static int bind_condition(struct merge_state *m, const struct ast_merge_when *when,
+                          struct expr **out, struct err *err)
 {
     struct binder *b = m->b;
     struct expr *terms[2] = {expr_new(b->arena, EXPR_IS_NULL, TYPE_BOOL, -1, 1)};
     terms[0]->sub = when->matched;
-    terms[0]->args[0] = rel_column_expr(b, m->target, m->target->n_columns - 1); /* its key */
+    /* The last column is the target's row key, which is null if no row matched. */
+    terms[0]->args[0] = rel_column_expr(b, m->target, m->target->n_columns - 1);
     int rc = when->condition ? bind_bool(b, when->matched ? &m->both : &m->source, when->condition,
                                          CLAUSE_WHERE, "WHEN", &terms[1], err)
                              : 0;
@@ -92,8 +96,8 @@ static int bind_condition(struct merging *m, const struct ast_merge_when *when, 
     return rc;
 }
 
-static int bind_inserted(struct merging *m, const struct ast_merge_when *when, struct expr ***out,
-                         struct err *err)
+static int bind_inserted(struct merge_state *m, const struct ast_merge_when *when,
+                         struct expr ***out, struct err *err)
 {
     struct arena *arena = m->b->arena;
     struct ast_insert_stmt insert = {.columns = when->targets, .overriding = when->overriding};
@@ -117,7 +121,7 @@ static int bind_inserted(struct merging *m, const struct ast_merge_when *when, s
     return 0;
 }
 
-static int bind_whens(struct merging *m, struct err *err)
+static int bind_whens(struct merge_state *m, struct err *err)
 {
     struct binder *b = m->b;
     struct merge *merge = m->q->merge;
@@ -140,8 +144,9 @@ static int bind_whens(struct merging *m, struct err *err)
     return rc;
 }
 
-/* Has one of the WHENs of this kind been chosen? NULL: there is none. */
-static struct expr *make_pick(const struct merging *m, enum ast_merge_action action)
+/* Returns a condition that is true if a WHEN clause with this action was chosen, or NULL if the
+ * statement has no such clause. */
+static struct expr *make_pick(const struct merge_state *m, enum ast_merge_action action)
 {
     struct expr **terms = arena_array(m->b->arena, struct expr *, m->n);
     uint32_t n = 0;
@@ -151,8 +156,10 @@ static struct expr *make_pick(const struct merging *m, enum ast_merge_action act
     return n ? expr_or(m->b->arena, terms, n) : NULL;
 }
 
-/* A column's value under all WHENs of this kind; NULL: none gives it one. */
-static struct expr *make_value(const struct merging *m, enum ast_merge_action action, uint32_t at)
+/* Returns the value that the WHEN clauses with this action assign to column `at`, as a CASE over
+ * the chosen clause. Returns NULL if none of them assigns the column. */
+static struct expr *make_value(const struct merge_state *m, enum ast_merge_action action,
+                               uint32_t at)
 {
     const struct rel_column *c = &m->target->columns[at];
     struct expr *e = expr_new(m->b->arena, EXPR_CASE, c->type, c->typmod, m->n * 2 + 1);
@@ -174,7 +181,7 @@ static struct expr *make_value(const struct merging *m, enum ast_merge_action ac
     return e->n_args == 2 ? e->args[1] : e;
 }
 
-static void make_writers(const struct merging *m)
+static void make_writers(const struct merge_state *m)
 {
     struct query *q = m->q;
     uint32_t width = row_width(m->target->object->relation);
@@ -191,7 +198,8 @@ static void make_writers(const struct merging *m)
     }
 }
 
-/* The column that holds the choice belongs to a relation which no FROM has. */
+/* Returns a reference to the column that holds the number of the chosen WHEN clause. The column
+ * belongs to a placeholder relation that appears in no FROM clause. */
 static struct expr *make_chosen(struct binder *b)
 {
     struct rel *rel = bind_new_rel(b, REL_VALUES, "*MERGE*");
@@ -205,7 +213,7 @@ int bind_merge(struct binder *b, const struct ast_merge_stmt *stmt, struct query
                struct err *err)
 {
     struct query *q = arena_new(b->arena, struct query);
-    struct merging m = {.b = b, .q = q, .both = {.query = q}, .n = ast_count(stmt->whens)};
+    struct merge_state m = {.b = b, .q = q, .both = {.query = q}, .n = ast_count(stmt->whens)};
     m.whens = arena_array(b->arena, const struct ast_merge_when *, m.n);
     m.is_chosen = arena_array(b->arena, struct expr *, m.n);
     m.rows = arena_array(b->arena, struct expr **, m.n);

@@ -1,6 +1,9 @@
-/* bind_ordered_set.c: percentile_cont, percentile_disc and mode: what is asked of a group's values
- * in their order. Each becomes an expression over one array_agg, which equal calls share. rank and
- * its kin, which ask where a row would stand among them, become counts. */
+/* bind_ordered_set.c: binds ordered-set and hypothetical-set aggregates (WITHIN GROUP).
+ *
+ * percentile_cont, percentile_disc and mode are rewritten as expressions over a sorted array_agg,
+ * which is shared between calls with the same input. rank, dense_rank, percent_rank and cume_dist
+ * compute the position of a hypothetical row, and are rewritten as filtered counts.
+ */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +17,7 @@ enum ordered {
     ORDERED_CONT,
     ORDERED_DISC,
     ORDERED_MODE,
-    ORDERED_RANK, /* from here on: hypothetical */
+    ORDERED_RANK, /* This and the following values are the hypothetical-set aggregates. */
     ORDERED_DENSE_RANK,
     ORDERED_PERCENT_RANK,
     ORDERED_CUME_DIST,
@@ -34,11 +37,13 @@ static enum ordered find_name(const struct ast_func_call *call)
     return (enum ordered)i;
 }
 
-/* 2 + 5 * 0.3: a place between two values, counted from 0. */
-static void put_cont(const char *values, const char *share, struct buf *sql)
+/* Appends the SQL for percentile_cont. The fraction selects a zero-based position in the sorted
+ * array, and a position between two elements is interpolated linearly. */
+static void put_cont(const char *values, const char *fraction, struct buf *sql)
 {
     struct buf place = {0};
-    buf_printf(&place, "(%s::pg_catalog.float8 * (pg_catalog.cardinality(%s) - 1))", share, values);
+    buf_printf(&place, "(%s::pg_catalog.float8 * (pg_catalog.cardinality(%s) - 1))", fraction,
+               values);
     const char *p = buf_text(&place);
     buf_printf(sql,
                "CASE WHEN pg_catalog.floor(%s) = %s THEN %s[%s::int4 + 1] ELSE "
@@ -48,43 +53,44 @@ static void put_cont(const char *values, const char *share, struct buf *sql)
     buf_done(&place);
 }
 
-static void put_disc(const char *values, const char *share, struct buf *sql)
+static void put_disc(const char *values, const char *fraction, struct buf *sql)
 {
     buf_printf(sql,
                "%s[CASE %s WHEN 0 THEN 1 ELSE pg_catalog.ceil(%s::pg_catalog.float8 * "
                "pg_catalog.cardinality(%s))::int4 END]",
-               values, share, share, values);
+               values, fraction, fraction, values);
 }
 
-static void put_percentile(enum ordered which, const char *values, const char *share,
+static void put_percentile(enum ordered which, const char *values, const char *fraction,
                            struct buf *sql)
 {
     if (which == ORDERED_CONT)
-        put_cont(values, share, sql);
+        put_cont(values, fraction, sql);
     else
-        put_disc(values, share, sql);
+        put_disc(values, fraction, sql);
 }
 
-/* Of a constant: what is no share of the whole is refused here. */
-static int put_constant(enum ordered which, const char *values, const struct datum *share,
+/* Appends the SQL for a percentile with a constant fraction. Fails if the fraction is not between 0
+ * and 1. */
+static int put_constant(enum ordered which, const char *values, const struct datum *fraction,
                         struct buf *sql, struct err *err)
 {
     char text[40];
-    if (share->null) {
+    if (fraction->null) {
         buf_printf(sql, "%s[NULL::int4]", values);
         return 0;
     }
-    if (!(share->u.f64 >= 0 && share->u.f64 <= 1))
+    if (!(fraction->u.f64 >= 0 && fraction->u.f64 <= 1))
         return err_set(err, ERR_NUMERIC_VALUE_OUT_OF_RANGE,
-                       isnan(share->u.f64) ? "percentile value NaN is not between 0 and 1"
-                                           : "percentile value %g is not between 0 and 1",
-                       share->u.f64);
-    snprintf(text, sizeof text, "%.17g", share->u.f64);
+                       isnan(fraction->u.f64) ? "percentile value NaN is not between 0 and 1"
+                                              : "percentile value %g is not between 0 and 1",
+                       fraction->u.f64);
+    snprintf(text, sizeof text, "%.17g", fraction->u.f64);
     put_percentile(which, values, text, sql);
     return 0;
 }
 
-/* Of how many of the array's dimensions element `at` is the first. */
+/* Returns the number of dimensions of the array in which element `at` starts a new subarray. */
 static uint32_t count_beginnings(const struct array *a, uint32_t at)
 {
     uint32_t n = 0;
@@ -93,23 +99,24 @@ static uint32_t count_beginnings(const struct array *a, uint32_t at)
     return n;
 }
 
-/* One for each of an array's, in its shape, and nothing of no values. */
-static int put_constants(enum ordered which, const char *values, const struct datum *shares,
+/* Appends the SQL for a constant array of fractions. The result has one percentile for each
+ * fraction, in an array of the same shape, and is null if the group has no values. */
+static int put_constants(enum ordered which, const char *values, const struct datum *fractions,
                          struct buf *sql, struct err *err)
 {
     struct array a;
-    struct datum share;
+    struct datum fraction;
     int rc = 0;
-    if (shares->null || !array_open(&shares->u.bytes, &a) || a.n == 0) {
-        buf_printf(sql, shares->null ? "%s[NULL::int4:1]" : "%s[2:1]", values);
+    if (fractions->null || !array_open(&fractions->u.bytes, &a) || a.n == 0) {
+        buf_printf(sql, fractions->null ? "%s[NULL::int4:1]" : "%s[2:1]", values);
         return 0;
     }
     buf_printf(sql, "CASE WHEN %s IS NOT NULL THEN ", values);
-    for (uint32_t i = 0; rc == 0 && array_next(&a, &share); i++) {
+    for (uint32_t i = 0; rc == 0 && array_next(&a, &fraction); i++) {
         buf_put_text(sql, i ? ", " : "");
         for (uint32_t k = count_beginnings(&a, i); k > 0; k--)
             buf_put_text(sql, "ARRAY[");
-        rc = put_constant(which, values, &share, sql, err);
+        rc = put_constant(which, values, &fraction, sql, err);
         for (uint32_t k = count_beginnings(&a, i + 1); k > 0; k--)
             buf_put_text(sql, "]");
     }
@@ -117,17 +124,19 @@ static int put_constants(enum ordered which, const char *values, const struct da
     return rc;
 }
 
-/* What is known only when it runs fails there: by an overflow, which has the same SQLSTATE. */
+/* Appends the SQL for a percentile whose fraction is known only at execution time. If the fraction
+ * is out of range, the SQL provokes a numeric overflow, which has the same SQLSTATE as PostgreSQL's
+ * error. */
 static int put_computed(struct binder *b, enum ordered which, const char *values,
-                        const struct ast_node *node, const struct expr *share, struct buf *sql,
+                        const struct ast_node *node, const struct expr *fraction, struct buf *sql,
                         struct err *err)
 {
-    uint32_t traits = expr_traits(share);
+    uint32_t traits = expr_traits(fraction);
     if (traits & EXPR_HAS_AGG) {
         err_set(err, ERR_GROUPING_ERROR, "aggregate function calls cannot be nested");
         return bind_error(b, node, err);
     }
-    if (share->type != TYPE_FLOAT8 ||
+    if (fraction->type != TYPE_FLOAT8 ||
         (traits & (EXPR_HAS_VOLATILE | EXPR_HAS_SUBQUERY | EXPR_HAS_WINDOW | EXPR_HAS_SRF))) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "%s of what is no constant is not supported",
                 names[which]);
@@ -140,30 +149,31 @@ static int put_computed(struct binder *b, enum ordered which, const char *values
     return 0;
 }
 
-static int put_shares(struct binder *b, enum ordered which, const char *values,
-                      const struct ast_node *node, struct expr *share, struct buf *sql,
-                      struct err *err)
+static int put_fractions(struct binder *b, enum ordered which, const char *values,
+                         const struct ast_node *node, struct expr *fraction, struct buf *sql,
+                         struct err *err)
 {
-    bool many = array_element_type(share->type) != 0;
+    bool many = array_element_type(fraction->type) != 0;
     uint32_t type = many ? TYPE_FLOAT8_ARRAY : TYPE_FLOAT8;
-    if (!coerce_possible(share->type, type, COERCE_IMPLICIT)) {
+    if (!coerce_possible(fraction->type, type, COERCE_IMPLICIT)) {
         err_set(err, ERR_UNDEFINED_FUNCTION, "function %s(%s) does not exist", names[which],
-                type_name(share->type, b->arena));
+                type_name(fraction->type, b->arena));
         return bind_error(b, node, err);
     }
-    int rc = coerce_to(b, share, type, -1, COERCE_IMPLICIT, &share, err);
+    int rc = coerce_to(b, fraction, type, -1, COERCE_IMPLICIT, &fraction, err);
     if (rc == 0)
-        rc = expr_fold(b->arena, share, b->opt->env, false, &share, err);
+        rc = expr_fold(b->arena, fraction, b->opt->env, false, &fraction, err);
     if (rc)
         return rc;
-    if (share->op != EXPR_CONST)
-        return put_computed(b, which, values, node, share, sql, err);
-    return many ? put_constants(which, values, &share->value, sql, err)
-                : put_constant(which, values, &share->value, sql, err);
+    if (fraction->op != EXPR_CONST)
+        return put_computed(b, which, values, node, fraction, sql, err);
+    return many ? put_constants(which, values, &fraction->value, sql, err)
+                : put_constant(which, values, &fraction->value, sql, err);
 }
 
-/* The group's values ($1, those that pass $3) in order; between two of them only numbers and
- * intervals have others. */
+/* Appends the SQL for the sorted array of the group's non-null values. In the SQL, $1 is the value
+ * and $3 is the FILTER condition. percentile_cont accepts only numbers and intervals, because it
+ * must interpolate. */
 static int put_values(struct binder *b, const struct ast_func_call *call, enum ordered which,
                       uint32_t type, struct buf *sql, struct err *err)
 {
@@ -185,9 +195,10 @@ static int put_values(struct binder *b, const struct ast_func_call *call, enum o
     return 0;
 }
 
-/* ---- a hypothetical row: $1.. are the n keys, then come its n values, then the filter ---- */
+/* ---- hypothetical-set aggregates: parameters are n sort keys, n values, then the filter ---- */
 
-/* Does a row come before it? With `ties` also when they are peers. */
+/* Appends a condition that is true if an input row sorts before the hypothetical row. If `ties` is
+ * set, the condition is also true for its peers. */
 static void put_before(const struct ast_func_call *call, bool ties, struct buf *sql)
 {
     uint32_t n = ast_count(call->order_by);
@@ -258,7 +269,7 @@ static int hypothetical_tree(struct binder *b, const struct ast_func_call *call,
     return rc;
 }
 
-/* ---- both kinds ---- */
+/* ---- entry points ---- */
 
 int ordered_argument(struct binder *b, const struct ast_func_call *call,
                      const struct ast_node **out, struct err *err)
@@ -290,7 +301,7 @@ int ordered_argument(struct binder *b, const struct ast_func_call *call,
 }
 
 int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t type,
-                 struct expr *share, struct ast_node **out, struct err *err)
+                 struct expr *fraction, struct ast_node **out, struct err *err)
 {
     enum ordered which = find_name(call);
     if (which >= ORDERED_RANK)
@@ -303,7 +314,7 @@ int ordered_tree(struct binder *b, const struct ast_func_call *call, uint32_t ty
                    "ORDER BY pg_catalog.count(*) DESC, pg_catalog.min(n) LIMIT 1)",
                    buf_text(&values));
     else if (rc == 0)
-        rc = put_shares(b, which, buf_text(&values), call->args->items[0], share, &sql, err);
+        rc = put_fractions(b, which, buf_text(&values), call->args->items[0], fraction, &sql, err);
     const char *text = rc ? NULL : arena_strdup(b->arena, buf_text(&sql));
     buf_done(&values);
     buf_done(&sql);

@@ -1,3 +1,5 @@
+/* bind_partition.c: maps columns between the tables of a partition or inheritance tree, and binds
+ * partition keys and constraints. */
 #include "planner/bind/bind_partition.h"
 
 #include <string.h>
@@ -21,7 +23,8 @@ static void add_column(struct binder *b, struct rel *rel, const struct cat_colum
                                                          .attnum = attnum};
 }
 
-/* Its indexes and its key may be made of them. */
+/* Appends the columns of a child table that `rel` does not have yet, because the child's indexes
+ * and primary key may use them. */
 static void add_own_columns(struct binder *b, struct rel *rel)
 {
     const struct cat_relation *r = rel->object->relation;
@@ -46,7 +49,7 @@ void bind_partition_target(struct binder *b, struct rel *rel, bool inserts)
     }
     uint32_t n = inherit_family(b->view, rel->object, b->arena, &family);
     uint32_t capacity = rel->n_columns, first = --rel->n_columns;
-    struct rel_column key = rel->columns[first]; /* stays the last */
+    struct rel_column key = rel->columns[first]; /* The row key must remain the last column. */
     for (uint32_t t = 1; t < n; t++) {
         const struct cat_relation *r = family[t]->relation;
         for (const struct cat_column *c = r->columns; c && c < r->columns + r->n_columns; c++) {
@@ -80,8 +83,8 @@ struct rel *bind_partition_rel(struct binder *b, const struct rel *rel,
             continue;
         const struct cat_column *own = cat_column_named(
             table->relation, cat_column_at(rel->object->relation, c->attnum)->name);
-        /* While a statement changes the tree, a column may be in one table and not yet in
-         * another. */
+        /* While a DDL statement is altering the tree, a column may exist in one table but not yet
+         * in another. */
         c->attnum = own && own->type_oid == c->type && own->typmod == c->typmod ? own->attnum
                                                                                 : REL_TABLEOID;
     }

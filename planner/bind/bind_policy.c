@@ -1,3 +1,4 @@
+/* bind_policy.c: turns row security policies into filters and checks. */
 #include "planner/bind/bind_policy.h"
 
 #include <stdlib.h>
@@ -12,15 +13,17 @@
 
 enum { FUNC_POLICY_CHECK = 12969 };
 
-/* The policies of one relation that are for its role. */
-struct guarding {
+/* The state for applying policies to one relation. It lists the policies that apply to the
+ * accessing role. */
+struct policy_state {
     struct binder *b;
     const struct rel_access *access;
-    struct rel *rel; /* whose columns the conditions read */
+    struct rel *rel; /* The relation whose columns the policy conditions read. */
     uint32_t n;
     const struct cat_object **policies;
     struct err *err;
-    int rc; /* the first failure; expressions are made up from then on */
+    /* The first error, or 0. After an error, the functions return placeholder expressions. */
+    int rc;
 };
 
 static struct expr *both(struct binder *b, struct expr *first, struct expr *second)
@@ -37,9 +40,10 @@ static struct expr *only_if(struct binder *b, struct expr *condition, struct exp
     return e;
 }
 
-/* ---- one condition ---- */
+/* ---- binding one condition ---- */
 
-/* The relation under the names that its columns had when the text was stored (bound.c). */
+/* Returns a copy of `rel` whose alias and columns have the names that they had when the condition
+ * was stored (see bound.c). */
 static struct rel *name_as_stored(struct binder *b, const struct rel *rel,
                                   const struct ast_alias *alias)
 {
@@ -61,7 +65,7 @@ static struct rel *name_as_stored(struct binder *b, const struct rel *rel,
     return named;
 }
 
-static int bind_stored_condition(struct guarding *g, const char *bound, struct expr **out)
+static int bind_stored_condition(struct policy_state *g, const char *bound, struct expr **out)
 {
     struct binder *b = g->b;
     struct parse_result parsed;
@@ -72,7 +76,8 @@ static int bind_stored_condition(struct guarding *g, const char *bound, struct e
     struct scope s = {.query = arena_new(b->arena, struct query)};
     uint32_t as_role = b->as_role, first = b->n_rels;
     b->as_role = g->access->role;
-    b->view_depth++; /* it knows neither the statement's text nor its variables */
+    /* Stored text must not use the statement's error positions or routine variables. */
+    b->view_depth++;
     int rc = scope_add_rel(b, &s, name_as_stored(b, g->rel, table->alias), true, g->err);
     if (!rc)
         rc = bind_bool(b, &s, select->where, CLAUSE_WHERE, "POLICY", out, g->err);
@@ -84,8 +89,10 @@ static int bind_stored_condition(struct guarding *g, const char *bound, struct e
     return rc ? rc : expr_fold(b->arena, *out, b->opt->env, false, out, g->err);
 }
 
-/* NULL: the policy is not for the command, or has no such condition. */
-static struct expr *bind_condition(struct guarding *g, const struct cat_policy *policy,
+/* Binds the policy's USING condition, or its WITH CHECK condition if `of_new_row` is set and it has
+ * one. Returns NULL if the policy does not apply to `command` or has no such condition, or after an
+ * error. */
+static struct expr *bind_condition(struct policy_state *g, const struct cat_policy *policy,
                                    char command, bool of_new_row)
 {
     const char *bound =
@@ -97,7 +104,7 @@ static struct expr *bind_condition(struct guarding *g, const struct cat_policy *
     return g->rc ? NULL : e;
 }
 
-static struct expr *bind_permissive(struct guarding *g, char command, bool of_new_row)
+static struct expr *bind_permissive(struct policy_state *g, char command, bool of_new_row)
 {
     struct expr **any = arena_array(g->b->arena, struct expr *, g->n + 1);
     uint32_t n = 0;
@@ -109,7 +116,7 @@ static struct expr *bind_permissive(struct guarding *g, char command, bool of_ne
     return expr_or(g->b->arena, any, n);
 }
 
-/* ---- guards ---- */
+/* ---- security filters ---- */
 
 static bool is_for(const struct catalog_view *v, const struct cat_policy *policy, uint32_t role)
 {
@@ -119,7 +126,7 @@ static bool is_for(const struct catalog_view *v, const struct cat_policy *policy
     return false;
 }
 
-static bool has_subquery(const struct guarding *g)
+static bool has_subquery(const struct policy_state *g)
 {
     for (uint32_t i = 0; i < g->n; i++) {
         const struct cat_policy *policy = g->policies[i]->policy;
@@ -130,11 +137,12 @@ static bool has_subquery(const struct guarding *g)
     return false;
 }
 
-static int begin_guarding(struct binder *b, struct rel *rel, struct guarding *g, struct err *err)
+static int init_policy_state(struct binder *b, struct rel *rel, struct policy_state *g,
+                             struct err *err)
 {
     const struct rel_access *access = rel->access;
     const struct cat_object *table = access->object;
-    *g = (struct guarding){.b = b, .access = access, .rel = rel, .err = err};
+    *g = (struct policy_state){.b = b, .access = access, .rel = rel, .err = err};
     uint32_t n = policies_of(b->view, table->oid, b->arena, &g->policies);
     for (uint32_t i = 0; i < n; i++)
         if (is_for(b->view, g->policies[i]->policy, access->role))
@@ -157,8 +165,9 @@ static int begin_guarding(struct binder *b, struct rel *rel, struct guarding *g,
     return bind_check_rels(b, err);
 }
 
-/* What the rows must be that these commands see, of "wdr". */
-static struct expr *bind_guard(struct guarding *g, const char *commands)
+/* Returns the condition that a row must satisfy to be visible to all of `commands`, a string of the
+ * letters w (UPDATE), d (DELETE) and r (SELECT). */
+static struct expr *bind_guard(struct policy_state *g, const char *commands)
 {
     struct expr *guard = expr_const_bool(g->b->arena, true);
     for (const char *command = commands; *command; command++) {
@@ -178,9 +187,10 @@ static bool is_true(const struct expr *e)
     return e->op == EXPR_CONST && !e->value.null && e->value.u.b;
 }
 
-/* Is each of its terms asked by the table's scan? One without a column is asked above all joins;
- * subqueries become joins, or are put off like volatile calls. */
-static bool suits_scan(const struct expr *guard)
+/* Returns true if the table's scan will evaluate every term of the filter. It does not evaluate a
+ * term without columns, which is checked above all joins, nor a subquery or volatile call, which
+ * becomes a join or is deferred. */
+static bool is_evaluated_by_scan(const struct expr *guard)
 {
     for (uint32_t i = 0; guard->op == EXPR_AND && i < guard->n_args; i++)
         if (!(expr_traits(guard->args[i]) & EXPR_HAS_COLUMN))
@@ -206,13 +216,15 @@ struct expr *bind_behind_guard(struct binder *b, struct expr *guard, struct expr
 
 /* ---- a table that is read ---- */
 
-/* A barrier is planned by itself, and is not to fetch what nobody reads; of locked rows a cursor
- * may need the keys. */
+/* Returns the expression for column `at` of the filtering subquery. A security barrier is planned
+ * separately, so unused columns become NULL to avoid fetching them. Locked rows keep all columns
+ * because a cursor may need their keys. */
 static struct expr *show_column(struct binder *b, const struct rel_access *access,
                                 struct rel *inner, uint32_t at, bool is_barrier)
 {
     const struct rel_column *c = &inner->columns[at];
-    /* Any system column that is read is noted as tableoid; ctid is made of the key. */
+    /* A read of any system column is recorded as a read of tableoid. ctid is computed from the row
+     * key. */
     int32_t noted_as = c->attnum == REL_KEY ? REL_TABLEOID : c->attnum;
     if (!is_barrier || inner->lock || access->reads_whole || c->attnum == REL_TABLEOID ||
         column_set_has(&access->read, noted_as))
@@ -223,10 +235,10 @@ static struct expr *show_column(struct binder *b, const struct rel_access *acces
 int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
 {
     const struct rel_access *access = rel->access;
-    struct guarding g;
+    struct policy_state g;
     if (!policies_bind(b->view, access->object, access->role))
         return 0;
-    if (begin_guarding(b, rel, &g, err))
+    if (init_policy_state(b, rel, &g, err))
         return err->code;
     struct rel *inner = g.rel = bind_new_rel(b, REL_TABLE, rel->alias);
     uint32_t number = inner->number;
@@ -238,7 +250,7 @@ int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
     if (g.rc || is_true(q->where))
         return g.rc;
     q->from = bind_leaf(b, inner);
-    q->is_barrier = !suits_scan(q->where);
+    q->is_barrier = !is_evaluated_by_scan(q->where);
     q->may_lock = access->commands & ACL_UPDATE;
     q->n_targets = rel->n_columns;
     q->targets = arena_array(b->arena, struct target, rel->n_columns + 1);
@@ -259,19 +271,21 @@ int bind_policies_of_scan(struct binder *b, struct rel *rel, struct err *err)
 
 /* ---- a table that is written ---- */
 
-static struct expr *guard_rows(struct guarding *g, const char *commands, struct expr *where)
+static struct expr *guard_rows(struct policy_state *g, const char *commands, struct expr *where)
 {
     struct expr *guard = bind_guard(g, commands);
     if (is_true(guard))
         return where;
-    if (suits_scan(guard))
+    if (is_evaluated_by_scan(guard))
         return both(g->b, guard, where);
     bool is_needed_again = where && !term_is_leakproof(where);
     return bind_behind_guard(g->b, guard, is_needed_again ? bind_guard(g, commands) : NULL, where);
 }
 
-/* A row that changed while it was waited for is asked again, by expressions of its own. */
-static void guard_statement(struct guarding *g, const char *commands, struct expr **where,
+/* Adds the policy filter to a statement's WHERE clause and to its recheck condition. The recheck is
+ * evaluated on a row that changed while the statement waited for its lock, and needs its own copy
+ * of the expressions. */
+static void guard_statement(struct policy_state *g, const char *commands, struct expr **where,
                             struct expr **recheck)
 {
     struct expr *written = *where;
@@ -280,9 +294,10 @@ static void guard_statement(struct guarding *g, const char *commands, struct exp
         *recheck = guard_rows(g, commands, *recheck ? *recheck : written);
 }
 
-/* True, or 42501. */
-static struct expr *make_demand(struct guarding *g, struct expr *condition, const char *row,
-                                const char *policy, bool is_using)
+/* Builds a call that returns true if `condition` holds and otherwise raises insufficient_privilege
+ * (42501). */
+static struct expr *make_check(struct policy_state *g, struct expr *condition, const char *row,
+                               const char *policy, bool is_using)
 {
     struct arena *arena = g->b->arena;
     const char *text =
@@ -294,29 +309,31 @@ static struct expr *make_demand(struct guarding *g, struct expr *condition, cons
     return expr_call(arena, FUNC_POLICY_CHECK, TYPE_BOOL, args, 2);
 }
 
-/* The permissive policies together, then each restrictive one by its name. existing: what the
- * message calls a row that is there already; NULL: this is about the new one. */
-static struct expr *bind_demands(struct guarding *g, const char *commands, const char *existing)
+/* Builds the checks for `commands`: one for all permissive policies together, then one for each
+ * restrictive policy, which is named in the error. To check an existing row, `existing` is the word
+ * that the error message uses for it. It is NULL to check the new row. */
+static struct expr *bind_checks(struct policy_state *g, const char *commands, const char *existing)
 {
     const char *row = existing ? existing : "new";
     struct expr *all = NULL;
     for (const char *command = commands; *command; command++) {
         bool of_new_row = !existing && *command != 'r';
         struct expr *next =
-            make_demand(g, bind_permissive(g, *command, of_new_row), row, NULL, existing);
+            make_check(g, bind_permissive(g, *command, of_new_row), row, NULL, existing);
         all = all ? only_if(g->b, all, next) : next;
         for (uint32_t i = 0; i < g->n; i++) {
             const struct cat_policy *policy = g->policies[i]->policy;
             next = policy->restrictive ? bind_condition(g, policy, *command, of_new_row) : NULL;
             if (next)
-                all = only_if(g->b, all, make_demand(g, next, row, g->policies[i]->name, existing));
+                all = only_if(g->b, all, make_check(g, next, row, g->policies[i]->name, existing));
         }
     }
     return all;
 }
 
-/* They go the way of a view's CHECK OPTION. */
-static void add_check(struct guarding *g, const char *commands, enum plan_check_kind kind)
+/* Adds policy checks on the rows that are written, using the same mechanism as a view's CHECK
+ * OPTION. */
+static void add_check(struct policy_state *g, const char *commands, enum plan_check_kind kind)
 {
     struct rel *target = g->rel;
     if (!target->through) {
@@ -326,24 +343,25 @@ static void add_check(struct guarding *g, const char *commands, enum plan_check_
     struct view_check *check = arena_new(g->b->arena, struct view_check);
     *check = (struct view_check){.next = target->through->checks,
                                  .view = "",
-                                 .condition = bind_demands(g, commands, NULL),
+                                 .condition = bind_checks(g, commands, NULL),
                                  .policy_kind = (uint8_t)kind};
     target->through->checks = check;
 }
 
-static void guard_insert(struct guarding *g, struct query *q, bool reads)
+static void guard_insert(struct policy_state *g, struct query *q, bool reads)
 {
     bool updates = q->conflict && q->conflict->action == PLAN_CONFLICT_UPDATE;
     add_check(g, reads ? "ar" : "a", PLAN_CHECK_POLICY_INSERT);
     if (!updates)
         return;
     add_check(g, reads ? "wr" : "w", PLAN_CHECK_POLICY_UPDATE);
-    /* Before WHERE, which could tell of a row that is hidden. */
-    struct expr *demands = bind_demands(g, reads ? "wr" : "w", "new");
+    /* Check the policies before the DO UPDATE WHERE clause, which could otherwise reveal the
+     * contents of a hidden row. */
+    struct expr *demands = bind_checks(g, reads ? "wr" : "w", "new");
     q->conflict->where = q->conflict->where ? only_if(g->b, demands, q->conflict->where) : demands;
 }
 
-static void guard_merge(struct guarding *g, const struct ast_merge_stmt *stmt, struct query *q,
+static void guard_merge(struct policy_state *g, const struct ast_merge_stmt *stmt, struct query *q,
                         bool reads)
 {
     const struct merge *merge = q->merge;
@@ -354,9 +372,10 @@ static void guard_merge(struct guarding *g, const struct ast_merge_stmt *stmt, s
         struct expr **number = &merge->choice->args[2 * i + 1];
         if (action == AST_MERGE_UPDATE || action == AST_MERGE_DELETE)
             *number = only_if(
-                g->b, bind_demands(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
+                g->b, bind_checks(g, action == AST_MERGE_UPDATE ? "w" : "d", "target"), *number);
     }
-    /* A row that goes to another partition is inserted there. */
+    /* On a partitioned table the check must also cover inserts, because a row that moves to another
+     * partition is inserted there. */
     if (merge->updates)
         add_check(g, reads ? "wr" : "w",
                   g->rel->object->relation->partition_key.n ? PLAN_CHECK_POLICY
@@ -371,13 +390,14 @@ int bind_policies_of_write(struct binder *b, const struct ast_node *stmt, struct
     struct rel *target = b->rels[q->target_rel];
     const struct rel_access *access = target->access;
     bool reads = access->commands & ACL_SELECT;
-    struct guarding g;
+    struct policy_state g;
     if (!policies_bind(b->view, access->object, access->role))
         return 0;
-    if (begin_guarding(b, target, &g, err))
+    if (init_policy_state(b, target, &g, err))
         return err->code;
+    /* The COPY lacks a privilege, and that error is more useful than the one below. */
     if (!stmt && b->refusal && acl_is_enforced(b->view))
-        return 0; /* it never runs, and that is the better answer */
+        return 0;
     if (!stmt) {
         err_set(err, ERR_FEATURE_NOT_SUPPORTED, "COPY FROM not supported with row-level security");
         return err_hint(err, "Use INSERT statements instead.");

@@ -1,9 +1,11 @@
-/* bind_privilege_check.c: what was collected (bind_access.c) is judged, and gets its policies. */
+/* bind_privilege_check.c: checks the privileges that bind_access.c has collected for a statement,
+ * and applies row security policies. */
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_policy.h"
 #include "planner/bind/write_view.h"
 
-/* Where no column is named, as in count(*), any will do. */
+/* Returns true if the role has `privilege` on every column in `columns`. If the set is empty, as
+ * for count(*), the privilege on any one column is enough. */
 static bool columns_allow(const struct binder *b, const struct rel_access *access,
                           const struct acl_subject *table, const struct column_set *columns,
                           uint32_t privilege)
@@ -14,7 +16,7 @@ static bool columns_allow(const struct binder *b, const struct rel_access *acces
     return allow;
 }
 
-static void judge(struct binder *b, struct rel_access *access)
+static void check_privileges(struct binder *b, struct rel_access *access)
 {
     const struct rel *rel = access->rel;
     struct acl_subject table;
@@ -37,8 +39,9 @@ static void judge(struct binder *b, struct rel_access *access)
 
 /* ---- statements that write ---- */
 
-/* The table's column that a view's stands for; 0: it is computed. */
-static int32_t trace(const struct binder *b, const struct rel *rel, uint32_t at)
+/* Returns the attribute number of the base table column behind column `at` of a view, or 0 if the
+ * view computes the column. */
+static int32_t base_column(const struct binder *b, const struct rel *rel, uint32_t at)
 {
     for (const struct rel *below; (below = bind_access_below(b, rel)); rel = below) {
         const struct expr *e = rel->query->targets[at].expr;
@@ -49,8 +52,9 @@ static int32_t trace(const struct binder *b, const struct rel *rel, uint32_t at)
     return rel->columns[at].attnum;
 }
 
-/* Each view's owner needs of what lies below it what the user needs of the view. */
-static void pass_down(struct binder *b, const struct rel *target)
+/* Propagates the required privileges through the views that a statement writes through. Each view's
+ * owner needs the same privileges on the underlying relation as the user needs on the view. */
+static void propagate_through_views(struct binder *b, const struct rel *target)
 {
     struct rel_access *table = target->access;
     struct rel *named = target->through->named;
@@ -60,7 +64,7 @@ static void pass_down(struct binder *b, const struct rel *target)
             continue;
         rel->access->commands = table->commands;
         for (uint32_t i = 0; i < rel->n_visible; i++) {
-            int32_t attnum = trace(b, rel, i);
+            int32_t attnum = base_column(b, rel, i);
             if (column_set_has(&table->inserted, attnum))
                 column_set_add(b, &rel->access->inserted, rel->columns[i].attnum);
             if (column_set_has(&table->updated, attnum))
@@ -71,7 +75,8 @@ static void pass_down(struct binder *b, const struct rel *target)
     }
 }
 
-/* That a row conflicts tells of the columns it was looked for by. */
+/* Records the privileges that ON CONFLICT needs. A conflict reveals the values of the arbiter
+ * index's columns, so those columns count as read. */
 static void note_conflict(struct binder *b, const struct ast_on_conflict *written,
                           const struct on_conflict *conflict, struct rel_access *access)
 {
@@ -109,22 +114,22 @@ int bind_access_finish_write(struct binder *b, const struct ast_node *stmt, stru
     if (q->conflict && ast_is(insert_stmt, stmt))
         note_conflict(b, ast_to(insert_stmt, stmt)->on_conflict, q->conflict, access);
     if (target->through)
-        pass_down(b, target);
+        propagate_through_views(b, target);
     for (struct rel *rel = write_view_named(target); rel; rel = bind_access_below(b, rel))
         if (rel->access)
-            judge(b, rel->access);
-    judge(b, access);
+            check_privileges(b, rel->access);
+    check_privileges(b, access);
     return bind_policies_of_write(b, stmt, q, err);
 }
 
 int bind_access_settle(struct binder *b, struct err *err)
 {
-    /* Policies bring more relations, which have their turn too. */
+    /* Policies can add relations while this loop runs, and the loop checks those too. */
     for (uint32_t i = 0; i < b->n_rels; i++) {
         struct rel *rel = b->rels[i];
         if (!rel->access || rel->access->rel != rel)
             continue;
-        judge(b, rel->access);
+        check_privileges(b, rel->access);
         if (rel->access->is_scanned && bind_policies_of_scan(b, rel, err))
             return err->code;
     }

@@ -1,4 +1,4 @@
-/* bind_routine.c: calls of the functions and procedures that users define. */
+/* bind_routine.c: binds calls of user-defined functions and procedures. */
 #include "planner/bind/bind_routine.h"
 
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "planner/bind/resolve_int.h"
 #include "planner/catalog/deparse/routine_def.h"
 
-/* ---- which there are ---- */
+/* ---- lookup ---- */
 
 const struct stored_func *bind_stored_func(const struct func_info *func)
 {
@@ -48,7 +48,8 @@ static struct stored_func *describe(struct binder *b, const struct cat_object *o
 struct stored_func *bind_find_routines(struct binder *b, const char *schema, const char *name)
 {
     const struct cat_object *obj;
-    if (schema && schema[0] == 1) { /* bound text: see bind_pin_routine */
+    /* Stored text has the routine's OID in place of a schema (see bind_pin_routine). */
+    if (schema && schema[0] == 1) {
         obj = catalog_view_object(b->view, (uint32_t)strtoul(schema + 1, NULL, 10));
         return obj && obj->function ? describe(b, obj) : NULL;
     }
@@ -57,7 +58,8 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
     const uint32_t *path = schema ? &named : b->view->search_path;
     for (uint32_t i = 0; i < (schema ? named != 0 : b->view->n_search_path); i++) {
         uint64_t at = 0;
-        if (!schema && path[i] == b->view->temp_oid) /* see routine_find */
+        /* The temporary schema is not searched for unqualified routine names (see routine_find). */
+        if (!schema && path[i] == b->view->temp_oid)
             continue;
         while ((obj = catalog_view_next_named(b->view, CLASS_PROC, path[i], name, &at))) {
             *last = describe(b, obj);
@@ -67,10 +69,10 @@ struct stored_func *bind_find_routines(struct binder *b, const char *schema, con
     return first;
 }
 
-/* ---- a call ---- */
+/* ---- calls ---- */
 
-/* What is stored names the routine by its OID. Its name stays behind that, for it is the column's
- * too. */
+/* Replaces the schema in the call's name with the routine's OID. The routine's name is kept after
+ * the OID, because it also determines the output column's name. */
 void bind_pin_routine(struct binder *b, const struct stored_func *func,
                       const struct ast_func_call *written)
 {

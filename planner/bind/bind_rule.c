@@ -1,3 +1,4 @@
+/* bind_rule.c: binds the conditions and actions of rewrite rules. */
 #include "planner/bind/bind_rule.h"
 
 #include <string.h>
@@ -8,18 +9,19 @@
 #include "planner/bind/write_view.h"
 
 enum { OLD, NEW };
-enum { WRITER_TURNS_MAX = 16 };
+enum { WRITER_REWRITES_MAX = 16 };
 
-/* A rule that is being applied to a statement. */
-struct applying {
+/* The state for applying one rule to a statement. */
+struct rule_state {
     struct binder *b;
     struct query *q;
     struct rel *target;
     struct rel *names[2];
     struct ast_node *condition, *action;
-    struct expr **generated; /* by the target's columns: NEW of those that are generated */
+    /* For each generated column of the target, its value in NEW. NULL for other columns. */
+    struct expr **generated;
     struct rel *rows;
-    uint32_t capacity; /* of the targets of its query */
+    uint32_t capacity; /* The allocated size of the target list of rows->query. */
 };
 
 uint32_t rules_of_statement(struct binder *b, const struct query *q, const struct cat_object ***out)
@@ -35,7 +37,8 @@ uint32_t rules_of_statement(struct binder *b, const struct query *q, const struc
 /* ---- OLD and NEW ---- */
 
 struct mention {
-    const char *row, *column; /* column NULL: any */
+    /* The name to search for. A NULL `column` matches any column of `row`. */
+    const char *row, *column;
     bool found;
 };
 
@@ -52,7 +55,7 @@ static int find_mention(struct ast_node *node, void *arg)
     return m->found ? -1 : 0;
 }
 
-static bool mentions(const struct applying *a, const char *row, const char *column)
+static bool mentions(const struct rule_state *a, const char *row, const char *column)
 {
     struct mention m = {row, column};
     if (a->condition)
@@ -62,7 +65,7 @@ static bool mentions(const struct applying *a, const char *row, const char *colu
     return m.found;
 }
 
-static void make_names(struct applying *a, const struct cat_object *relation, uint8_t command)
+static void make_names(struct rule_state *a, const struct cat_object *relation, uint8_t command)
 {
     for (int i = OLD; i <= NEW; i++) {
         if (command == (i == OLD ? PLAN_INSERT : PLAN_DELETE))
@@ -75,20 +78,21 @@ static void make_names(struct applying *a, const struct cat_object *relation, ui
     }
 }
 
-static struct expr *written_to(const struct applying *a, uint32_t at)
+static struct expr *written_to(const struct rule_state *a, uint32_t at)
 {
     if (a->q->command == PLAN_INSERT)
         return a->q->targets[at].expr;
     return a->q->set_exprs[at] ? a->q->set_exprs[at] : rel_column_expr(a->b, a->target, at);
 }
 
-static struct expr *read_written(struct expr *e, void *applying, struct err *err)
+static struct expr *read_written(struct expr *e, void *rule_state, struct err *err)
 {
-    return e->op == EXPR_COLUMN ? written_to(applying, e->index) : e;
+    return e->op == EXPR_COLUMN ? written_to(rule_state, e->index) : e;
 }
 
-/* The statement gives no value for a generated column: NEW has the one that will be stored. */
-static int find_generated(struct applying *a, struct err *err)
+/* Fills a->generated. The statement supplies no value for a generated column, so NEW must compute
+ * the value that will be stored. */
+static int find_generated(struct rule_state *a, struct err *err)
 {
     const struct rel *target = a->target;
     a->generated = arena_array(a->b->arena, struct expr *, target->n_columns + 1);
@@ -107,8 +111,9 @@ static int find_generated(struct applying *a, struct err *err)
     return 0;
 }
 
-/* In the statement's own terms. What the rule does not use is not computed. */
-static struct expr *value_of(const struct applying *a, int row, uint32_t at)
+/* Returns column `at` of OLD or NEW as an expression over the original statement's relations. A
+ * column that the rule does not mention becomes NULL so that it is not computed. */
+static struct expr *value_of(const struct rule_state *a, int row, uint32_t at)
 {
     const struct rel_column *c = &a->target->columns[at];
     if (!mentions(a, a->names[row]->alias, c->name))
@@ -126,7 +131,8 @@ static struct view_level *add_level(struct binder *b, struct view_level *before,
     return level;
 }
 
-/* All that stands between the statement's names and its relations, in order. */
+/* Returns, in order, all column substitutions that map the statement's names to its relations:
+ * first those of earlier rules, then those of the views that it writes through. */
 static struct view_level *levels_of(struct binder *b, const struct query *q)
 {
     const struct write_view *through = b->rels[q->target_rel]->through;
@@ -141,7 +147,7 @@ static struct view_level *levels_of(struct binder *b, const struct query *q)
     return first;
 }
 
-static struct expr *add_to_rows(struct applying *a, struct expr *e)
+static struct expr *add_to_rows(struct rule_state *a, struct expr *e)
 {
     struct query *q = a->rows->query;
     uint32_t n = q->n_targets++, capacity = a->capacity;
@@ -154,8 +160,9 @@ static struct expr *add_to_rows(struct applying *a, struct expr *e)
     return rel_column_expr(a->b, a->rows, n);
 }
 
-/* `user` reads OLD and NEW: from the rows, or without any from the statement itself. */
-static void explain_names(struct applying *a, struct query *user)
+/* Adds to the query `user` the substitutions that define OLD and NEW. Their values come from the
+ * subquery a->rows, or directly from the statement if there is no subquery. */
+static void define_old_and_new(struct rule_state *a, struct query *user)
 {
     for (int i = OLD; i <= NEW; i++) {
         if (!a->names[i])
@@ -176,8 +183,9 @@ static bool find_column(const struct expr *e, void *found, bool *stop)
     return true;
 }
 
-/* An action is not joined with a table of which nobody asks anything: it runs once. */
-static void drop_idle_target(struct applying *a)
+/* Removes the target table from the subquery if neither a WHERE clause nor any value refers to it.
+ * The action then runs once instead of once per row. */
+static void drop_unused_target(struct rule_state *a)
 {
     struct query *q = a->rows->query;
     bool reads = q->where || !q->from || !q->from->is_leaf || a->q->command == PLAN_INSERT;
@@ -187,13 +195,15 @@ static void drop_idle_target(struct applying *a)
         q->from = NULL;
 }
 
-static void make_rows(struct applying *a)
+static void make_rows(struct rule_state *a)
 {
     struct query *rows = arena_new(a->b->arena, struct query);
     *rows = (struct query){.from = a->q->from,
                            .where = a->q->where,
                            .has_srf = a->q->has_srf,
-                           .is_barrier = true, /* the policies of its table come first */
+                           /* The row security policies of the statement's table must be evaluated
+                            * first. */
+                           .is_barrier = true,
                            .levels = levels_of(a->b, a->q)};
     a->rows = bind_new_rel(a->b, REL_SUBQUERY, a->target->alias);
     a->rows->query = rows;
@@ -202,7 +212,7 @@ static void make_rows(struct applying *a)
 
 /* ---- the condition and the action ---- */
 
-static int bind_condition(struct applying *a, struct query *q, struct expr **out, struct err *err)
+static int bind_condition(struct rule_state *a, struct query *q, struct expr **out, struct err *err)
 {
     struct scope s = {.query = q};
     for (int i = OLD; i <= NEW; i++)
@@ -211,7 +221,7 @@ static int bind_condition(struct applying *a, struct query *q, struct expr **out
     return bind_bool(a->b, &s, a->condition, CLAUSE_WHERE, "WHERE", out, err);
 }
 
-static int bind_select(struct applying *a, struct query **out, struct err *err)
+static int bind_select(struct rule_state *a, struct query **out, struct err *err)
 {
     struct binder *b = a->b;
     struct query *q = *out = arena_new(b->arena, struct query), *inner;
@@ -233,7 +243,7 @@ static int bind_select(struct applying *a, struct query **out, struct err *err)
     return 0;
 }
 
-static int bind_action(struct applying *a, const struct rule_passed *passed, struct query **out,
+static int bind_action(struct rule_state *a, const struct rule_passed *passed, struct query **out,
                        struct err *err)
 {
     struct binder *b = a->b;
@@ -252,8 +262,9 @@ static int parse_one(struct binder *b, const char *sql, struct ast_node **out, s
     return 0;
 }
 
-/* action: NULL for the condition alone. */
-static int read_rule(struct applying *a, const struct cat_object *rule, const char *action,
+/* Parses the rule's stored condition and the text `action`, and sets up OLD and NEW. `action` is
+ * NULL if only the condition is needed. */
+static int read_rule(struct rule_state *a, const struct cat_object *rule, const char *action,
                      struct err *err)
 {
     const char *condition = rule->rule->condition;
@@ -276,11 +287,12 @@ static struct expr *both(struct binder *b, struct expr *first, struct expr *seco
 /* ---- RETURNING ---- */
 
 struct substitution {
-    struct applying *a;
+    struct rule_state *a;
     uint32_t rel;
     const struct query *values;
-    const struct query *action; /* the last one: its RETURNING stands for rel, other columns come
-                                   with the rows */
+    /* Set only in the last substitution. The action's RETURNING list then replaces the columns of
+     * `rel`, and other columns are passed through the subquery of rows. */
+    const struct query *action;
 };
 
 static struct expr *substitute(struct expr *e, void *arg, struct err *err)
@@ -314,7 +326,7 @@ static int substitute_all(struct substitution *s, struct err *err)
     return 0;
 }
 
-static int pass_returning(struct applying *a, struct query *action, struct err *err)
+static int pass_returning(struct rule_state *a, struct query *action, struct err *err)
 {
     if (!action->n_returning || !a->q->n_returning) {
         action->n_returning = 0;
@@ -330,9 +342,10 @@ static int pass_returning(struct applying *a, struct query *action, struct err *
     return 0;
 }
 
-/* ---- applying ---- */
+/* ---- applying a rule ---- */
 
-/* WITH stands at the top. */
+/* Prepends the WITH queries of `from` to those of `to`, because WITH must be at the top level of
+ * the rewritten statement. */
 static void pass_ctes(struct binder *b, const struct query *from, struct query *to)
 {
     struct cte **all = arena_array(b->arena, struct cte *, from->n_ctes + to->n_ctes + 1);
@@ -343,7 +356,7 @@ static void pass_ctes(struct binder *b, const struct query *from, struct query *
     to->shares |= from->shares;
 }
 
-static void join_rows(struct applying *a, struct query *action)
+static void join_rows(struct rule_state *a, struct query *action)
 {
     struct join_node *rows = bind_leaf(a->b, a->rows), *own = action->from;
     action->from = own ? arena_new(a->b->arena, struct join_node) : rows;
@@ -351,7 +364,8 @@ static void join_rows(struct applying *a, struct query *action)
         *action->from = (struct join_node){.type = PLAN_JOIN_INNER, .left = rows, .right = own};
 }
 
-/* It is sent once, whatever rows there are. */
+/* Binds a NOTIFY action as a call of pg_notify. The notification is sent once, regardless of the
+ * number of rows. */
 static int bind_notify(struct binder *b, const struct ast_notify_stmt *notify, struct query **out,
                        struct err *err)
 {
@@ -362,7 +376,7 @@ static int bind_notify(struct binder *b, const struct ast_notify_stmt *notify, s
     return parse_one(b, sql, &call, err) ? err->code : bind_query(b, NULL, call, true, out, err);
 }
 
-static int apply_action(struct applying *a, const struct rule_passed *passed, struct query **out,
+static int apply_action(struct rule_state *a, const struct rule_passed *passed, struct query **out,
                         struct err *err)
 {
     struct binder *b = a->b;
@@ -376,24 +390,26 @@ static int apply_action(struct applying *a, const struct rule_passed *passed, st
     struct query *action = *out;
     if (condition && action->command != PLAN_INSERT && action->command != PLAN_SELECT &&
         (action->recheck || expr_traits(condition) & EXPR_HAS_SUBQUERY)) {
-        struct expr *again; /* rewriting may make a join of the first */
+        /* The recheck needs its own copy, because the rewriter may turn `condition` into a join. */
+        struct expr *again;
         if (bind_condition(a, action, &again, err))
             return err->code;
         action->recheck = both(b, action->recheck ? action->recheck : action->where, again);
     }
     if (condition)
         action->where = both(b, action->where, condition);
-    explain_names(a, action);
+    define_old_and_new(a, action);
     if (pass_returning(a, action, err))
         return err->code;
-    drop_idle_target(a);
+    drop_unused_target(a);
     join_rows(a, action);
     pass_ctes(b, a->q, action);
     return 0;
 }
 
-/* It knows neither the statement's text nor its variables, and has the privileges of its relation's
- * owner. Returns whose they were. */
+/* Prepares the binder for a rule's stored text, which runs with the privileges of the relation's
+ * owner and must not use the statement's error positions or routine variables. Returns the previous
+ * role for leave_rule. */
 static uint32_t enter_rule(struct binder *b, const struct cat_object *rule)
 {
     uint32_t as_role = b->as_role;
@@ -411,7 +427,7 @@ static void leave_rule(struct binder *b, uint32_t as_role)
 int bind_rule_action(struct binder *b, struct query **q, const struct cat_object *rule,
                      uint32_t action, const struct rule_passed *passed, struct err *err)
 {
-    struct applying a = {.b = b, .q = *q, .target = b->rels[(*q)->target_rel]};
+    struct rule_state a = {.b = b, .q = *q, .target = b->rels[(*q)->target_rel]};
     if (bind_check_rels(b, err) || read_rule(&a, rule, rule->rule->actions.items[action], err))
         return err->code;
     uint32_t as_role = enter_rule(b, rule);
@@ -423,7 +439,7 @@ int bind_rule_action(struct binder *b, struct query **q, const struct cat_object
 int bind_rule_exception(struct binder *b, struct query *q, const struct cat_object *rule,
                         struct err *err)
 {
-    struct applying a = {.b = b, .q = q, .target = b->rels[q->target_rel]};
+    struct rule_state a = {.b = b, .q = q, .target = b->rels[q->target_rel]};
     struct expr *fails = expr_new(b->arena, EXPR_BOOL_TEST, TYPE_BOOL, -1, 1);
     fails->sub = EXPR_IS_NOT_TRUE;
     if (read_rule(&a, rule, NULL, err))
@@ -436,7 +452,7 @@ int bind_rule_exception(struct binder *b, struct query *q, const struct cat_obje
     q->where = both(b, q->where, fails);
     if (q->recheck)
         q->recheck = both(b, q->recheck, fails);
-    explain_names(&a, q);
+    define_old_and_new(&a, q);
     return 0;
 }
 
@@ -493,7 +509,7 @@ int bind_rule_writer(struct binder *b, struct scope *parent, const struct ast_no
     for (uint32_t turn = 0, n; !rc && (n = rules_of_statement(b, *out, &rules)); turn++) {
         const struct cat_rule *r = rules[0]->rule;
         bool is_plain = n == 1 && r->instead && !r->condition && r->actions.n == 1;
-        if (turn == WRITER_TURNS_MAX)
+        if (turn == WRITER_REWRITES_MAX)
             return err_set(err, ERR_INVALID_OBJECT_DEFINITION,
                            "infinite recursion detected in rules for relation \"%s\"",
                            b->rels[(*out)->target_rel]->object->name);
@@ -510,9 +526,9 @@ int bind_rule_writer(struct binder *b, struct scope *parent, const struct ast_no
     return rc;
 }
 
-/* ---- as it is written ---- */
+/* ---- CREATE RULE ---- */
 
-static int check_returned(const struct applying *a, const struct ast_rule_stmt *stmt,
+static int check_returned(const struct rule_state *a, const struct ast_rule_stmt *stmt,
                           const struct query *action, struct err *err)
 {
     const struct rel *row = a->names[NEW] ? a->names[NEW] : a->names[OLD];
@@ -534,7 +550,8 @@ static int check_returned(const struct applying *a, const struct ast_rule_stmt *
     return 0;
 }
 
-/* The relation that an action writes goes by its OID; an INSERT says which columns it gives. */
+/* Rewrites an action for storage. Its target relation is named by OID, and an INSERT gets an
+ * explicit column list. */
 static void pin_target(struct binder *b, struct ast_node *action, const struct query *q)
 {
     struct ast_insert_stmt *insert =
@@ -557,7 +574,7 @@ static void pin_target(struct binder *b, struct ast_node *action, const struct q
     var->name = arena_printf(b->arena, "\x01%u", named->object->oid);
 }
 
-static int store_action(struct applying *a, const struct ast_rule_stmt *stmt, const char **bound,
+static int store_action(struct rule_state *a, const struct ast_rule_stmt *stmt, const char **bound,
                         struct err *err)
 {
     struct query *q;
@@ -588,7 +605,7 @@ int bind_rule_texts(const struct planner_options *options, const struct cat_obje
     out->actions.items = arena_array(arena, const char *, n + 1);
     for (uint32_t i = 0; i < n + (stmt->where != NULL); i++) {
         struct binder b;
-        struct applying a = {.b = &b};
+        struct rule_state a = {.b = &b};
         struct expr *condition;
         bind_init(&b, options, arena);
         b.records_refs = true;
@@ -608,7 +625,7 @@ int bind_rule_verify(const struct planner_options *options, const struct cat_obj
     const struct cat_texts *actions = &rule->rule->actions;
     for (uint32_t i = 0; i <= actions->n; i++) {
         struct binder b;
-        struct applying a = {.b = &b};
+        struct rule_state a = {.b = &b};
         struct query *q = arena_new(arena, struct query);
         struct expr *condition;
         bind_init(&b, options, arena);

@@ -1,3 +1,4 @@
+/* bind_sample.c: validates TABLESAMPLE and builds its subquery. */
 #include "planner/bind/bind_sample.h"
 
 #include <string.h>
@@ -23,7 +24,8 @@ static int check_form(struct binder *b, const struct ast_range_table_sample *sam
     return 0;
 }
 
-/* *out: its value, which must be known when the statement is planned. */
+/* Evaluates `e` as a double precision value and stores it in *out. Fails unless the value is known
+ * at planning time. */
 static int read_number(struct binder *b, struct expr *e, struct datum *out, struct err *err)
 {
     if (coerce_to(b, e, TYPE_FLOAT8, -1, COERCE_ASSIGNMENT, &e, err) ||
@@ -50,7 +52,8 @@ static int put_condition(struct binder *b, const struct sample *sample, const ch
     if (seed.null)
         return err_set(err, ERR_INVALID_TABLESAMPLE_REPEAT,
                        "TABLESAMPLE REPEATABLE parameter cannot be null");
-    if (sample->seed) { /* by the row's values: equal rows are in or out together */
+    /* REPEATABLE hashes the row's values, so equal rows are all selected or all skipped. */
+    if (sample->seed) {
         buf_printf(sql, "(pg_catalog.hashtextextended('%.17g' || ", seed.u.f64);
         buf_put_text(sql, "pg_catalog.concat(");
         system_def_name(sql, name);

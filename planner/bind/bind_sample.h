@@ -1,5 +1,7 @@
-/* bind_sample.h: TABLESAMPLE, as a subquery that keeps some of a table's rows. All rows are read,
- * and both methods decide row by row. */
+/* bind_sample.h: rewrites TABLESAMPLE as a subquery that filters the table's rows.
+ *
+ * All rows are read, and both SYSTEM and BERNOULLI select rows individually.
+ */
 #ifndef CAIRN_PLANNER_BIND_SAMPLE_H
 #define CAIRN_PLANNER_BIND_SAMPLE_H
 
@@ -7,11 +9,12 @@
 
 struct sample {
     const struct ast_range_table_sample *node;
-    struct expr *percent, *seed; /* seed NULL: not REPEATABLE */
-    bool is_cte;                 /* the name is that of a WITH query */
+    struct expr *percent, *seed; /* `seed` is NULL if there is no REPEATABLE clause. */
+    bool is_cte;                 /* True if the sampled name refers to a WITH query. */
 };
 
-/* The subquery shares the sample's nodes. */
+/* Builds the subquery that replaces a TABLESAMPLE clause. The subquery shares syntax nodes with the
+ * clause. */
 int sample_as_subquery(struct binder *b, const struct sample *bound,
                        struct ast_range_subselect **out, struct err *err) MUST_CHECK;
 

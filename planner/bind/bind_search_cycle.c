@@ -1,3 +1,4 @@
+/* bind_search_cycle.c: adds the SEARCH and CYCLE columns to the terms of a recursive query. */
 #include "planner/bind/bind_search_cycle.h"
 
 #include <string.h>
@@ -7,7 +8,8 @@
 
 enum { ADDED_MAX = 4 };
 
-/* A term as the subquery of another, which calls its columns c0, c1 ... */
+/* The state for wrapping a term as the subquery of a new query, in which the term's columns are
+ * called c0, c1 and so on. */
 struct wrapping {
     struct binder *b;
     const struct ast_common_table_expr *def;
@@ -25,7 +27,8 @@ static int32_t find_column(const struct wrapping *w, const char *name)
     return -1;
 }
 
-/* "c1, c0" */
+/* Translates the column names of a SEARCH or CYCLE clause to a list such as "c1, c0". Fails if a
+ * name is unknown or repeated. */
 static int list_columns(const struct wrapping *w, const struct ast_list *names, const char *what,
                         const char **out, struct err *err)
 {
@@ -61,7 +64,8 @@ static int wrap(struct wrapping *w, struct query *term, uint32_t n, struct err *
     q->from = bind_leaf(b, rel);
     q->params = arena_memdup(b->arena, term->params, term->n_params * sizeof *q->params);
     q->n_params = term->n_params;
-    for (uint32_t i = 0; i < term->n_params; i++) { /* they are passed on under their slots */
+    /* The wrapper receives the term's outer references and passes them on in the same slots. */
+    for (uint32_t i = 0; i < term->n_params; i++) {
         const struct expr *from = term->params[i].from;
         term->params[i].from = expr_new(b->arena, EXPR_OUTER, from->type, from->typmod, 0);
         term->params[i].from->index = term->params[i].slot;
@@ -74,7 +78,8 @@ static int wrap(struct wrapping *w, struct query *term, uint32_t n, struct err *
     return scope_add_rel(b, &w->scope, rel, true, err);
 }
 
-/* $1 and $2 are CYCLE's value and default. */
+/* Parses and binds the expression `sql` in the wrapper's scope. In `sql`, $1 is the CYCLE mark
+ * value and $2 is its default. */
 static int bind_text(struct wrapping *w, const char *sql, struct expr **out, struct err *err)
 {
     struct binder *b = w->b;
@@ -87,7 +92,7 @@ static int bind_text(struct wrapping *w, const char *sql, struct expr **out, str
             return err->code;
     if (parse_expression(sql, strlen(sql), b->arena, &tree, err))
         return err->code;
-    b->view_depth++; /* no variable has a say in these names */
+    b->view_depth++; /* Prevents routine variables from capturing the generated column names. */
     int rc = w->bind(b, &w->scope, ast_fill(b->arena, tree, marks), out, err);
     b->view_depth--;
     return rc;
@@ -101,7 +106,9 @@ static int add_target(struct wrapping *w, const char *name, const char *sql, str
     return bind_text(w, sql, &t->expr, err);
 }
 
-/* The added columns of the row before are the term's columns behind its own, in the same order. */
+/* Adds the SEARCH and CYCLE columns to the wrapper. `first` is true for the non-recursive term. The
+ * recursive term supplies the previous row's added columns after its own columns, in the same
+ * order. */
 static int add_columns(struct wrapping *w, bool first, struct err *err)
 {
     struct arena *arena = w->b->arena;
@@ -191,7 +198,8 @@ int bind_search_step(struct binder *b, const struct ast_common_table_expr *def, 
         const struct rel_column *c = &cte->columns[i];
         if (i >= w.n_own)
             targets[i] = (struct target){.expr = rel_column_expr(b, before, i), .name = c->name};
-        else if (targets[i].expr->type != c->type && /* rows of one path must be alike */
+        /* All rows in a path must have the same field types. */
+        else if (targets[i].expr->type != c->type &&
                  coerce_possible(targets[i].expr->type, c->type, COERCE_IMPLICIT) &&
                  coerce_to(b, targets[i].expr, c->type, -1, COERCE_IMPLICIT, &targets[i].expr, err))
             return err->code;

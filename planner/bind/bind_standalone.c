@@ -1,5 +1,5 @@
-/* bind_standalone.c: what routines compute without a plan: expressions, casts, the arguments of
- * CALL. */
+/* bind_standalone.c: binds what routines evaluate without a plan: simple expressions, casts and the
+ * arguments of CALL. */
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_routine.h"
 #include "planner/catalog/catalog_type.h"
@@ -7,7 +7,8 @@
 
 /* ---- expressions ---- */
 
-/* nextval('s') keeps its sequence from being dropped, which a plan sees to. */
+/* Returns true if the expression locks a sequence, as nextval('s') does to keep it from being
+ * dropped. Such an expression needs a plan, because plans take the locks. */
 static bool locks_relation(const struct binder *b)
 {
     for (uint32_t i = 0; i < b->n_depends; i++) {
@@ -97,7 +98,8 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
                              .of_procedure = true};
     bool named = false;
     bind_init(&b, options, arena);
-    for (uint32_t i = 0; options->params_extend && i < b.n_params; i++) /* JDBC's for an output */
+    /* JDBC declares output parameters as void. Infer their types instead. */
+    for (uint32_t i = 0; options->params_extend && i < b.n_params; i++)
         b.param_types[i] = b.param_types[i] == TYPE_VOID ? 0 : b.param_types[i];
     for (uint32_t i = 0; i < n; i++) {
         named |= ast_is(named_arg, call->args->items[i]);
@@ -115,9 +117,11 @@ int plan_call(const struct ast_func_call *call, struct planner_options *options,
     return rc ? rc : bind_access_verdict(&b, err);
 }
 
-/* ---- what an aggregate or operator stands on ---- */
+/* ---- support functions of aggregates and operators ---- */
 
-/* The types of the anycompatible family are coerced to a common one, which must be a real type. */
+/* Returns a concrete type to use for `type` during function lookup. Polymorphic types need one
+ * because arguments of the anycompatible family are coerced to a common type, which must be a real
+ * type. */
 static uint32_t example_of(const struct catalog_view *view, uint32_t type)
 {
     switch (type) {
@@ -126,7 +130,8 @@ static uint32_t example_of(const struct catalog_view *view, uint32_t type)
     case TYPE_ANYNONARRAY:
     case TYPE_ANYCOMPATIBLE:
     case TYPE_ANYCOMPATIBLENONARRAY:
-        return TYPE_COLLATED; /* which no function takes for its own sake */
+        /* No function is declared for this type, so only polymorphic functions match. */
+        return TYPE_COLLATED;
     case TYPE_ANYARRAY:
     case TYPE_ANYCOMPATIBLEARRAY:
         return TYPE_COLLATED_ARRAY;

@@ -1,10 +1,12 @@
-/* bind_trigger.c: the WHEN condition of a trigger, as it is written and as it is stored. */
+/* bind_trigger.c: binds the WHEN condition of a trigger, both for CREATE TRIGGER and from its
+ * stored text. */
 #include <string.h>
 
 #include "parser/parser.h"
 #include "planner/bind/bind_routine.h"
 
-/* stored: columns are called by their numbers. */
+/* Binds a WHEN condition with OLD and NEW in scope. If `stored` is true, the condition refers to
+ * columns by attribute number instead of by name. */
 static int bind_when(struct binder *b, const struct cat_object *table, const struct ast_node *when,
                      bool stored, struct rel *rows[2], struct expr **out, struct err *err)
 {
@@ -25,7 +27,8 @@ int bind_stored_when(struct binder *b, const struct cat_object *table, const cha
 {
     struct ast_node *tree;
     int rc = parse_expression(bound, strlen(bound), b->arena, &tree, err);
-    b->view_depth++; /* it knows neither the statement's text nor its variables */
+    /* Stored text must not use the statement's error positions or routine variables. */
+    b->view_depth++;
     if (!rc)
         rc = bind_when(b, table, tree, true, rows, out, err);
     b->view_depth--;

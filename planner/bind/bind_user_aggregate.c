@@ -1,4 +1,4 @@
-/* bind_user_aggregate.c: calls of the aggregates that users define. */
+/* bind_user_aggregate.c: binds calls of user-defined aggregates. */
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"

@@ -1,9 +1,10 @@
-/* bind_variable.c: names that mean a routine's variables. */
+/* bind_variable.c: resolves names that refer to the variables of a routine. */
 #include <string.h>
 
 #include "planner/bind/bind_routine.h"
 
-/* What a view or a table has stored knows nothing of who reads it. */
+/* Returns the variables of the enclosing routine, or NULL while binding the stored text of a view
+ * or table, which cannot refer to them. */
 static const struct planner_variables *variables_of(const struct binder *b)
 {
     return b->view_depth || b->bound_table ? NULL : b->opt->variables;

@@ -1,3 +1,4 @@
+/* bind_verify.c: rebinds the stored expressions of tables, views and domains to validate them. */
 #include "planner/bind/bind_verify.h"
 
 #include <string.h>
@@ -9,7 +10,7 @@ static int verify_query(struct binder *b, const struct cat_relation *r, struct e
 {
     struct parse_result parsed;
     struct query *q;
-    b->records_refs = true; /* it is not run */
+    b->records_refs = true; /* Bind as for CREATE VIEW, since the query will not be executed. */
     b->view_depth = 1;
     int rc = parse_sql(r->view_query, strlen(r->view_query), b->arena, NULL, &parsed, err);
     if (!rc)

@@ -1,14 +1,16 @@
-/* bind_verify.h: does what an object has stored still bind?
+/* bind_verify.h: checks that the stored expressions of an object can still be bound.
  *
- * Bound text names the fields of rows as they were called, and ROW(...) has as many as the type
- * had: who changes a row type asks this of all that may use it.
+ * Stored text refers to the fields of composite types by name, and a ROW(...) in it has as many
+ * fields as the type had when the text was stored. A command that changes a composite type must
+ * therefore verify every object that may use the type.
  */
 #ifndef CAIRN_PLANNER_BIND_BIND_VERIFY_H
 #define CAIRN_PLANNER_BIND_BIND_VERIFY_H
 
 #include "planner/bind/planner_options.h"
 
-/* Its query, defaults, checks and index expressions; a view's columns must keep their types. */
+/* Binds the object's query, defaults, check constraints and index expressions, and fails if any of
+ * them no longer binds. Also fails if a column of a view would change its type. */
 int bind_verify(const struct planner_options *options, const struct cat_object *obj,
                 struct arena *arena, struct err *err) MUST_CHECK;
 

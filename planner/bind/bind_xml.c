@@ -1,8 +1,10 @@
+/* bind_xml.c: builds the syntax tree of the query that implements XMLTABLE. */
 #include "planner/bind/bind_xml.h"
 
 #include "planner/bind/bind_type.h"
 
-/* No user's expression means these. */
+/* These names start with a control character so that they do not collide with names in the user's
+ * expressions. */
 #define ROWS_NAME "\x03rows"
 #define CELLS_NAME                                                                                 \
     "\x03"                                                                                         \

@@ -1,4 +1,5 @@
-/* bind_xml.h: XMLTABLE is a query over the rows of cairn_xmltable, each an array of texts:
+/* bind_xml.h: rewrites XMLTABLE as a query over the function cairn_xmltable, which returns each row
+ * as an array of text values:
  *
  *     LATERAL (SELECT n, coalesce(cells[1]::type, default), ...
  *              FROM cairn_xmltable(path, document, ...) WITH ORDINALITY (cells, n))
@@ -8,7 +9,8 @@
 
 #include "planner/bind/binder.h"
 
-/* It shares the table's expressions, so that what is to be stored of them is written there. */
+/* Builds the subquery that replaces `table`. The subquery shares its expression nodes with `table`,
+ * so changes that the binder makes to them for storage also appear in the original tree. */
 int xml_table_query(struct binder *b, const struct ast_xml_table *table, struct ast_node **out,
                     struct err *err) MUST_CHECK;
 

@@ -1,4 +1,5 @@
-/* bound_policy.c: a policy's condition as it is stored (planner/catalog/privilege/policy.h). */
+/* bound_policy.c: converts a policy's condition to its stored form (see
+ * planner/catalog/privilege/policy.h). */
 #include "planner/bind/bind_access.h"
 #include "planner/bind/bind_policy.h"
 

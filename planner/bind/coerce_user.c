@@ -1,10 +1,11 @@
+/* coerce_user.c: conversions to domains and composite types. */
 #include "planner/bind/coerce_user.h"
 
 #include <string.h>
 
 #include "types/type/array.h"
 
-/* ---- which domain a value is of ---- */
+/* ---- tracking the domain of a value ---- */
 
 struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared)
 {
@@ -17,7 +18,8 @@ struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared)
     return known;
 }
 
-/* What a query gives in a column, unless several of its parts do. */
+/* Returns the expression that computes column `at` of a subquery. Returns NULL if `rel` is not a
+ * subquery or no single expression computes the column. */
 static const struct expr *find_target(const struct rel *rel, uint32_t at)
 {
     const struct query *q = rel->kind == REL_SUBQUERY ? rel->query : NULL;
@@ -134,8 +136,9 @@ static int refuse_row(struct binder *b, const struct expr *row, uint32_t type, c
     return bind_expr_error(b, row, err);
 }
 
-/* ROW has made text of literals and parameters, and kept them as they were in `extra`. */
-static struct expr *take_back(struct binder *b, const struct expr *row, uint32_t i)
+/* Returns field `i` of a ROW(...) as it was written. Binding the row converted untyped literals and
+ * parameters to text, but saved the originals in `extra`. */
+static struct expr *original_field(struct binder *b, const struct expr *row, uint32_t i)
 {
     struct expr *e = row->extra ? ((struct expr **)row->extra)[i] : row->args[i];
     if (e->op == EXPR_PARAM && e->type == TYPE_UNKNOWN)
@@ -155,8 +158,9 @@ int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coe
                           err);
     for (uint32_t i = 0; i < n; i++) {
         const struct user_field *f = &fields[i];
-        struct expr *e = take_back(b, row, i);
-        /* The row is converted without being asked, its fields as in an assignment. */
+        struct expr *e = original_field(b, row, i);
+        /* Even when the row is converted implicitly, its fields are converted with assignment
+         * casts. */
         enum coercion how = context == COERCE_EXPLICIT ? context : COERCE_ASSIGNMENT;
         if (!coerce_possible(e->type, f->type, how))
             return refuse_row(b, row, type,

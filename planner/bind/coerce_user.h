@@ -1,8 +1,8 @@
-/* coerce_user.h: conversions to domains and to named rows.
+/* coerce_user.h: conversions to domains and to named composite types.
  *
- * A domain is its base type to all but the binder. coerce_to and coerce_assign take one as their
- * target: the conversion to the base type is followed by the domain's checks, as ordinary
- * expressions, and reading costs nothing.
+ * Only the binder knows about domains. Everything after it sees the base type. When coerce_to or
+ * coerce_assign has a domain as its target, it converts the value to the base type and adds the
+ * domain's checks as ordinary expressions. Reading a domain value therefore costs nothing extra.
  */
 #ifndef CAIRN_PLANNER_BIND_COERCE_USER_H
 #define CAIRN_PLANNER_BIND_COERCE_USER_H
@@ -10,43 +10,55 @@
 #include "planner/bind/binder.h"
 #include "planner/catalog/catalog_type.h"
 
-/* declared: a domain or its array. */
+/* Converts `e` to `declared`, which is a domain or an array of a domain, and adds the domain's
+ * checks. */
 int coerce_domain(struct binder *b, struct expr *e, uint32_t declared, enum coercion context,
                   struct expr **out, struct err *err) MUST_CHECK;
-/* The domain, or array of one, that a value is known to be of; 0 = none. */
+/* Returns the domain, or array of a domain, that `e` is known to belong to, or 0 if there is none.
+ */
 uint32_t bind_domain_of(const struct binder *b, const struct expr *e);
-/* A call as it is, or what pg_typeof has to say of such a value. */
+/* If `call` is pg_typeof() of a domain value, returns the domain as a constant. Otherwise returns
+ * `call` unchanged. */
 struct expr *bind_domain_typeof(struct binder *b, struct expr *call);
-/* The same value, known to be so. */
+/* Returns `e` labeled as a value of the domain `declared`, without adding checks. Returns `e`
+ * itself if `declared` is 0. */
 struct expr *bind_as_domain(struct binder *b, struct expr *e, uint32_t declared);
-/* *e, of the base type, becomes what also tests the constraints. */
+/* Wraps *e, a value of the domain's base type, in an expression that also checks the domain's
+ * constraints. */
 int bind_domain_constraints(struct binder *b, struct expr **e, uint32_t declared,
                             struct err *err) MUST_CHECK;
-/* A domain's check, as written or as stored, with `value` for VALUE. */
+/* Binds a domain's CHECK expression, in either its written or its stored form, with `value`
+ * substituted for VALUE. */
 int bind_domain_check(struct binder *b, const struct ast_node *check, struct expr *value,
                       struct expr **out, struct err *err) MUST_CHECK;
-/* coerce_assign to what the column is declared as. */
+/* Calls coerce_assign with the column's declared type, which may be a domain. */
 int coerce_column(struct binder *b, struct expr *e, const struct cat_column *column,
                   struct expr **out, struct err *err) MUST_CHECK;
-/* What a column without a default of its own gets: that of its domain, or null. */
+/* Builds the default for a column that has none of its own: the default of its domain, or else
+ * null. */
 int bind_type_default(struct binder *b, const struct cat_column *column, struct expr **out,
                       struct err *err) MUST_CHECK;
 
-/* The CREATE CAST that applies; NULL = none. */
+/* Returns the user-defined cast (CREATE CAST) between two types that is allowed in `context`, or
+ * NULL if there is none. */
 const struct cat_object *coerce_users_cast(const struct binder *b, uint32_t from, uint32_t to,
                                            enum coercion context);
 
-/* ROW(...) as a row of a named type, field by field. */
+/* Converts a ROW(...) expression to the named composite type `type`, field by field. */
 int coerce_row(struct binder *b, const struct expr *row, uint32_t type, enum coercion context,
                struct expr **out, struct err *err) MUST_CHECK;
-/* A row of these fields, which have their types. */
+/* Builds a row of the composite type `type` from `fields`, which must already have the right types.
+ */
 struct expr *bind_named_row(struct binder *b, uint32_t type, const struct target *fields,
                             uint32_t n);
-/* IS [NOT] NULL of the value itself: a row whose fields are all null is not. */
+/* Builds an IS [NOT] NULL test of the value itself. Unlike in SQL, a row whose fields are all null
+ * does not count as null. */
 struct expr *bind_is_null(struct binder *b, struct expr *e, bool negated);
-/* Is it made of its fields here, by ROW or as the row of a relation? (bind_record.c) */
+/* Returns true if `e` is constructed from its fields, by ROW(...) or as a whole-row reference.
+ * Defined in bind_record.c. */
 bool bind_is_row_made(const struct expr *e);
-/* The fields of a value of a named row type. Returns how many. */
+/* Stores in *out an expression for each field of `e`, a value of a named composite type, and
+ * returns the number of fields. */
 uint32_t bind_named_fields(struct binder *b, struct expr *e, struct target **out);
 
 #endif

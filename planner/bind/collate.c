@@ -1,5 +1,9 @@
-/* collate.c: the collations of expressions, by the SQL standard's rules as PostgreSQL has them: an
- * explicit one beats a column's, which beats the type's; two of the same strength must agree. */
+/* collate.c: derives the collations of expressions by the SQL standard's rules, as PostgreSQL
+ * implements them.
+ *
+ * An explicit collation overrides a column's collation, which overrides the type's default. Two
+ * collations of the same precedence must be equal.
+ */
 #include "planner/bind/collate.h"
 
 #include <stdlib.h>
@@ -23,7 +27,7 @@ static void set_state(struct expr *e, struct collate_state state)
     e->derivation = (uint8_t)(has_one ? state.derivation : COLLATE_NONE);
 }
 
-/* What a column, a field or a domain was declared with. */
+/* Gives `e` the collation `oid` that a column, field or domain was declared with. */
 static void declare(struct binder *b, struct expr *e, uint32_t oid)
 {
     bool differs = oid && oid != own_collation(e->type);
@@ -46,8 +50,9 @@ static const char *name_of(struct binder *b, uint32_t oid)
     return collation_get(b->view, oid, &c) ? arena_strdup(b->arena, c.name) : "?";
 }
 
-/* Texts that older versions stored may mix "C" and "POSIX", which order alike. */
-static bool is_excused(const struct binder *b, uint32_t x, uint32_t y)
+/* Returns true if a mismatch between collations `x` and `y` is tolerated. Expressions stored by
+ * older versions may mix "C" and "POSIX", which sort identically. */
+static bool is_mismatch_tolerated(const struct binder *b, uint32_t x, uint32_t y)
 {
     return (b->view_depth || b->bound_table) && !collation_is_icu(x) && !collation_is_icu(y);
 }
@@ -55,7 +60,8 @@ static bool is_excused(const struct binder *b, uint32_t x, uint32_t y)
 int collate_merge(struct binder *b, struct collate_state *state, const struct expr *e,
                   struct err *err)
 {
-    bool differs = e->collation != state->oid && !is_excused(b, e->collation, state->oid);
+    bool differs =
+        e->collation != state->oid && !is_mismatch_tolerated(b, e->collation, state->oid);
     if (e->derivation > state->derivation) {
         *state = (struct collate_state){e->collation, e->derivation};
     } else if (differs && e->derivation == COLLATE_EXPLICIT) {
@@ -134,7 +140,8 @@ void collate_column(struct binder *b, const struct rel *rel, struct expr *column
         set_state(column, (struct collate_state){0, COLLATE_UNDECIDED});
 }
 
-/* 0: it has none of its own. */
+/* Returns the collation that was declared for the domain or composite field that `e` yields, or 0
+ * if there is none. */
 static uint32_t declared_collation(struct binder *b, const struct expr *e)
 {
     if (e->op == EXPR_RELABEL && e->index) {
@@ -151,7 +158,7 @@ static uint32_t declared_collation(struct binder *b, const struct expr *e)
     return 0;
 }
 
-/* ---- texts as values of TYPE_COLLATED ---- */
+/* ---- converting strings to TYPE_COLLATED ---- */
 
 static struct expr *make_call(struct binder *b, uint32_t func, uint32_t type, struct expr *arg,
                               uint32_t collation, uint32_t n_args)
@@ -176,7 +183,8 @@ struct expr *collate_bare(struct expr *text)
     return text;
 }
 
-/* `index` has the collation, for the planner to find an index that is ordered by it. */
+/* Replaces *e with collated(*e). The call's `index` field records the collation, so that the
+ * planner can find an index that is sorted by it. */
 static int wrap(struct binder *b, struct expr **e, uint32_t collation, struct err *err)
 {
     struct expr *text = collate_bare(*e);
@@ -225,7 +233,8 @@ static int wrap_args(struct binder *b, struct expr *e, uint32_t collation, struc
     return 0;
 }
 
-/* `e` gives one of its arguments. */
+/* Rewrites an expression that returns one of its arguments, such as GREATEST or max, to choose
+ * among TYPE_COLLATED values and convert the result back to a string. */
 static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, struct err *err)
 {
     struct expr *inner = expr_clone(b->arena, e);
@@ -238,7 +247,7 @@ static int pick_collated(struct binder *b, struct expr *e, uint32_t collation, s
     return 0;
 }
 
-/* ---- what a function does with a collation ---- */
+/* ---- functions that depend on a collation ---- */
 
 enum use { USE_NONE, USE_COMPARES, USE_SEARCHES, USE_FOLDS, USE_CASE, USE_PICKS, USE_HASHES };
 
@@ -298,7 +307,8 @@ static int apply_comparison(struct binder *b, struct expr *e, uint32_t collation
     return wrap(b, &e->args[0], collation, err);
 }
 
-static int refuse_loose(struct binder *b, const struct expr *e, const char *what, struct err *err)
+static int reject_nondeterministic(struct binder *b, const struct expr *e, const char *what,
+                                   struct err *err)
 {
     err_set(err, ERR_FEATURE_NOT_SUPPORTED, "nondeterministic collations are not supported for %s",
             what);
@@ -317,7 +327,7 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
         return pick_collated(b, e, collation, err);
     }
     if (loose && (use == USE_SEARCHES || use == USE_FOLDS))
-        return refuse_loose(b, e, "patterns and substring searches", err);
+        return reject_nondeterministic(b, e, "patterns and substring searches", err);
     if (use == USE_FOLDS && e->op == EXPR_FUNC) {
         for (uint32_t i = 0; i < e->n_args; i++)
             e->args[i] = change_case(b, e->args[i], collation, COLLATOR_LOWER);
@@ -333,7 +343,8 @@ static int apply_to_call(struct binder *b, struct expr *e, const struct func_inf
     return 0;
 }
 
-/* Texts that are equal belong to one partition. */
+/* Rewrites the arguments of satisfies_hash_partition to hash their sort keys, so that strings that
+ * are equal under a nondeterministic collation go to the same partition. */
 static int hash_keys(struct binder *b, struct expr *e, struct err *err)
 {
     for (struct expr **arg = e->args; arg < e->args + e->n_args; arg++) {
@@ -341,7 +352,7 @@ static int hash_keys(struct binder *b, struct expr *e, struct err *err)
         if (!collation_is_loose(b->view, collation))
             continue;
         if (!collator_takes((*arg)->type))
-            return refuse_loose(b, e, "hashing arrays", err);
+            return reject_nondeterministic(b, e, "hashing arrays", err);
         *arg = make_call(b, FUNC_COLLATED_KEY, TYPE_BYTEA, *arg, collation, 2);
     }
     return 0;
@@ -373,7 +384,7 @@ static int apply_to_aggregate(struct binder *b, struct expr *e, struct err *err)
         if (!collation_is_loose(b->view, e->args[i]->collation) || is_among(name, "min max"))
             continue;
         if (strcmp(name, "count") != 0)
-            return refuse_loose(b, e, "DISTINCT in aggregates other than count", err);
+            return reject_nondeterministic(b, e, "DISTINCT in aggregates other than count", err);
         if (collate_key(b, &e->args[i], true, err))
             return err->code;
     }
@@ -396,8 +407,10 @@ static int apply_to_rows(struct binder *b, struct expr *e, struct err *err)
     return 0;
 }
 
-/* Equality is the same under all deterministic collations: foreign keys rely on it. */
-static bool needs_none(const struct binder *b, const struct expr *e, enum use use)
+/* Returns true if `e` can be evaluated although the collations of its arguments conflict. That
+ * holds for equality, which is the same under all deterministic collations. Foreign keys rely on
+ * this. */
+static bool needs_no_collation(const struct binder *b, const struct expr *e, enum use use)
 {
     bool needs = e->op == EXPR_GREATEST || e->op == EXPR_LEAST ||
                  (use && (use != USE_COMPARES || !is_among(oper_info(e->oper)->name, "= <>")));
@@ -406,7 +419,8 @@ static bool needs_none(const struct binder *b, const struct expr *e, enum use us
     return !needs;
 }
 
-/* in: what the arguments say. */
+/* Rewrites the node `e` if its result depends on a collation. `in` is the merged collation of its
+ * arguments. */
 static int apply(struct binder *b, struct expr *e, struct collate_state in, struct err *err)
 {
     bool orders = e->op == EXPR_GREATEST || e->op == EXPR_LEAST;
@@ -419,7 +433,7 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
     if (in.derivation <= COLLATE_NONE || !(orders || equates || use))
         return 0;
     if (!in.oid)
-        return needs_none(b, e, use) ? 0 : report_undecided(b, e, err);
+        return needs_no_collation(b, e, use) ? 0 : report_undecided(b, e, err);
     if (!matters(b, in.oid, equates))
         return 0;
     if (use)
@@ -430,12 +444,12 @@ static int apply(struct binder *b, struct expr *e, struct collate_state in, stru
                                           : wrap_args(b, e, in.oid, err);
 }
 
-/* ---- deriving ---- */
+/* ---- deriving collations ---- */
 
 struct walk {
     struct binder *b;
     struct expr *e;
-    const struct expr *let; /* the innermost around it */
+    const struct expr *let; /* The innermost EXPR_LET that encloses `e`, or NULL. */
     struct err *err;
 };
 
@@ -449,7 +463,7 @@ static int derive_child(const struct walk *w, struct expr *e, const struct expr 
     return bind_stack_low() ? bind_deeper(w->b, derive, &child, w->err) : derive(&child);
 }
 
-/* Does the collation of this argument count for the node? */
+/* Returns true if the collation of argument `i` contributes to the collation of `e`. */
 static bool is_input(const struct expr *e, uint32_t i)
 {
     if (e->op == EXPR_CASE)

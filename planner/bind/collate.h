@@ -1,18 +1,19 @@
-/* collate.h: collations: which one an expression has, and what that makes of it.
+/* collate.h: derives the collation of each expression and rewrites the operations that depend on
+ * it.
  *
- * The binder is the last to know them. Where one of ICU decides about order or equality, the texts
- * become values of TYPE_COLLATED (types/type/collator.h), which the planner and the executor
- * compare, sort and group like those of any type:
+ * Collations do not exist after binding. Wherever an ICU collation determines order or equality,
+ * the binder converts the strings to values of TYPE_COLLATED (types/type/collator.h), which the
+ * planner and the executor compare, sort and group like any other type:
  *
  *     a < b             collated(a) < collated(b)
  *     max(a)            text_of(max(collated(a)))
  *     ORDER BY a        ORDER BY collated(a)
  *
- * Equality under a deterministic collation is that of bytes, and stays as it is.
+ * Equality under a deterministic collation is bytewise equality, so it is not rewritten.
  *
- * Nothing is done in a statement before it meets a COLLATE or a column that has one
- * (binder.collates). From then on expr.collation and expr.derivation are filled in as nodes are
- * bound, in place, each once.
+ * The binder does none of this work until the statement uses COLLATE or a column with a collation
+ * (binder.collates). From then on, it sets expr.collation and expr.derivation in place, once for
+ * each node that it binds.
  */
 #ifndef CAIRN_PLANNER_BIND_COLLATE_H
 #define CAIRN_PLANNER_BIND_COLLATE_H
@@ -30,13 +31,14 @@ enum {
     FUNC_COLLATED_MAX = 12712
 };
 
-/* expr.derivation, the weakest first. */
+/* How an expression got its collation (expr.derivation), in order of increasing precedence. */
 enum collate_derivation {
     COLLATE_UNSEEN,
-    COLLATE_NONE, /* the type has none, or its default */
+    /* The type is not collatable, or the expression has the type's default collation. */
+    COLLATE_NONE,
     COLLATE_IMPLICIT,
-    COLLATE_UNDECIDED, /* a subquery's column that was in conflict */
-    COLLATE_CONFLICT,  /* of two implicit ones */
+    COLLATE_UNDECIDED, /* A column of a subquery whose expression had conflicting collations. */
+    COLLATE_CONFLICT,  /* Two different implicit collations were combined. */
     COLLATE_EXPLICIT
 };
 
@@ -45,39 +47,51 @@ struct collate_state {
     enum collate_derivation derivation;
 };
 
-/* collate.c */
-/* Of what the binder has just made: derives the collations of its nodes and applies them. */
+/* ---- expressions (collate.c) ---- */
+/* Derives the collations of all nodes of the newly bound expression `e`, and rewrites the
+ * operations that depend on them. */
 int collate_expr(struct binder *b, struct expr *e, struct err *err) MUST_CHECK;
-/* Gives a column of the relation its collation. */
+/* Sets the collation of `column`, which is a reference to a column of `rel`. */
 void collate_column(struct binder *b, const struct rel *rel, struct expr *column);
-/* The value as one of a domain that has this collation. */
+/* Returns a copy of `value` that has the declared collation of a domain. Returns `value` itself if
+ * `collation` is not an ICU collation. */
 struct expr *collate_declared(struct binder *b, struct expr *value, uint32_t collation);
-/* e COLLATE name. */
+/* Applies a COLLATE clause to *e. Fails if the collation does not exist or the type is not
+ * collatable. */
 int collate_explicitly(struct binder *b, const struct ast_collate_clause *clause, struct expr **e,
                        struct err *err) MUST_CHECK;
-/* Adds what one more input says; 42P21 for two explicit ones that differ. */
+/* Merges the collation of one more input, `e`, into `state`. Fails with collation_mismatch (42P21)
+ * if two explicit collations differ. */
 int collate_merge(struct binder *b, struct collate_state *state, const struct expr *e,
                   struct err *err) MUST_CHECK;
-/* 42P21 if `e`, by which rows are ordered or told apart, has several collations; 42P22 if none. */
+/* Checks an expression that is used to sort, group or deduplicate rows. Fails with
+ * collation_mismatch (42P21) if its collations conflict, and with indeterminate_collation (42P22)
+ * if it has none. */
 int collate_check_key(struct binder *b, const struct expr *e, struct err *err) MUST_CHECK;
-/* Makes *e a TYPE_COLLATED if its collation orders otherwise than bytes do; equality_only: if it
- * finds other texts equal. */
+/* Converts *e to TYPE_COLLATED if its collation does not sort bytewise. With `equality_only`,
+ * converts it only if the collation is nondeterministic. */
 int collate_key(struct binder *b, struct expr **e, bool equality_only, struct err *err) MUST_CHECK;
-/* What a TYPE_COLLATED is made of: the text without COLLATE and casts that change nothing. */
+/* Returns `text` without COLLATE clauses and no-op casts. This is the expression from which a
+ * TYPE_COLLATED value is built. */
 struct expr *collate_bare(struct expr *text);
-/* The text of a TYPE_COLLATED, as `like` is in type and collation. */
+/* Converts the TYPE_COLLATED expression `value` back to a string with the type and collation of
+ * `like`. */
 struct expr *collate_text_of(struct binder *b, struct expr *value, const struct expr *like);
 
-/* collate_query.c */
-/* The same for the clauses of a query that is whole; may put another around it. */
+/* ---- queries (collate_query.c) ---- */
+/* Applies collations to the sorting, grouping, DISTINCT, window and set operation clauses of a
+ * fully bound query. May replace *q with a new query that wraps it. */
 int collate_query(struct binder *b, struct query **q, struct err *err) MUST_CHECK;
-/* Where rows are grouped by x COLLATE c and not by x, makes the keys of x of the group's value. */
+/* If the query groups by x COLLATE c but not by x itself, rewrites collated(x) to use the grouping
+ * expression. */
 int collate_grouped(struct binder *b, struct query *q, struct err *err) MUST_CHECK;
-/* The recursive term must agree with the first. */
+/* Checks that each column of a recursive WITH query has the same collation in the recursive term as
+ * in the non-recursive term. */
 int collate_recursion(struct binder *b, const struct cte *cte, const struct query *q,
                       struct err *err) MUST_CHECK;
 
-/* For the planner: of collated(x), x and its collation; else the expression itself and 0. */
+/* If `e` is collated(x), returns x and sets *collation to its collation. Otherwise returns `e` and
+ * sets *collation to 0. The planner uses this function. */
 static inline const struct expr *collate_peel(const struct expr *e, uint32_t *collation)
 {
     bool is_key = e->op == EXPR_FUNC && e->func == FUNC_COLLATED && e->n_args == 2;

@@ -1,11 +1,11 @@
-/* collate_query.c: collations in the clauses that order rows or tell them apart. */
+/* collate_query.c: applies collations to the clauses that sort, group or deduplicate rows. */
 #include <string.h>
 
 #include "planner/bind/collate.h"
 
-/* ---- one query around another ---- */
+/* ---- wrapping a query in another ---- */
 
-/* Gives all of its targets, junk too. */
+/* Returns a new query that selects all targets of `inner`, including its junk targets. */
 static struct query *select_from(struct binder *b, struct query *inner)
 {
     struct rel *rel = bind_new_rel(b, REL_SUBQUERY, "*SELECT*");
@@ -32,7 +32,8 @@ static struct query *select_from(struct binder *b, struct query *inner)
     return q;
 }
 
-/* The same, where the outer one orders and cuts the rows. WITH stays on top, where it may write. */
+/* Wraps `inner` in a new query and moves ORDER BY, LIMIT and OFFSET to the wrapper. The WITH clause
+ * moves too, because data-modifying WITH queries must be at the top level. */
 static struct query *order_outside(struct binder *b, struct query *inner)
 {
     struct query *q = select_from(b, inner);
@@ -49,7 +50,7 @@ static struct query *order_outside(struct binder *b, struct query *inner)
     return q;
 }
 
-static bool has_loose(const struct binder *b, const struct query *q)
+static bool has_nondeterministic_target(const struct binder *b, const struct query *q)
 {
     for (uint32_t i = 0; i < q->n_targets; i++)
         if (collation_is_loose(b->view, q->targets[i].expr->collation))
@@ -57,7 +58,7 @@ static bool has_loose(const struct binder *b, const struct query *q)
     return false;
 }
 
-/* ---- VALUES and set operations: a column has several expressions ---- */
+/* ---- VALUES and set operations, where several expressions feed one column ---- */
 
 static void set_column(struct binder *b, struct expr *column, struct collate_state state)
 {
@@ -70,7 +71,7 @@ static void set_column(struct binder *b, struct expr *column, struct collate_sta
     }
 }
 
-static int unite_values(struct binder *b, struct query *q, struct err *err)
+static int merge_values_collations(struct binder *b, struct query *q, struct err *err)
 {
     const struct rel *rel = q->from && q->from->is_leaf ? bind_rel(b, q->from->rel) : NULL;
     for (uint32_t c = 0; rel && rel->kind == REL_VALUES && c < rel->n_columns; c++) {
@@ -85,7 +86,7 @@ static int unite_values(struct binder *b, struct query *q, struct err *err)
     return 0;
 }
 
-static int unite_arms(struct binder *b, struct query *q, struct err *err)
+static int merge_arm_collations(struct binder *b, struct query *q, struct err *err)
 {
     for (uint32_t c = 0; c < q->n_targets; c++) {
         struct collate_state state = {0};
@@ -102,7 +103,7 @@ static int unite_arms(struct binder *b, struct query *q, struct err *err)
     return 0;
 }
 
-/* ---- equality that is not that of bytes ---- */
+/* ---- nondeterministic collations ---- */
 
 static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, struct err *err)
 {
@@ -120,8 +121,9 @@ static int key_column_of_arms(struct binder *b, struct query *q, uint32_t c, str
     return 0;
 }
 
-/* DISTINCT or a set operation works on TYPE_COLLATED, and a query around it gives the texts. */
-static int tell_apart(struct binder *b, struct query **query, struct err *err)
+/* Makes DISTINCT or a set operation compare TYPE_COLLATED values, and wraps it in a query that
+ * converts them back to strings. */
+static int deduplicate_by_key(struct binder *b, struct query **query, struct err *err)
 {
     struct query *q = *query;
     struct target *was = arena_memdup(b->arena, q->targets, q->n_targets * sizeof *was);
@@ -153,7 +155,8 @@ static struct expr *read_from_key(struct expr *e, void *ctx, struct err *err)
     return expr_equal(e, r->text) ? r->from_key : e;
 }
 
-/* Rewrites the groups and all that reads them. */
+/* Applies `change` to the grouping keys and to everything that can refer to them: HAVING, the
+ * targets and the windows. */
 static int regroup(struct binder *b, struct query *q, expr_change change, void *ctx,
                    struct err *err)
 {
@@ -172,7 +175,8 @@ static int regroup(struct binder *b, struct query *q, expr_change change, void *
     return rc;
 }
 
-/* Rows are grouped by the key, and whoever asks for the text gets it from there. */
+/* If grouping expression `g` has a nondeterministic collation, groups by its TYPE_COLLATED key
+ * instead. Other uses of the expression are rewritten to extract the string from that key. */
 static int group_by_key(struct binder *b, struct query *q, uint32_t g, struct err *err)
 {
     struct regrouping r = {.text = q->group[g], .key = q->group[g]};
@@ -216,7 +220,7 @@ int collate_grouped(struct binder *b, struct query *q, struct err *err)
     return b->collates && q->n_group ? regroup(b, q, make_key_of_group, &g, err) : 0;
 }
 
-/* ---- order ---- */
+/* ---- sorting ---- */
 
 static int order_windows(struct binder *b, struct query *q, struct err *err)
 {
@@ -230,7 +234,9 @@ static int order_windows(struct binder *b, struct query *q, struct err *err)
     return rc;
 }
 
-/* Is there no room for the key beside the text, or would that be computed anew for it? */
+/* Returns true if sorting by `text` needs a wrapping query. That is the case if the sort key cannot
+ * be added as a target (DISTINCT and set operations), or if adding it would evaluate a volatile
+ * function, set-returning function or subquery twice. */
 static bool needs_outside(const struct query *q, const struct expr *text)
 {
     return collation_is_icu(text->collation) && !q->n_distinct_on &&
@@ -270,7 +276,7 @@ int collate_query(struct binder *b, struct query **query, struct err *err)
     if (!b->collates)
         return 0;
     bool unique = q->set ? q->set != SET_UNION_ALL : q->distinct && !q->n_distinct_on;
-    int rc = q->set ? unite_arms(b, q, err) : unite_values(b, q, err);
+    int rc = q->set ? merge_arm_collations(b, q, err) : merge_values_collations(b, q, err);
     for (uint32_t i = 0; !rc && i < q->n_targets; i++)
         if (!(rc = collate_expr(b, q->targets[i].expr, err)) && unique)
             rc = collate_check_key(b, q->targets[i].expr, err);
@@ -278,8 +284,8 @@ int collate_query(struct binder *b, struct query **query, struct err *err)
         rc = group_by_key(b, q, g, err);
     if (!rc)
         rc = order_windows(b, q, err);
-    if (!rc && unique && has_loose(b, q))
-        rc = tell_apart(b, query, err);
+    if (!rc && unique && has_nondeterministic_target(b, q))
+        rc = deduplicate_by_key(b, query, err);
     if (!rc)
         rc = order_rows(b, query, err);
     return rc ? rc : collate_grouped(b, q, err);

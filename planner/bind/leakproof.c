@@ -1,3 +1,4 @@
+/* leakproof.c: decides whether a term is leakproof. */
 #include "planner/bind/leakproof.h"
 
 #include "planner/bind/binder.h"
@@ -5,10 +6,10 @@
 bool term_is_leakproof(const struct expr *e)
 {
     enum {
-        TELLS = EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS | EXPR_HAS_SUBQUERY |
+        LEAKY = EXPR_FALLIBLE | EXPR_HAS_VOLATILE | EXPR_WAITS | EXPR_HAS_SUBQUERY |
                 EXPR_HAS_SUBPLAN | EXPR_HAS_SRF
     };
-    return !(expr_traits(e) & TELLS);
+    return !(expr_traits(e) & LEAKY);
 }
 
 bool term_may_run_early(const struct binder *b, const struct expr *term)

@@ -1,18 +1,18 @@
-/* leakproof.h: what a condition could tell of a row that it must not see.
+/* leakproof.h: keeps query conditions from revealing rows that the user may not see.
  *
- * A *guard* is a condition that hides rows: a table's policies, the WHERE of a security_barrier
- * view. There is one rule: a term may see a row before its guard only if it is leak-proof. It is
- * kept in two ways:
+ * A *guard* is a condition that hides rows: a table's row security policies, or the WHERE clause of
+ * a security_barrier view. A term of a condition may be evaluated on a row before the guard only if
+ * the term is leakproof. This rule is enforced in two ways:
  *
- *     a guard that the table's scan can ask   is written before all other terms, and in a
- *                                             statement with guards only leak-proof terms
- *                                             overtake others (order_terms)
- *     any other                               lies in a query that is a barrier: it is not pulled
- *                                             up, and only leak-proof terms move in (push.c)
+ * - A guard that the table's scan can evaluate is placed before all other terms. In a statement
+ *   with guards, only leakproof terms are moved ahead of other terms (order_terms).
+ * - Any other guard is placed in a subquery that is a security barrier. The subquery is not pulled
+ *   up, and only leakproof terms are pushed into it (push.c).
  *
- * Spans, tests in storage, look-ups and filters at run time compare a column with a value, which
- * is leak-proof. Code that evaluates a term ahead of terms that were written before it asks
- * term_may_run_early; code that moves a term across a barrier asks term_is_leakproof.
+ * Key spans, filters in the storage layer, lookups and run-time filters only compare a column with
+ * a value, which is leakproof. Code that evaluates a term ahead of terms that were written before
+ * it must call term_may_run_early. Code that moves a term across a barrier must call
+ * term_is_leakproof.
  */
 #ifndef CAIRN_PLANNER_BIND_LEAKPROOF_H
 #define CAIRN_PLANNER_BIND_LEAKPROOF_H
@@ -21,11 +21,12 @@
 
 struct binder;
 
-/* It can neither fail nor do anything but give its value. What reads no column counts too: that it
- * is computed at all tells that some row has passed the terms before it. */
+/* Returns true if `e` cannot fail and has no effect other than returning its value. This also
+ * matters for a term that reads no column, because its evaluation reveals that some row passed the
+ * preceding terms. */
 bool term_is_leakproof(const struct expr *e);
-/* Whether the term may be evaluated on rows that the terms written before it have not accepted
- * yet. Any of those terms may be a guard. */
+/* Returns true if the term may be evaluated on rows that the terms written before it have not
+ * accepted yet. Any of those terms may be a guard. */
 bool term_may_run_early(const struct binder *b, const struct expr *term);
 
 #endif

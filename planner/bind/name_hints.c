@@ -1,23 +1,30 @@
-/* name_hints.c: names that FROM does not offer, and what was perhaps meant instead: the nearest
- * columns by their spelling, the alias of a table called by its own name, what another part of the
- * query sees (PostgreSQL: errorMissingColumn, errorMissingRTE). */
+/* name_hints.c: reports unknown column and table names, with hints about what may have been meant.
+ *
+ * The hints suggest the columns with the closest spelling, the alias of a table that was called by
+ * its real name, or a name that is visible only in another part of the query. They follow
+ * PostgreSQL's errorMissingColumn and errorMissingRTE.
+ */
 #include <string.h>
 
 #include "planner/bind/binder.h"
 #include "types/type/scalar/text.h"
 
-/* Changes a name may be away from what was written; a wrong table's name counts among them. */
+/* The largest edit distance at which a name is suggested. Edits to the table name count toward it.
+ */
 enum { CHANGES_MAX = 3 };
 
 struct nearest {
-    uint32_t changes; /* of the best so far; a tie of three puts it below what any of them had */
+    /* The edit distance of the best candidates so far. A three-way tie discards them and lowers it
+     * by one. */
+    uint32_t changes;
     uint32_t n;
     const char *tables[2], *columns[2];
-    const char *hidden; /* a table that has the very column, out of sight */
+    const char *hidden; /* A table that has exactly this column but is not visible here, or NULL. */
 };
 
-/* Characters to insert, delete or replace. */
-static uint32_t count_changes(const char *from, const char *to)
+/* Returns the Levenshtein distance between two names: the number of characters to insert, delete or
+ * replace. */
+static uint32_t edit_distance(const char *from, const char *to)
 {
     const uint8_t *a = (const uint8_t *)from, *a_end = a + strlen(from);
     const uint8_t *to_end = (const uint8_t *)to + strlen(to);
@@ -48,7 +55,7 @@ static void consider(struct nearest *best, const char *table, uint32_t table_cha
 {
     if (table_changes > best->changes)
         return;
-    uint32_t changes = count_changes(column, written);
+    uint32_t changes = edit_distance(column, written);
     if (changes > strlen(written) / 2)
         return;
     changes += table_changes;
@@ -66,10 +73,10 @@ static void consider(struct nearest *best, const char *table, uint32_t table_cha
     best->columns[best->n++] = column;
 }
 
-static void look_through(struct nearest *best, const struct scope_rel *r, const char *table,
-                         const char *column)
+static void consider_columns(struct nearest *best, const struct scope_rel *r, const char *table,
+                             const char *column)
 {
-    uint32_t changes = table ? count_changes(table, r->alias) : 0;
+    uint32_t changes = table ? edit_distance(table, r->alias) : 0;
     bool found = false;
     for (uint32_t i = 0; i < r->rel->n_visible; i++) {
         consider(best, r->alias, changes, r->rel->columns[i].name, column);
@@ -79,7 +86,8 @@ static void look_through(struct nearest *best, const struct scope_rel *r, const 
         best->hidden = r->alias;
 }
 
-/* An ON clause sees two sides of its level; names are looked for in all of it. */
+/* Returns the scope of the whole query level. An ON clause sees only the two sides of its join, but
+ * hints consider every relation of the level. */
 static const struct scope *whole_level(const struct scope *s)
 {
     return s->level ? s->level : s;
@@ -93,7 +101,7 @@ int scope_no_column(struct binder *b, const struct scope *s, const char *table, 
         l = whole_level(l);
         for (uint32_t i = 0; i < l->n_rels && !best.hidden; i++)
             if (l->rels[i].alias)
-                look_through(&best, &l->rels[i], table, column);
+                consider_columns(&best, &l->rels[i], table, column);
     }
     if (table)
         err_set(err, ERR_UNDEFINED_COLUMN, "column %s.%s does not exist", table, column);

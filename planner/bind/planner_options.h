@@ -1,5 +1,5 @@
-/* planner_options.h: the inputs of the binder and the planner, and the entry points with which DDL
- * binds type names, stored expressions and view queries. */
+/* planner_options.h: the inputs of the binder and the planner, and the functions that DDL calls to
+ * bind type names, stored expressions and view queries. */
 #ifndef CAIRN_PLANNER_BIND_PLANNER_OPTIONS_H
 #define CAIRN_PLANNER_BIND_PLANNER_OPTIONS_H
 
@@ -13,80 +13,103 @@
 
 struct planner_variables;
 
-/* A plan for all parameter values has to include every partition that some value may select. For a
- * table with many partitions the caller can instead have a plan made for each execution. */
+/* Controls partition pruning by parameter values. A generic plan has to include every partition
+ * that some parameter value may select. For a table with many partitions, the caller can instead
+ * have a plan made for each execution. */
 struct planner_pruning {
-    const struct datum *values; /* of the parameters; NULL: they are not known yet */
+    /* The values of the parameters, or NULL if they are not known yet. */
+    const struct datum *values;
     uint32_t n_values;
-    /* The planner sets the rest. With needs_values, partitions are missing from the plan. It
-     * describes the statement's parameters and result, but it must not be executed. */
+    /* The planner sets the remaining fields. If needs_values is set, partitions are missing from
+     * the plan. Such a plan describes the statement's parameters and result, but must not be
+     * executed. */
     bool needs_values;
-    uint32_t n_partitions, n_kept; /* of the tables with many partitions */
+    /* Partition counts before and after pruning, summed over the tables with many partitions. */
+    uint32_t n_partitions, n_kept;
 };
 
 struct planner_options {
     const struct catalog_view *view;
-    const struct type_env
-        *env;         /* literals are read by it; a plan is only good for equal settings */
-    const char *text; /* the query string, for error positions */
+    /* The settings used to parse literals. A plan is valid only while they stay the same. */
+    const struct type_env *env;
+    const char *text; /* The query string, used for error positions. */
     size_t text_len;
     uint32_t n_param_types;
-    const uint32_t *param_types;               /* 0 = infer */
-    const struct planner_variables *variables; /* of a routine (variable.h); NULL = none */
-    struct planner_pruning *pruning;           /* NULL: the plan must serve all parameter values */
-    bool params_extend;       /* more parameters than n_param_types may occur and be inferred (Parse
-                           message) */
-    bool for_cursor;          /* the result tells which rows it has locked (bind/bind_current.h) */
-    bool explain;             /* fill titles and details */
-    bool unnest;              /* setting */
-    bool remote;              /* the cluster has other nodes: place EXCHANGEs */
-    bool is_replica;          /* session_replication_role, for rules */
-    bool tables_only;         /* secondary indexes may be younger than the snapshot */
-    bool serializable;        /* all that a scan covers may end other transactions */
-    uint32_t seed;            /* not 0: costs are disturbed by it, for other plans than the best */
-    struct cost_judge *judge; /* cost/choice.h; NULL: the analytic model alone */
+    /* The declared parameter types. 0 means that the type is inferred. */
+    const uint32_t *param_types;
+    /* The variables of the enclosing routine (variable.h), or NULL outside a routine. */
+    const struct planner_variables *variables;
+    struct planner_pruning *pruning; /* NULL if the plan must be valid for all parameter values. */
+    /* Allows more than n_param_types parameters and infers their types, as a Parse message needs.
+     */
+    bool params_extend;
+    /* Adds result columns that identify the locked rows, for WHERE CURRENT OF
+     * (bind/bind_current.h). */
+    bool for_cursor;
+    bool explain; /* Fills in the titles and details that EXPLAIN shows. */
+    bool unnest;  /* The unnest_subqueries setting, which enables decorrelation. */
+    /* True if the cluster has other nodes, so that the planner must add EXCHANGE operators. */
+    bool remote;
+    /* True if session_replication_role is "replica", which determines the rules that fire. */
+    bool is_replica;
+    bool tables_only; /* Forbids secondary indexes, because they may be newer than the snapshot. */
+    /* True under SERIALIZABLE, where every key range that a scan covers can cause other
+     * transactions to abort. */
+    bool serializable;
+    /* If not 0, seeds random changes to the costs, so that plans other than the best are chosen. */
+    uint32_t seed;
+    /* Chooses between plans (cost/choice.h). If NULL, only the analytic cost model is used. */
+    struct cost_judge *judge;
     struct plan_machine machine;
-    struct advice *advice; /* opt/index_advisor.h; NULL: none is wanted */
-    /* Estimated rows and bytes of a storage. */
+    /* Collects index recommendations (opt/index_advisor.h). NULL if none are wanted. */
+    struct advice *advice;
+    /* Estimates the number of rows and bytes in a physical table. */
     void (*size_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows, uint64_t *bytes);
-    /* Those of them that no file holds yet. May be NULL. */
+    /* Estimates the rows and bytes of a physical table that are not yet flushed to files. May be
+     * NULL. */
     void (*unflushed_est)(void *ctx, const struct kv_schema *schema, uint64_t *rows,
                           uint64_t *bytes);
-    /* What is known of a table's columns; NULL = nothing. Constant while a statement is planned. */
+    /* Returns the column statistics of a table, or NULL if there are none. The result must not
+     * change while a statement is planned. */
     const struct stat_table *(*stats)(void *ctx, const struct cat_object *table);
     void *ctx;
     const char *role_name, *database_name, *session_role_name;
-    uint32_t keyless_table; /* OID: GROUP BY does without its primary key, but not inside views */
+    /* The OID of a table whose primary key GROUP BY must not rely on, except inside views. */
+    uint32_t keyless_table;
 };
 
-/* Binding of stored pieces, for DDL (server/sql). */
+/* ---- binding types and stored expressions for DDL (server/sql) ---- */
 
-/* A type name of the grammar as it is declared: a domain stays one (catalog_type.h). */
+/* Resolves a parsed type name to its declared type. Unlike bind_type_name, it does not reduce a
+ * domain to its base type (catalog_type.h). */
 int bind_declared_type(const struct planner_options *options, const struct ast_type_name *name,
                        struct arena *arena, uint32_t *type, int32_t *typmod,
                        struct err *err) MUST_CHECK;
-/* $1, of type `from`, converted to a declared type as in an assignment. */
+/* Builds an expression that converts parameter $1 of type `from` to the type `declared`, with an
+ * assignment cast and any domain checks. */
 int bind_conversion(const struct planner_options *options, uint32_t from, uint32_t declared,
                     struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
-/* The CHECK of a domain over `base`. */
+/* Binds the CHECK expression of a domain over `base` and returns its stored text in *bound. */
 int bind_domain_expr(const struct planner_options *options, const struct ast_node *expr,
                      const struct cat_column *base, struct arena *arena, const char **bound,
                      struct err *err) MUST_CHECK;
-/* A type name of the grammar: the type of its values. */
+/* Resolves a parsed type name to the type of its values, which for a domain is the base type. */
 int bind_type_name(const struct planner_options *options, const struct ast_type_name *name,
                    struct arena *arena, uint32_t *type, int32_t *typmod,
                    struct err *err) MUST_CHECK;
-/* DEFAULT expression: no columns, coerced by assignment to the column's type; *bound is its bound
- * text. what: "DEFAULT". */
+/* Binds a column's DEFAULT expression, which must not refer to columns, and converts it to the
+ * column's type with an assignment cast. Returns its stored text in *bound. */
 int bind_default(const struct planner_options *options, const struct ast_node *expr,
                  const struct cat_column *column, struct arena *arena, const char **bound,
                  struct expr **tree, struct err *err) MUST_CHECK;
-/* CHECK, index expression, predicate, generated column over one table. type: required (0 = any). */
+/* Binds an expression over one table, such as a CHECK constraint, index expression, index predicate
+ * or generated column. `type` is the required result type, or 0 for any type. Returns the stored
+ * text in *bound. */
 int bind_table_expr(const struct planner_options *options, const struct ast_node *expr,
                     const struct cat_object *table, uint32_t type, const char *what,
                     struct arena *arena, const char **bound, struct expr **tree,
                     struct err *err) MUST_CHECK;
-/* A view's query: its columns, the relations it reads, its bound text. */
+/* Binds a view's query. Returns its stored text, its columns and the relations that it reads. */
 int bind_view_query(const struct planner_options *options, const struct ast_node *query,
                     struct arena *arena, const char **bound, struct cat_column **columns,
                     uint32_t *n_columns, uint32_t **depends, uint32_t *n_depends,

@@ -1,10 +1,10 @@
-/* recursion.c: what WITH RECURSIVE may look like: the order of its queries, and where one may read
- * itself. PostgreSQL's rules (parser/parse_cte.c). */
+/* recursion.c: validates WITH RECURSIVE. It orders the queries by their dependencies and checks
+ * where a query may refer to itself, following PostgreSQL's parser/parse_cte.c. */
 #include <string.h>
 
 #include "planner/bind/binder.h"
 
-/* ---- mentions in FROM ---- */
+/* ---- references in FROM ---- */
 
 struct mention {
     const char *name;
@@ -21,7 +21,7 @@ static struct ast_node *query_of(const struct ast_list *ctes, uint32_t i)
     return ast_to(common_table_expr, ctes->items[i])->query;
 }
 
-/* Its own WITH gives the name another meaning. */
+/* Returns true if `node` is a SELECT whose own WITH clause redefines `name`. */
 static bool hides(const struct ast_node *node, const char *name)
 {
     const struct ast_with_clause *with =
@@ -61,16 +61,17 @@ bool recursion_mentions(struct binder *b, struct ast_node *query, const char *na
     return first_mention(b, query, name) != NULL;
 }
 
-/* ---- order ---- */
+/* ---- dependency order ---- */
 
 struct need {
-    uint32_t query, other; /* reads the other: positions in WITH */
+    uint32_t query, other; /* Positions in the WITH list: `query` refers to `other`. */
 };
 
 struct needs {
     struct binder *b;
     const struct ast_list *ctes;
-    uint32_t at, first; /* the query that is looked at, and its first need */
+    /* The query being examined, and the index in `items` of its first dependency. */
+    uint32_t at, first;
     struct need *items;
     uint32_t n, cap;
 };
@@ -92,7 +93,8 @@ static int add_needs(struct ast_node *node, void *arg)
 
 #define PLACED UINT32_MAX
 
-/* The first one that waits for nobody; n: all wait. */
+/* Returns the position of the first query that has no unresolved dependencies, or `n` if there is
+ * none. */
 static uint32_t first_ready(const uint32_t *waits, uint32_t n)
 {
     uint32_t i = 0;
@@ -129,7 +131,7 @@ int recursion_order(struct binder *b, const struct ast_with_clause *with,
     return 0;
 }
 
-/* ---- where a query may read itself ---- */
+/* ---- where a query may refer to itself ---- */
 
 struct places {
     struct binder *b;

@@ -1,4 +1,5 @@
-/* routine_fields.c: the fields of records that routines hold or return. */
+/* routine_fields.c: finds the fields of record variables and of the records that routines return.
+ */
 #include "planner/bind/bind_routine.h"
 
 uint32_t bind_routine_fields(struct binder *b, struct expr *e, struct target **fields)

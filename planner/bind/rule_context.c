@@ -1,3 +1,5 @@
+/* rule_context.c: finds the enabled rules of a relation and makes OLD and NEW visible to actions.
+ */
 #include "planner/bind/rule_context.h"
 
 uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uint8_t command,

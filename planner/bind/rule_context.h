@@ -1,11 +1,13 @@
-/* rule_context.h: what the binding of a statement must know of rules (bind_rule.h). */
+/* rule_context.h: the state of rule rewriting that ordinary statement binding needs (see
+ * bind_rule.h). */
 #ifndef CAIRN_PLANNER_BIND_RULE_CONTEXT_H
 #define CAIRN_PLANNER_BIND_RULE_CONTEXT_H
 
 #include "planner/bind/binder.h"
 #include "planner/catalog/deparse/rule.h"
 
-/* Views whose rules have been seen to: the statement goes on to what they read. */
+/* A list of views whose rules have already been handled. A write to such a view continues to its
+ * underlying relation. */
 struct rule_passed {
     const struct rule_passed *next;
     uint32_t oid;
@@ -13,13 +15,16 @@ struct rule_passed {
 
 struct rule_context {
     const struct rule_passed *passed;
-    struct rel *names[2]; /* OLD and NEW, for the action that is bound next; NULL: it has none */
+    /* The relations OLD and NEW for the action that is bound next. Each is NULL if the action does
+     * not have it. */
+    struct rel *names[2];
 };
 
-/* The enabled rules of a relation for a command, unless it is passed. */
+/* Stores in *out the enabled rules of `relation` for `command`, and returns their number. Returns 0
+ * if the relation is in the list rule_context.passed. */
 uint32_t rules_in_force(struct binder *b, const struct cat_object *relation, uint8_t command,
                         const struct cat_object ***out);
-/* Gives the scope of a statement OLD and NEW, if it is an action. */
+/* If the statement being bound is a rule's action, adds OLD and NEW to its scope `s`. */
 int rule_offer_names(struct binder *b, struct scope *s, struct err *err) MUST_CHECK;
 
 #endif

@@ -1,3 +1,4 @@
+/* sort_by.c: ASC, DESC and USING in sort keys. */
 #include "planner/bind/sort_by.h"
 
 #include <string.h>

@@ -1,8 +1,10 @@
-/* sort_by.h: the direction of one key of an ORDER BY, of a query, an aggregate or a window.
+/* sort_by.h: binds the direction and null ordering of one ORDER BY key of a query, aggregate or
+ * window.
  *
- * USING takes the operators that order: < and >, and for texts ~<~ and ~>~, which order bytes.
- * Fails: 42809 for any other, 42883 where the type has none such, 0A000 for bytes of a text that
- * has a collation of ICU.
+ * USING accepts the ordering operators < and >, and for strings also ~<~ and ~>~, which compare
+ * bytes. sort_by_bind fails with wrong_object_type (42809) for an operator that is not an ordering
+ * operator, with undefined_function (42883) if the type lacks the operator, and with
+ * feature_not_supported (0A000) for bytewise ordering of a string that has an ICU collation.
  */
 #ifndef CAIRN_PLANNER_BIND_SORT_BY_H
 #define CAIRN_PLANNER_BIND_SORT_BY_H

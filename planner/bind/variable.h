@@ -1,8 +1,9 @@
-/* variable.h: what routines ask of the planner beside plans.
+/* variable.h: the services, other than making plans, that the planner provides to routines.
  *
- * A routine's variables are parameters of its statements. Who plans one lists the names in it that
- * may mean a variable (planner_options.variables); the binder decides between them and columns.
- * What reads no table needs no plan: it is bound to a tree, for types/expr to run.
+ * A routine's variables are parameters of its statements. The caller that plans a statement lists
+ * the names in it that may refer to a variable (planner_options.variables), and the binder decides
+ * whether each is a variable or a column. An expression that reads no table needs no plan. It is
+ * bound to an expression tree, which types/expr evaluates.
  */
 #ifndef CAIRN_PLANNER_BIND_VARIABLE_H
 #define CAIRN_PLANNER_BIND_VARIABLE_H
@@ -11,39 +12,47 @@
 #include "planner/catalog/routine.h"
 
 struct planner_variable {
-    const struct ast_list *names; /* as written, perhaps with a star behind; NULL: only as $n */
-    uint32_t param;               /* from 0; its type is in planner_options.param_types */
+    /* The name as written, possibly ending in a star. NULL if the variable is only referenced as
+     * $n. */
+    const struct ast_list *names;
+    /* The zero-based parameter number. Its type is in planner_options.param_types. */
+    uint32_t param;
     int32_t typmod;
-    uint32_t n_fields; /* of a record */
+    uint32_t n_fields; /* The number of fields if the variable is a record. */
     const struct routine_column *fields;
-    const struct err *problem; /* why it has no value, if it is meant; NULL: it has one */
+    /* The error to raise if the name resolves to this variable but it has no value, or NULL. */
+    const struct err *problem;
 };
 
 struct planner_variables {
     uint32_t n;
     struct planner_variable *items;
     struct {
-        const char *name; /* NULL: none */
-        uint32_t param;   /* an array of its rows */
-    } tables[2];          /* the transition tables of a trigger */
-    /* Of a name that is both; neither: 42702. */
+        const char *name; /* The table's name, or NULL if the trigger has no such table. */
+        uint32_t param;   /* The parameter that holds the table's rows as an array. */
+    } tables[2];          /* The transition tables of a trigger. */
+    /* These decide the meaning of a name that is both a variable and a column. If neither is set,
+     * such a name fails with ambiguous_column (42702). */
     bool prefer_variable, prefer_column;
 };
 
-/* The one value that a SELECT gives, and its column's name. *out NULL: it needs a plan. */
+/* Binds a SELECT of a single value as an expression, and returns the name of its column in *name.
+ * Sets *out to NULL if the statement needs a plan. */
 int plan_expression(const struct ast_node *select, const struct planner_options *options,
                     struct arena *arena, struct expr **out, const char **name,
                     struct err *err) MUST_CHECK;
-/* Parameter 0, of type `from`, as an assignment converts it, and through its text where there is no
- * such cast. */
+/* Builds an expression that converts parameter 0 from type `from` to type `to`. It uses the
+ * assignment cast, or converts through text if there is no such cast. */
 int plan_cast(uint32_t from, uint32_t to, int32_t typmod, const struct planner_options *options,
               struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
+/* Returns true if there is an assignment cast from type `from` to type `to` or to its base type. */
 bool plan_is_assignable(const struct planner_options *options, uint32_t from, uint32_t to);
-/* CALL: the procedure's caller with its arguments, one for each parameter. The parameter types of
- * the options become those inferred. */
+/* Binds a CALL statement as an expression that calls the procedure, with one argument for each
+ * parameter. Stores the inferred parameter types in `options`. */
 int plan_call(const struct ast_func_call *call, struct planner_options *options,
               struct arena *arena, struct expr **out, struct err *err) MUST_CHECK;
-/* The WHEN of a trigger of this type (enum cat_trigger_type) as bound text. Marks the tree. */
+/* Binds the WHEN condition of a trigger of the given type (enum cat_trigger_type) and returns its
+ * stored text in *bound. Modifies the syntax tree `when`. */
 int bind_trigger_when(const struct planner_options *options, struct ast_node *when,
                       const struct cat_object *table, uint32_t type, struct arena *arena,
                       const char **bound, struct err *err) MUST_CHECK;
@@ -53,7 +62,8 @@ struct function_found {
     bool strict;
 };
 
-/* The plain function that a call with arguments of these types would mean. */
+/* Finds the function that a call with arguments of these types would resolve to. Fails unless it is
+ * an ordinary function that returns a single value. */
 int bind_function_of_types(const struct planner_options *options, const struct ast_list *name,
                            const uint32_t *types, uint32_t n, struct arena *arena,
                            struct function_found *out, struct err *err) MUST_CHECK;

@@ -1,3 +1,4 @@
+/* write_view.c: rewrites writes to automatically updatable views as writes to their base tables. */
 #include "planner/bind/write_view.h"
 
 #include <string.h>
@@ -12,9 +13,10 @@
 enum { FUNC_BOOLEQ = 60 };
 enum taker { TAKER_ANY, TAKER_RULE, TAKER_RULE_OR_TRIGGER };
 
-/* ---- which views can be written ---- */
+/* ---- which views are updatable ---- */
 
-/* One that is seen through. */
+/* Returns true if `rel` is a view that passes writes to its underlying relation, as opposed to
+ * handling them with a trigger or rule. */
 static bool is_view(const struct rel *rel)
 {
     return rel->kind == REL_SUBQUERY && rel->object && rel->object->relation->kind == 'v' &&
@@ -36,7 +38,8 @@ static bool reads_one_relation(const struct binder *b, const struct rel *view)
             !below->object->relation->view_query);
 }
 
-/* What it is about the view's own query; NULL: nothing. */
+/* Returns the reason why the view's own query is not automatically updatable, or NULL if it is
+ * updatable. */
 static const char *find_obstacle(const struct binder *b, const struct rel *view)
 {
     const struct query *q = view->query;
@@ -53,12 +56,13 @@ static const char *find_obstacle(const struct binder *b, const struct rel *view)
                                            : NULL;
 }
 
-static const char *word_obstacle(struct binder *b, const char *obstacle)
+static const char *format_obstacle(struct binder *b, const char *obstacle)
 {
     return arena_printf(b->arena, "Views %s are not automatically updatable.", obstacle);
 }
 
-/* Follows a column one level down; false: it is computed. */
+/* Moves *rel and *at from a view's column to the corresponding column of its underlying relation.
+ * Returns false if the view computes the column. */
 static bool step_down(const struct binder *b, struct rel **rel, uint32_t *at)
 {
     const struct expr *e = (*rel)->query->targets[*at].expr;
@@ -67,7 +71,8 @@ static bool step_down(const struct binder *b, struct rel **rel, uint32_t *at)
     return e->op == EXPR_COLUMN;
 }
 
-/* Its number in the table, or with !deep in whatever the view reads; 0: it is computed. */
+/* Returns the attribute number that view column `at` has in the base table, or in the directly
+ * underlying relation if `deep` is false. Returns 0 if the column is computed. */
 static int32_t trace_column(const struct binder *b, struct rel *rel, uint32_t at, bool deep)
 {
     do {
@@ -103,7 +108,9 @@ bool write_view_has_trigger(const struct catalog_view *v, const struct cat_objec
     return false;
 }
 
-/* For who only asks (`how`), a rule counts if it leaves nothing to be done. */
+/* Returns true if the view handles `command` itself, with a rule or an INSTEAD OF trigger. With
+ * TAKER_ANY, every rule counts. The other modes serve updatability queries, and count only
+ * unconditional DO INSTEAD rules. */
 static bool takes_writes(struct binder *b, const struct cat_object *view, uint8_t command,
                          enum taker how)
 {
@@ -114,7 +121,8 @@ static bool takes_writes(struct binder *b, const struct cat_object *view, uint8_
     return how != TAKER_RULE && write_view_has_trigger(b->view, view, command, b->arena);
 }
 
-/* command: what it is written by; PLAN_SELECT: its triggers and rules do not matter. */
+/* Binds the view `name` and marks the first view in its chain that handles `command` itself. If
+ * `command` is PLAN_SELECT, triggers and rules are ignored. */
 static int bind_view(struct binder *b, const struct ast_range_var *name, uint8_t command,
                      enum taker how, struct rel **out, struct err *err)
 {
@@ -149,7 +157,7 @@ int write_view_examine(const struct planner_options *options, const struct cat_o
     *out = (struct view_updatable){.columns = arena_array(arena, bool, top->n_visible + 1)};
     for (struct rel *v = top; is_view(v) && (deep || v == top); v = rel_below(&b, v)) {
         if (find_obstacle(&b, v)) {
-            out->why_not = word_obstacle(&b, find_obstacle(&b, v));
+            out->why_not = format_obstacle(&b, find_obstacle(&b, v));
             return 0;
         }
     }
@@ -172,7 +180,7 @@ static int check_updatable(struct binder *b, struct rel *top, const char *verb, 
             continue;
         err_set(err, ERR_OBJECT_NOT_IN_PREREQUISITE_STATE, "cannot %s view \"%s\"", verb,
                 v->object->name);
-        err_detail(err, "%s", word_obstacle(b, obstacle));
+        err_detail(err, "%s", format_obstacle(b, obstacle));
         return err_hint(err,
                         "To enable %s the view, provide an INSTEAD OF %s trigger or an "
                         "unconditional ON %s DO INSTEAD rule.",
@@ -184,7 +192,7 @@ static int check_updatable(struct binder *b, struct rel *top, const char *verb, 
     return 0;
 }
 
-/* ---- from the view's columns to the table's ---- */
+/* ---- mapping view columns to table columns ---- */
 
 static struct rel *table_below(const struct binder *b, struct rel *rel)
 {
@@ -202,7 +210,8 @@ static void add_level(struct binder *b, struct write_view *v, const struct rel *
     v->last = &level->next;
 }
 
-/* A column may be named twice: its subquery must not become a join for one of the two. */
+/* Wraps each Boolean target that contains a subquery in "= true". A view column may be referenced
+ * twice, and its subquery must not be turned into a join for just one of the references. */
 static void shield_subqueries(struct binder *b, struct query *q)
 {
     for (uint32_t i = 0; i < q->n_targets; i++) {
@@ -214,8 +223,10 @@ static void shield_subqueries(struct binder *b, struct query *q)
     }
 }
 
-/* `row` has the table's full row. */
-static void lead_to_row(struct binder *b, struct write_view *v, struct rel *rel, struct rel *row)
+/* Adds the substitution levels that map the columns of the view `rel` down to `row`, a relation
+ * that has the base table's full row. */
+static void map_view_to_row(struct binder *b, struct write_view *v, struct rel *rel,
+                            struct rel *row)
 {
     for (; is_view(rel); rel = rel_below(b, rel)) {
         shield_subqueries(b, rel->query);
@@ -238,20 +249,22 @@ static int bind_again(struct binder *b, struct write_view *v, struct rel *row, s
 {
     int rc = bind_view(b, v->name, command_of(v->verb), TAKER_ANY, out, err);
     if (rc == 0)
-        lead_to_row(b, v, *out, row);
+        map_view_to_row(b, v, *out, row);
     return rc;
 }
 
 static const struct cat_object *copy_table(struct binder *b, const struct cat_object *table)
 {
     struct cat_object *copy = arena_new(b->arena, struct cat_object);
-    memcpy(copy, table, offsetof(struct cat_object, refs)); /* which other cores change */
+    /* Do not copy the reference count, which other threads may be changing. */
+    memcpy(copy, table, offsetof(struct cat_object, refs));
     struct cat_relation *r = copy->relation = arena_memdup(b->arena, table->relation, sizeof *r);
     r->columns = arena_memdup(b->arena, r->columns, r->n_columns * sizeof *r->columns);
     return copy;
 }
 
-/* Into a copy of the table. The outermost view that has a default for a column is right. */
+/* Copies the views' column defaults into `table`, which must be a private copy. If several views
+ * have a default for a column, the outermost one wins. */
 static void take_defaults(struct binder *b, struct rel *view, struct cat_relation *table)
 {
     bool *taken = arena_array(b->arena, bool, table->n_columns);
@@ -268,8 +281,9 @@ static void take_defaults(struct binder *b, struct rel *view, struct cat_relatio
     }
 }
 
-/* The relation that is written for what `below` names, with `table` as its definition. A view that
- * takes the writes itself is read for its old rows. */
+/* Creates the target relation for the underlying relation `below`, with `table` as its definition.
+ * A view that handles UPDATE or DELETE itself is bound as a query, because its old rows must be
+ * read. */
 static int make_target(struct binder *b, const struct rel *below, const struct cat_object *table,
                        uint8_t command, struct rel **target, struct err *err)
 {
@@ -312,7 +326,7 @@ int write_view_open(struct binder *b, const struct ast_range_var *name, const ch
     if (make_target(b, table_below(b, v->named), table, command_of(verb), target, err))
         return err->code;
     (*target)->through = v;
-    lead_to_row(b, v, v->named, *target);
+    map_view_to_row(b, v, v->named, *target);
     return 0;
 }
 
@@ -408,7 +422,8 @@ static struct expr *add_term(struct binder *b, struct expr *first, struct expr *
     return !first ? second : !second ? first : expr_and(b->arena, both, 2);
 }
 
-/* The innermost view's come first: they may guard the others. */
+/* Prepends the WHERE conditions of `view` and its underlying views to `where`. The innermost view's
+ * condition comes first, because it may protect the others from rows that they must not see. */
 static struct expr *add_conditions(struct binder *b, struct rel *view, struct expr *where)
 {
     for (; is_view(view); view = rel_below(b, view))
@@ -416,7 +431,8 @@ static struct expr *add_conditions(struct binder *b, struct rel *view, struct ex
     return where;
 }
 
-/* `view` is bound for this use alone. */
+/* Adds the views' WHERE conditions to *where, respecting security barriers. `view` must have been
+ * bound for this use only. */
 static int restrict_by(struct binder *b, struct rel *target, struct rel *view, struct expr **where,
                        struct err *err)
 {
@@ -450,7 +466,7 @@ static int restrict_rows(struct binder *b, struct query *q, struct rel *target, 
     return restrict_by(b, target, v->named, &q->where, err);
 }
 
-/* "local", "cascaded" or NULL. */
+/* Returns the view's check_option, "local" or "cascaded", or NULL if it has none. */
 static const char *check_option_of(const struct rel *view)
 {
     static const char prefix[] = "check_option=";

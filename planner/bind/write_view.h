@@ -1,15 +1,18 @@
-/* write_view.h: INSERT, UPDATE and DELETE through a view of one table, or of such a view.
+/* write_view.h: INSERT, UPDATE and DELETE on automatically updatable views, which select from one
+ * table or from another such view.
  *
- * The statement's target is that table, and its rel->through tells the rest. Names mean the view's
- * columns, of a relation that is in no FROM; rewriting puts what they stand for in their place,
- * level by level, before anything else:
+ * The statement's target is the base table, and the target's rel->through describes the views.
+ * Names in the statement refer to the view's columns, which belong to a relation that appears in no
+ * FROM clause. Before any other rewriting, these columns are replaced by their definitions, one
+ * level at a time:
  *
- *     view's columns -> columns of the view it reads -> ... -> of its table -> the target's
+ *     view's columns -> columns of the view it reads -> ... -> table's columns -> target's columns
  *
- * The way ends early at a view with an INSTEAD OF trigger or a rule for the command, which is the
- * target then (rel->takes_writes).
+ * The chain ends early at a view that has an INSTEAD OF trigger or a rule for the command. That
+ * view then becomes the target (rel->takes_writes).
  *
- * Rewriting changes subqueries in place, so each use of the view's conditions binds the view anew.
+ * Rewriting modifies subqueries in place, so the view is bound again for each use of its
+ * conditions.
  */
 #ifndef CAIRN_PLANNER_BIND_WRITE_VIEW_H
 #define CAIRN_PLANNER_BIND_WRITE_VIEW_H
@@ -22,63 +25,77 @@ struct binder;
 struct view_level {
     struct view_level *next;
     uint32_t rel;
-    struct query *query; /* its targets stand for rel's columns */
+    struct query *query; /* The query whose targets replace the columns of relation `rel`. */
 };
 
-/* WITH CHECK OPTION: true for every row that is written. */
+/* A condition that every written row must satisfy, from WITH CHECK OPTION or a row security policy.
+ */
 struct view_check {
-    struct view_check *next; /* inner views come first */
+    struct view_check *next; /* The next check. Checks of inner views come first. */
     const char *view;
     struct expr *condition;
-    uint8_t policy_kind; /* enum plan_check_kind of what a policy demands; 0: it is a view's */
+    /* The enum plan_check_kind of a policy check, or 0 for a view's CHECK OPTION. */
+    uint8_t policy_kind;
 };
 
 struct write_view {
     const struct ast_range_var *name;
     const char *verb;
     struct rel *named;
-    const struct cat_column **columns; /* the table's for each of the view's; NULL: computed */
+    /* The base table's column for each view column, or NULL where the view computes the column. */
+    const struct cat_column **columns;
     struct view_level *levels, **last;
     struct view_check *checks;
 };
 
-/* *target: the table, with the view's defaults in place of its own. verb: "insert into", "update",
- * "delete from". 55000 for a view that is not updatable. */
+/* Binds a view as the target of a write. Sets *target to the base table, with the view's column
+ * defaults overriding the table's. `verb` is "insert into", "update" or "delete from". Fails with
+ * object_not_in_prerequisite_state (55000) if the view is not updatable. */
 int write_view_open(struct binder *b, const struct ast_range_var *name, const char *verb,
                     struct rel **target, struct err *err) MUST_CHECK;
-/* Adds the views' conditions to a statement that is bound. Nothing happens for a table. */
+/* Adds the WHERE conditions and check options of the views to a bound statement. Does nothing if
+ * the statement names a table. */
 int write_view_finish(struct binder *b, struct query *q, struct err *err) MUST_CHECK;
 
-/* What a statement's names see of its target. */
+/* Returns the relation that names in the statement refer to: the view if the statement writes
+ * through one, or else `target` itself. */
 static inline struct rel *write_view_named(struct rel *target)
 {
     return target->through ? target->through->named : target;
 }
 
-/* The table's column for one of the view that is written; NULL: see err. */
+/* Returns the base table's column for the view column `name` that is being assigned. Returns NULL
+ * and sets `err` if the column does not exist or is not updatable. */
 const struct cat_column *write_view_column(const struct write_view *v, const char *name,
                                            struct err *err);
-/* An INSERT without a list of columns has given n values: can they be written? */
+/* Checks that the first `n` columns of the view can be written, for an INSERT without a column list
+ * that supplies `n` values. */
 int write_view_check_row(const struct write_view *v, uint32_t n, struct err *err) MUST_CHECK;
-/* The columns for such an INSERT; the view's own where the table has none. */
+/* Returns the target columns of an INSERT without a column list, and stores their number in *n. For
+ * a computed column, the entry is the view's own column. */
 const struct cat_column **write_view_row(struct binder *b, const struct write_view *v, uint32_t *n);
-/* ON CONFLICT's columns by the table's names, and its excluded row as the view shows it. */
+/* Returns a copy of the ON CONFLICT clause whose conflict target uses the base table's column
+ * names. Returns `c` itself if the statement does not write through a view. */
 const struct ast_on_conflict *write_view_conflict(struct binder *b, const struct rel *target,
                                                   const struct ast_on_conflict *c);
+/* Names the relation *excluded "excluded". If the statement writes through a view, first replaces
+ * it with a relation that has the view's columns. */
 int write_view_excluded(struct binder *b, const struct rel *target, struct rel **excluded,
                         struct err *err) MUST_CHECK;
 
-/* For DDL and the catalog's functions. */
+/* Describes whether a view is updatable. DDL and the catalog information functions use this. */
 struct view_updatable {
-    const char *why_not; /* rows cannot even be deleted; NULL: they can */
+    /* The reason why not even DELETE is possible, or NULL if it is possible. */
+    const char *why_not;
     bool any_column;
-    bool *columns; /* by position: can be written */
+    bool *columns; /* For each column position, true if the column is updatable. */
 };
-/* Has it an INSTEAD OF trigger for this enum plan_command? */
+/* Returns true if the view has an INSTEAD OF trigger for `command` (enum plan_command). */
 bool write_view_has_trigger(const struct catalog_view *v, const struct cat_object *view,
                             uint8_t command, struct arena *arena);
-/* `deep`: the views that it reads count too. command: so do its rules, and perhaps its triggers
- * (PLAN_SELECT: none). */
+/* Determines whether a view and its columns are updatable. If `deep` is set, the views that it
+ * reads must be updatable too. The view's rules for `command` are considered, and so are its
+ * triggers if `with_triggers` is set. PLAN_SELECT as the command ignores both. */
 int write_view_examine(const struct planner_options *options, const struct cat_object *view,
                        bool deep, uint8_t command, bool with_triggers, struct arena *arena,
                        struct view_updatable *out, struct err *err) MUST_CHECK;
