@@ -1,3 +1,4 @@
+/* catalog_cast.c: converts between cast objects in the catalog and struct cast_info. */
 #include "planner/catalog/catalog_cast.h"
 
 #include <stdio.h>

@@ -1,7 +1,8 @@
-/* catalog_cast.h: the casts of CREATE CAST.
+/* catalog_cast.h: user-defined casts (CREATE CAST).
  *
- * One is an object of CLASS_CAST outside of any schema, called "<from>,<to>" by the OIDs of its
- * types, whose attributes (collation.h) are those of struct cast_info.
+ * A cast is an object of CLASS_CAST that belongs to no schema. Its name is "<from>,<to>", made from
+ * the OIDs of the two types. The fields of struct cast_info are stored as its attributes (see
+ * cat_attribute in collation.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_CAST_H
 #define CAIRN_PLANNER_CATALOG_CATALOG_CAST_H
@@ -11,7 +12,7 @@
 
 enum { CLASS_CAST = 2605 };
 
-/* NULL = none. */
+/* Returns the user-defined cast between two types, or NULL if there is none. */
 const struct cat_object *catalog_cast(const struct catalog_view *v, uint32_t from, uint32_t to);
 struct cast_info cat_cast_info(const struct cat_object *cast);
 struct cat_object *cat_cast_create(const struct cast_info *info, uint32_t db_oid);

@@ -1,3 +1,4 @@
+/* catalog_extension.c: finds installed extensions and the schemas of their members. */
 #include "planner/catalog/catalog_extension.h"
 
 #include <stdlib.h>

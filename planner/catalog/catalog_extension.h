@@ -1,14 +1,15 @@
-/* catalog_extension.h: where the names of an extension's objects are found.
+/* catalog_extension.h: name lookup for the objects of extensions.
  *
- * CREATE EXTENSION stores one object of CLASS_EXTENSION, which has a name and a schema and no more.
- * The extension's types, functions, operators and casts are compiled in (types/type/extension.h):
- * they are in that schema of that database, and in other databases they are not.
+ * CREATE EXTENSION stores one object of CLASS_EXTENSION, which has only a name and a schema. The
+ * extension's types, functions, operators and casts are compiled in (types/type/extension.h). They
+ * are visible in that schema of that database, and do not exist in other databases.
  *
- * Bound text has them as "\x01<oid>" like stored objects, and what uses one of them depends on the
- * extension's number (dependency.h).
+ * Stored expressions refer to them as "\x01<oid>", like stored objects. An object that uses one of
+ * them depends on the extension's number (dependency.h).
  *
- * Operators are found whatever the search path is. In PostgreSQL a session without citext's schema
- * on its path compares citext as text, in silence; here a check or an index means the same to all.
+ * An extension's operators are found regardless of the search path, so a check constraint or index
+ * means the same in every session. In PostgreSQL, by contrast, a session without citext's schema on
+ * its path silently compares citext values as text.
  */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_EXTENSION_H
 #define CAIRN_PLANNER_CATALOG_CATALOG_EXTENSION_H
@@ -18,19 +19,24 @@
 
 enum { CLASS_OPERATOR = 2617, CLASS_EXTENSION = 3079, OID_PLPGSQL = 16 };
 
-/* The object of the extension that has this number, or an object with this OID; NULL = none. */
+/* Returns the catalog object of an installed extension, or NULL if it is not installed. `oid` is
+ * the extension's number or the OID of one of its members. */
 const struct cat_object *catalog_extension(const struct catalog_view *v, uint32_t oid);
-/* The number that its dependants know an extension's object by; 0 for other objects. */
+/* Returns the number under which dependencies refer to the extension `obj`, or 0 if `obj` is not an
+ * extension. */
 uint32_t cat_extension_number(const struct cat_object *obj);
 
-/* Of any compiled-in object: pg_catalog, or its extension's schema; 0: this database has it not. */
+/* Returns the schema of a compiled-in object, which is pg_catalog or its extension's schema.
+ * Returns 0 if the extension is not installed in this database. */
 uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid);
-/* Is it found by its name in this schema? schema NULL: along the search path; in bound text it is
- * the object's own mark. */
+/* Returns true if the compiled-in object `oid` is found in `schema`, or on the search path if
+ * `schema` is NULL. In stored expressions, `schema` is the object's own "\x01<oid>" marker. */
 bool catalog_builtin_is_in(const struct catalog_view *v, uint32_t oid, const char *schema);
-/* The same by the schema's OID; 0: along the search path. */
+/* Returns true if the compiled-in object `oid` is in the schema with OID `schema`, or on the search
+ * path if `schema` is 0. */
 bool catalog_builtin_is_at(const struct catalog_view *v, uint32_t oid, uint32_t schema);
-/* The schema to write before its name; NULL: none is needed. */
+/* Returns the schema with which the compiled-in object's name must be qualified, or NULL if it
+ * needs no qualification. */
 const char *catalog_builtin_qualifier(const struct catalog_view *v, uint32_t oid);
 
 #endif

@@ -1,3 +1,4 @@
+/* catalog_index.c: builds the lookup keys of catalog objects. */
 #include "planner/catalog/catalog_index.h"
 
 #include <stdlib.h>
@@ -53,7 +54,7 @@ struct catalog_key catalog_key_named(uint32_t db_oid, uint32_t class_oid, uint32
     return key;
 }
 
-/* ---- an object's own ---- */
+/* ---- adding and removing the keys of an object ---- */
 
 struct change {
     struct trie *index;
@@ -90,8 +91,9 @@ static void change_name(const struct change *c, const char *name)
     change_key(c, &key);
 }
 
-/* Sequences a default draws from stand in its text as quoted OIDs. */
-static void change_drawn_from(const struct change *c, const char *text)
+/* Adds or removes the CATALOG_BY_USED keys for the sequences that a column default uses. They
+ * appear in the default's stored text as quoted OIDs. */
+static void change_default_sequences(const struct change *c, const char *text)
 {
     for (const char *at = text; at && (at = strchr(at, '\'')); at++) {
         char *end;
@@ -113,7 +115,7 @@ static void change_relation(const struct change *c)
     if (r->sequence)
         change_pair(c, CATALOG_BY_USED, r->sequence->owner_table);
     for (uint32_t i = 0; i < r->n_columns; i++)
-        change_drawn_from(c, r->columns[i].default_expr);
+        change_default_sequences(c, r->columns[i].default_expr);
 }
 
 static void change_use(void *change, const struct cat_use *use)

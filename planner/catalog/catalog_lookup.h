@@ -1,23 +1,26 @@
-/* catalog_lookup.h: ways into the catalog whose cost does not grow with the number of other
- * objects, and data that is derived from one version of the catalog. catalog.c implements them. */
+/* catalog_lookup.h: catalog lookups whose cost does not grow with the number of other objects, and
+ * a cache for data that is derived from one catalog version. The functions are implemented in
+ * catalog.c. */
 #ifndef CAIRN_PLANNER_CATALOG_CATALOG_LOOKUP_H
 #define CAIRN_PLANNER_CATALOG_CATALOG_LOOKUP_H
 
 #include "planner/catalog/catalog.h"
 
-/* Iterates over the objects of this database that have the name, or an index of that name, in any
- * schema and of any class. They come in OID order, and *at starts at 0. */
+/* Iterates over the objects of this database, in any schema and of any class, that are called
+ * `name` or have an index of that name. Returns them in OID order and NULL at the end. Set *at to 0
+ * before the first call. */
 const struct cat_object *catalog_view_next_called(const struct catalog_view *v, const char *name,
                                                   uint64_t *at);
-/* Iterates over the objects whose parent_oid is `oid`, such as triggers, rules and policies. Of the
- * partitions of a table it returns only those that are partitioned themselves. */
+/* Iterates over the objects whose parent_oid is `oid`, such as triggers, rules and policies. A
+ * table's partitions are returned only if they are partitioned themselves. */
 const struct cat_object *catalog_view_next_attached(const struct catalog_view *v, uint32_t oid,
                                                     uint64_t *at);
-/* Whether the view's own changes include the object, or an existing object that depends on it. */
+/* Returns true if the transaction's uncommitted changes include the object `oid`, or an existing
+ * object that depends on it. */
 bool catalog_view_has_changed(const struct catalog_view *v, uint32_t oid);
 
-/* Immutable data that was computed from one version of the catalog for one object. It lies in its
- * own arena, is shared by all threads, and is freed with that version. */
+/* Immutable data that was computed for one object from one catalog version. It has its own arena,
+ * is shared by all threads, and is freed with that version. */
 struct catalog_memo {
     struct catalog_memo *next;
     uint32_t oid;

@@ -1,3 +1,4 @@
+/* catalog_temp.c: names and recognizes temporary schemas. */
 #include "planner/catalog/catalog_temp.h"
 
 #include <stdlib.h>

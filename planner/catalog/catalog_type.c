@@ -1,3 +1,4 @@
+/* catalog_type.c: looks up and formats user-defined types. */
 #include "planner/catalog/catalog_type.h"
 
 #include <stdio.h>
@@ -94,7 +95,9 @@ bool catalog_type_is_visible(const struct catalog_view *v, uint32_t type)
                        : catalog_type_named(v, NULL, obj->name)) == cat_object_type(obj);
 }
 
-/* Those that SQL has words for, integer or timestamp, are hidden by nothing. */
+/* Returns the schema with which a built-in type must be qualified, or NULL if none is needed. A
+ * type whose name is an SQL keyword, such as integer or timestamp, cannot be hidden by a
+ * user-defined type. */
 static const char *qualify_built_in(const struct catalog_view *v, uint32_t type)
 {
     const struct type_info *t =
@@ -210,11 +213,12 @@ const struct cat_object *catalog_domain_constraint(const struct catalog_view *v,
     return NULL;
 }
 
-/* ---- who holds a value ---- */
+/* ---- types that contain other types ---- */
 
 bool catalog_type_is_ordered(const struct catalog_view *v, uint32_t type)
 {
-    if (type == TYPE_RECORD_ARRAY) /* as a record: its fields decide when they are compared */
+    /* As with record, the fields are checked only when values are compared. */
+    if (type == TYPE_RECORD_ARRAY)
         return true;
     if (!(type & USER_TYPE_ROW))
         return type_info(type) && (type_info(type)->flags & TYPE_ORDERED);
@@ -278,7 +282,7 @@ bool catalog_column_holds(const struct cat_column *c, const struct cat_object *c
     return false;
 }
 
-/* ---- for text forms ---- */
+/* ---- callbacks for text input and output ---- */
 
 static const struct user_labels *labels_of(void *ctx, uint32_t type, bool committed)
 {

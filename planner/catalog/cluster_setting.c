@@ -1,3 +1,4 @@
+/* cluster_setting.c: reads cluster-wide settings from the catalog. */
 #include "planner/catalog/cluster_setting.h"
 
 #include <string.h>

@@ -1,7 +1,8 @@
-/* cluster_setting.h: what ALTER SYSTEM has set for the whole cluster.
+/* cluster_setting.h: the cluster-wide settings that ALTER SYSTEM sets.
  *
- * They are the settings of one shared object, and so reach every node as any change of the catalog
- * does: before the client is answered. Which there are: server/sql/ddl/ddl_system.c.
+ * They are stored as the settings of one shared catalog object. Like every catalog change, a new
+ * value therefore reaches all nodes before the client gets its response.
+ * server/sql/ddl/ddl_system.c lists the available settings.
  */
 #ifndef CAIRN_PLANNER_CATALOG_CLUSTER_SETTING_H
 #define CAIRN_PLANNER_CATALOG_CLUSTER_SETTING_H
@@ -10,7 +11,8 @@
 
 enum { CLASS_CLUSTER = 2964, OID_CLUSTER = 9 };
 
-/* As committed; NULL: it is not set. It lives as long as the catalog. */
+/* Returns the committed value of a cluster setting, or NULL if it is not set. The string is valid
+ * as long as `catalog` is. */
 const char *cluster_setting(const struct catalog *catalog, const char *name);
 
 #endif

@@ -1,3 +1,4 @@
+/* collation.c: the table of built-in collations, and collation lookup. */
 #include "planner/catalog/collation.h"
 
 #include <stdio.h>
@@ -9,10 +10,10 @@
 
 struct builtin {
     uint32_t oid;
-    const char *tag; /* of ICU's; else the name */
+    const char *tag; /* The locale tag of an ICU collation, or the name of any other collation. */
 };
 
-/* In OID order. */
+/* The built-in collations, sorted by OID for binary search. */
 static const struct builtin builtins[] = {
     {COLLATION_DEFAULT, "default"},
     {COLLATION_C, "C"},
@@ -172,7 +173,7 @@ bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *
     return true;
 }
 
-/* ---- what it does ---- */
+/* ---- properties ---- */
 
 bool collation_is_loose(const struct catalog_view *v, uint32_t oid)
 {

@@ -1,8 +1,8 @@
-/* collation.h: collations by name and OID: those built in, and those of CREATE COLLATION.
+/* collation.h: looks up built-in and user-defined collations (CREATE COLLATION) by name and OID.
  *
- * "default", "C", "POSIX" and "ucs_basic" order bytes. Every locale of the ICU library is built in
- * as "<tag>-x-icu". A stored one is an object of CLASS_COLLATION whose settings are its "locale",
- * "deterministic" and "version"; its OID tells its provider (types/type/collator.h).
+ * "default", "C", "POSIX" and "ucs_basic" sort bytewise. Every locale of the ICU library is built
+ * in as "<tag>-x-icu". A user-defined collation is an object of CLASS_COLLATION with the attributes
+ * "locale", "deterministic" and "version". Its OID encodes its provider (types/type/collator.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_COLLATION_H
 #define CAIRN_PLANNER_CATALOG_COLLATION_H
@@ -21,10 +21,12 @@ enum {
 struct collation {
     uint32_t oid, namespace_oid, owner;
     char name[64];
-    const char *locale;  /* NULL: "default" */
-    const char *version; /* of a stored one of ICU, when it was made or refreshed; else NULL */
+    const char *locale; /* The locale, or NULL for the collation "default". */
+    /* For a user-defined ICU collation, its version when it was created or refreshed. Otherwise
+     * NULL. */
+    const char *version;
     bool is_deterministic;
-    const struct cat_object *object; /* NULL: built in */
+    const struct cat_object *object; /* The catalog object, or NULL for a built-in collation. */
 };
 
 static inline bool collation_is_stored(uint32_t oid)
@@ -32,30 +34,38 @@ static inline bool collation_is_stored(uint32_t oid)
     return oid >= CATALOG_OID_FIRST && (oid & COLLATION_BUILTIN_ICU) != COLLATION_BUILTIN_ICU;
 }
 
-/* False: there is none. */
+/* Describes the collation `oid` in *out. Returns false if it does not exist. */
 bool collation_get(const struct catalog_view *v, uint32_t oid, struct collation *out);
-/* All of this database; *at starts at 0. */
+/* Iterates over all collations of this database, and returns false at the end. Set *at to 0 before
+ * the first call. */
 bool collation_next(const struct catalog_view *v, uint64_t *at, struct collation *out);
-/* schema NULL: along the search path, or the mark of bound text. 0 = none. */
+/* Returns the OID of a collation, or 0 if there is none. If `schema` is NULL, the search path is
+ * used. `name` may also be the "\x01<oid>" marker of a stored expression. */
 uint32_t collation_named(const struct catalog_view *v, const char *schema, const char *name);
-/* The same with 42704 and 3F000. */
+/* Looks up a collation like collation_named, but fails with undefined_object (42704) or
+ * invalid_schema_name (3F000) if it is not found. */
 int collation_find(const struct catalog_view *v, const char *schema, const char *name,
                    uint32_t *oid, struct err *err) MUST_CHECK;
-/* The schema to write before its name; NULL: none is needed. */
+/* Returns the schema with which the collation's name must be qualified, or NULL if it needs no
+ * qualification. */
 const char *collation_qualifier(const struct catalog_view *v, const struct collation *c);
-/* As SQL would name it; false: there is none. */
+/* Appends the collation's name, quoted and qualified as needed. Returns false if the collation does
+ * not exist. */
 bool collation_put_name(const struct catalog_view *v, uint32_t oid, struct buf *out);
 
-/* Can texts of other bytes be equal under it? */
+/* Returns true if the collation is nondeterministic, so that strings with different bytes can be
+ * equal. */
 bool collation_is_loose(const struct catalog_view *v, uint32_t oid);
-/* Of one of ICU (collator.h). Empty, which no collator takes, if it is gone. */
+/* Writes the string that selects the ICU collator for this collation (collator.h). If the collation
+ * no longer exists, the string is empty, which no collator accepts. */
 void collation_rules(const struct catalog_view *v, uint32_t oid, char out[COLLATOR_RULES_MAX]);
-/* Does an ordered index hold this key as sort keys? */
+/* Returns true if an ordered index stores this key part as ICU sort keys. */
 bool collation_orders_key(const struct cat_key_part *key);
 
-/* Of an object that keeps its attributes as settings; NULL = none. */
+/* Returns an attribute of an object that stores its attributes in its `settings` list, or NULL if
+ * the attribute is not set. */
 const char *cat_attribute(const struct cat_object *obj, const char *name);
-/* In one that is being built. */
+/* Sets an attribute of an object that is still being built. A NULL value removes the attribute. */
 void cat_set_attribute(struct cat_object *obj, const char *name, const char *value);
 
 #endif

@@ -1,3 +1,4 @@
+/* database.c: reads and writes the attributes of a database. */
 #include "planner/catalog/database.h"
 
 #include <stdlib.h>

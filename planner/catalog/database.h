@@ -11,11 +11,12 @@
 struct database_attributes {
     bool is_template;
     bool allows_connections;
-    int32_t connection_limit; /* -1 means no limit. */
+    int32_t connection_limit; /* The maximum number of connections, or -1 for no limit. */
 };
 
 struct database_attributes database_attributes_get(const struct cat_object *database);
-/* Stores those that differ from the defaults. */
+/* Sets the attributes of a database object that is being built. Only values that differ from the
+ * defaults are stored. */
 void database_attributes_set(struct cat_object *database, struct database_attributes attributes);
 
 #endif

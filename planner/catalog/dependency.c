@@ -1,3 +1,4 @@
+/* dependency.c: extracts the dependencies of a catalog object. */
 #include "planner/catalog/dependency.h"
 
 #include <stdlib.h>
@@ -29,7 +30,8 @@ static void visit_collation(const struct walk *w, enum cat_part part, uint32_t n
         visit_oid(w, part, number, oid);
 }
 
-/* '16400'::regconfig; 0: the string at `at` is no such. */
+/* Returns the OID in a text search constant such as '16400'::regconfig that starts at `at`, or 0 if
+ * the string literal there has another form. */
 static uint32_t read_search_oid(const char *at)
 {
     static const char config[] = "'::regconfig", dictionary[] = "'::regdictionary";
@@ -39,8 +41,9 @@ static uint32_t read_search_oid(const char *at)
     return is_one ? (uint32_t)strtoul(at + 1, NULL, 10) : 0;
 }
 
-/* Marks stand in quoted names; a string that looks like one is a user's. A doubled quote reads as
- * the end of one piece and the beginning of the next. */
+/* Visits every object that a stored expression refers to. OID markers count only in quoted
+ * identifiers, because a string literal that looks like one is user data. A doubled quote is
+ * scanned as the end of one token and the start of the next. */
 static void visit_text(const struct walk *w, enum cat_part part, uint32_t number, const char *bound)
 {
     for (const char *at = bound; at && (at = strpbrk(at, "'\""));) {

@@ -1,39 +1,44 @@
-/* dependency.h: which stored objects an object, or a part of it, cannot be without.
+/* dependency.h: lists the stored objects that an object, or a part of it, depends on.
  *
- * One list answers RESTRICT and CASCADE, the locks of whoever stores an object, and pg_depend; the
- * catalog's index holds it the other way round (catalog_view_next_dependant). It is read off the
- * object, so that it cannot go stale:
+ * This one list drives RESTRICT and CASCADE, the locks taken when an object is stored, and
+ * pg_depend. The catalog index holds the reverse mapping (catalog_view_next_dependant). The list is
+ * computed from the object itself, so it cannot become stale. It consists of:
  *
- *     the types of its columns
- *     every name "\x01<oid>" in its bound texts (catalog.h), of a relation, type or function
- *     cat_relation.depends, .parents and .of_type; cat_object.uses
+ * - the types of the object's columns
+ * - every relation, type or function that its stored expressions name as "\x01<oid>" (catalog.h)
+ * - cat_relation.depends, cat_relation.parents, cat_relation.of_type and cat_object.uses
  *
- * Foreign keys and the sequences that defaults draw from have their own ways.
+ * Foreign keys and the sequences used by column defaults are tracked separately.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPENDENCY_H
 #define CAIRN_PLANNER_CATALOG_DEPENDENCY_H
 
 #include "planner/catalog/catalog.h"
 
-/* What CASCADE removes when the used object goes. */
+/* The part of a dependent object that CASCADE drops when the referenced object is dropped. */
 enum cat_part { CAT_WHOLE, CAT_COLUMN, CAT_DEFAULT, CAT_CONSTRAINT, CAT_INDEX };
 
 struct cat_use {
     enum cat_part part;
-    uint32_t number; /* attnum of a column or default; OID of a constraint or index */
-    uint32_t oid;    /* of the object used; of an extension its number (catalog_extension.h) */
-    uint32_t named;  /* as it was named: the same, or its row type, or an array type */
+    /* The attribute number of a column or default, or the OID of a constraint or index. */
+    uint32_t number;
+    /* The OID of the referenced object, or the number of an extension (catalog_extension.h). */
+    uint32_t oid;
+    /* The OID as it was referenced: that of the object itself, its row type or an array type. */
+    uint32_t named;
 };
 
 typedef void cat_use_visitor(void *ctx, const struct cat_use *use);
 
-/* The same use may come several times. Built-in objects and the object itself do not. */
+/* Calls `visit` for each dependency of `obj`, possibly more than once for the same dependency.
+ * Built-in objects and `obj` itself are skipped. */
 void cat_uses_visit(const struct cat_object *obj, cat_use_visitor *visit, void *ctx);
-/* Each once. Returns how many. */
+/* Stores the dependencies of `obj` in *out without duplicates, and returns their number. */
 uint32_t cat_uses_list(const struct cat_object *obj, struct arena *arena, struct cat_use **out);
-/* Adds to cat_object.uses of an object that is being built: an object's or type's OID (built-in
- * ones are left out); all that a bound text names. */
+/* Adds the object or type `oid` to cat_object.uses of an object that is being built. Built-in OIDs
+ * are ignored. */
 void cat_uses_add(struct cat_object *obj, uint32_t oid);
+/* Adds every object that the stored expression `bound` refers to, as cat_uses_add does. */
 void cat_uses_add_text(struct cat_object *obj, const char *bound);
 
 #endif

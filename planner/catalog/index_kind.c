@@ -1,3 +1,4 @@
+/* index_kind.c: the operator classes, constraints and column names of indexes. */
 #include "planner/catalog/index_kind.h"
 
 #include <stdio.h>
@@ -98,7 +99,8 @@ static const char *name_column(const struct cat_relation *r, int32_t attnum)
     return c ? c->name : "expr";
 }
 
-/* As SELECT would call it. */
+/* Returns the column name that SELECT would give an index expression, or "expr" if it would have
+ * none. */
 static const char *name_expression(const struct cat_relation *r, const char *bound,
                                    struct arena *arena)
 {

@@ -1,4 +1,4 @@
-/* index_kind.h: what follows from an index's definition. */
+/* index_kind.h: properties that are derived from an index's definition. */
 #ifndef CAIRN_PLANNER_CATALOG_INDEX_KIND_H
 #define CAIRN_PLANNER_CATALOG_INDEX_KIND_H
 
@@ -10,27 +10,33 @@ static inline uint32_t index_method(const struct cat_index *x)
     return x->method ? x->method : INDEX_BTREE;
 }
 
-/* Of key part k. */
+/* Returns the OID of the operator class of key part `k`, or 0 if it has none. */
 uint32_t index_class_oid(const struct cat_index *x, uint32_t k);
 const char *index_class_name(const struct cat_index *x, uint32_t k);
-/* OID of its class among those of item_class_table; 0: it is a scalar. */
+/* Returns the OID of key part k's operator class if that class is in item_class_table and so
+ * extracts index keys from a value. Returns 0 for a scalar key part. */
 uint32_t index_item_class(const struct cat_index *x, uint32_t k);
-/* The number of the extension that its class needs; 0 = none. */
+/* Returns the number of the extension that the operator class of key part `k` requires, or 0 if it
+ * requires none. */
 uint32_t index_extension(const struct cat_index *x, uint32_t k);
 
 bool index_has_expressions(const struct cat_index *x);
-/* Unique over all rows, by columns alone: what a foreign key may point at. */
+/* Returns true if the index is unique and has neither a predicate nor expressions, so that a
+ * foreign key can reference it. */
 bool index_is_key(const struct cat_index *x);
-/* The constraint it is there for; NULL = none. */
+/* Returns the constraint that the index implements, or NULL if there is none. */
 const struct cat_constraint *index_constraint(const struct cat_relation *r,
                                               const struct cat_index *x);
-/* For SQL: also that of a deferrable key, whose entries do not collide. */
+/* Returns true if the index is unique from SQL's point of view. This includes the index of a
+ * deferrable unique constraint, which physically allows duplicates. */
 bool index_is_unique(const struct cat_relation *r, const struct cat_index *x);
-/* In a key, an expression, the predicate or INCLUDE. */
+/* Returns true if the index uses the column in a key, an expression, its predicate or its INCLUDE
+ * list. */
 bool index_uses(const struct cat_index *x, int32_t attnum);
-/* Does an expression's bound text use the column? */
+/* Returns true if the stored expression `bound` refers to the column. `bound` may be NULL. */
 bool bound_uses(const char *bound, int32_t attnum);
-/* [n_keys + n_include], all different: what the index calls its own columns. */
+/* Returns the names of the index's own columns, as an array of n_keys + n_include distinct names.
+ */
 const char **index_column_names(const struct cat_relation *r, const struct cat_index *x,
                                 struct arena *arena);
 

@@ -1,7 +1,7 @@
-/* relkind.h: the kind of a relation as SQL sees it.
+/* relkind.h: computes the kind of a relation as SQL sees it (pg_class.relkind).
  *
- * A materialized view is a table (cat_relation.kind 'r') that also has a view's query: storage,
- * indexes, ANALYZE and backups know no difference.
+ * A materialized view is stored as a table (cat_relation.kind 'r') that also has a view query.
+ * Storage, indexes, ANALYZE and backups treat it like any other table.
  */
 #ifndef CAIRN_PLANNER_CATALOG_RELKIND_H
 #define CAIRN_PLANNER_CATALOG_RELKIND_H

@@ -1,3 +1,4 @@
+/* role.c: looks up roles and computes their memberships. */
 #include "planner/catalog/role.h"
 
 #include "base/runtime/compute.h"

@@ -1,15 +1,18 @@
-/* role.h: roles, and who is a member of which.
+/* role.h: roles and role membership.
  *
- * A role lists the roles that it is a direct member of, so that the predefined ones (pg_monitor and
- * its kin) can be compiled in and never change. Whoever has a database is a member of
- * pg_database_owner in it, without that being stored.
+ * Each role lists the roles that it is a direct member of. The predefined roles (pg_monitor and
+ * others) therefore never change and can be compiled in. The owner of a database is implicitly a
+ * member of pg_database_owner in that database. This membership is not stored.
  *
- * Two relations follow from the lists, as in PostgreSQL 15:
+ * As in PostgreSQL 15, two relations are derived from the lists:
  *
- *     is a member of   over any chain: may SET ROLE to it
- *     acts as          over a chain of roles that INHERIT: has its privileges and owns its objects
+ * - A role *is a member of* another if any chain of memberships leads to it. It may then SET ROLE
+ *   to that role.
+ * - A role *acts as* another if a chain of roles with INHERIT leads to it. It then has that role's
+ *   privileges and counts as the owner of its objects.
  *
- * A superuser is and does both for every role. An OID that is no role has only what PUBLIC has.
+ * A superuser is a member of every role and acts as every role. An OID that is not a role has only
+ * the privileges of PUBLIC.
  */
 #ifndef CAIRN_PLANNER_CATALOG_ROLE_H
 #define CAIRN_PLANNER_CATALOG_ROLE_H
@@ -18,19 +21,23 @@
 #include "planner/catalog/catalog.h"
 #include "planner/catalog/role_predefined.h"
 
-/* Predefined roles, then stored ones; *at starts at 0. */
+/* Iterates over the predefined roles and then the stored roles, and returns NULL at the end. Set
+ * *at to 0 before the first call. */
 const struct cat_object *role_next(const struct catalog_view *v, uint64_t *at);
 
-/* Its attributes; none of them for an OID that is no role. Never NULL. */
+/* Returns the attributes of a role. Never returns NULL: an OID that is not a role has all
+ * attributes turned off. */
 const struct cat_role *role_attributes(const struct catalog_view *v, uint32_t role);
-const char *role_name(const struct catalog_view *v, uint32_t role); /* NULL: it is none */
+/* NULL if there is no such role. */
+const char *role_name(const struct catalog_view *v, uint32_t role);
 
 static inline bool role_is_superuser(const struct catalog_view *v, uint32_t role)
 {
     return role_attributes(v, role)->superuser;
 }
 
-/* A role and those it reaches, nearest first. Being superuser does not count here. */
+/* The set of a role and all roles that it belongs to directly or indirectly, nearest first.
+ * Superuser status is ignored. */
 struct role_set {
     struct buf oids;
 };
@@ -42,12 +49,15 @@ uint32_t role_set_count(const struct role_set *set);
 uint32_t role_set_at(const struct role_set *set, uint32_t i);
 bool role_set_has(const struct role_set *set, uint32_t role);
 
-/* By the lists alone, as the search for circles needs it. */
+/* Returns true if a chain of memberships leads from `member` to `role`. Superuser status is
+ * ignored, as the detection of membership cycles requires. */
 bool role_reaches(const struct catalog_view *v, uint32_t member, uint32_t role,
                   enum role_reach reach);
+/* Returns true if `member` is a superuser or a direct or indirect member of `role`. */
 bool role_is_member(const struct catalog_view *v, uint32_t member, uint32_t role);
+/* Returns true if `member` is a superuser or has the privileges of `role` through INHERIT. */
 bool role_acts_as(const struct catalog_view *v, uint32_t member, uint32_t role);
-/* May `member` grant `role` to others? */
+/* Returns true if `member` may grant `role` to other roles. */
 bool role_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role);
 
 #endif

@@ -1,3 +1,4 @@
+/* role_predefined.c: the table of predefined roles. */
 #include "planner/catalog/role_predefined.h"
 
 #include <assert.h>

@@ -1,4 +1,5 @@
-/* role_predefined.h: the roles that every cluster has, compiled in: pg_monitor and its kin. */
+/* role_predefined.h: the predefined roles, such as pg_monitor, which are compiled in and exist in
+ * every cluster. */
 #ifndef CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
 #define CAIRN_PLANNER_CATALOG_ROLE_PREDEFINED_H
 
@@ -25,10 +26,11 @@ enum {
 
 struct cat_membership {
     uint32_t role, grantor;
-    bool admin; /* WITH ADMIN OPTION */
+    bool admin; /* True if granted WITH ADMIN OPTION. */
 };
 
-/* NULL: there is no such predefined role, or no more. */
+/* These functions return a predefined role by OID, by name and by position, or NULL if there is no
+ * such role. */
 const struct cat_object *role_predefined(uint32_t oid);
 const struct cat_object *role_predefined_named(const char *name);
 const struct cat_object *role_predefined_nth(uint64_t i);

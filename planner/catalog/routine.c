@@ -1,3 +1,4 @@
+/* routine.c: looks up routines and triggers, and encodes routine calls for plans. */
 #include "planner/catalog/routine.h"
 
 #include <stdlib.h>
@@ -14,7 +15,7 @@ uint32_t routine_variadic_element(uint32_t array)
                                               : array_element_type(array);
 }
 
-/* ---- by name ---- */
+/* ---- lookup by name ---- */
 
 const char *routine_signature(const uint32_t *types, uint32_t n, struct arena *arena)
 {
@@ -45,7 +46,8 @@ uint32_t routine_find(const struct catalog_view *view, uint32_t schema, const ch
     *first = NULL;
     for (uint32_t i = 0; i < (schema ? 1 : view->n_search_path); i++) {
         uint64_t at = 0;
-        if (!schema && path[i] == view->temp_oid) /* as in PostgreSQL: it must be named */
+        /* As in PostgreSQL, a routine in the temporary schema is found only by a qualified name. */
+        if (!schema && path[i] == view->temp_oid)
             continue;
         while ((obj = catalog_view_next_named(view, CLASS_PROC, path[i], name, &at))) {
             bool counts = !signature || strcmp(obj->signature, signature) == 0;
@@ -126,7 +128,8 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
 
 /* ---- calls ---- */
 
-/* Immutable, stable and volatile, each followed by its strict twin (func_routine.def). */
+/* The caller functions have consecutive OIDs: immutable, stable and volatile, each followed by its
+ * strict variant (func_routine.def). */
 enum { CALLER_FIRST = 12990, CALLER_COUNT = 6 };
 
 uint32_t routine_caller(const struct cat_function *function)
@@ -169,7 +172,8 @@ static const char *take_name(struct buf_reader *r, struct arena *arena)
     return name ? arena_strndup(arena, (const char *)name, len) : "";
 }
 
-/* Each of them has a byte at least. */
+/* Reads an element count. Each element takes at least one byte, so a count above the remaining
+ * length marks the input as malformed. */
 static uint32_t take_count(struct buf_reader *r)
 {
     uint64_t n = buf_take_varint(r);

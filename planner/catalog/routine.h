@@ -1,18 +1,20 @@
-/* routine.h: functions, procedures and triggers that users define, as the catalog holds them.
+/* routine.h: the catalog representation of user-defined functions, procedures and triggers.
  *
- * A routine is an object of CLASS_PROC whose signature is the types of its inputs. Its body is kept
- * as it was written and read when it runs (server/sql/routine). A trigger is an object of
- * CLASS_TRIGGER whose parent and namespace are its table. Aggregates and operators are routines
- * without a body. An aggregate runs as array_agg of its arguments' rows and a call that folds them.
+ * A routine is an object of CLASS_PROC whose signature is the list of its input types. Its body is
+ * stored as written and parsed when it runs (server/sql/routine). A trigger is an object of
+ * CLASS_TRIGGER that has its table as both parent and namespace. Aggregates and operators are
+ * routines without a body. An aggregate is executed as an array_agg of its argument rows, followed
+ * by a call that folds the array with the transition function.
  *
- * A plan calls a routine through one of the compiled-in callers, which tell the planner and the
- * interpreter all they need to know: its volatility, and whether it is strict. The first argument
- * is a constant, the struct routine_call, which says the rest:
+ * A plan calls a routine through one of the compiled-in caller functions. The choice of caller
+ * tells the planner and the interpreter the routine's volatility and whether it is strict, which is
+ * all they need. The caller's first argument is a constant that encodes a struct routine_call:
  *
  *     oid | result | returns_set | name | n_params x type | n_columns x (type, typmod, name)
  *
- * numbers and counts as varints, names with their length before and a NUL behind. It lives in plans
- * alone and is never stored. A set is handed over as one array, which unnest takes apart.
+ * Numbers and counts are varints. Names are length-prefixed and NUL-terminated. This encoding
+ * exists only in plans and is never stored. A set-returning routine returns its set as one array,
+ * which unnest expands.
  */
 #ifndef CAIRN_PLANNER_CATALOG_ROUTINE_H
 #define CAIRN_PLANNER_CATALOG_ROUTINE_H
@@ -22,21 +24,26 @@
 
 enum { CLASS_TRIGGER = 2620 };
 enum { LANGUAGE_SQL = 14, LANGUAGE_PLPGSQL = 15 };
-enum { ROUTINE_COST = 100, ROUTINE_ROWS = 1000 }; /* unless it says otherwise */
+enum { ROUTINE_COST = 100, ROUTINE_ROWS = 1000 }; /* The defaults of COST and ROWS. */
 
 struct cat_param {
-    const char *name;         /* NULL: it has none */
-    char mode;                /* proargmodes: 'i' 'o' 'b' 'v' 't' */
-    uint32_t type;            /* as declared */
-    const char *default_expr; /* bound text; NULL = none */
+    const char *name; /* NULL if the parameter is unnamed. */
+    /* As in pg_proc.proargmodes: 'i' (IN), 'o' (OUT), 'b' (INOUT), 'v' (VARIADIC), 't' (TABLE). */
+    char mode;
+    uint32_t type;            /* The declared type, which may be a domain. */
+    const char *default_expr; /* The default as a stored expression, or NULL if there is none. */
 };
 
 struct cat_function {
-    char kind;       /* prokind: 'f' 'p' 'a'; 'o': an operator, which pg_proc does not show */
-    char volatility; /* 'i' 's' 'v' */
-    char parallel;   /* 's' 'r' 'u': shown only, for every routine runs at the gateway */
+    /* pg_proc.prokind ('f', 'p' or 'a'), or 'o' for an operator, which pg_proc does not show. */
+    char kind;
+    char volatility; /* 'i' (immutable), 's' (stable) or 'v' (volatile). */
+    /* pg_proc.proparallel ('s', 'r' or 'u'). It is only displayed, because every routine runs on
+     * the gateway node. */
+    char parallel;
     bool strict, returns_set, security_definer, leakproof;
-    bool sql_body; /* written as RETURN or BEGIN ATOMIC, not as a string */
+    /* True if the body was written as RETURN or BEGIN ATOMIC instead of as a string. */
+    bool sql_body;
     uint32_t language;
     uint32_t result;
     float cost, rows;
@@ -44,13 +51,15 @@ struct cat_function {
     struct cat_param *params;
     const char *source;
     uint32_t n_settings;
-    const char **settings; /* "name=value" */
-    uint32_t calls; /* the function of an operator; the transition function of an aggregate */
-    uint32_t final, state_type; /* of an aggregate; final 0: the state is its result */
-    const char *initial;        /* its first state; NULL = null */
+    const char **settings; /* The routine's SET clauses, each as "name=value". */
+    /* The OID of an operator's function, or of an aggregate's transition function. */
+    uint32_t calls;
+    /* An aggregate's final function and state type. If `final` is 0, the state is the result. */
+    uint32_t final, state_type;
+    const char *initial; /* An aggregate's initial state as text, or NULL for SQL null. */
 };
 
-/* "function", "procedure", "aggregate" or "operator". */
+/* Returns "function", "procedure", "aggregate" or "operator" for a cat_function.kind. */
 const char *routine_kind_name(char kind);
 
 /* The bits of pg_trigger.tgtype. */
@@ -65,22 +74,27 @@ enum cat_trigger_type {
     TRIGGER_EVENTS = TRIGGER_INSERT | TRIGGER_DELETE | TRIGGER_UPDATE | TRIGGER_TRUNCATE,
 };
 
-/* The trigger functions that are there from the start; no object stands for them. */
+/* The OIDs of the built-in trigger functions, which have no catalog objects. */
 enum { TRIGGER_SUPPRESS_REDUNDANT = 1291, TRIGGER_TSVECTOR = 3752, TRIGGER_TSVECTOR_COLUMN = 3753 };
-const char *trigger_builtin_name(uint32_t function); /* NULL: it is none */
-uint32_t trigger_builtin_named(const char *name);    /* 0: there is none */
+const char *trigger_builtin_name(uint32_t function); /* NULL if it is not built in. */
+uint32_t trigger_builtin_named(const char *name);    /* 0 if no built-in has the name. */
 
 struct cat_trigger {
     uint32_t function;
-    uint32_t type; /* enum cat_trigger_type */
-    char enabled;  /* tgenabled: 'O' on the origin, 'R' on a replica, 'A' always, 'D' never */
+    uint32_t type; /* A mask of enum cat_trigger_type. */
+    /* pg_trigger.tgenabled: fires on the origin ('O'), on a replica ('R'), always ('A') or never
+     * ('D'). */
+    char enabled;
     bool is_constraint, deferrable, initially_deferred;
     uint32_t n_columns;
-    int32_t *columns; /* UPDATE OF */
+    int32_t *columns; /* The attribute numbers listed in UPDATE OF. */
     uint32_t n_args;
     const char **args;
-    const char *when;                  /* bound text, columns as old."\x01c<attnum>"; may be NULL */
-    const char *old_table, *new_table; /* REFERENCING; NULL = none */
+    /* The WHEN condition as a stored expression, or NULL. Columns are written as
+     * old."\x01c<attnum>". */
+    const char *when;
+    /* The transition table names from REFERENCING, or NULL if not given. */
+    const char *old_table, *new_table;
 };
 
 static inline bool cat_param_is_input(const struct cat_param *p)
@@ -93,25 +107,30 @@ static inline bool cat_param_is_output(const struct cat_param *p)
     return p->mode != 'i' && p->mode != 'v';
 }
 
-/* Does a call have an argument for it? That of a procedure has one for its outputs too. */
+/* Returns true if a call passes an argument for parameter `p`. A procedure call also passes
+ * arguments for output parameters. */
 static inline bool cat_param_is_passed(const struct cat_function *f, const struct cat_param *p)
 {
     return f->kind == 'p' || cat_param_is_input(p);
 }
 
-/* What the loose arguments for a VARIADIC parameter of this type are; 0: it is no array. */
+/* Returns the type of the individual arguments of a VARIADIC parameter of type `array`, or 0 if
+ * that is not an array type. */
 uint32_t routine_variadic_element(uint32_t array);
 
-/* cat_object.signature for inputs of these types. */
+/* Returns the cat_object.signature of a routine with these input types, for example "(23,25)". */
 const char *routine_signature(const uint32_t *types, uint32_t n, struct arena *arena);
-/* The routines of a name in a schema, or (0) along the search path, where one hides those of its
- * signature behind it. signature NULL: any. Returns how many; *first is one of them. */
+/* Counts the routines called `name` in `schema`, or on the search path if `schema` is 0. On the
+ * path, a routine hides routines with the same signature in later schemas. A NULL `signature`
+ * matches any signature. Returns the count and sets *first to the first match. */
 uint32_t routine_find(const struct catalog_view *view, uint32_t schema, const char *name,
                       const char *signature, const struct cat_object **first);
-/* Do its name and types alone find it? */
+/* Returns true if the routine is found on the search path by its unqualified name and argument
+ * types. */
 bool routine_is_visible(const struct catalog_view *view, const struct cat_object *routine);
 
-/* The triggers of a table in the order of their names, which is the one they fire in. */
+/* Stores in *out the triggers of a table, sorted by name, which is the order in which they fire.
+ * Returns their number. */
 uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, struct arena *arena,
                          const struct cat_object ***out);
 
@@ -119,32 +138,37 @@ uint32_t cat_triggers_of(const struct catalog_view *view, uint32_t table_oid, st
 
 struct routine_column {
     const char *name;
-    uint32_t type; /* of its values: never a domain */
+    uint32_t type; /* The type of the column's values, which is never a domain. */
     int32_t typmod;
 };
 
 struct routine_call {
     uint32_t oid;
     const char *name;
-    uint32_t result; /* of one value; as declared, but no type is polymorphic, here and below */
+    /* The type of one result value. All types in this struct are as declared, with polymorphic
+     * types resolved. */
+    uint32_t result;
     bool returns_set;
     uint32_t n_params;
-    uint32_t *types;    /* of all parameters, outputs too */
-    uint32_t n_columns; /* of a result that is a record, where they are known */
+    uint32_t *types; /* The types of all parameters, including output parameters. */
+    /* The number of columns if the result is a record whose columns are known, or else 0. */
+    uint32_t n_columns;
     struct routine_column *columns;
 };
 
 struct datum routine_call_encode(const struct routine_call *call, struct arena *arena);
-/* False: these bytes are none. */
+/* Decodes the output of routine_call_encode. Returns false if the bytes are malformed. */
 bool routine_call_decode(const struct bytes_view *bytes, struct arena *arena,
                          struct routine_call *out);
 
-/* The OID of the caller for a routine. */
+/* Returns the OID of the built-in caller function that matches the routine's volatility and
+ * strictness. */
 uint32_t routine_caller(const struct cat_function *function);
 bool routine_is_caller(uint32_t func);
 
 struct expr;
-/* Is it the call of a routine, of one that returns a set too? */
+/* Returns true if `e` is a call of a user-defined routine, possibly a set-returning one, and
+ * decodes the call into *out. */
 bool routine_call_of(const struct expr *e, struct arena *arena, struct routine_call *out);
 
 #endif

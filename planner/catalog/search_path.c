@@ -1,6 +1,8 @@
+/* search_path.c: compares the positions of schemas on the search path. */
 #include "planner/catalog/search_path.h"
 
-/* 0: it is not listed. */
+/* Returns the number of schemas that precede `schema` on the search path. Returns 0 if it is not
+ * listed or the statement is the server's own. */
 static uint32_t count_before(const struct catalog_view *v, uint32_t schema)
 {
     for (uint32_t i = 0; v && !v->is_trusted && i < v->n_search_path; i++)

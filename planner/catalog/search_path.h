@@ -1,23 +1,29 @@
-/* search_path.h: when what users made hides what is built in.
+/* search_path.h: decides when user-defined objects hide built-in ones.
  *
- * pg_catalog is searched first unless the path lists it: under `search_path = s, pg_catalog` a
- * function, operator or type of s takes the place of the built-in one. Never in the server's own
- * statements (view.is_trusted); nor in bound text, whose bare names are built-in ones.
+ * pg_catalog is searched first unless the search path lists it explicitly. With `search_path = s,
+ * pg_catalog`, a function, operator or type in s hides the built-in one of the same name. Nothing
+ * is hidden in the server's own statements (view.is_trusted), nor in stored expressions, where an
+ * unqualified name always refers to a built-in object.
  */
 #ifndef CAIRN_PLANNER_CATALOG_SEARCH_PATH_H
 #define CAIRN_PLANNER_CATALOG_SEARCH_PATH_H
 
 #include "planner/catalog/catalog.h"
 
-/* Is `schema` searched before `built_in`, which is pg_catalog or an extension's schema? */
+/* Returns true if `schema` is searched before `built_in`, which is pg_catalog or an extension's
+ * schema. */
 bool search_path_precedes(const struct catalog_view *v, uint32_t schema, uint32_t built_in);
-/* How many of the path's schemas come before pg_catalog. */
+/* Returns the number of schemas on the search path that precede pg_catalog. */
 uint32_t search_path_ahead(const struct catalog_view *v);
-/* Has one of these a function or operator of that name, whatever it takes? */
+/* Returns true if a schema that precedes pg_catalog has a function or operator called `name`, with
+ * any argument types. */
 bool search_path_hides_routine(const struct catalog_view *v, const char *name);
-/* Has any schema of the path? A closer match there wins wherever pg_catalog stands. */
+/* Returns true if any schema on the search path has a function or operator called `name`. Such a
+ * routine wins over a built-in one if its argument types match better, regardless of pg_catalog's
+ * position. */
 bool search_path_has_routine(const struct catalog_view *v, const char *name);
-/* Has another role put one of the routine's name on the path, or into its schema? */
+/* Returns true if a routine with the same name but a different owner exists on the search path or
+ * in the schema of `routine`. */
 bool search_path_has_rival(const struct catalog_view *v, const struct cat_object *routine);
 
 #endif

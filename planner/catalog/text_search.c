@@ -1,3 +1,4 @@
+/* text_search.c: looks up text search configurations and dictionaries. */
 #include "planner/catalog/text_search.h"
 
 #include <stdlib.h>

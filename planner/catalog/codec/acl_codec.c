@@ -1,9 +1,10 @@
+/* acl_codec.c: encodes and decodes roles, access control lists and policies. */
 #include "planner/catalog/codec/acl_codec.h"
 
 #include "planner/catalog/privilege/acl.h"
 #include "planner/catalog/privilege/policy.h"
 
-/* protobuf's absent string is "", ours is NULL. */
+/* Protobuf represents an absent string as "", while the catalog uses NULL. */
 static char *text_out(const char *text)
 {
     return (char *)(text ? text : "");

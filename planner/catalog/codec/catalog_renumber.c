@@ -1,3 +1,4 @@
+/* catalog_renumber.c: replaces OIDs in stored objects, stored expressions and values. */
 #include "planner/catalog/codec/catalog_renumber.h"
 
 #include <assert.h>
@@ -14,7 +15,8 @@
 #include "types/type/record.h"
 #include "types/type/user_type.h"
 
-/* USER_TYPE_RANGE is part of the number: without it, a range's OID may equal another object's. */
+/* The type bits that are ignored when OIDs are mapped. USER_TYPE_RANGE is not among them, because
+ * without that bit a range's OID may equal another object's. */
 enum { KIND_BITS = USER_TYPE_BITS & ~USER_TYPE_RANGE };
 
 static uint32_t bare(uint32_t oid)
@@ -34,7 +36,7 @@ static uint32_t renumber(const struct intmap *numbers, uint32_t oid)
     return found ? found | (oid & KIND_BITS) : oid;
 }
 
-/* ---- texts ---- */
+/* ---- strings ---- */
 
 static bool begins(const char *text, const char *with)
 {
@@ -47,7 +49,8 @@ static bool follows(const char *text, const char *at, const char *before)
     return (size_t)(at - text) >= n && begins(at - n, before);
 }
 
-/* Is the number from `at` to `end` an OID? */
+/* Returns true if the digits from `at` to `end` in `text`, the value of the protobuf field `field`,
+ * are an OID. */
 static bool is_oid(const char *field, const char *text, const char *at, const char *end)
 {
     if (strcmp(field, "signature") == 0)
@@ -84,12 +87,14 @@ static char *renumber_text(const struct intmap *numbers, const char *field, cons
 /* ---- objects ---- */
 
 struct walk {
-    const struct intmap *numbers; /* NULL: it only lists */
+    /* If NULL, the walk only collects the defined OIDs in `defined`. */
+    const struct intmap *numbers;
     struct buf *defined;
     struct arena *arena;
 };
 
-/* Numbers that may be as large as an OID, and users' own texts. */
+/* Returns true for fields that must not be renumbered: numbers that can be as large as an OID
+ * without being one, and text that users wrote. */
 static bool is_left_alone(const char *field)
 {
     static const char *const fields[] = {"sort_version",     "privileges", "grantable",
@@ -108,12 +113,14 @@ static void walk_items(const struct walk *w, const ProtobufCFieldDescriptor *fie
     uint32_t *oids = items;
     char **texts = items;
     ProtobufCMessage **messages = items;
+    /* The OID of a built-in ICU collation could be mistaken for that of a multirange. */
     if (strcmp(field->name, "collation") == 0 && field->type == PROTOBUF_C_TYPE_UINT32 &&
         !collation_is_stored(*oids))
-        return; /* the OID of a built-in ICU collation looks like that of a multirange */
+        return;
     for (size_t i = 0; i < n; i++) {
+        /* The recursion depth is bounded by the nesting in descriptor.proto. */
         if (field->type == PROTOBUF_C_TYPE_MESSAGE && messages[i])
-            walk_message(w, messages[i]); /* as deep as descriptor.proto */
+            walk_message(w, messages[i]);
         else if (field->type == PROTOBUF_C_TYPE_UINT32 && w->numbers)
             oids[i] = renumber(w->numbers, oids[i]);
         else if (field->type == PROTOBUF_C_TYPE_UINT32 && strcmp(field->name, "oid") == 0)
@@ -167,7 +174,7 @@ void cat_list_oids(const struct cat_object *obj, struct buf *out)
     arena_done(&arena);
 }
 
-/* Casts and range types keep lists of OIDs as text, in their name and in an attribute. */
+/* Renumbers the OIDs that casts and range types store as text, in their name or in an attribute. */
 static void renumber_attributes(const struct intmap *numbers, const struct cat_object *obj,
                                 Cairn__CatObject *stored, struct arena *arena)
 {
@@ -190,9 +197,10 @@ int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
     Cairn__CatObject *stored = open_stored(obj, &arena);
     walk_message(&(struct walk){.numbers = numbers, .arena = &arena}, &stored->base);
     renumber_attributes(numbers, obj, stored, &arena);
+    /* Discard the statistics, because their sample values contain old OIDs. */
     for (uint32_t i = 0; obj->relation && i < obj->relation->n_columns; i++)
         if (cat_type_has_oids(obj->relation->columns[i].type_oid))
-            stored->relation->statistics.len = 0; /* they hold such values */
+            stored->relation->statistics.len = 0;
     size_t len = cairn__cat_object__get_packed_size(stored);
     uint8_t *bytes = arena_alloc(&arena, len);
     cairn__cat_object__pack(stored, bytes);
@@ -250,7 +258,8 @@ static int renumber_record(const struct intmap *numbers, struct datum *value, st
         return 0;
     record_begin(&out, record.n);
     while (!rc && record_next(&record, &field)) {
-        if (!field.value.null && cat_type_has_oids(field.type)) /* RECORD_DEPTH_MAX deep */
+        /* The recursion is at most RECORD_DEPTH_MAX deep. */
+        if (!field.value.null && cat_type_has_oids(field.type))
             rc = cat_renumber_value(numbers, field.type, &field.value, arena, err);
         record_add(&out, renumber(numbers, field.type), field.name, field.name_len, &field.value);
     }
@@ -259,8 +268,9 @@ static int renumber_record(const struct intmap *numbers, struct datum *value, st
     return rc;
 }
 
-/* A range records its subtype. It has another one than the new type only if it was written while
- * the OID of its type named the wrong subtype. Such a value is converted through its text. */
+/* Converts a range value to the range type `to`. A value records its subtype, which differs from
+ * that of `to` only if the value was written while its type's OID encoded the wrong subtype. Such a
+ * value is converted through its text form. */
 static int convert_range(uint32_t from, uint32_t to, struct datum *value, struct arena *arena,
                          struct err *err)
 {

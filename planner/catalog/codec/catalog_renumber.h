@@ -1,14 +1,17 @@
-/* catalog_renumber.h: objects, and values, under other OIDs: for a copy of a database.
+/* catalog_renumber.h: replaces the OIDs in catalog objects and in values when a database is copied.
  *
- * OIDs are unique over the cluster, so a copy needs its own. They are replaced in the stored form
- * (descriptor.proto), field by field whatever the class, so that a new kind of object needs nothing
- * here as long as it keeps to this:
+ * OIDs are unique across the cluster, so a copy needs new ones. They are replaced field by field in
+ * the stored form (descriptor.proto), regardless of the object's class. A new kind of object needs
+ * no code here as long as it follows these conventions:
  *
- *     a field named "oid" defines one; any other uint32 field that holds one refers to it
- *     texts name them as bound text does (catalog.h); a signature and a part's comment by number
+ * - A field named "oid" defines an OID. Any other uint32 field that contains a mapped OID refers to
+ *   it.
+ * - Strings refer to objects as stored expressions do (catalog.h). Signatures and the comments on
+ *   indexes and constraints use plain numbers.
  *
- * `numbers` maps old to new, both without the bits that mark enums, arrays and rows. OIDs that it
- * lacks stay. The new OID of a range type must name the subtype (types/type/user_type.h).
+ * `numbers` maps old OIDs to new ones, both without the bits that mark enum, array and row types.
+ * OIDs that are not in the map stay unchanged. The new OID of a range type must encode its subtype
+ * (types/type/user_type.h).
  */
 #ifndef CAIRN_PLANNER_CATALOG_CODEC_CATALOG_RENUMBER_H
 #define CAIRN_PLANNER_CATALOG_CODEC_CATALOG_RENUMBER_H
@@ -16,16 +19,21 @@
 #include "base/hashmap.h"
 #include "planner/catalog/catalog.h"
 
-/* Appends, u32 each: the object's own, and those of its indexes, constraints and labels. */
+/* Appends the OIDs that `obj` defines, as 32-bit little-endian integers: its own, and those of its
+ * indexes, constraints and enum labels. */
 void cat_list_oids(const struct cat_object *obj, struct buf *out);
+/* Adds a mapping from `old_oid` to `new_oid`. */
 void cat_numbers_put(struct intmap *numbers, uint32_t old_oid, uint32_t new_oid);
+/* Creates a copy of `obj` in *out with its OIDs replaced according to `numbers`. */
 int cat_renumber(const struct intmap *numbers, const struct cat_object *obj,
                  struct cat_object **out, struct err *err) MUST_CHECK;
 
-/* Do values of the type name objects? Arrays and rows name their types; a regclass is a name. */
+/* Returns true if values of the type can contain OIDs of user-defined objects. For example, arrays
+ * and rows record their types, and a regclass value is an OID. */
 bool cat_type_has_oids(uint32_t type);
-/* Renumbers a value of such a type, which is not null. What changes is copied to the arena. Fails
- * if the bounds of a range cannot be converted to the subtype of its new type. */
+/* Replaces the OIDs in a non-null value of a type for which cat_type_has_oids is true. Changed data
+ * is copied to the arena. Fails if the bounds of a range cannot be converted to the subtype of its
+ * new type. */
 int cat_renumber_value(const struct intmap *numbers, uint32_t type, struct datum *value,
                        struct arena *arena, struct err *err) MUST_CHECK;
 

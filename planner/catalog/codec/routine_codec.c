@@ -1,9 +1,10 @@
+/* routine_codec.c: encodes and decodes routines, triggers and rules. */
 #include "planner/catalog/codec/routine_codec.h"
 
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/routine.h"
 
-/* protobuf's absent string is "", ours is NULL. */
+/* Protobuf represents an absent string as "", while the catalog uses NULL. */
 static char *text_out(const char *text)
 {
     return (char *)(text ? text : "");

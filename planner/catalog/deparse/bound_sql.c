@@ -1,3 +1,4 @@
+/* bound_sql.c: replaces the markers in stored text with current names and prints it as SQL. */
 #include "planner/catalog/deparse/bound_sql.h"
 
 #include <stdlib.h>
@@ -49,7 +50,8 @@ struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type)
 {
     uint32_t elem = array_element_type(type);
     uint32_t base = elem ? elem : type;
-    /* what ast_print.c spells out */
+    /* True for the types that ast_print.c prints with SQL keywords. They are qualified with
+     * pg_catalog. */
     bool own_word = base != TYPE_DATE && base != TYPE_REGCLASS && !search_class_of(base);
     struct ast_type_name *name = ast_new(arena, type_name);
     name->names = type_is_user(base)
@@ -67,10 +69,11 @@ struct unmark_args {
     const struct catalog_view *view;
     struct arena *arena;
     const struct cat_object *table;
-    struct ast_list *plain; /* names of columns without their table, and those given below */
-    struct ast_list *withs; /* names of WITH queries: they hide tables */
-    struct ast_list *joins; /* aliases of joins */
-    bool natural;           /* any column may be named */
+    /* The unqualified column names in the query, and the names that new_name has generated. */
+    struct ast_list *plain;
+    struct ast_list *withs; /* The names of WITH queries, which hide tables of the same name. */
+    struct ast_list *joins; /* The aliases of joins. */
+    bool natural; /* True if the query has a NATURAL join, which may refer to any column name. */
 };
 
 static bool has_name(const struct ast_list *names, const char *name)
@@ -81,7 +84,9 @@ static bool has_name(const struct ast_list *names, const char *name)
     return false;
 }
 
-/* Columns that JOIN USING merges belong to no table, and older versions named none at all. */
+/* Collects the query's unqualified column names, WITH query names and join aliases. Unqualified
+ * names occur because columns merged by JOIN USING belong to no table, and because older versions
+ * stored no qualifiers. */
 static int find_plain(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
@@ -102,7 +107,8 @@ static int find_plain(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* "\x02<attnum>:name" in an alias: how the query calls the column; NULL: it knows none. */
+/* Returns the name that the stored query uses for a column, taken from an alias entry of the form
+ * "\x02<attnum>:name". Returns NULL if the alias has no entry for the column. */
 static const char *pinned_name(const struct ast_list *columns, int32_t attnum)
 {
     for (uint32_t i = 0; i < ast_count(columns); i++) {
@@ -113,7 +119,8 @@ static const char *pinned_name(const struct ast_list *columns, int32_t attnum)
     return NULL;
 }
 
-/* For a column younger than the view: nothing there may mean it. */
+/* Generates an alias for a column that was added after the view was created. The alias differs from
+ * every name in the query, so that no reference can resolve to the new column. */
 static const char *new_name(struct unmark_args *a, const struct ast_list *pinned,
                             const struct cat_column *c)
 {
@@ -144,10 +151,10 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
     var->schema = visible ? NULL : catalog_view_namespace_name(a->view, obj->namespace_oid);
     if (var->alias && !var->alias->columns && strcmp(var->alias->name, obj->name) == 0)
         var->alias = NULL;
-    if (!var->alias || !var->alias->columns) /* what a rule writes has none */
+    if (!var->alias || !var->alias->columns) /* The target of a rule's action has no column list. */
         return;
-    /* The column list stays only where a column has another name today, or a new one a name that
-     * is used. */
+    /* Keep the column list only if a column has been renamed, or if a new column has a name that
+     * the query uses. */
     bool same = true;
     struct ast_list *plain = NULL;
     for (uint32_t i = 0; i < obj->relation->n_columns; i++) {
@@ -165,11 +172,13 @@ static void name_table(struct unmark_args *a, struct ast_range_var *var)
         var->alias = NULL;
 }
 
-/* The tables of a FROM whose columns a star stands for, in order. */
+/* The tables of a FROM clause whose columns a star expands to, in order. */
 struct star_tables {
     struct ast_range_var *vars[64];
     uint32_t n;
-    bool unclear; /* something else stands among them, or columns are merged */
+    /* True if FROM also contains other items or merges columns, so that an unqualified star cannot
+     * be expanded. */
+    bool unclear;
 };
 
 static void add_star_tables(struct ast_node *from, struct star_tables *t, int depth)
@@ -200,7 +209,8 @@ static struct ast_list *add_pinned_columns(struct arena *arena, struct ast_list 
     return targets;
 }
 
-/* A star means the columns there were when the view was made, not those added since. */
+/* Expands stars to the columns that existed when the view was created, leaving out columns that
+ * were added since. */
 static void expand_stars(struct unmark_args *a, struct ast_select_stmt *select)
 {
     struct star_tables tables = {0};
@@ -241,8 +251,8 @@ static bool has_new_columns(const struct unmark_args *a, const struct ast_range_
     return false;
 }
 
-/* The column list of a join's alias goes by position. A table below the join that has gained
- * columns is therefore printed as a subquery with the columns that it had. */
+/* Wraps a table that has gained columns in a subquery that returns only its original columns. This
+ * is needed below a join whose alias has a column list, because that list applies by position. */
 static void hide_new_columns(struct unmark_args *a, struct ast_node **item)
 {
     struct ast_node *table =
@@ -267,7 +277,7 @@ static int hide_below_join(struct ast_node *node, void *arg)
         return 1;
     struct ast_join_expr *join = ast_to(join_expr, node);
     if (join->alias && ast_count(join->alias->columns))
-        return 1; /* keep_join_positions comes to it later */
+        return 1; /* keep_join_positions handles this join when the walk reaches it. */
     hide_new_columns(arg, &join->left);
     hide_new_columns(arg, &join->right);
     return 0;
@@ -283,7 +293,8 @@ static void keep_join_positions(struct unmark_args *a, struct ast_join_expr *joi
     join->alias = alias;
 }
 
-/* A column that is named through a join's alias may belong to any table of the join. */
+/* Adds the column names that are qualified with a join's alias to the unqualified names, because
+ * such a column may belong to any table of the join. */
 static int find_named_by_join(struct ast_node *node, void *arg)
 {
     struct unmark_args *a = arg;
@@ -295,7 +306,8 @@ static int find_named_by_join(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* What ::regclass prints: qualified when the name alone would not find it. */
+/* Returns the relation's name as regclass prints it, qualified only if the search path would not
+ * find it. */
 static const char *regclass_text(struct unmark_args *a, const struct cat_object *obj)
 {
     const char *name = ast_print_name(a->arena, obj->name);
@@ -305,7 +317,8 @@ static const char *regclass_text(struct unmark_args *a, const struct cat_object 
     return arena_printf(a->arena, "%s.%s", ast_print_name(a->arena, schema ? schema : "?"), name);
 }
 
-/* Of the values; 0: it is none. */
+/* Returns the type of the values that a stored type name denotes (the base type of a domain), or 0
+ * if there is no such type. */
 static uint32_t find_type(struct unmark_args *a, const struct ast_type_name *name)
 {
     const char *last = ast_string_at(name->names, ast_count(name->names) - 1);
@@ -350,14 +363,15 @@ static void show_search_name(struct unmark_args *a, uint32_t class_oid, struct a
     buf_done(&name);
 }
 
-/* A date or time as the reader's session writes it, labels as they are today. 'now', kept by older
- * versions, stays. */
+/* Reformats a stored literal for display. Dates and times follow the reading session's settings,
+ * and enum labels get their current names. A 'now' stored by an older version is left unchanged. */
 static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast)
 {
     uint32_t oid = find_type(a, cast->type);
     if (search_class_of(oid) && ast_is(a_const, cast->arg))
         show_search_name(a, search_class_of(oid), ast_to(a_const, cast->arg));
-    bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods); /* '1' year */
+    /* The literal takes its unit from the type, as in INTERVAL '1' year. */
+    bool own_units = oid == TYPE_INTERVAL && ast_count(cast->type->typmods);
     if (!bound_is_setting_type(oid) || oid == TYPE_REGCLASS || own_units ||
         !ast_is(a_const, cast->arg) || ast_to(a_const, cast->arg)->kind != AST_CONST_STRING)
         return;
@@ -378,7 +392,8 @@ static void show_literal(struct unmark_args *a, const struct ast_type_cast *cast
     buf_done(&text);
 }
 
-/* A bare name in bound text is a built-in one's: the reader's path may lead it elsewhere. */
+/* Qualifies a function or operator name with pg_catalog if the reader's search path would hide it.
+ * An unqualified name in stored text always refers to a built-in object. */
 static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *name)
 {
     return ast_count(name) == 1 && search_path_hides_routine(a->view, ast_string_at(name, 0))
@@ -386,7 +401,8 @@ static struct ast_list *name_built_in(struct unmark_args *a, struct ast_list *na
                : name;
 }
 
-/* SQL for the server keeps the OID where the name could lead to another's closer match. */
+/* Returns true if a call must keep the routine's OID. SQL that the server will parse again keeps it
+ * whenever the name could resolve to a better-matching routine of another owner. */
 static bool stays_pinned(const struct unmark_args *a, const struct cat_object *routine)
 {
     return !a->view->env && search_path_has_rival(a->view, routine);
@@ -401,7 +417,7 @@ static void name_routine(struct unmark_args *a, struct ast_func_call *call)
     if (extension_has(oid))
         call->name = ast_name_list(a->arena, catalog_builtin_qualifier(a->view, oid),
                                    ast_string_at(call->name, ast_count(call->name) - 1));
-    if (obj && obj->type) /* a range's constructor */
+    if (obj && obj->type) /* A call that names a type is the constructor of a range type. */
         call->name = ast_name_list(a->arena,
                                    catalog_type_is_visible(a->view, oid)
                                        ? NULL
@@ -459,7 +475,8 @@ static int unmark_node(struct ast_node *node, void *arg)
         name_table(a, ast_to(range_var, node));
     if (ast_is(column_ref, node) && a->table) {
         struct ast_column_ref *ref = ast_to(column_ref, node);
-        uint32_t last = ref->fields->count - 1; /* a trigger's has OLD or NEW before it */
+        /* In a trigger's condition, the column is qualified with OLD or NEW. */
+        uint32_t last = ref->fields->count - 1;
         const char *name =
             ast_is(string, ref->fields->items[last]) ? ast_string_at(ref->fields, last) : "";
         if (name[0] == 1 && name[1] == 'c') {
@@ -499,7 +516,8 @@ static int unmark_node(struct ast_node *node, void *arg)
     return 0;
 }
 
-/* VALUE is no name that could be printed: it would be in quotes or in small letters. */
+/* Replaces the marker of a domain's value with the keyword VALUE in printed SQL. This is done on
+ * the text because the printer would quote or lowercase the word as an identifier. */
 static const char *name_value(struct arena *arena, const char *sql)
 {
     static const char mark[] = "\"" CAT_DOMAIN_VALUE "\"";
@@ -537,7 +555,7 @@ static int unmark(const struct catalog_view *view, const char *bound, uint32_t t
         ast_walk(tree, arena, find_plain, &args);
     if (args.joins)
         ast_walk(tree, arena, find_named_by_join, &args);
-    if (!view->env) /* for the server */
+    if (!view->env) /* The server itself will parse this SQL again. */
         bound_qualify(view, arena, tree);
     ast_walk(tree, arena, unmark_node, &args);
     if (is_query && args.table)

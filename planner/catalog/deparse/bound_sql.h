@@ -1,5 +1,8 @@
-/* bound_sql.h: bound text (catalog.h) back to SQL with today's names: what pg_get_expr and
- * pg_get_viewdef build on. The text is parsed, and its marks are replaced by names.
+/* bound_sql.h: converts stored expressions and queries ("bound text", see catalog.h) back to SQL
+ * with current names.
+ *
+ * The stored text is parsed, and its OID and column number markers are replaced by names.
+ * pg_get_expr and pg_get_viewdef are built on this.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_BOUND_SQL_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_BOUND_SQL_H
@@ -7,16 +10,22 @@
 #include "parser/ast.h"
 #include "planner/catalog/catalog.h"
 
-/* Constants that name a relation: a cast to regclass, the argument of nextval and its like. */
+/* Returns true if the type name is regclass, so that a constant cast to it names a relation. */
 bool bound_is_regclass(const struct ast_type_name *type);
+/* Returns true if the function is nextval, currval or setval, whose first argument names a
+ * relation. */
 bool bound_is_sequence_call(const struct ast_list *name);
-/* Types whose constants mean something else under another TimeZone, DateStyle, search_path. */
+/* Returns true if the meaning of a literal of this type depends on settings such as TimeZone,
+ * DateStyle or search_path. */
 bool bound_is_setting_type(uint32_t type);
+/* Builds the type name node with which stored text refers to `type`. */
 struct ast_type_name *bound_type_name(struct arena *arena, uint32_t type);
-/* table: whose columns, or the view whose query it is; 0 = none. */
+/* Converts the stored query of the view `obj` to SQL, formatted on several lines. */
 int bound_view_to_sql(const struct catalog_view *view, const struct cat_object *obj, bool pretty,
-                      struct arena *arena, const char **sql,
-                      struct err *err) MUST_CHECK; /* on several lines */
+                      struct arena *arena, const char **sql, struct err *err) MUST_CHECK;
+/* Converts a stored expression, or a stored query if `is_query` is set, to SQL on one line.
+ * `table_oid` is the table whose columns the text refers to, or the view that the query defines, or
+ * 0 if there is neither. */
 int bound_to_sql(const struct catalog_view *view, const char *bound, uint32_t table_oid,
                  bool is_query, struct arena *arena, const char **sql, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* extended_statistics.c: stores and prints the objects of CREATE STATISTICS. */
 #include "planner/catalog/deparse/extended_statistics.h"
 
 #include <stdio.h>

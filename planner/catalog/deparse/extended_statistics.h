@@ -1,10 +1,13 @@
-/* extended_statistics.h: what CREATE STATISTICS makes: a name for some columns of a table.
+/* extended_statistics.h: the objects that CREATE STATISTICS creates, each of which names a group of
+ * columns of a table.
  *
- * The planner does not look at these. The sample that every table's statistics keep tells for any
- * columns what PostgreSQL learns only of those that are named so
- * (planner/opt/node/estimate_sample.c). They are kept for schemas and dumps. The table is the
- * object's parent; its settings are "keys", the attnums in rising order, and "kinds", as
- * pg_statistic_ext has them.
+ * The planner does not use these objects. Every table's statistics include a row sample, which
+ * provides for any combination of columns what PostgreSQL collects only for declared groups
+ * (planner/opt/node/estimate_sample.c). The objects are stored so that schemas and dumps are
+ * preserved.
+ *
+ * The table is the object's parent. The attribute "keys" lists the attribute numbers in ascending
+ * order, and "kinds" lists the statistics kinds, both as in pg_statistic_ext.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_EXTENDED_STATISTICS_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_EXTENDED_STATISTICS_H
@@ -26,11 +29,13 @@ struct column_group_kind {
 extern const struct column_group_kind column_group_kinds[COLUMN_GROUP_KINDS];
 
 struct column_group column_group_of(const struct cat_object *obj);
-/* In its place among the others; there is room. False: it was there before. */
+/* Inserts `attnum` into the group in sorted order. The group must have room for it. Returns false
+ * if the column was already in the group. */
 bool column_group_add(struct column_group *group, int32_t attnum);
-/* Into one that is being built. */
+/* Stores `group` in the attributes of an object that is being built. */
 void column_group_put(struct cat_object *obj, const struct column_group *group);
-/* "a, b"; whole: the statement that makes it. False: there is no such object. */
+/* Appends the column list of a statistics object, such as "a, b", or the complete CREATE STATISTICS
+ * statement if `whole` is set. Returns false if the object does not exist. */
 bool column_group_print(const struct catalog_view *v, uint32_t oid, bool whole, struct buf *out);
 
 #endif

@@ -1,3 +1,4 @@
+/* inherit.c: finds the parents and descendants of a table. */
 #include "planner/catalog/deparse/inherit.h"
 
 #include <string.h>

@@ -1,19 +1,20 @@
-/* inherit.h: tables that stand below others: partitions (partition.h) and heirs.
+/* inherit.h: navigates table hierarchies, both inheritance and partitioning (partition.h).
  *
- * An heir lists the tables it INHERITS from in cat_relation.parents. Unlike a partition it may have
- * several, and more columns than they have; its parents have rows of their own, and no row moves
- * between them. Whoever reads or alters a table without ONLY means all that is below it too.
+ * A child table lists the tables that it INHERITS from in cat_relation.parents. Unlike a partition,
+ * a child table can have several parents and more columns than they have. Its parents have rows of
+ * their own, and rows never move between parent and child. A statement that reads or alters a table
+ * without ONLY also applies to all of its descendants.
  *
- * Which column or check of an heir stands for a parent's is not stored: it is the one of that name.
- * Stored is only whether the heir has it for its parents' sake alone (`inherited`), so that it goes
- * with the last of theirs.
+ * The catalog does not store which column or check constraint of a child corresponds to one of its
+ * parent. They are matched by name. It only stores whether the child has the item solely by
+ * inheritance (`inherited`), in which case the item is dropped when the last parent drops it.
  *
- * Invariants (server/sql/ddl/partition/ddl_inherit.h keeps them)
- * 1. An heir has every column of its parents, by name and type, and their checks but those that are
- *    NO INHERIT.
- * 2. No table is above itself, and no chain is longer than PARTITION_DEPTH_MAX.
- * 3. Partitions and partitioned tables neither inherit nor have heirs.
- * 4. A table that gets an heir gets a new version, with had_heirs.
+ * Invariants (maintained by server/sql/ddl/partition/ddl_inherit.h):
+ * 1. A child table has every column of its parents, with the same name and type, and all their
+ *    check constraints except those marked NO INHERIT.
+ * 2. No table is its own ancestor, and no chain is longer than PARTITION_DEPTH_MAX.
+ * 3. Partitions and partitioned tables are neither inheritance children nor inheritance parents.
+ * 4. When a table gets a child table, it gets a new catalog version with had_heirs set.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_INHERIT_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_INHERIT_H
@@ -28,25 +29,29 @@ static inline bool is_heir(const struct cat_object *obj)
 bool inherits_from(const struct cat_object *table, uint32_t parent_oid);
 bool has_heirs(const struct catalog_view *v, const struct cat_object *table);
 
-/* The tables right below one, partitions or heirs, in OID order; *at starts at 0. */
+/* Iterates over the direct partitions or child tables of `table` in OID order, and returns NULL at
+ * the end. Set *at to 0 before the first call. */
 const struct cat_object *inherit_next(const struct catalog_view *v, const struct cat_object *table,
                                       uint64_t *at);
-/* The i-th table right above one; NULL: there are no more. */
+/* Returns direct parent number `i` of a child table or partition, or NULL if it has no more
+ * parents. */
 const struct cat_object *inherit_parent(const struct catalog_view *v,
                                         const struct cat_object *table, uint32_t i);
-/* The table, then all below it level by level, each once. Returns how many. */
+/* Stores in *out the table and all its descendants, in breadth-first order and without duplicates.
+ * Returns their number. */
 uint32_t inherit_family(const struct catalog_view *v, const struct cat_object *table,
                         struct arena *arena, const struct cat_object ***out);
 
-/* Is it a constraint that heirs have too? */
+/* Returns true if child tables inherit the constraint. */
 static inline bool inherit_passes(const struct cat_constraint *c)
 {
     return c->kind == 'c' && !c->no_inherit;
 }
 
-/* How many of the tables right above have it. */
+/* Returns the number of direct parents of `table` that have a column called `name`. */
 uint32_t inherit_count_column(const struct catalog_view *v, const struct cat_object *table,
                               const char *name);
+/* Returns the number of direct parents from which `table` inherits the constraint `c`. */
 uint32_t inherit_count_constraint(const struct catalog_view *v, const struct cat_object *table,
                                   const struct cat_constraint *c);
 

@@ -1,3 +1,4 @@
+/* join_alias.c: computes the positions of columns in the joins of stored queries. */
 #include "planner/catalog/deparse/join_alias.h"
 
 #include <stdlib.h>
@@ -7,16 +8,17 @@
 
 enum { DEPTH_MAX = 64 };
 
-/* The leading output columns of an item of FROM, as they were when the query was stored. */
+/* The leading output columns of a FROM item, as they were when the query was stored. */
 struct columns {
-    struct ast_list *names; /* a dropped column has an empty name */
+    struct ast_list *names; /* The column names. A dropped column has an empty name. */
     bool is_complete;
 };
 
 struct lister {
     const struct catalog_view *view;
     struct arena *arena;
-    uint32_t table_oid; /* with attnum: a column that is listed as if it were dropped */
+    /* Together with `attnum`, identifies a column to list as if it had been dropped. */
+    uint32_t table_oid;
     int32_t attnum;
 };
 
@@ -30,7 +32,8 @@ static bool is_stored_table(const struct ast_range_var *table)
     return table->name[0] == 1 && table->alias;
 }
 
-/* The columns of a stored table are written "\x02<attnum>:<name>". */
+/* Lists the columns of a table in a stored query, whose alias records each as
+ * "\x02<attnum>:<name>". */
 static struct columns list_table(const struct lister *l, const struct ast_range_var *table)
 {
     const struct cat_object *obj =
@@ -93,7 +96,8 @@ static bool is_merged(const struct ast_join_expr *join, const char *name)
 
 static struct columns list_item(const struct lister *l, const struct ast_node *item, int depth);
 
-/* The columns of USING come first. A stored NATURAL join has been rewritten to USING. */
+/* Lists the output columns of a join, starting with the USING columns. A NATURAL join was rewritten
+ * to USING when it was stored. */
 static struct columns list_join(const struct lister *l, const struct ast_join_expr *join, int depth)
 {
     struct columns all = {.is_complete = !join->natural};

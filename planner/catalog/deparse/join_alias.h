@@ -1,7 +1,7 @@
-/* join_alias.h: the column list of a join's alias in a stored query.
+/* join_alias.h: adjusts the column list of a join's alias in a stored query after DROP COLUMN.
  *
- * In (a JOIN b) j (p, q, r) the names go by position. A stored query lists the columns that each of
- * its tables had, so the positions of columns that were dropped since can be worked out.
+ * In (a JOIN b) j (p, q, r), the names apply by position. A stored query lists the columns that
+ * each of its tables had, so the positions of columns that have been dropped since can be computed.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_JOIN_ALIAS_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_JOIN_ALIAS_H
@@ -9,15 +9,16 @@
 #include "parser/ast.h"
 #include "planner/catalog/catalog.h"
 
-/* Returns the alias of the join without the names of dropped columns. Positions behind a function
- * or a set operation in the join are not known, and their names are kept. */
+/* Returns the alias of the join without the names of dropped columns. Positions after a function or
+ * a set operation in the join are not known, so their names are kept. */
 struct ast_alias *join_alias_current(const struct catalog_view *view, struct arena *arena,
                                      const struct ast_join_expr *join);
 /* Returns the alias of a table in a stored query without its dropped columns. */
 struct ast_alias *join_alias_of_table(const struct catalog_view *view, struct arena *arena,
                                       const struct ast_range_var *table);
-/* Returns the names that a column of a table may have outside the join, which has an alias. At a
- * position that is not known it may also keep its own name, which is not among them. */
+/* Returns the names that a column of a table may have outside `join`, which must have an alias. If
+ * the column's position is not known, it may also keep its own name, which is not included in the
+ * result. */
 struct ast_list *join_alias_names_of(const struct catalog_view *view, struct arena *arena,
                                      const struct ast_join_expr *join, uint32_t table_oid,
                                      int32_t attnum);

@@ -1,3 +1,4 @@
+/* partition.c: validates and navigates partitioned tables, and prints their keys and bounds. */
 #include "planner/catalog/deparse/partition.h"
 
 #include <stdlib.h>
@@ -35,7 +36,7 @@ bool partition_is_sound(const struct cat_relation *r)
     return false;
 }
 
-/* ---- the tree ---- */
+/* ---- the partition tree ---- */
 
 const struct cat_object *partition_parent(const struct catalog_view *v,
                                           const struct cat_object *table)
@@ -75,7 +76,7 @@ int32_t partition_key_column(const struct cat_object *table, uint32_t part)
     return strcmp(end, "\"") == 0 ? attnum : 0;
 }
 
-/* ---- as text ---- */
+/* ---- printing ---- */
 
 static void put_quoted(const char *text, struct buf *out)
 {
@@ -93,14 +94,16 @@ static bool is_finite(const char *value)
     return *value != PARTITION_MIN && *value != PARTITION_MAX;
 }
 
-/* The key's first n parts, and what stands between them. */
+/* Appends the first `n` parts of the partition key, each in parentheses, separated by `between`. */
 static void put_parts(const struct cat_texts *key, uint32_t n, const char *between, struct buf *out)
 {
     for (uint32_t i = 0; i < n; i++)
         buf_printf(out, "%s(%s)", i ? between : "", partition_item(key, i));
 }
 
-/* (a, b) >= (1, MINVALUE) is a >= 1, and (a, b) >= (1, MAXVALUE) is a > 1. */
+/* Appends the condition for the lower or upper bound of a range partition. MINVALUE and MAXVALUE
+ * end the compared prefix: (a, b) >= (1, MINVALUE) becomes a >= 1, and (a, b) >= (1, MAXVALUE)
+ * becomes a > 1. */
 static void put_side(const struct cat_texts *key, const char *const *values, bool upper,
                      struct buf *out)
 {

@@ -1,24 +1,26 @@
-/* partition.h: partitioned tables in the catalog.
+/* partition.h: the catalog representation of partitioned tables.
  *
- * A partitioned table is a table with a partition_key, whose own storage stays empty; a partition
- * is one with a partition_bound, and the partitioned table as its parent_oid. Each is a list of
- * texts, the first of which is one letter, its kind:
+ * A partitioned table is a table with a partition_key, and stores no rows itself. A partition is a
+ * table with a partition_bound, whose parent_oid is the partitioned table. Both the key and the
+ * bound are lists of strings. The first string is one letter that gives the kind:
  *
- *     key     r | l | h   then the parts, bound text over the table
- *     bound   r           then n lower values and n upper ones
- *             l           then the values
- *             h           then modulus and remainder
+ *     key     r | l | h   followed by the key parts, as stored expressions over the table
+ *     bound   r           followed by n lower and n upper values
+ *             l           followed by the listed values
+ *             h           followed by the modulus and the remainder
  *             d           the default partition
  *
- * A value begins with its enum partition_tag; what follows is read alike by every session.
+ * Each value starts with its enum partition_tag. The rest is a literal whose meaning does not
+ * depend on session settings.
  *
- * Which index or constraint of a partition stands for one of its parent's is not stored: it is the
- * one that is defined alike (partition_match.c).
+ * The catalog does not store which index or constraint of a partition corresponds to one of its
+ * parent. They are matched by comparing their definitions (partition_match.c).
  *
- * Invariants (server/sql/ddl/partition/ddl_partition.h keeps them)
- * 1. A partition has its parent's columns, by name and type, in any order, and no others.
- * 2. No value lies within the bounds of two partitions of one table.
- * 3. A unique index of a partitioned table has all the key's parts, which are plain columns.
+ * Invariants (maintained by server/sql/ddl/partition/ddl_partition.h):
+ * 1. A partition has exactly its parent's columns, with the same names and types, in any order.
+ * 2. The bounds of two partitions of one table never overlap.
+ * 3. A unique index of a partitioned table includes all parts of the partition key, and those parts
+ *    are plain columns.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_PARTITION_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_PARTITION_H
@@ -35,7 +37,8 @@ enum partition_kind {
 };
 enum partition_tag {
     PARTITION_QUOTED = 'q',
-    PARTITION_PLAIN = 'p', /* shown without quotes: a number, a truth value */
+    /* A value that is printed without quotes, such as a number or a Boolean. */
+    PARTITION_PLAIN = 'p',
     PARTITION_NULL = 'n',
     PARTITION_MIN = '<',
     PARTITION_MAX = '>'
@@ -49,7 +52,8 @@ static inline bool is_partition(const struct cat_object *obj)
 {
     return obj && obj->relation && obj->relation->partition_bound.n;
 }
-/* Of a key or a bound: its kind, and the texts behind that. */
+/* Accessors for a partition key or bound: its kind, and the number and text of the items after the
+ * kind. */
 static inline enum partition_kind partition_kind(const struct cat_texts *list)
 {
     return (enum partition_kind)list->items[0][0];
@@ -63,46 +67,54 @@ static inline const char *partition_item(const struct cat_texts *list, uint32_t 
     return list->items[i + 1];
 }
 
-/* Have the lists of an object that was read from somewhere the shape above? */
+/* Returns true if the relation's partition key and bound are well formed. Used to validate an
+ * object after decoding it. */
 bool partition_is_sound(const struct cat_relation *r);
 
-/* NULL: it is no partition. */
+/* Returns the partitioned table that `table` is a partition of, or NULL if it is not a partition.
+ */
 const struct cat_object *partition_parent(const struct catalog_view *v,
                                           const struct cat_object *table);
-/* A table's own partitions, in OID order; *at starts at 0. */
+/* Iterates over the direct partitions of `table` in OID order, and returns NULL at the end. Set *at
+ * to 0 before the first call. */
 const struct cat_object *partition_next(const struct catalog_view *v,
                                         const struct cat_object *table, uint64_t *at);
+/* Returns the default partition of `table`, or NULL if it has none. */
 const struct cat_object *partition_default(const struct catalog_view *v,
                                            const struct cat_object *table);
-/* The column that a part of the key is; 0: an expression. */
+/* Returns the attribute number of a partition key part, or 0 if the part is an expression. */
 int32_t partition_key_column(const struct cat_object *table, uint32_t part);
 
-/* What the rows within a bound fulfil, never null: bound text over the partitioned table. */
+/* Appends the partition constraint for `bound`, as a stored expression over the partitioned table
+ * `table`. The condition never evaluates to null. */
 void partition_put_condition(const struct catalog_view *v, const struct cat_object *table,
                              const struct cat_texts *bound, struct buf *out);
-/* "RANGE (a, lower(b))"; "FOR VALUES IN (1, 2)" */
+/* Appends the table's partition key as SQL, for example "RANGE (a, lower(b))". */
 int partition_put_key(const struct catalog_view *v, const struct cat_object *table, struct buf *out,
                       struct err *err) MUST_CHECK;
 int partition_put_key_parts(const struct catalog_view *v, const struct cat_object *table,
                             struct buf *out, struct err *err) MUST_CHECK;
+/* Appends a partition bound as SQL, for example "FOR VALUES IN (1, 2)". */
 void partition_put_bound(const struct cat_texts *bound, struct buf *out);
 
 /* ---- partition_match.c ---- */
 
-/* The index or constraint of table `to` that stands for this one of `from`, whichever of the two is
- * the partition; NULL: none does. */
+/* Returns the index of table `to` that corresponds to `index` of table `from`, or NULL if there is
+ * none. Either table may be the partition. */
 const struct cat_index *partition_match_index(const struct cat_object *from,
                                               const struct cat_index *index,
                                               const struct cat_object *to);
+/* Returns the constraint of table `to` that corresponds to `constraint` of table `from`, or NULL if
+ * there is none. Either table may be the partition. */
 const struct cat_constraint *partition_match_constraint(const struct cat_object *from,
                                                         const struct cat_constraint *constraint,
                                                         const struct cat_object *to);
-/* Bound texts over two tables. */
+/* Returns true if a stored expression over table `a` is equivalent to one over table `b`. */
 bool partition_texts_are_alike(const struct cat_object *a, const char *text_a,
                                const struct cat_object *b, const char *text_b);
 bool partition_indexes_are_alike(const struct cat_object *a, uint32_t index_a,
                                  const struct cat_object *b, uint32_t index_b);
-/* Has every partition below a valid index for this one of the table's? */
+/* Returns true if every partition below `table` has a valid index that corresponds to `index`. */
 bool partition_index_is_whole(const struct catalog_view *v, const struct cat_object *table,
                               const struct cat_index *index);
 

@@ -1,3 +1,4 @@
+/* partition_index.c: builds and searches the sorted index of a table's partitions. */
 #include "planner/catalog/deparse/partition_index.h"
 
 #include <stdlib.h>
@@ -72,7 +73,8 @@ static bool add_partition(const struct builder *b, const struct cat_object *part
     return true;
 }
 
-/* Returns false if a bound cannot be read or the statement was canceled meanwhile. */
+/* Adds all partitions of `table` to the index and sorts it. Returns false if a bound cannot be
+ * parsed or the statement was canceled in the meantime. */
 static bool fill_index(const struct builder *b, const struct catalog_view *view,
                        const struct cat_object *table)
 {
@@ -122,7 +124,8 @@ const struct partition_index *partition_index_of(const struct catalog_view *view
                                                  const struct type_env *env,
                                                  const struct cat_object *table, uint32_t type)
 {
-    /* The text of a user-defined type is read with names that the view may have changed. */
+    /* The cached index reflects only committed state. Bounds of a user-defined type are parsed with
+     * names that any uncommitted change may have altered. */
     if (catalog_view_has_changed(view, table->oid) ||
         (type_is_user(type) && !catalog_overlay_empty(view->overlay)))
         return NULL;
@@ -137,8 +140,8 @@ const struct partition_index *partition_index_of(const struct catalog_view *view
 
 /* ---- searching ---- */
 
-/* The position of the first entry whose upper limit is at least the value, or, with `by_low`, whose
- * lower limit is above the value. */
+/* Returns the position of the first entry whose upper limit is at least `value`. With `by_low`,
+ * returns that of the first entry whose lower limit is greater than `value`. */
 static uint32_t search(const struct partition_index *index, const struct datum *value, bool by_low)
 {
     struct partition_limit wanted = {.value = *value};
@@ -174,7 +177,8 @@ uint32_t partition_index_find_hash(const struct partition_index *index, uint64_t
             bsearch(&wanted, index->entries, index->n_entries, sizeof wanted, compare_entries);
         if (found)
             return found->oid;
-        at = search(index, &wanted.low.value, true); /* the next modulus */
+        /* Skip to the entries with the next modulus. */
+        at = search(index, &wanted.low.value, true);
     }
     return 0;
 }

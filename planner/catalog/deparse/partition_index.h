@@ -1,8 +1,8 @@
 /* partition_index.h: the partitions of a table, sorted by their bounds for binary search.
  *
- * The index is built when a statement first needs it and is kept with that version of the catalog
- * (catalog_lookup.h). It knows only the first part of a range key and treats every range as closed,
- * so it returns candidates, whose bounds the caller still checks.
+ * The index is built when a statement first needs it and is cached with that version of the catalog
+ * (catalog_lookup.h). It covers only the first part of a range key and treats every range as
+ * closed. It therefore returns candidates, whose bounds the caller must still check.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_PARTITION_INDEX_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_PARTITION_INDEX_H
@@ -11,7 +11,7 @@
 #include "types/type/type.h"
 
 struct partition_limit {
-    int8_t infinite; /* -1 for MINVALUE, 1 for MAXVALUE, 0 for `value` */
+    int8_t infinite; /* -1 for MINVALUE, 1 for MAXVALUE, or 0 if the limit is `value`. */
     struct datum value;
 };
 
@@ -25,23 +25,24 @@ struct partition_entry {
 
 struct partition_index {
     uint32_t n_partitions;
-    uint32_t default_oid; /* 0: the table has no default partition */
+    uint32_t default_oid; /* The OID of the default partition, or 0 if there is none. */
     uint32_t n_entries;
-    struct partition_entry *entries; /* sorted by low, then by high */
+    struct partition_entry *entries; /* Sorted by `low`, then by `high`. */
 };
 
-/* Returns the index of a table whose first key part has the type `type`. Returns NULL if the table
- * has few partitions, or if the view's own changes may have altered them. */
+/* Returns the partition index of a table whose first key part has the type `type`. Returns NULL if
+ * the table has few partitions, or if the transaction's uncommitted changes may have altered them.
+ */
 const struct partition_index *partition_index_of(const struct catalog_view *view,
                                                  const struct type_env *env,
                                                  const struct cat_object *table, uint32_t type);
 
-/* For range and list partitions: the position of the first entry that does not lie wholly below the
- * value, and the position of the first entry that lies wholly above it. */
+/* Returns the position of the first range or list entry that is not entirely below `value`. */
 uint32_t partition_index_from(const struct partition_index *index, const struct datum *value);
+/* Returns the position of the first range or list entry that is entirely above `value`. */
 uint32_t partition_index_to(const struct partition_index *index, const struct datum *value);
 
-/* For hash partitions: the OID of the partition that takes rows with this hash, or 0. */
+/* Returns the OID of the hash partition that stores rows with this hash, or 0 if there is none. */
 uint32_t partition_index_find_hash(const struct partition_index *index, uint64_t hash);
 
 #endif

@@ -1,6 +1,9 @@
-/* partition_match.c: indexes and constraints of two tables that are defined alike, columns being
- * the same when their names are. Of several alike ones the first stands for the first, and so
- * on. */
+/* partition_match.c: matches the indexes and constraints of two tables by comparing their
+ * definitions.
+ *
+ * Columns are compared by name. If a table has several equivalent indexes or constraints, they are
+ * paired in order: the first with the first, and so on.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -92,7 +95,8 @@ static bool is_same_reference(struct pair t, const struct cat_constraint *a,
            !memcmp(a->ref_columns, b->ref_columns, a->n_columns * sizeof *a->ref_columns);
 }
 
-/* The OID of the constraint of `to` whose index stands for this one's; 0: none. */
+/* Returns the OID of the constraint of table `to` whose index corresponds to the index of
+ * constraint `c`, or 0 if there is none. */
 static uint32_t match_by_index(const struct cat_object *from, const struct cat_constraint *c,
                                const struct cat_object *to)
 {

@@ -1,3 +1,4 @@
+/* rebind.c: adds and removes the pg_catalog qualifier in stored expressions. */
 #include "planner/catalog/deparse/rebind.h"
 
 #include <string.h>
@@ -5,7 +6,8 @@
 #include "parser/parser.h"
 #include "planner/catalog/search_path.h"
 
-/* In the place of the database, before an operator that was written as LIKE or ILIKE. */
+/* Marks an operator that was written as LIKE or ILIKE. It takes the position of the database name
+ * in the qualified operator name. */
 static const char was_like[] = "like";
 
 struct renaming {
@@ -13,7 +15,8 @@ struct renaming {
     struct arena *arena;
 };
 
-/* The name of a call or operator that a schema can stand before; else NULL. */
+/* Returns the address of the name of a function call or operator that can be schema-qualified, or
+ * NULL for any other node. */
 static struct ast_list **find_name(struct ast_node *node)
 {
     if (ast_is(func_call, node))

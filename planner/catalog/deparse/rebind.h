@@ -1,12 +1,16 @@
-/* rebind.h: bound text (catalog.h) that a command binds again as if it were its own.
+/* rebind.h: protects stored expressions ("bound text", see catalog.h) that a command binds again as
+ * part of its own statement.
  *
- * A bare name in bound text is a built-in function's or operator's; in a statement it is the best
- * match on the path. LIKE, VALIDATE and their kin would call what another role has put there since,
- * as who gives the command. So such names get pg_catalog before them while they are read, and lose
- * it when they are stored: a copy has the text of its original.
+ * In stored text, an unqualified function or operator name always refers to a built-in one. In a
+ * statement, it refers to the best match on the search path. CREATE TABLE ... LIKE, VALIDATE
+ * CONSTRAINT and similar commands could therefore call a routine that another role has since put on
+ * the path, with the privileges of the user who runs the command. To prevent this, such names are
+ * qualified with pg_catalog when the text is read. The qualifier is removed before the text is
+ * stored again, so that a copy has the same text as its original.
  *
- * IN, CASE and the like have no place for a schema. With a user's operator they cannot be stored
- * (0A000), and in the server's own statements they mean the built-in one.
+ * IN, CASE and similar constructs have no syntax for a schema. They cannot be stored with a
+ * user-defined operator (feature_not_supported, 0A000), and in the server's own statements they
+ * always use the built-in operator.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_REBIND_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_REBIND_H
@@ -14,10 +18,12 @@
 #include "parser/ast.h"
 #include "planner/catalog/catalog.h"
 
-/* Both change only the names that some routine on the view's path has too. */
+/* Adds pg_catalog to the unqualified function and operator names in `tree`. Changes only names that
+ * a user-defined routine on the search path also has. */
 void bound_qualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
+/* Reverses bound_qualify by removing pg_catalog from the same names. */
 void bound_unqualify(const struct catalog_view *view, struct arena *arena, struct ast_node *tree);
-/* The tree of an expression, qualified. */
+/* Parses the stored expression `bound` and applies bound_qualify to the result. */
 int bound_read_again(const struct catalog_view *view, const char *bound, struct arena *arena,
                      struct ast_node **out, struct err *err) MUST_CHECK;
 

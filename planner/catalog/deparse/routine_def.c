@@ -1,3 +1,4 @@
+/* routine_def.c: prints routines and triggers as SQL. */
 #include "planner/catalog/deparse/routine_def.h"
 
 #include <string.h>
@@ -6,7 +7,7 @@
 #include "planner/catalog/catalog_type.h"
 #include "planner/catalog/deparse/system_def.h"
 
-/* ---- by name ---- */
+/* ---- names ---- */
 
 void routine_put_name(const struct catalog_view *view, const struct cat_object *routine,
                       bool qualify, struct buf *out)
@@ -79,7 +80,8 @@ struct routine_call routine_call_declared(const struct cat_object *routine, stru
         const char *name = p->name ? p->name : arena_printf(arena, "column%u", call.n_columns + 1);
         call.columns[call.n_columns++] = (struct routine_column){name, p->type, -1};
     }
-    if (call.n_columns == 1 && f->kind == 'f') /* its value is the result */
+    /* A function with a single output parameter returns its value, not a record. */
+    if (call.n_columns == 1 && f->kind == 'f')
         call.n_columns = 0;
     return call;
 }
@@ -139,7 +141,8 @@ void routine_def_result(const struct catalog_view *view, const struct cat_functi
         put_type(view, function->result, out);
 }
 
-/* Both are kept as statements; RETURN x as SELECT x, without the semicolon that others end in. */
+/* Both forms of body are stored as statements. RETURN x is stored as SELECT x, without the
+ * semicolon and newline that end each statement of BEGIN ATOMIC. */
 void routine_def_sql_body(const struct cat_function *function, struct buf *out)
 {
     size_t len = strlen(function->source);
@@ -149,7 +152,8 @@ void routine_def_sql_body(const struct cat_function *function, struct buf *out)
         buf_printf(out, "BEGIN ATOMIC\n%sEND", function->source);
 }
 
-/* A list of names is kept with the quotes of names; each becomes a string. */
+/* Appends a comma-separated list of possibly quoted identifiers, such as a search_path value, as a
+ * list of string literals. */
 static void put_names(const char *list, struct buf *out)
 {
     for (const char *at = list + strspn(list, " "), *first = at; *at; at += strspn(at, ", ")) {

@@ -1,3 +1,4 @@
+/* rule.c: looks up rewrite rules and prints them as SQL. */
 #include "planner/catalog/deparse/rule.h"
 
 #include <stdlib.h>

@@ -1,9 +1,10 @@
-/* rule.h: rules in the catalog: what is done instead of, or beside, an INSERT, UPDATE or DELETE of
- * a table or view.
+/* rule.h: the catalog representation of rewrite rules, which run instead of or in addition to an
+ * INSERT, UPDATE or DELETE on a table or view.
  *
- * A rule is an object of its own whose parent_oid and namespace_oid are its relation, as a
- * trigger's are. Its texts are bound (catalog.h), but name the columns of NEW, OLD and of the
- * tables that they write as those are called; DDL keeps that true.
+ * A rule is a separate object that, like a trigger, has its relation as both parent_oid and
+ * namespace_oid. Its condition and actions are stored as bound text (catalog.h), except that they
+ * refer to the columns of NEW, OLD and the tables that they write by name. DDL keeps these names up
+ * to date.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_RULE_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_RULE_H
@@ -13,19 +14,20 @@
 enum { CLASS_RULE = 2618 };
 
 struct cat_rule {
-    uint8_t command; /* PLAN_INSERT, PLAN_UPDATE, PLAN_DELETE */
+    uint8_t command; /* The event: PLAN_INSERT, PLAN_UPDATE or PLAN_DELETE. */
     bool instead;
-    char enabled;             /* as a trigger's: 'O', 'D', 'R', 'A' */
-    const char *condition;    /* NULL = always */
-    struct cat_texts actions; /* none: NOTHING */
+    char enabled; /* 'O', 'D', 'R' or 'A', with the same meanings as in cat_trigger.enabled. */
+    const char *condition; /* The stored WHERE condition, or NULL if the rule is unconditional. */
+    struct cat_texts actions; /* The stored action statements. The list is empty for DO NOTHING. */
 };
 
-/* A relation's rules in the order of their names, which is the one they apply in. */
+/* Stores in *out the rules of a relation, sorted by name, which is the order in which they apply.
+ * Returns their number. */
 uint32_t cat_rules_of(const struct catalog_view *view, uint32_t relation_oid, struct arena *arena,
                       const struct cat_object ***out);
-/* "INSERT" */
+/* Returns "INSERT", "UPDATE" or "DELETE" for a cat_rule.command. */
 const char *rule_command_name(uint8_t command);
-/* CREATE RULE ...; */
+/* Appends the rule's CREATE RULE statement, including the final semicolon. */
 int rule_put_definition(const struct catalog_view *view, const struct cat_object *rule,
                         struct buf *out, struct err *err) MUST_CHECK;
 

@@ -1,3 +1,4 @@
+/* view_names.c: renames the output columns of a view's query. */
 #include "planner/catalog/deparse/view_names.h"
 
 #include <string.h>
@@ -7,9 +8,10 @@
 struct names {
     struct arena *arena;
     const struct cat_relation *view;
-    const char **before; /* of the query's own columns */
-    bool changed;        /* one is called otherwise now */
-    bool unclear;        /* the query names a column in a way that would mean another now */
+    const char **before; /* The names that the query itself gives its output columns. */
+    bool changed;        /* True if a column of the view now has a different name. */
+    /* True if renaming the outputs could change the meaning of a name in the query. */
+    bool unclear;
 };
 
 static const char *now(const struct names *n, uint32_t i)
@@ -33,7 +35,8 @@ static bool is_star(const struct ast_node *val)
     return path && ast_is(star, path->items[ast_count(path) - 1]);
 }
 
-/* False: a star hides them. */
+/* Fills n->before from the query's first SELECT. Returns false if a star makes the names unknown.
+ */
 static bool read_names(struct names *n, const struct ast_select_stmt *first)
 {
     uint32_t count = n->view->n_columns;
@@ -51,7 +54,8 @@ static bool read_names(struct names *n, const struct ast_select_stmt *first)
     return true;
 }
 
-/* A name alone, as ORDER BY takes it for an output column's: its place; -1: something else. */
+/* Returns the position of the output column that an unqualified name refers to, as in ORDER BY.
+ * Returns -1 if `item` is anything else. */
 static int32_t find_output(struct names *n, const struct ast_node *item)
 {
     if (!ast_is(column_ref, item) || ast_count(ast_to(column_ref, item)->fields) != 1)
@@ -76,21 +80,23 @@ static void place_output(struct names *n, struct ast_node **item)
     *item = &place->node;
 }
 
-/* ORDER BY x becomes ORDER BY 2 where x has another name now. */
+/* Replaces references to renamed output columns with their positions, so that ORDER BY x becomes,
+ * for example, ORDER BY 2. */
 static void place_outputs(struct names *n, struct ast_select_stmt *query)
 {
     for (uint32_t i = 0; i < ast_count(query->order_by); i++)
         place_output(n, &ast_to(sort_by, query->order_by->items[i])->expr);
     for (uint32_t i = 0; i < ast_count(query->distinct_on); i++)
         place_output(n, &query->distinct_on->items[i]);
-    /* GROUP BY x means a table's column first: which, only binding tells. */
+    /* GROUP BY x prefers an input column over an output column, and only the binder can tell which
+     * one it means. */
     for (uint32_t i = 0; i < ast_count(query->group_by); i++) {
         int32_t at = find_output(n, query->group_by->items[i]);
         n->unclear |= at >= 0 && strcmp(n->before[at], now(n, (uint32_t)at)) != 0;
     }
 }
 
-/* SELECT v.a, v.b FROM (query) v(a, b) */
+/* Wraps the query to rename its columns: SELECT v.a, v.b FROM (query) v(a, b). */
 static struct ast_node *wrap(struct names *n, struct ast_node *query, const char *name)
 {
     struct ast_select_stmt *outer = ast_new(n->arena, select_stmt);

@@ -1,7 +1,8 @@
-/* view_names.h: a view's query with the names its columns have today.
+/* view_names.h: gives the output columns of a view's query their current names.
  *
- * The stored query says what columns there are, the view's object what they are called: by CREATE
- * VIEW v (a, b) or ALTER VIEW ... RENAME COLUMN. SQL that makes the view anew must say both.
+ * The stored query determines which columns exist. Their names are in the view's catalog object,
+ * and may have been set by CREATE VIEW v (a, b) or ALTER VIEW ... RENAME COLUMN. SQL that
+ * re-creates the view must reflect both.
  */
 #ifndef CAIRN_PLANNER_CATALOG_DEPARSE_VIEW_NAMES_H
 #define CAIRN_PLANNER_CATALOG_DEPARSE_VIEW_NAMES_H
@@ -9,7 +10,8 @@
 #include "parser/ast.h"
 #include "planner/catalog/catalog.h"
 
-/* query: without marks (bound_sql.c), to be changed. Returns it, or another around it. */
+/* Renames the output columns of `query` in place and returns it, or returns a new query that wraps
+ * it. The markers in `query` must already have been replaced by names (bound_sql.c). */
 struct ast_node *view_name_columns(struct arena *arena, struct ast_node *query,
                                    const struct cat_object *view);
 

@@ -1,4 +1,4 @@
-/* acl.c: lists, and what they allow. */
+/* acl.c: modifies access control lists and computes the privileges that they grant. */
 #include "planner/catalog/privilege/acl.h"
 
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "planner/catalog/cluster_setting.h"
 
-/* ---- lists ---- */
+/* ---- access control lists ---- */
 
 uint32_t acl_all(enum acl_kind kind)
 {
@@ -137,9 +137,10 @@ static void drop_empty(struct acl *acl)
     acl->n = n;
 }
 
-/* Notes in `lost`, as pairs of role and privileges, the grant options that go. */
-static void take_away(struct acl_item *from, uint32_t privileges, uint32_t options,
-                      struct buf *lost)
+/* Removes privileges and grant options from an item. If the grantee loses grant options, appends
+ * the pair (grantee, options) to `lost`. */
+static void revoke_from_item(struct acl_item *from, uint32_t privileges, uint32_t options,
+                             struct buf *lost)
 {
     options = from->grantable & (options | privileges);
     from->privileges &= ~privileges;
@@ -157,19 +158,20 @@ int acl_remove(const struct catalog_view *v, struct acl *acl, const struct acl_i
     struct buf lost = {0};
     bool has_dependants = false;
     if (known)
-        take_away(known, item->privileges, item->grantable, &lost);
+        revoke_from_item(known, item->privileges, item->grantable, &lost);
     for (size_t at = 0; at < lost.len; at += 2 * sizeof(uint32_t)) {
         uint32_t role = load_le32(lost.data + at);
         uint32_t options = load_le32(lost.data + at + sizeof(uint32_t));
         struct role_set roles;
         role_set_init(&roles, v, role, ROLE_INHERITED);
-        options &= ~(acl_gives(acl, &roles, owner) >> ACL_OPTION); /* it has them by another way */
+        /* Ignore the grant options that the role still holds through other items. */
+        options &= ~(acl_gives(acl, &roles, owner) >> ACL_OPTION);
         role_set_done(&roles);
         for (uint32_t i = 0; i < acl->n && !role_is_superuser(v, role); i++) {
             if (acl->items[i].grantor != role || !(acl->items[i].privileges & options))
                 continue;
             has_dependants = true;
-            take_away(&acl->items[i], options, 0, &lost);
+            revoke_from_item(&acl->items[i], options, 0, &lost);
         }
     }
     buf_done(&lost);
@@ -219,7 +221,7 @@ bool acl_names(const struct acl *acl, uint32_t role)
     return false;
 }
 
-/* ---- verdicts ---- */
+/* ---- privilege checks ---- */
 
 uint32_t acl_gives(const struct acl *acl, const struct role_set *roles, uint32_t owner)
 {
@@ -232,7 +234,8 @@ uint32_t acl_gives(const struct acl *acl, const struct role_set *roles, uint32_t
     return rights;
 }
 
-/* What needs no list: the roles for all data, and a session's own schema. */
+/* Returns the privileges that need no ACL: those of pg_read_all_data and pg_write_all_data, and
+ * USAGE on the session's temporary schema. */
 static uint32_t implied_rights(const struct catalog_view *v, const struct role_set *roles,
                                const struct acl_subject *subject)
 {

@@ -1,4 +1,5 @@
-/* acl_subject.c: what can be granted on, and the lists that built-in things begin with. */
+/* acl_subject.c: describes the objects on which privileges can be granted, including the default
+ * privileges of built-in objects. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +27,8 @@ static bool begins_with(const char *name, const char *const *beginnings)
     return false;
 }
 
-/* Closed to PUBLIC: what holds secrets, and what tells of the cluster's own affairs. */
+/* Returns true if PUBLIC may not read this system table by default, because it contains secrets or
+ * internal information about the cluster. */
 static bool is_closed_table(const char *name)
 {
     static const char *const closed[] = {"pg_authid",
@@ -42,13 +44,15 @@ static bool is_closed_table(const char *name)
            strcmp(name, "pg_user_mapping") == 0 || strcmp(name, "pg_statistic") == 0;
 }
 
-/* Those of the cluster's that ask the server; the others of that name only compute. */
+/* Returns true if PUBLIC may not execute this built-in function by default. That applies to the
+ * administrative functions that call into the server. Other cairn_ functions only compute a value
+ * and stay public. */
 static bool is_closed_function(const struct func_info *func)
 {
     static const char *const closed[] = {"pg_reload_conf", "pg_stat_reset", "pg_rotate_logfile",
                                          "cairn_", NULL};
     if (strncmp(func->name, "cairn_check", strlen("cairn_check")) == 0)
-        return false; /* they check only what the caller owns */
+        return false; /* These functions check only objects that the caller owns. */
     return begins_with(func->name, closed) && (func->flags & FUNC_HOST) && func->volatility == 'v';
 }
 
@@ -128,7 +132,8 @@ bool acl_subject_of(const struct catalog_view *v, const struct cat_object *obj,
     return true;
 }
 
-/* The list of a table is not that of its row type, which has a holder. */
+/* Describes the type `oid` in *out. A table's row type does not share the table's ACL, so its own
+ * ACL is stored in a holder. */
 static bool find_type(const struct catalog_view *v, uint32_t oid, struct acl_subject *out)
 {
     const struct cat_object *obj = catalog_type_object(v, oid);

@@ -1,4 +1,5 @@
-/* acl_text.c: privileges in words: their names, aclitem, and the error for one that is missing. */
+/* acl_text.c: the text forms of privileges: their names, the aclitem format and the "permission
+ * denied" error. */
 #include <assert.h>
 #include <ctype.h>
 #include <string.h>
@@ -61,7 +62,8 @@ void acl_item_print(const struct catalog_view *v, const struct acl_item *item, s
     print_role(v, item->grantor, out);
 }
 
-/* No name is PUBLIC. */
+/* Parses a possibly quoted role name at *text and advances *text past it. An empty name means
+ * PUBLIC. */
 static int parse_role(const struct catalog_view *v, const char **text, uint32_t *role,
                       struct err *err)
 {
@@ -115,7 +117,7 @@ int acl_item_parse(const struct catalog_view *v, const char *text, struct acl_it
     return 0;
 }
 
-/* ---- refusals ---- */
+/* ---- "permission denied" errors ---- */
 
 static void put_name(const char *name, struct buf *out)
 {

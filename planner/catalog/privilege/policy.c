@@ -1,3 +1,4 @@
+/* policy.c: looks up row security policies and prints their conditions. */
 #include "planner/catalog/privilege/policy.h"
 
 #include <stdlib.h>
@@ -40,7 +41,8 @@ bool policies_bind(const struct catalog_view *v, const struct cat_object *table,
     return table->relation->force_row_security || !role_acts_as(v, role, table->owner);
 }
 
-/* Outside of subqueries there is one table, whose name goes without saying. */
+/* Removes the table qualifier from column references outside subqueries, where the policy's table
+ * is the only relation. */
 static int shorten_name(struct ast_node *node, void *arena)
 {
     if (ast_is(select_stmt, node))
@@ -51,12 +53,13 @@ static int shorten_name(struct ast_node *node, void *arena)
     return 0;
 }
 
-/* The stored query's FROM has the names that table and columns had when it was made. */
+/* The state for updating the names in a stored condition. The alias `then`, from the stored query's
+ * FROM clause, has the names that the table and its columns had when the policy was created. */
 struct renaming {
     struct arena *arena;
     const struct cat_object *table;
     const struct ast_alias *then;
-    const char *name; /* for the table from now on */
+    const char *name; /* The name to print for the table. */
 };
 
 static int find_relation(struct ast_node *node, void *name)
@@ -68,7 +71,7 @@ static int find_relation(struct ast_node *node, void *name)
     return strcmp(its, name) == 0 ? -1 : 0;
 }
 
-static const char *name_today(const struct renaming *r, const char *column)
+static const char *current_column_name(const struct renaming *r, const char *column)
 {
     const struct cat_relation *rel = r->table->relation;
     for (uint32_t i = 0, at = 0; i < rel->n_columns && at < ast_count(r->then->columns); i++)
@@ -84,12 +87,12 @@ static int rename_column(struct ast_node *node, void *arg)
         ast_is(select_stmt, node) ? ast_to(select_stmt, node)->from : NULL;
     for (uint32_t i = 0; i < ast_count(from); i++)
         if (ast_walk(from->items[i], r->arena, find_relation, (void *)r->then->name))
-            return 1; /* the name is another's in there */
+            return 1; /* Skip this subquery, in which the name refers to another relation. */
     struct ast_column_ref *ref = ast_is(column_ref, node) ? ast_to(column_ref, node) : NULL;
     if (ref && ast_count(ref->fields) == 2 && ast_is(string, ref->fields->items[1]) &&
         strcmp(ast_string_at(ref->fields, 0), r->then->name) == 0)
         ref->fields =
-            ast_name_list(r->arena, r->name, name_today(r, ast_string_at(ref->fields, 1)));
+            ast_name_list(r->arena, r->name, current_column_name(r, ast_string_at(ref->fields, 1)));
     return 0;
 }
 

@@ -1,8 +1,8 @@
-/* policy.h: the policies of row security, as the catalog holds them.
+/* policy.h: the catalog representation of row security policies.
  *
- * A policy is an object of CLASS_POLICY whose parent and namespace are its table. Each of its two
- * conditions is kept as a view is, as the bound text of SELECT FROM table WHERE condition: it may
- * hold subqueries, which read the row and other tables.
+ * A policy is an object of CLASS_POLICY that has its table as both parent and namespace. Its USING
+ * and WITH CHECK conditions may contain subqueries that read the current row and other tables. Each
+ * is therefore stored like a view, as the text of the query SELECT FROM table WHERE condition.
  */
 #ifndef CAIRN_PLANNER_CATALOG_PRIVILEGE_POLICY_H
 #define CAIRN_PLANNER_CATALOG_PRIVILEGE_POLICY_H
@@ -12,24 +12,29 @@
 enum { CLASS_POLICY = 3256 };
 
 struct cat_policy {
-    char command; /* polcmd: '*' all, 'r' SELECT, 'a' INSERT, 'w' UPDATE, 'd' DELETE */
+    /* pg_policy.polcmd: '*' (ALL), 'r' (SELECT), 'a' (INSERT), 'w' (UPDATE) or 'd' (DELETE). */
+    char command;
     bool restrictive;
     uint32_t n_roles;
     uint32_t *roles;
-    const char *using_query, *check_query; /* NULL: it has none */
+    /* The stored USING and WITH CHECK conditions. Each is NULL if the policy does not have it. */
+    const char *using_query, *check_query;
     uint32_t n_columns;
-    int32_t *columns; /* of its table, which the two read */
+    int32_t *columns; /* The attribute numbers of the table's columns that the conditions read. */
 };
 
-/* The policies of a table in the order of their names. Returns how many. */
+/* Stores in *out the policies of a table, sorted by name, and returns their number. */
 uint32_t policies_of(const struct catalog_view *v, uint32_t table_oid, struct arena *arena,
                      const struct cat_object ***out);
-/* Do the table's policies hold for this role? */
+/* Returns true if the table's row security policies apply to `role`. */
 bool policies_bind(const struct catalog_view *v, const struct cat_object *table, uint32_t role);
-/* Statistics hold values of all rows: they are for who may read the column under no policy. */
+/* Returns true if the current role may see the statistics of a column. Statistics contain values
+ * from all rows, so the role needs SELECT on the column and must not be subject to row security on
+ * the table. */
 bool statistics_are_visible(const struct catalog_view *v, const struct cat_object *table,
                             int32_t attnum);
-/* One of the two conditions as SQL, with today's names. */
+/* Converts `bound`, one of the policy's stored conditions, to SQL that uses the current names of
+ * the table and its columns. */
 int policy_condition_sql(const struct catalog_view *v, const struct cat_object *policy,
                          const char *bound, struct arena *arena, const char **sql,
                          struct err *err) MUST_CHECK;

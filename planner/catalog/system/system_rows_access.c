@@ -1,3 +1,4 @@
+/* system_rows_access.c: the system catalogs for roles, privileges and policies. */
 #include "planner/catalog/system/system_rows_access.h"
 
 #include <stdlib.h>
@@ -7,7 +8,7 @@
 #include "planner/catalog/privilege/policy.h"
 #include "types/type/array.h"
 
-/* ---- lists ---- */
+/* ---- access control lists ---- */
 
 static void put_acl(struct system_rows *rows, const char *column, const struct acl *acl)
 {
@@ -30,7 +31,8 @@ void system_row_acl(struct system_rows *rows, const char *column, enum acl_kind 
     struct acl_subject subject;
     if (!system_row_wants(rows, column) || !acl_subject_find(rows->view, kind, oid, &subject))
         return;
-    /* An array type has its element's list, a composite type's relation the type's. */
+    /* An array type shares its element type's ACL, and the relation of a composite type shares the
+     * type's. Neither shows an ACL of its own. */
     if (kind == ACL_OF_TYPE ? !array_element_type(oid) : subject.kind != ACL_OF_TYPE)
         put_acl(rows, column, acl_stored(subject.lists, attnum));
 }
@@ -63,7 +65,8 @@ void make_pg_parameter_acl(struct system_rows *rows)
     }
 }
 
-/* Of the built-in objects whose lists were changed: pg_dump writes the difference. */
+/* Generates pg_init_privs, with the initial ACL of each built-in object whose ACL was changed.
+ * pg_dump dumps the difference between the two. */
 void make_pg_init_privs(struct system_rows *rows)
 {
     const struct cat_object *obj;
@@ -153,7 +156,7 @@ static void add_listed(struct system_rows *rows, const struct cat_object *obj,
     }
 }
 
-/* Of this database's objects and the shared ones. */
+/* Generates pg_shdepend for the objects of the current database and for shared objects. */
 void make_pg_shdepend(struct system_rows *rows)
 {
     const struct cat_object *obj;

@@ -1,4 +1,4 @@
-/* system_rows_extension.c: rows about extensions, and about text search. */
+/* system_rows_extension.c: the system catalogs for extensions and text search. */
 #include "planner/catalog/catalog_extension.h"
 #include "planner/catalog/collation.h"
 #include "planner/catalog/system/system_rows_int.h"
@@ -30,7 +30,8 @@ void make_pg_extension(struct system_rows *rows)
             add_extension(rows, extension_named(obj->name), obj);
 }
 
-/* Only the views, not the functions of the same names, say what is installed. */
+/* Generates pg_available_extensions or pg_available_extension_versions. The functions of the same
+ * names share this code, but only the views have a column for the installed state. */
 static void add_available(struct system_rows *rows, bool as_versions)
 {
     uint32_t n;
@@ -65,7 +66,8 @@ void make_pg_available_extension_versions(struct system_rows *rows)
     add_available(rows, true);
 }
 
-/* pg_dump leaves out what has such a row. */
+/* Adds the pg_depend row that marks an object as a member of an installed extension. pg_dump skips
+ * such objects. */
 static void add_member(struct system_rows *rows, uint32_t class_oid, uint32_t oid)
 {
     const struct cat_object *obj = extension_has(oid) ? catalog_extension(rows->view, oid) : NULL;
@@ -111,7 +113,7 @@ void add_extension_members(struct system_rows *rows)
 
 /* ---- text search ----------------------------------------------------------------------------- */
 
-/* obj NULL: it is built in. */
+/* Called for each text search configuration or dictionary. `obj` is NULL for a built-in one. */
 typedef void search_visitor(struct system_rows *rows, uint32_t oid, const struct cat_object *obj);
 
 static void visit_all(struct system_rows *rows, uint32_t class_oid, search_visitor *visit)
@@ -160,7 +162,8 @@ void make_pg_ts_config_map(struct system_rows *rows)
     visit_all(rows, CLASS_TS_CONFIG, add_map);
 }
 
-/* Their values are words that DDL knew: none has a quote. */
+/* Formats the options of a dictionary for pg_ts_dict. The values need no escaping, because DDL
+ * accepts only known words, none of which contains a quote. */
 static const char *list_options(struct system_rows *rows, const struct cat_object *obj)
 {
     const char *all = NULL;

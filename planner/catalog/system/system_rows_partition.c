@@ -1,4 +1,4 @@
-/* system_rows_partition.c: pg_inherits and pg_partitioned_table. */
+/* system_rows_partition.c: generates the rows of pg_inherits and pg_partitioned_table. */
 #include "planner/catalog/deparse/inherit.h"
 #include "planner/catalog/system/system_rows_int.h"
 #include "types/func/func.h"
@@ -47,7 +47,7 @@ static void add_key(struct system_rows *rows, const struct cat_object *table)
         attnums[i] = c ? c->attnum : 0;
         classes[i] = opclass ? opclass->oid : 0;
         collations[i] = c ? c->collation : 0;
-        if (!c) /* side by side, as an index's */
+        if (!c) /* Expressions are separated by \x1f, as they are for an index. */
             buf_printf(&exprs, "%s%s", exprs.len ? "\x1f" : "", partition_item(key, i));
     }
     system_row_begin(rows);

@@ -1,4 +1,5 @@
-/* system_rows_routine.c: the rows of pg_proc that users have made, and pg_trigger. */
+/* system_rows_routine.c: generates pg_trigger and the user-defined rows of pg_proc, pg_aggregate
+ * and pg_operator. */
 #include "planner/catalog/system/system_rows_routine.h"
 
 #include <string.h>
@@ -51,7 +52,8 @@ static void add_params(struct system_rows *rows, const struct cat_function *f)
         add_modes(rows, f);
     if (named)
         system_row_texts(rows, "proargnames", names, f->n_params);
-    if (n_defaults > 1) /* pg_get_expr reads one expression */
+    /* pg_get_expr parses a single expression, so enclose a list in parentheses. */
+    if (n_defaults > 1)
         defaults = arena_printf(rows->arena, "(%s)", defaults);
     system_row_text(rows, "proargdefaults", defaults);
 }

@@ -1,4 +1,5 @@
-/* system_rows_routine.h: the rows of pg_aggregate and pg_operator that users have made. */
+/* system_rows_routine.h: generates the rows of pg_aggregate and pg_operator for user-defined
+ * objects. */
 #ifndef CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_ROUTINE_H
 #define CAIRN_PLANNER_CATALOG_SYSTEM_SYSTEM_ROWS_ROUTINE_H
 

@@ -1,4 +1,5 @@
-/* system_rows_rule.c: pg_rewrite and pg_rules. A view's _RETURN rule has the view's OID. */
+/* system_rows_rule.c: generates the rows of pg_rewrite and pg_rules. A view's _RETURN rule has the
+ * same OID as the view. */
 #include "base/buf.h"
 #include "planner/catalog/deparse/rule.h"
 #include "planner/catalog/system/system_rows_int.h"

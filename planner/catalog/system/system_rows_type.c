@@ -1,4 +1,5 @@
-/* system_rows_type.c: pg_type, of what is compiled in and of what is stored, and pg_enum. */
+/* system_rows_type.c: generates the rows of pg_type, for built-in and user-defined types, and of
+ * pg_enum. */
 #include <string.h>
 
 #include "planner/catalog/catalog_extension.h"
@@ -9,7 +10,7 @@
 
 enum { FUNC_DOMAIN_IN = 2597, FUNC_DOMAIN_RECV = 2598 };
 
-/* obj NULL: it is compiled in. */
+/* Adds the pg_type row of `t`. `obj` is the type's catalog object, or NULL for a built-in type. */
 static void add_type(struct system_rows *rows, const struct type_info *t,
                      const struct cat_object *obj)
 {
@@ -99,7 +100,9 @@ static void add_stored_types(struct system_rows *rows, const struct system_rows 
             add_stored(rows, obj, cat_object_type(obj));
 }
 
-/* An array type is named by an underscore and its element type's name, which is cut if long. */
+/* Adds the user-defined types that may match the requested name. An array type's name is an
+ * underscore followed by its element type's name, truncated if it is long, so the element's name is
+ * looked up too. */
 static void add_wanted_types(struct system_rows *rows)
 {
     enum { UNCUT_BYTES_MAX = 59 };
