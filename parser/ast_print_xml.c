@@ -1,4 +1,4 @@
-/* ast_print_xml.c: the forms of build_xml_int.h, and XMLTABLE. */
+/* ast_print_xml.c: prints XMLTABLE and the SQL/XML expressions described in build_xml_int.h. */
 #include <string.h>
 
 #include "parser/ast_print_int.h"
@@ -18,7 +18,8 @@ static void print_pairs(struct printer *p, const struct ast_list *args, uint32_t
     }
 }
 
-/* XMLELEMENT, and XMLPI, which has no count of attributes. */
+/* Prints XMLELEMENT, or XMLPI if `is_element` is false. The arguments of XMLPI do not include an
+ * attribute count. */
 static void print_named(struct printer *p, const struct ast_list *args, bool is_element)
 {
     uint32_t rest = is_element ? 2 + 2 * (uint32_t)ast_to(a_const, args->items[1])->ival : 1;

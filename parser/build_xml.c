@@ -1,3 +1,4 @@
+/* build_xml.c: builds the syntax trees of SQL/XML expressions. */
 #include "parser/build_xml_int.h"
 
 #include <string.h>
@@ -26,7 +27,8 @@ struct ast_list *build_xml_pair(struct parse_state *ps, struct ast_list *pairs, 
 struct ast_node *build_xml_element(struct parse_state *ps, uint32_t start, const char *name,
                                    const struct ast_list *pairs, const struct ast_list *content)
 {
-    enum { COMPARED_MAX = 200 }; /* no call has so many arguments */
+    /* Bounds the search for duplicates. No function call can have this many arguments. */
+    enum { COMPARED_MAX = 200 };
     uint32_t n = ast_count(pairs);
     struct ast_list *args =
         LIST2(build_xml_text(ps, start, name), build_int_const(ps, start, (int32_t)(n / 2)));

@@ -1,5 +1,5 @@
-/* build_xml_int.h: SQL's forms for XML become calls with names as texts, which ast_print_xml.c
- * spells as they were written:
+/* build_xml_int.h: builds SQL/XML expressions as ordinary function calls, with names passed as
+ * string constants. ast_print_xml.c prints them in their original syntax.
  *
  *     XMLELEMENT(NAME n, XMLATTRIBUTES(x AS a), y)    xmlelement('n', 1, 'a', x, y)
  *     XMLFOREST(x AS a)                               xmlforest('a', x)
@@ -13,14 +13,16 @@
 #include "parser/build_int.h"
 
 struct ast_node *build_xml_text(struct parse_state *ps, uint32_t start, const char *text);
-/* Adds a name and its value; name NULL: the value is a column, whose name it is. */
+/* Appends a name and its value to `pairs`. If `name` is NULL, the value must be a column reference,
+ * and the column's name is used. */
 struct ast_list *build_xml_pair(struct parse_state *ps, struct ast_list *pairs, const char *name,
                                 struct ast_node *value);
 struct ast_node *build_xml_element(struct parse_state *ps, uint32_t start, const char *name,
                                    const struct ast_list *pairs, const struct ast_list *content);
 struct ast_node *build_is_document(struct parse_state *ps, struct ast_node *arg,
                                    struct parse_token op, bool negated);
-/* PATH, or with word NULL DEFAULT. */
+/* Sets an option of an XMLTABLE column: PATH if `word` is "path", or DEFAULT if `word` is NULL. Any
+ * other word or a repeated option is a syntax error. */
 void build_xml_option(struct parse_state *ps, struct ast_xml_column *column, const char *word,
                       struct ast_node *value);
 

@@ -1,10 +1,12 @@
+/* output_name.c: PostgreSQL's rules for the names of output columns. */
 #include "parser/output_name.h"
 
 #include <string.h>
 
 static const char *figure_name(const struct ast_node *node, bool *weak);
 
-/* A scalar subquery's name is that of its column, whatever the column's name is. */
+/* Returns the output name of a subquery expression, or NULL if it has none. A scalar subquery takes
+ * the name of its column, even if that is "?column?". */
 static const char *figure_sub_name(const struct ast_sub_link *l)
 {
     if (l->kind == AST_SUB_EXISTS)
@@ -23,7 +25,8 @@ static const char *figure_sub_name(const struct ast_sub_link *l)
     return ast_output_name(ast_to(res_target, q->targets->items[0]));
 }
 
-/* The last name of a path that may end in a star or subscripts; NULL: it has none. */
+/* Returns the last name in a path that may end in a star or subscripts, or NULL if the path has no
+ * name. */
 static const char *last_name(const struct ast_list *path)
 {
     for (uint32_t i = ast_count(path); i-- > 0;)
@@ -32,8 +35,9 @@ static const char *last_name(const struct ast_list *path)
     return NULL;
 }
 
-/* The name PostgreSQL gives an unnamed output column (FigureColname), or NULL. A weak one (a
- * type's, "case") yields to that of a cast around it. */
+/* Returns the name that PostgreSQL gives an output column without an alias (FigureColname), or
+ * NULL. Sets *weak if the name, such as a type's name or "case", is overridden by an enclosing
+ * cast. */
 static const char *figure_name(const struct ast_node *node, bool *weak)
 {
     *weak = false;
@@ -43,7 +47,8 @@ static const char *figure_name(const struct ast_node *node, bool *weak)
     case AST_func_call: {
         const struct ast_list *n = ast_to(func_call, node)->name;
         const char *name = ast_string_at(n, ast_count(n) - 1);
-        return strcmp(name, "xml_is_document") == 0 ? NULL : name; /* an operator to its writer */
+        /* IS DOCUMENT is an operator in SQL, so it provides no name. */
+        return strcmp(name, "xml_is_document") == 0 ? NULL : name;
     }
     case AST_type_cast: {
         const char *inner = figure_name(ast_to(type_cast, node)->arg, weak);

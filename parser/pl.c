@@ -1,4 +1,4 @@
-/* pl.c: the statements of PL/pgSQL that hold others: blocks, branches and loops. */
+/* pl.c: parses the compound statements of PL/pgSQL: blocks, branches and loops. */
 #include "parser/pl.h"
 
 #include <string.h>
@@ -92,7 +92,8 @@ static void read_if(struct pl_reader *r, struct pl_stmt *stmt)
     read_else(r, last, "if");
 }
 
-/* CASE x WHEN a, b is x IN (a, b), with x computed once. */
+/* Parses a CASE statement. In CASE x WHEN a, b, the test becomes x IN (a, b), and x is evaluated
+ * only once. */
 static void read_case(struct pl_reader *r, struct pl_stmt *stmt)
 {
     struct pl_arm **last = &stmt->arms;
@@ -143,7 +144,8 @@ static void read_for_cursor(struct pl_reader *r, struct pl_stmt *stmt, const cha
     stmt->into->var = pl_add_typed(r, name, "record");
 }
 
-/* What follows IN says whether the loop has a variable of its own or fills those that there are. */
+/* Parses the header of a FOR loop. The text after IN determines whether the loop declares its own
+ * variable (integer and cursor loops) or assigns to existing variables (query loops). */
 static void read_for(struct pl_reader *r, struct pl_stmt *stmt)
 {
     uint32_t first = r->at, in = pl_find(r, "in"), var;

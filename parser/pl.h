@@ -1,18 +1,21 @@
-/* pl.h: the body of a routine as a tree of statements.
+/* pl.h: parses the body of a routine into a tree of statements.
  *
- * PL/pgSQL is read by a descent over the scanner's tokens (pl.c), not by the grammar: where a piece
- * of SQL ends, and whether a word is a variable, depends on what was declared. The SQL in it stays
- * text (struct pl_sql), checked by the grammar, with the names that are in scope there; who runs it
- * plans it. The body of a function in SQL becomes the same tree (pl_parse_sql).
+ * PL/pgSQL is parsed by recursive descent over the scanner's tokens (pl.c) and not by the SQL
+ * grammar, because declarations determine where a piece of SQL ends and whether a word is a
+ * variable. Embedded SQL is checked by the grammar but kept as text (struct pl_sql), together with
+ * the names that are in scope at that point. The interpreter plans it when it runs. The body of an
+ * SQL function is parsed into the same kind of tree (pl_parse_sql).
  *
- * Variables are numbered: the parameters in their order, FOUND, the result, those of a trigger,
- * then what the body declares. Their types are names here, for the parser knows no catalog.
+ * Variables are numbered in this order: the parameters, the result, the trigger variables, FOUND,
+ * and the variables that the body declares. Types are kept as names, because the parser has no
+ * access to the catalog.
  *
- * Invariants
- * 1. A tree is immutable and lives as long as its arena; it keeps nothing of the source text.
- * 2. Statements nest at most PL_DEPTH_MAX deep: deeper is 54001.
+ * Invariants:
+ * 1. A tree is immutable, is valid as long as its arena, and does not point into the source text.
+ * 2. Statements nest at most PL_DEPTH_MAX deep. Deeper nesting fails with statement_too_complex
+ *    (54001).
  *
- * Errors have PostgreSQL's SQLSTATE and wording, and their position in the body.
+ * Errors have PostgreSQL's SQLSTATE and wording, and a position within the body.
  */
 #ifndef CAIRN_PARSER_PL_H
 #define CAIRN_PARSER_PL_H
@@ -21,52 +24,57 @@
 
 enum { PL_DEPTH_MAX = 200 };
 
-/* A name in scope; the chain leads outwards. A label stands before what its block declares. */
+/* A variable name or label in scope. `outer` links to the previously declared name. A block's label
+ * is added before the names that the block declares. */
 struct pl_name {
     const struct pl_name *outer;
-    const char *name; /* NULL: a block without a label */
+    const char *name; /* NULL for a block without a label. */
     bool is_label;
     uint32_t var;
-    const struct pl_stmt *labelled; /* NULL: the routine's own name */
+    /* The block or loop that the label belongs to. NULL for the name of the routine or of a cursor.
+     */
+    const struct pl_stmt *labelled;
 };
 
-/* An expression, kept as the SELECT that computes it, or a statement. */
+/* An embedded SQL statement, or an expression stored as the SELECT that computes it. */
 struct pl_sql {
     const char *text;
     uint32_t len;
-    uint32_t number; /* below pl_routine.n_sql */
+    uint32_t number; /* A unique index below pl_routine.n_sql. */
     bool is_expression;
     const struct pl_name *scope;
 };
 
-enum { PL_SELECT_BYTES = sizeof "SELECT " - 1 }; /* before an expression's own text */
+/* The length of the prefix that precedes an expression in pl_sql.text. */
+enum { PL_SELECT_BYTES = sizeof "SELECT " - 1 };
 
 enum pl_type_kind {
-    PL_TYPE_GIVEN,  /* by who calls: parameters, the result, NEW and OLD */
-    PL_TYPE_NAMED,  /* name */
-    PL_TYPE_OF_VAR, /* var%TYPE, or var.field%TYPE with the field in names */
-    PL_TYPE_COLUMN, /* names%TYPE */
-    PL_TYPE_ROW,    /* names%ROWTYPE */
-    PL_TYPE_ANY,    /* that of what it is given: the value of a CASE */
+    PL_TYPE_GIVEN,  /* Supplied by the caller: for parameters, the result, NEW and OLD. */
+    PL_TYPE_NAMED,  /* Given by pl_var.type_name. */
+    PL_TYPE_OF_VAR, /* var%TYPE, or var.field%TYPE with the field in pl_var.names. */
+    PL_TYPE_COLUMN, /* table.column%TYPE, with the path in pl_var.names. */
+    PL_TYPE_ROW,    /* table%ROWTYPE, with the path in pl_var.names. */
+    PL_TYPE_ANY,    /* The type of the assigned value. Used for the operand of a CASE. */
 };
 
 struct pl_var {
-    const char *name; /* NULL: a parameter without one */
+    const char *name; /* NULL for an unnamed parameter. */
     uint32_t line;
-    uint8_t type; /* enum pl_type_kind */
+    uint8_t type; /* An enum pl_type_kind. */
     const struct ast_type_name *type_name;
     const struct ast_list *names;
     uint32_t of_var;
     bool constant, not_null;
-    bool mentioned; /* the body has a word that may mean it */
+    bool mentioned; /* True if the body contains a word that may refer to the variable. */
     const struct pl_sql *initial;
-    /* A bound cursor: its query, whose arguments are the variables from first_arg on. */
+    /* The query of a bound cursor, or NULL. Its arguments are the n_args variables starting at
+     * first_arg. */
     const struct pl_sql *cursor;
     uint32_t first_arg, n_args;
     bool scroll;
 };
 
-/* A step into a variable: a field, or a subscript. */
+/* One step from a variable to the part that is assigned: a field or a subscript. */
 struct pl_step {
     struct pl_step *next;
     const char *field;
@@ -79,7 +87,7 @@ struct pl_target {
     struct pl_step *steps;
 };
 
-/* What RAISE ... USING sets and GET DIAGNOSTICS asks for. */
+/* The items that RAISE ... USING can set and GET DIAGNOSTICS can read. */
 enum pl_fact {
     PL_FACT_NONE,
     PL_FACT_SQLSTATE,
@@ -98,13 +106,14 @@ enum pl_fact {
 
 struct pl_item {
     struct pl_item *next;
-    uint8_t fact;     /* enum pl_fact */
-    const char *word; /* an option's name; a handler's SQLSTATE, NULL for OTHERS */
+    uint8_t fact; /* An enum pl_fact. */
+    /* The name of an option, or the SQLSTATE of a handler's condition (NULL for OTHERS). */
+    const char *word;
     const struct pl_sql *value;
     struct pl_target *target;
 };
 
-/* Of IF and CASE (test NULL: ELSE), or a handler of EXCEPTION. */
+/* A branch of IF or CASE, or a handler of an EXCEPTION clause. `test` is NULL for ELSE. */
 struct pl_arm {
     struct pl_arm *next;
     const struct pl_sql *test;
@@ -113,47 +122,57 @@ struct pl_arm {
 };
 
 struct pl_query {
-    const struct pl_sql *sql; /* dynamic: the expression that gives its text */
+    /* The query, or if `dynamic` is set, the expression that yields its text. */
+    const struct pl_sql *sql;
     bool dynamic;
-    struct pl_item *params; /* USING */
+    struct pl_item *params; /* The USING parameters of a dynamic query. */
 };
 
 enum pl_kind {
-    PL_BLOCK,        /* var, n_vars, body; arms: its handlers, with SQLSTATE and SQLERRM at var2 */
-    PL_ASSIGN,       /* into, value */
-    PL_IF,           /* arms */
-    PL_CASE,         /* arms; value, kept in var */
-    PL_LOOP,         /* body; value: WHILE's condition */
-    PL_FOR_NUMBERS,  /* var, value .. upper BY step, reverse, body */
-    PL_FOR_ROWS,     /* into, query, body */
-    PL_FOR_CURSOR,   /* into, var with its arguments in items, body */
-    PL_FOREACH,      /* into, value, slice, body */
-    PL_EXIT,         /* leaves; value: WHEN */
-    PL_CONTINUE,     /* likewise */
-    PL_RETURN,       /* value; var, unless 0: it is just NEW or OLD */
-    PL_RETURN_NEXT,  /* value */
-    PL_RETURN_QUERY, /* query */
-    PL_RAISE,        /* level, condition, format with items, options */
-    PL_ASSERT,       /* value; upper: the message */
-    PL_SQL,          /* query, into, strict */
-    PL_PERFORM,      /* query, whose rows nobody wants */
-    PL_CALL,         /* query */
-    PL_DIAGNOSTICS,  /* items, stacked */
-    PL_OPEN,         /* var; query, or the arguments in items; scroll */
-    PL_FETCH,        /* var, direction, count or value; into NULL: MOVE */
-    PL_CLOSE,        /* var */
-    PL_COMMIT,       /* chain */
-    PL_ROLLBACK,     /* chain */
-    PL_RESULT,       /* query: the last statement of a function in SQL */
+    /* Declares n_vars variables starting at `var`, and runs `body`. `arms` are its exception
+     * handlers, and `var2` is the SQLSTATE variable, followed by SQLERRM. */
+    PL_BLOCK,
+    PL_ASSIGN,      /* Assigns `value` to `into`. */
+    PL_IF,          /* The branches are in `arms`. */
+    PL_CASE,        /* The branches are in `arms`. The operand `value` is saved in `var`. */
+    PL_LOOP,        /* Repeats `body`. For WHILE, `value` is the condition. */
+    PL_FOR_NUMBERS, /* FOR var IN [reverse] value .. upper BY step LOOP body. */
+    PL_FOR_ROWS,    /* FOR into IN query LOOP body. */
+    /* Runs `body` for each row of the cursor `var`, with arguments `items`. The row goes to `into`.
+     */
+    PL_FOR_CURSOR,
+    PL_FOREACH,  /* FOREACH into SLICE slice IN ARRAY value LOOP body. */
+    PL_EXIT,     /* Exits the statement `leaves`. `value` is the WHEN condition. */
+    PL_CONTINUE, /* Continues the loop `leaves`. `value` is the WHEN condition. */
+    /* Returns `value`. If that is just NEW or OLD, `var` is its number, and otherwise 0. */
+    PL_RETURN,
+    PL_RETURN_NEXT,  /* Adds `value` to the result set. */
+    PL_RETURN_QUERY, /* Adds the rows of `query` to the result set. */
+    /* Uses `level`, `condition`, `format` with its arguments in `items`, and `options`. */
+    PL_RAISE,
+    PL_ASSERT,      /* `value` is the condition and `upper` the message. */
+    PL_SQL,         /* Runs `query`, with optional `into` and `strict`. */
+    PL_PERFORM,     /* Runs `query` and discards its rows. */
+    PL_CALL,        /* Runs the CALL or DO statement in `query`. */
+    PL_DIAGNOSTICS, /* GET DIAGNOSTICS. Uses `items` and `stacked`. */
+    /* Opens the cursor `var` for `query`, or with the arguments in `items`. Also uses `scroll`. */
+    PL_OPEN,
+    /* Fetches from the cursor `var` by `direction` and `count` or `value`. `into` is NULL for MOVE.
+     */
+    PL_FETCH,
+    PL_CLOSE,    /* Closes the cursor `var`. */
+    PL_COMMIT,   /* `chain` is set for AND CHAIN. */
+    PL_ROLLBACK, /* `chain` is set for AND CHAIN. */
+    PL_RESULT,   /* Returns the result of `query`, the last statement of an SQL function. */
 };
 
 struct pl_stmt {
     struct pl_stmt *next;
-    uint8_t kind;      /* enum pl_kind */
-    uint8_t direction; /* enum ast_fetch_dir */
+    uint8_t kind;      /* An enum pl_kind. */
+    uint8_t direction; /* An enum ast_fetch_dir. */
     bool strict, reverse, stacked, scroll, chain;
-    uint32_t line;    /* in a function in SQL: its number */
-    const char *what; /* for CONTEXT: "RAISE" */
+    uint32_t line; /* The line in the body. In an SQL function, the statement's number instead. */
+    const char *what; /* The statement's name in an error's CONTEXT, such as "RAISE". */
     const struct pl_sql *value, *upper, *step;
     struct pl_query query;
     struct pl_target *into;
@@ -166,7 +185,7 @@ struct pl_stmt {
     const char *level, *condition, *sqlstate, *format;
 };
 
-/* The variables of a trigger, from pl_routine.first_trigger_var on. */
+/* The special variables of a trigger function, numbered from pl_routine.first_trigger_var. */
 enum pl_trigger_var {
     PL_TG_NEW,
     PL_TG_OLD,
@@ -183,7 +202,7 @@ enum pl_trigger_var {
     PL_TG_COUNT
 };
 
-/* What a name means that is both a column and a variable. */
+/* How to resolve a name that is both a column and a variable (#variable_conflict). */
 enum pl_conflict {
     PL_CONFLICT_UNSAID,
     PL_CONFLICT_ERROR,
@@ -191,11 +210,11 @@ enum pl_conflict {
     PL_CONFLICT_COLUMN
 };
 
-/* What the body's routine is like. */
+/* The properties of a routine that the parser needs to parse its body. */
 struct pl_head {
     const char *name;
     uint32_t n_params;
-    const char *const *param_names; /* NULL where one has none */
+    const char *const *param_names; /* The entry of an unnamed parameter is NULL. */
     bool returns_set, returns_void, has_outputs, is_procedure, is_trigger;
 };
 
@@ -205,28 +224,33 @@ struct pl_routine {
     struct pl_var *vars;
     uint32_t n_params, found_var, result_var, first_trigger_var;
     uint32_t n_sql;
-    uint8_t conflict; /* enum pl_conflict */
+    uint8_t conflict; /* An enum pl_conflict. */
     bool says_strict_params, print_strict_params;
-    struct ast_list *shadowing; /* names that are declared where they mean a variable already */
-    bool may_commit;            /* it has COMMIT or ROLLBACK, or calls what may */
-    /* What it may touch beside its variables: tables, and the functions of these names. */
+    struct ast_list *shadowing; /* The declared names that shadow a variable of an outer scope. */
+    /* True if the body contains COMMIT or ROLLBACK, or a CALL or DO that could commit. */
+    bool may_commit;
+    /* These describe what the body may access besides its variables. has_queries is true if it may
+     * access tables, and `called` lists the names of the functions that it calls. Expressions are
+     * examined for these only in trigger functions. */
     bool has_queries;
     struct ast_list *called;
-    bool fetches_back; /* some FETCH or MOVE needs a cursor that scrolls */
+    bool fetches_back; /* True if a FETCH or MOVE needs a scrollable cursor. */
 };
 
+/* Parses the body of a PL/pgSQL routine into *out, allocating the tree in `arena`. */
 int pl_parse(const char *text, size_t len, const struct pl_head *head, struct arena *arena,
              struct pl_routine *out, struct err *err) MUST_CHECK;
-/* The statements of a function in SQL; the last one gives its result unless it returns void. */
+/* Parses the body of an SQL function. The last statement provides the result, unless the function
+ * returns void. */
 int pl_parse_sql(const char *text, size_t len, const struct pl_head *head, struct arena *arena,
                  struct pl_routine *out, struct err *err) MUST_CHECK;
 
-/* The variable that the first one or two of n dotted names mean; returns how many of them that
- * took, 0: none. */
+/* Resolves the first one or two of `n` dotted names to a variable and stores its number in *var.
+ * Returns the number of names used, or 0 if they name no variable. */
 uint32_t pl_find_var(const struct pl_name *scope, const char *const *names, uint32_t n,
                      uint32_t *var);
-/* The SQLSTATE of a condition's name ("unique_violation") or the five characters themselves, if
- * they are one; NULL: neither. */
+/* Returns the SQLSTATE for a condition name such as "unique_violation", or `condition` itself if it
+ * is already a five-character SQLSTATE. Returns NULL if it is neither. */
 const char *pl_sqlstate(const char *condition);
 
 #endif

@@ -1,4 +1,4 @@
-/* pl_command.c: the statements of PL/pgSQL that hold no others. */
+/* pl_command.c: parses the simple statements of PL/pgSQL, which contain no other statements. */
 #include <stdio.h>
 #include <string.h>
 
@@ -89,7 +89,8 @@ static void read_execute(struct pl_reader *r, struct pl_stmt *stmt)
     }
 }
 
-/* Semicolons stand within brackets (CREATE RULE) and in the BEGIN ATOMIC of a routine. */
+/* Parses an embedded SQL statement and extracts its INTO clause. A semicolon does not end the
+ * statement inside parentheses (CREATE RULE) or inside the BEGIN ATOMIC body of a routine. */
 static void read_sql(struct pl_reader *r, struct pl_stmt *stmt)
 {
     struct pl_piece piece = {"", .from = r->at};
@@ -125,12 +126,12 @@ static void read_perform(struct pl_reader *r, struct pl_stmt *stmt)
 
 static void read_call(struct pl_reader *r, struct pl_stmt *stmt)
 {
-    r->at--; /* its first word is SQL's */
+    r->at--; /* The keyword CALL or DO is part of the SQL text, so read it again. */
     r->routine->may_commit = true;
     stmt->query.sql = pl_query(r, ";");
 }
 
-/* ---- leaving ---- */
+/* ---- EXIT, CONTINUE and RETURN ---- */
 
 static void read_exit(struct pl_reader *r, struct pl_stmt *stmt)
 {
@@ -201,8 +202,8 @@ static void read_return(struct pl_reader *r, struct pl_stmt *stmt)
 /* ---- errors and messages ---- */
 
 struct fact_name {
-    const char *option; /* of RAISE; NULL: it has none */
-    const char *item;   /* of GET DIAGNOSTICS */
+    const char *option; /* The name as an option of RAISE, or NULL if RAISE cannot set it. */
+    const char *item;   /* The name as an item of GET DIAGNOSTICS. */
 };
 
 static const struct fact_name facts[] = {
@@ -260,7 +261,7 @@ static void read_raise(struct pl_reader *r, struct pl_stmt *stmt)
 {
     static const char *const levels[] = {"DEBUG", "LOG", "INFO", "NOTICE", "WARNING"};
     if (pl_at(r, ";"))
-        return; /* the handler's own error, again */
+        return; /* A bare RAISE rethrows the error that is being handled. */
     stmt->level = "ERROR";
     for (size_t i = 0; i < sizeof levels / sizeof *levels; i++)
         if (is_spelled(pl_peek(r, 0), levels[i]))
@@ -320,7 +321,7 @@ static void read_cursor(struct pl_reader *r, struct pl_stmt *stmt)
 {
     uint32_t n = pl_var_ahead(r, &stmt->var);
     if (!n)
-        (void)pl_target(r); /* says why it is none */
+        (void)pl_target(r); /* Called only to report why this is not a variable. */
     r->at += n;
 }
 
@@ -378,7 +379,7 @@ static void read_open(struct pl_reader *r, struct pl_stmt *stmt)
     pl_any_query(r, ";", &stmt->query);
 }
 
-/* True: it may mean more than one row. */
+/* Parses the direction of FETCH or MOVE. Returns true if it can cover more than one row. */
 static bool read_direction(struct pl_reader *r, struct pl_stmt *stmt)
 {
     uint32_t var;
@@ -427,7 +428,7 @@ static void read_fetch(struct pl_reader *r, struct pl_stmt *stmt)
         pl_fail(r, word, ERR_FEATURE_NOT_SUPPORTED, "FETCH statement cannot return multiple rows");
 }
 
-/* ---- the rest ---- */
+/* ---- other statements ---- */
 
 static void read_end(struct pl_reader *r, struct pl_stmt *stmt)
 {

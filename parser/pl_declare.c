@@ -1,9 +1,10 @@
-/* pl_declare.c: what a block of PL/pgSQL declares: variables, aliases and cursors. */
+/* pl_declare.c: parses the declarations of a PL/pgSQL block: variables, aliases and cursors. */
 #include <string.h>
 
 #include "parser/pl_int.h"
 
-/* name.name%TYPE and name%ROWTYPE, whose tokens end before `end`. */
+/* Parses a type of the form name.name%TYPE or name%ROWTYPE. `end` is the index of the first token
+ * after it. */
 static void read_type_of(struct pl_reader *r, struct pl_var *var, uint32_t end)
 {
     bool row = pl_is(r, &r->tokens[end - 1], "rowtype");

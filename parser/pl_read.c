@@ -1,4 +1,5 @@
-/* pl_read.c: the tokens of a routine's body, the names in its scopes, and its pieces of SQL. */
+/* pl_read.c: the basic operations of the PL/pgSQL parser: reading tokens, managing scopes and
+ * extracting embedded SQL. */
 #include <stdio.h>
 #include <string.h>
 
@@ -31,8 +32,9 @@ void pl_fail_near(struct pl_reader *r, const char *message)
     r->failed = true;
 }
 
-/* Bodies may be long. */
-static void give_way(struct pl_reader *r, uint32_t units)
+/* Yields to other work and checks for cancellation and the memory limit, because a body can be
+ * long. */
+static void check_interrupts(struct pl_reader *r, uint32_t units)
 {
     if (!r->failed && compute_check(units, r->err))
         r->failed = true;
@@ -75,7 +77,7 @@ void pl_scan(struct pl_reader *r)
             r->tokens = more;
         }
         r->tokens[r->n_tokens++] = token;
-        give_way(r, 1);
+        check_interrupts(r, 1);
     }
 }
 
@@ -196,7 +198,8 @@ uint32_t pl_find_var(const struct pl_name *scope, const char *const *names, uint
                 second = scope;
             continue;
         }
-        /* label.x goes first: a scalar may be called as its block, and has no fields. */
+        /* Prefer label.x over variable.x, because a scalar variable may have the same name as its
+         * block and has no fields. */
         bool by_label = second && scope->name && strcmp(scope->name, names[0]) == 0;
         if (by_label || plain) {
             *var = by_label ? second->var : plain->var;
@@ -287,7 +290,9 @@ uint32_t pl_find(struct pl_reader *r, const char *until)
         if ((closes && !depth) || (ends && depth)) {
             pl_fail_near(r, "mismatched parentheses");
         } else if (ends && cases) {
-            cases = 0; /* the grammar will say what is wrong with it */
+            /* The CASE is not closed. Rescan this token and let the SQL grammar report the error.
+             */
+            cases = 0;
             r->at--;
         } else if (ends) {
             char wanted[16] = {0};
@@ -304,7 +309,8 @@ uint32_t pl_find(struct pl_reader *r, const char *until)
     return found;
 }
 
-/* NEW and its like cost a trigger something: only those that may be read are set. */
+/* Marks the trigger variables that the SQL may refer to. Setting NEW and the others has a cost on
+ * each firing, so only the marked ones are set. */
 static void note_mentions(struct pl_reader *r, const struct pl_piece *piece)
 {
     struct pl_var *vars = r->routine->vars + r->routine->first_trigger_var;
@@ -315,7 +321,7 @@ static void note_mentions(struct pl_reader *r, const struct pl_piece *piece)
     }
 }
 
-static void note_reach(struct pl_reader *r, const struct pl_piece *piece)
+static void note_queries_and_calls(struct pl_reader *r, const struct pl_piece *piece)
 {
     struct pl_routine *routine = r->routine;
     routine->has_queries |= !piece->is_expression;
@@ -358,7 +364,8 @@ const struct pl_sql *pl_make_sql(struct pl_reader *r, const struct pl_piece *pie
     char *text = arena_printf(r->arena, "%s%.*s%s", piece->prefix, (int)(end - start),
                               r->scan.text + start, piece->suffix ? piece->suffix : "");
     size_t len = strlen(text);
-    if (piece->skip_end) { /* blanks, so that positions stay true */
+    /* Overwrite the skipped tokens with spaces so that error positions stay correct. */
+    if (piece->skip_end) {
         uint32_t from = r->tokens[piece->skip].t.start, to = r->tokens[piece->skip_end - 1].t.end;
         memset(text + prefix + from - start, ' ', to - from);
         while (len && text[len - 1] == ' ')
@@ -371,9 +378,9 @@ const struct pl_sql *pl_make_sql(struct pl_reader *r, const struct pl_piece *pie
                            .is_expression = piece->is_expression,
                            .scope = r->scope};
     note_mentions(r, piece);
-    note_reach(r, piece);
+    note_queries_and_calls(r, piece);
     check_sql(r, sql, start, prefix);
-    give_way(r, 10);
+    check_interrupts(r, 10);
     r->at = piece->to;
     return sql;
 }
@@ -391,7 +398,7 @@ const struct pl_sql *pl_query(struct pl_reader *r, const char *until)
     return pl_make_sql(r, &piece);
 }
 
-/* ---- a body's beginning and end ---- */
+/* ---- starting and finishing a parse ---- */
 
 static void add_trigger_vars(struct pl_reader *r)
 {

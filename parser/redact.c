@@ -1,3 +1,4 @@
+/* redact.c: hides constants and passwords in statement text. */
 #include "parser/redact.h"
 
 #include <ctype.h>
@@ -11,7 +12,8 @@ static bool is_word_byte(char c)
     return isalnum((unsigned char)c) || c == '_' || (unsigned char)c > 127;
 }
 
-/* Behind the closing quote. */
+/* Returns the position after the quoted token that starts at `at`, or `end` if the quote is not
+ * closed. */
 static const char *skip_quoted(const char *at, const char *end, bool escapes)
 {
     char quote = *at++;
@@ -24,7 +26,8 @@ static const char *skip_quoted(const char *at, const char *end, bool escapes)
     return end;
 }
 
-/* Behind $tag$ ... $tag$; `at` itself where none begins. */
+/* Returns the position after a dollar-quoted string ($tag$ ... $tag$), or `at` if none starts
+ * there. */
 static const char *skip_dollars(const char *at, const char *end)
 {
     const char *tag_end = at + 1;
@@ -37,7 +40,7 @@ static const char *skip_dollars(const char *at, const char *end)
     return closing ? closing + len : end;
 }
 
-/* Behind a comment; `at` itself where none begins. */
+/* Returns the position after the comment that starts at `at`, or `at` if none starts there. */
 static const char *skip_comment(const char *at, const char *end)
 {
     if (end - at > 1 && at[0] == '-' && at[1] == '-') {
@@ -70,7 +73,8 @@ static bool follows_escape_prefix(const char *text, const char *quote)
            (quote == text + 1 || !(is_word_byte(quote[-2]) || quote[-2] == '$'));
 }
 
-/* The lexer uses only the first 63 bytes of a name. Its quotes may double their number. */
+/* Appends a token, truncated to 128 bytes. The lexer uses only the first 63 bytes of a name, and
+ * escaped quotes can double that length. */
 static void put_token(const char *at, size_t len, struct buf *out)
 {
     enum { TOKEN_BYTES_MAX = 128 };
@@ -109,7 +113,8 @@ bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *o
     return true;
 }
 
-/* strcasestr for a word in lower case, whose preparation takes longer than a short statement. */
+/* Finds the lowercase `word` in `text`, ignoring case. strcasestr is not used because its setup
+ * takes longer than scanning a short statement. */
 static char *find_word(char *text, const char *word)
 {
     const char first[] = {word[0], (char)(word[0] & ~' '), 0};
@@ -129,7 +134,8 @@ void blank_passwords(char *text)
             next += strspn(next, blanks);
         }
         next += (*next | ' ') == 'e' ? 1 : (*next | ' ') == 'u' && next[1] == '&' ? 2 : 0;
-        /* Within a body the string's end cannot be told: all that follows goes. */
+        /* Inside a quoted function body, the end of the string cannot be determined, so remove
+         * everything that follows. */
         if ((*next == '\'' || *next == '$') && end - at >= (ptrdiff_t)sizeof hidden - 1) {
             memcpy(at, hidden, sizeof hidden);
             return;

@@ -1,19 +1,20 @@
-/* redact.h: a statement's text without its values.
+/* redact.h: removes constants and passwords from the text of a statement.
  *
- * It goes by quotes and comments alone, so that it also takes text that does not parse, or is cut
- * anywhere: what a quote opens and nothing closes is hidden to the end.
+ * These functions look only at quotes and comments, so they also accept text that does not parse or
+ * has been truncated at any point. An unterminated quote hides everything up to the end of the
+ * text.
  */
 #ifndef CAIRN_PARSER_REDACT_H
 #define CAIRN_PARSER_REDACT_H
 
 #include "base/buf.h"
 
-/* Appends the text with `?` for each string and number, and without comments. */
-/* Each run of white space and comments becomes one space, so that padding cannot push the statement
- * out of the `out_max` bytes that are written. Returns false if the result did not fit. */
+/* Appends `text` to `out` with each string and number replaced by `?`. Each run of white space and
+ * comments becomes one space, so that padding cannot push the statement out of the `out_max` bytes
+ * that are written. Returns false if the result did not fit. */
 bool blank_constants(const char *text, size_t len, size_t out_max, struct buf *out);
-/* In place: the text ends with `?` where a string follows the word PASSWORD, at whatever depth of
- * quoting. */
+/* Truncates `text` in place at the first string that follows the word PASSWORD, at any depth of
+ * quoting, and ends it with `?`. */
 void blank_passwords(char *text);
 
 #endif
